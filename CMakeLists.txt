@@ -19,12 +19,12 @@ include(tools/cmake/libraries.cmake)
 file(GLOB types CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src src/types/*)
 set(BASE_FOLDERS base memory resp)
 set(DATA_FOLDERS compression tier keyspace ${types} rdb)
-set(SERVER_FOLDERS loop config metrics access shard search command clients process executor net persist replication
-    store cluster indexing script commands http server)
+set(SERVER_FOLDERS io config metrics acl shard search command_api peer clients server_state executor net persist
+    replication store cluster search_service script commands http main)
 cobnut_product_files(BASE_FILES ${BASE_FOLDERS})
 cobnut_product_files(DATA_FILES ${DATA_FOLDERS})
 cobnut_product_files(SERVER_FILES ${SERVER_FOLDERS})
-cobnut_product_files(STORE_PROGRAM_FILES store_program)
+cobnut_product_files(STORE_DRIVER_FILES store_drivers)
 
 file(GLOB console_files CONFIGURE_DEPENDS src/http/console/*)
 add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/embed.cmake
@@ -32,19 +32,19 @@ add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/emb
                            -P ${CMAKE_SOURCE_DIR}/src/http/embed.cmake)
 add_library(console_files STATIC console_files.cc)
 
-cobnut_part(store_program STATIC ${STORE_PROGRAM_FILES})
-target_compile_options(store_program PRIVATE -O1)  # it mostly waits for a database
-target_link_libraries(store_program INTERFACE store_libraries)
+cobnut_part(store_drivers STATIC ${STORE_DRIVER_FILES})
+target_compile_options(store_drivers PRIVATE -O1)  # it mostly waits for a database
+target_link_libraries(store_drivers INTERFACE store_libraries)
 
-add_executable(cobnut src/server/main.cc)
-add_executable(cobnut-store src/store_program/main.cc)
+add_executable(cobnut src/main/main.cc)
+add_executable(cobnut-store src/store_drivers/main.cc)
 add_dependencies(cobnut cobnut-store)  # the server starts the one in its own directory
 
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SANITIZE)
   include(tools/cmake/release.cmake)
 else()
   target_link_libraries(cobnut PRIVATE server)
-  target_link_libraries(cobnut-store PRIVATE store_program base)
+  target_link_libraries(cobnut-store PRIVATE store_drivers base)
 endif()
 
 if(BUILD_TESTING)

@@ -9,7 +9,7 @@
 namespace cobnut {
 namespace {
 
-// In the server, the handler of SIGABRT adds the stack trace (server/crash_report.h).
+// In the server, the handler of SIGABRT adds the stack trace (main/crash_report.h).
 [[noreturn]] void log_and_abort(const char* file, int line, const char* expression,
                                 const char* values) {
   char text[1024];

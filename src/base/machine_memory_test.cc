@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "base/test_system_root.h"
+#include "base/testing/test_system_root.h"
 
 namespace cobnut {
 TEST_CASE("cgroup version 2: the lowest limit on the way up counts") {

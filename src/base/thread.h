@@ -20,7 +20,7 @@ constexpr size_t kThreadStackBytes = 8 << 20;
 // The kernel's number of the calling thread. A signal handler may call it.
 pid_t thread_id();
 
-// Decides on which CPUs a thread runs. Each kind has an option (server/cpu_lists.h).
+// Decides on which CPUs a thread runs. Each kind has an option (main/cpu_lists.h).
 enum class ThreadKind { kServer, kBackground, kSave, kCompaction, kCount };
 
 // Threads of this kind will run on `cpus`. REQUIRES: no thread has been started

@@ -31,7 +31,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
-#include "shard/port.h"
+#include "shard/mailbox.h"
 
 namespace cobnut {
 

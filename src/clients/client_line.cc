@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "clients/channels.h"
-#include "command/table.h"
+#include "command_api/table.h"
 
 namespace cobnut {
 namespace {

@@ -15,7 +15,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "clients/holds.h"
+#include "clients/pauses.h"
 
 namespace cobnut {
 

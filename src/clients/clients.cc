@@ -1,6 +1,6 @@
 #include "clients/clients.h"
 
-#include "access/user.h"
+#include "acl/user.h"
 
 namespace cobnut {
 

@@ -12,8 +12,8 @@
 
 #include "base/mutex.h"
 #include "clients/blocking.h"
-#include "loop/connected_socket.h"
-#include "shard/port.h"
+#include "io/connected_socket.h"
+#include "shard/mailbox.h"
 
 namespace cobnut {
 
@@ -74,7 +74,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::atomic<bool> redirect_broken{false};
 
   // anybody writes, the client's loop reads before every command
-  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // process/users.h has the second
+  static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // server_state/users.h has the second
   std::atomic<uint8_t> alerts{0};
 
   // Fixed. A connection to another server belongs to the replication thread, and has no loop.

@@ -13,7 +13,7 @@
 
 #include "base/mutex.h"
 #include "clients/clients.h"
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 
 namespace cobnut {
 

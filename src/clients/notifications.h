@@ -10,7 +10,7 @@
 #include <bitset>
 
 #include "clients/channels.h"
-#include "command/change_listeners.h"
+#include "command_api/changes/change_listeners.h"
 #include "config/published.h"
 
 namespace cobnut {

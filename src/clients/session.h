@@ -10,7 +10,7 @@
 #include "clients/clients.h"
 #include "clients/input.h"
 #include "clients/session_state.h"
-#include "command/command.h"
+#include "command_api/command.h"
 #include "resp/args.h"
 #include "resp/output.h"
 #include "resp/parser.h"

@@ -60,7 +60,7 @@ class SessionState {
     kReady,         // has something to run, and is in the executor's list
     kAwaitsLetter,  // a letter to its loop will bring the reply to its only command (I6)
     kBlocked,       // its command waits for an event, a key or a time: blocking.h
-    kHeldBack,      // its next command waits in the input: executor/waits/wait_reason.h
+    kHeldBack,      // its next command waits in the input: executor/waits/pause_reason.h
     kStalled,       // the client does not read: no command runs until half of the replies are gone
     kAwaitsLog,     // its replies wait for the disk or the backups: reply_gate.h
   };

@@ -4,7 +4,7 @@
 
 #include <atomic>
 
-#include "clients/holds.h"
+#include "clients/pauses.h"
 
 namespace cobnut {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "access/user.h"
+#include "acl/user.h"
 #include "clients/session.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "resp/reply_text.h"
 
 namespace cobnut {

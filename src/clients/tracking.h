@@ -34,8 +34,8 @@
 #include "base/mutex.h"
 #include "clients/channels.h"
 #include "clients/clients.h"
-#include "command/change_listeners.h"
-#include "command/command.h"
+#include "command_api/changes/change_listeners.h"
+#include "command_api/command.h"
 #include "config/published.h"
 #include "shard/shard_map.h"
 

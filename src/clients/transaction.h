@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "base/arena.h"
-#include "clients/owned_words.h"
+#include "clients/owned_args.h"
 #include "clients/session.h"
-#include "command/request.h"
+#include "command_api/request.h"
 #include "keyspace/listeners/watches.h"
 #include "shard/shard_map.h"
 

@@ -2,7 +2,7 @@
 // read.
 #include <vector>
 
-#include "cluster/test_fuzzing.h"
+#include "cluster/testing/test_fuzzing.h"
 
 namespace cobnut::cluster {
 namespace {

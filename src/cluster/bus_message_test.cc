@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "cluster/test_samples.h"
+#include "cluster/testing/test_samples.h"
 
 namespace cobnut::cluster {
 namespace {

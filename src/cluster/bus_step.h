@@ -14,11 +14,11 @@
 #include "cluster/bus_message.h"
 #include "cluster/safeguards.h"
 #include "config/seeds.h"
-#include "process/backup_state.h"
-#include "process/cluster_view.h"
-#include "process/slot_migrations.h"
-#include "process/standing.h"
-#include "replication/master_identity.h"
+#include "replication/replica/master_identity.h"
+#include "server_state/backup_state.h"
+#include "server_state/cluster_view.h"
+#include "server_state/node_readiness.h"
+#include "server_state/slot_migrations.h"
 #include "shard/slot_states.h"
 
 namespace cobnut::cluster {

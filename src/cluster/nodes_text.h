@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "process/cluster_view.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut::cluster {
 

@@ -1,6 +1,6 @@
 // A nodes.conf is refused, or a node can start from it.
 
-#include "cluster/test_fuzzing.h"
+#include "cluster/testing/test_fuzzing.h"
 
 namespace cobnut::cluster {
 namespace {

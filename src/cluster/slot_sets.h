@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "process/cluster_view.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut::cluster {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/eviction/evictor.h"
 
 namespace cobnut::testing {

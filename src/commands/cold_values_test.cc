@@ -6,13 +6,13 @@
 #include <map>
 #include <random>
 
-#include "commands/test_requests.h"
-#include "commands/test_views.h"
-#include "executor/cold/read_ahead.h"
-#include "executor/cold/tier_collector.h"
-#include "keyspace/cold/whole_entry.h"
-#include "keyspace/maps/test_maps.h"
-#include "tier/test_disk.h"
+#include "commands/testing/test_requests.h"
+#include "commands/testing/test_views.h"
+#include "executor/tier/read_ahead.h"
+#include "executor/tier/tier_collector.h"
+#include "keyspace/cold/materialized_entry.h"
+#include "keyspace/testing/test_maps.h"
+#include "tier/testing/test_disk.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,7 +1,7 @@
 // How commands are written for the log and for replicas, one after the other.
 #include <doctest/doctest.h>
 
-#include "commands/test_effects.h"
+#include "commands/testing/test_effects.h"
 
 namespace cobnut::testing {
 namespace {

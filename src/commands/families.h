@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "command/table.h"
+#include "command_api/table.h"
 
 namespace cobnut {
 

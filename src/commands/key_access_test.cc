@@ -1,9 +1,9 @@
-// command/key_access.h, with the real rows.
-#include "command/key_access.h"
+// command_api/key_access.h, with the real rows.
+#include "command_api/key_access.h"
 
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "executor/remove_key.h"
 
 namespace cobnut::testing {

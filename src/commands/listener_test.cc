@@ -6,11 +6,11 @@
 #include <map>
 #include <set>
 
-#include "commands/test_effects.h"
-#include "commands/test_requests.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_requests.h"
 #include "executor/replay.h"
-#include "persist/dump/dump_file.h"
-#include "persist/log/files/test_log.h"
+#include "persist/snapshot/dump_file.h"
+#include "persist/testing/test_log.h"
 #include "rdb/codec.h"
 #include "types/list/list_value.h"
 

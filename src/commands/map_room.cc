@@ -1,8 +1,8 @@
 #include "commands/map_room.h"
 
-#include "executor/admission/map_limits.h"
+#include "executor/eviction/map_limits.h"
 #include "keyspace/values/collection.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -1,5 +1,5 @@
 // A value that alone is larger than the max-size of its map would evict all other keys, and then go
-// itself. Admission refuses it if the request shows its size (executor/admission/map_limits.h).
+// itself. Admission refuses it if the request shows its size (executor/eviction/map_limits.h).
 // Every other command that makes a value asks here, before it changes anything.
 //
 // A function that returns false has replied with the map's OOM error.
@@ -7,7 +7,7 @@
 
 #include <cstddef>
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

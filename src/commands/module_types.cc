@@ -4,7 +4,7 @@
 
 #include "base/modules.h"
 #include "commands/map_room.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -1,4 +1,4 @@
-// The rules of keyspace/reading.h, with the real commands and one reader at a time.
+// The rules of keyspace/read_context.h, with the real commands and one reader at a time.
 #include <doctest/doctest.h>
 
 #include <cstdint>
@@ -6,15 +6,15 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "cluster/migrate/slot_control.h"
-#include "commands/test_effects.h"
-#include "commands/test_reader.h"
-#include "commands/testing.h"
+#include "cluster/key_migration/slot_control.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_reader.h"
+#include "commands/testing/test_server.h"
 #include "executor/stores/outbox_records.h"
-#include "executor/stores/test_stores.h"
+#include "executor/testing/test_stores.h"
 #include "keyspace/table/segment.h"
-#include "process/test_fixed_cluster.h"
-#include "shard/port.h"
+#include "server_state/testing/test_fixed_cluster.h"
+#include "shard/mailbox.h"
 
 namespace cobnut::testing {
 namespace {

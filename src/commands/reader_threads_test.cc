@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "command/table.h"
-#include "command/well_formed.h"
-#include "commands/test_reader.h"
-#include "commands/testing.h"
-#include "compression/test_records.h"
+#include "command_api/table.h"
+#include "command_api/well_formed.h"
+#include "commands/testing/test_reader.h"
+#include "commands/testing/test_server.h"
+#include "compression/testing/test_records.h"
 #include "keyspace/compression/compressor.h"
 #include "metrics/counters.h"
 

@@ -20,15 +20,15 @@
 #include <set>
 
 #include "base/text.h"
-#include "commands/test_effects.h"
-#include "commands/test_requests.h"
-#include "commands/test_views.h"
-#include "compression/test_records.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_requests.h"
+#include "commands/testing/test_views.h"
+#include "compression/testing/test_records.h"
 #include "executor/replay.h"
 #include "keyspace/compression/compressor.h"
-#include "keyspace/maps/test_maps.h"
 #include "keyspace/scopes.h"
-#include "tier/test_disk.h"
+#include "keyspace/testing/test_maps.h"
+#include "tier/testing/test_disk.h"
 
 namespace cobnut::testing {
 namespace {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 #include "compression/dictionary.h"
 #include "memory/large.h"
 #include "memory/loan.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/list/list_value.h"
 
 namespace cobnut {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 
@@ -13,7 +13,7 @@ namespace cobnut {
 std::optional<int> database_argument(Context& cx, Bytes text);
 
 // Stores `word`, which is one of `args`, as a string. A long word is not copied: its block becomes
-// the value (resp/long_word.h), unless that is compressed.
+// the value (resp/big_arg.h), unless that is compressed.
 Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
                    int64_t expiry_ms, Event event);
 

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "compression/test_records.h"
+#include "compression/testing/test_records.h"
 
 namespace cobnut::compression {
 namespace {

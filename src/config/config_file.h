@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "config/reading.h"
+#include "config/config_loader.h"
 
 namespace cobnut {
 

@@ -10,8 +10,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "config/config_loader.h"
 #include "config/options.h"
-#include "config/reading.h"
 #include "config/rewrite.h"
 
 namespace cobnut {

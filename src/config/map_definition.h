@@ -1,5 +1,5 @@
 // A map as the operator defines it: a group of keys with a policy of its own (docs/MAPS.md).
-// map_fields.h reads and writes its fields, and process/maps.h puts definitions into force.
+// map_fields.h reads and writes its fields, and server_state/maps.h puts definitions into force.
 #pragma once
 
 #include <cstddef>

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "config/config_loader.h"
 #include "config/map_fields.h"
-#include "config/reading.h"
 
 namespace cobnut {
 

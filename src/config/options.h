@@ -130,7 +130,7 @@ struct Options {
   std::string maxmemory_clients = "0";  // bytes, or "5%" of maxmemory; 0: no limit
   uint64_t maxmemory_queries = 0;       // bytes; 0: QueryBudget::default_limit()
   int64_t maxmemory_eviction_tenacity =
-      10;  // how long one command may evict: executor/admission/eviction.cc
+      10;  // how long one command may evict: executor/eviction/eviction.cc
   int64_t lfu_log_factor = 10;
   int64_t lfu_decay_time = 1;  // minutes; 0: never
   Allocator allocator = Allocator::kPooled;

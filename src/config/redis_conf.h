@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "config/reading.h"
+#include "config/config_loader.h"
 
 namespace cobnut {
 

@@ -10,8 +10,8 @@
 #include <iterator>
 
 #include "base/numbers.h"
+#include "config/config_loader.h"
 #include "config/option_table.h"
-#include "config/reading.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
 

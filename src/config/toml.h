@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "config/config_loader.h"
 #include "config/map_fields.h"
-#include "config/reading.h"
 #include "config/rewrite.h"
 
 namespace cobnut {

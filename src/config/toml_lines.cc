@@ -6,9 +6,9 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/config_loader.h"
 #include "config/map_lines.h"
 #include "config/option_table.h"
-#include "config/reading.h"
 
 namespace cobnut {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "config/reading.h"
+#include "config/config_loader.h"
 #include "config/rewrite.h"
 
 namespace cobnut {

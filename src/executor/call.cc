@@ -2,16 +2,16 @@
 
 #include "base/assert.h"
 #include "base/ticks.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/admission/request_keys.h"
-#include "executor/cold/tier_gate.h"
-#include "executor/command_clock.h"
 #include "executor/import_scope.h"
 #include "executor/map_writes.h"
+#include "executor/stats/command_clock.h"
 #include "executor/stores/store_changes.h"
 #include "executor/stores/store_gate.h"
+#include "executor/tier/tier_gate.h"
 #include "executor/waits/key_waits.h"
-#include "keyspace/reading.h"
+#include "keyspace/read_context.h"
 #include "keyspace/scopes.h"
 
 namespace cobnut {

@@ -1,11 +1,11 @@
 // What readers of changes get from an executor. commands/effects_forms_test.cc shows how each
 // command is written, commands/twin_test.cc that the records are complete.
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 
 #include <doctest/doctest.h>
 
-#include "command/change_listeners.h"
-#include "executor/testing.h"
+#include "command_api/changes/change_listeners.h"
+#include "executor/testing/test_executor.h"
 
 namespace cobnut::testing {
 namespace {

@@ -5,18 +5,18 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "command/table.h"
+#include "command_api/table.h"
 #include "executor/admission/client_memory.h"
-#include "executor/cold/loop_reads.h"
-#include "executor/cold/tier_gate.h"
+#include "executor/batch/shortcut.h"
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
-#include "executor/shortcut.h"
 #include "executor/stores/store_gate.h"
+#include "executor/tier/loop_reads.h"
+#include "executor/tier/tier_gate.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/log_needs.h"
-#include "executor/waits/wait_reason.h"
+#include "executor/waits/pause_reason.h"
 
 namespace cobnut {
 

@@ -7,20 +7,20 @@
 //            with the name or the key of the one before it reuses what was found for that one. The
 //            last session may take the batch above 32, so that no other client's command runs
 //            inside its pipeline.
-//   warm     fetches into the cache what the commands will read (prefetcher.h)
+//   warm     fetches into the cache what the commands will read (batch/prefetcher.h)
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
 //            could show half of another client's change
 //   leave    leaves the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
 // batch passes over that session. It comes first in the next batch, which is empty then and can
-// wait some microseconds for its shards (shard/ordered_entry.h). If they stay busy, the command
+// wait some microseconds for its shards (shard/ordered_lock.h). If they stay busy, the command
 // goes into the shard's queue, or through the sequencer if it needs several, and the session waits
 // for the reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
 // the batch, if each command of its queue could. Scripts run when the batch has left its shards
-// (script_line.h). Both fetch the keys that they name, as a batch does.
+// (deferred/script_queue.h). Both fetch the keys that they name, as a batch does.
 //
 // What gather computed is only a hint, except that the shards are held. Client state, AUTH and
 // memory are checked again when the command runs. Owner: the loop's thread.
@@ -29,13 +29,13 @@
 #include <cstdint>
 #include <vector>
 
-#include "command/request.h"
+#include "command_api/request.h"
+#include "executor/batch/prefetcher.h"
 #include "executor/call.h"
+#include "executor/deferred/deferred_command.h"
 #include "executor/home_loop.h"
-#include "executor/prefetcher.h"
-#include "executor/route.h"
-#include "executor/travelling_command.h"
-#include "process/loop_waker.h"
+#include "executor/locks/route.h"
+#include "server_state/loop_waker.h"
 
 namespace cobnut {
 

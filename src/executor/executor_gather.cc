@@ -5,13 +5,13 @@
 
 #include "base/log.h"
 #include "clients/transaction.h"
-#include "command/table.h"
+#include "command_api/table.h"
 #include "executor/admission/admission.h"
 #include "executor/executor.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
 #include "executor/waits/key_waits.h"
-#include "executor/waits/wait_reason.h"
+#include "executor/waits/pause_reason.h"
 
 namespace cobnut {
 namespace {

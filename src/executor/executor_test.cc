@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
-#include "executor/testing.h"
+#include "executor/testing/test_executor.h"
 
 namespace cobnut {
 

@@ -1,7 +1,7 @@
 // The loop that a client belongs to, as the client's commands see it: ClientInfo::home. It has the
 // loop's clock, its lists of sessions, and the four ways in which a client waits:
 //
-//   held      before a command: the request stays in the input (waits/wait_reason.h)
+//   held      before a command: the request stays in the input (waits/pause_reason.h)
 //   blocked   inside a command: for a key, for replicas or for the disk
 //   signals   before or after a command: for a store or a cold value (waits/fetch.h)
 //   gate      after a command: the reply stays in the output
@@ -15,14 +15,14 @@
 #include <functional>
 
 #include "base/arena.h"
-#include "executor/command_clock.h"
-#include "executor/entered_shards.h"
-#include "executor/ready_sessions.h"
+#include "executor/batch/ready_sessions.h"
+#include "executor/locks/batch_locks.h"
+#include "executor/stats/command_clock.h"
 #include "executor/waits/blocked_clients.h"
-#include "executor/waits/held_requests.h"
+#include "executor/waits/postponed_requests.h"
 #include "executor/waits/reply_gate.h"
 #include "executor/waits/signal_waits.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 
@@ -58,7 +58,8 @@ struct HomeLoop {
   ReadySessions sessions;
   CommandClock clock;
   EnteredShards entered;
-  CommandShards* token_shards = nullptr;  // of the script that has the token (script_line.h)
+  CommandShards* token_shards =
+      nullptr;  // of the script that has the token (deferred/script_queue.h)
   HeldRequests held;
   SignalWaits signals{port};
   LoopReads* cold = nullptr;  // only with a tier

@@ -1,8 +1,8 @@
 #include "executor/import_scope.h"
 
-#include "command/effects.h"
-#include "command/key_access.h"
-#include "process/server.h"
+#include "command_api/changes/effects.h"
+#include "command_api/key_access.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {
@@ -34,7 +34,7 @@ ImportScope::ImportScope(const Server& server, const Request& request, Keys& key
   if (spec.route != Route::kKeys && keys.held() != nullptr)
     keys.held()->each([this](Shard& shard) { add(shard.keyspace); });
   keys.show_expired();
-  // The other records of the batch may be replayed in this way too (command/effects.h).
+  // The other records of the batch may be replayed in this way too (command_api/changes/effects.h).
   if (keys.effects() != nullptr) keys.effects()->set_nothing_due();
 }
 

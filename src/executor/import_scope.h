@@ -7,7 +7,7 @@
 
 #include <list>
 
-#include "command/request.h"
+#include "command_api/request.h"
 #include "keyspace/scopes.h"
 
 namespace cobnut {

@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/admission/redirects.h"
 #include "executor/call.h"
 #include "executor/home_loop.h"
 #include "executor/waits/key_waits.h"
-#include "executor/waits/wait_reason.h"
+#include "executor/waits/pause_reason.h"
 
 namespace cobnut {
 namespace {

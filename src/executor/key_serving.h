@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

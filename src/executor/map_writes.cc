@@ -1,7 +1,7 @@
 #include "executor/map_writes.h"
 
-#include "command/effects.h"
-#include "command/key_access.h"
+#include "command_api/changes/effects.h"
+#include "command_api/key_access.h"
 #include "keyspace/maps/map_table.h"
 
 namespace cobnut {

@@ -2,7 +2,7 @@
 // have changed. This names the others, such as that of an SADD whose member is there already.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -3,9 +3,9 @@
 #include <memory>
 
 #include "base/errors.h"
-#include "command/effects.h"
-#include "executor/admission/map_limits.h"
+#include "command_api/changes/effects.h"
 #include "executor/call.h"
+#include "executor/eviction/map_limits.h"
 #include "executor/home_loop.h"
 
 namespace cobnut {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "clients/transaction.h"
-#include "command/request.h"
-#include "process/server.h"
+#include "command_api/request.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

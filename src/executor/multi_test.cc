@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/errors.h"
-#include "executor/testing.h"
+#include "executor/testing/test_executor.h"
 
 namespace cobnut {
 

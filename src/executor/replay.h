@@ -16,9 +16,9 @@
 
 #include "base/arena.h"
 #include "clients/channels.h"
-#include "command/command.h"
-#include "command/record.h"
-#include "process/server.h"
+#include "command_api/changes/record.h"
+#include "command_api/command.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

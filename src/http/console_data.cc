@@ -7,11 +7,11 @@
 
 #include "base/clock.h"
 #include "base/version.h"
-#include "command/table.h"
+#include "command_api/table.h"
+#include "http/diagnosis.h"
 #include "http/nodes_data.h"
-#include "http/verdict.h"
-#include "metrics/map_figures.h"
-#include "process/cluster.h"
+#include "metrics/map_metrics.h"
+#include "server_state/cluster.h"
 
 namespace cobnut::http {
 namespace {

@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <deque>
 
+#include "http/big_keys_scan.h"
 #include "http/health.h"
-#include "http/history.h"
 #include "http/hottest_keys.h"
 #include "http/json.h"
-#include "http/key_walk.h"
+#include "http/sample_history.h"
 #include "metrics/metric_table.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut::http {
 

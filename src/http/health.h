@@ -7,9 +7,9 @@
 #include <span>
 #include <vector>
 
-#include "http/exchange.h"
-#include "process/lifecycle.h"
-#include "process/server.h"
+#include "http/http_message.h"
+#include "server_state/lifecycle.h"
+#include "server_state/server.h"
 
 namespace cobnut::http {
 

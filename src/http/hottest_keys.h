@@ -8,7 +8,7 @@
 #include <deque>
 #include <vector>
 
-#include "process/hot_keys/samples.h"
+#include "server_state/hot_keys/samples.h"
 
 namespace cobnut::http {
 

@@ -13,9 +13,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "http/site.h"
-#include "loop/descriptor_budget.h"
-#include "loop/sockets.h"
+#include "http/router.h"
+#include "io/descriptor_budget.h"
+#include "io/sockets.h"
 
 namespace cobnut::http {
 namespace {

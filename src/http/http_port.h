@@ -1,5 +1,5 @@
 // The HTTP port: its sockets, its connections and its one thread. libmicrohttpd reads the requests,
-// and site.h answers them. Without http-port there is no thread and no history.
+// and router.h answers them. Without http-port there is no thread and no history.
 //
 // start() and stop() belong to the main thread.
 #pragma once
@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "base/thread.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut::http {
 

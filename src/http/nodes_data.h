@@ -5,8 +5,8 @@
 #include "config/options.h"
 #include "http/json.h"
 #include "metrics/metric_table.h"
-#include "process/backup_state.h"
-#include "process/cluster_view.h"
+#include "server_state/backup_state.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut::http {
 

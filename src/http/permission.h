@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "config/options.h"
-#include "http/exchange.h"
+#include "http/http_message.h"
 
 namespace cobnut::http {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "commands/server/metric_facts.h"
+#include "commands/server/server_stats.h"
 #include "config/option_table.h"
 
 namespace cobnut::http {

@@ -8,9 +8,9 @@
 #include <map>
 #include <string>
 
-#include "http/history.h"
+#include "http/sample_history.h"
 #include "metrics/metric_table.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut::http {
 

@@ -1,7 +1,7 @@
 #include "http/scrape.h"
 
 #include "commands/cluster/view_commands.h"
-#include "commands/server/metric_facts.h"
+#include "commands/server/server_stats.h"
 #include "metrics/prometheus.h"
 
 namespace cobnut::http {

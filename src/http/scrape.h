@@ -1,8 +1,8 @@
 // The answer of /metrics.
 #pragma once
 
-#include "http/exchange.h"
-#include "process/server.h"
+#include "http/http_message.h"
+#include "server_state/server.h"
 
 namespace cobnut::http {
 

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

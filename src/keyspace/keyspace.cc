@@ -1,6 +1,6 @@
-// Lookups and changes of single keys. Whole databases are in keyspace_whole.cc, and prefetches in
-// keyspace_prefetch.cc. What maps, compression, listeners and the log add is in keyspace_maps.cc,
-// keyspace_compression.cc, keyspace_listeners.cc and keyspace_places.cc.
+// Lookups and changes of single keys. Whole databases are in keyspace_databases.cc, and prefetches
+// in keyspace_prefetch.cc. What maps, compression, listeners and the log add is in
+// keyspace_maps.cc, keyspace_compression.cc, keyspace_listeners.cc and keyspace_locations.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>

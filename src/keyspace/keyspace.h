@@ -150,8 +150,8 @@ class Keyspace {
   // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
   // back; the monotonic clock never does (base/clock.h).
   int64_t now_ms() const { return now_ms_; }  // Unix
-  // Monotonic. Readers raise it to the second in which they use a key (reading.h), and set_time()
-  // does not take it back.
+  // Monotonic. Readers raise it to the second in which they use a key (read_context.h), and
+  // set_time() does not take it back.
   int64_t clock_ms() const {
     return std::max(clock_ms_, reader_clock_ms_.load(std::memory_order_relaxed));
   }
@@ -169,8 +169,8 @@ class Keyspace {
   // TYPE).
   // While changes are recorded, edit() also removes the members that have expired, all of them. So
   // a reader that ignores deadlines sees them go before the write, and repeats it on the same value
-  // (command/effects.h). That takes O(n) for n such members; without a recorder they stay for the
-  // wheel.
+  // (command_api/changes/effects.h). That takes O(n) for n such members; without a recorder they
+  // stay for the wheel.
   // A collection or an integer may be changed in place only after edit() or find_to_edit(), since
   // these tell the listeners that a change is coming.
   Found find(int db, const Key& key);
@@ -269,9 +269,10 @@ class Keyspace {
   // Table::visit_segment(), with the keys that have expired. SlicedWalk builds on it.
   Position visit_segment(int db, Position from, const std::function<void(Found)>& visit);
 
-  // -- the tables of a snapshot (persist/dump/moment.h). pin_tables() pins those of all databases.
-  // From then on they are found by the database that they were in, though swap() moves them and
-  // flush() takes their place. A pinned table that is flushed is freed after unpin_tables().
+  // -- the tables of a snapshot (persist/snapshot/shard_snapshot.h). pin_tables() pins those of all
+  // databases. From then on they are found by the database that they were in, though swap() moves
+  // them and flush() takes their place. A pinned table that is flushed is freed after
+  // unpin_tables().
   void pin_tables();
   void unpin_tables();
   KeyReader pinned_reader(int db_then) const;
@@ -323,7 +324,7 @@ class Keyspace {
   ColdValues& cold_values() const;
   const ColdCounts& cold_counts() const;
 
-  // -- places in the log (log_place.h). While they are kept, new entries have room for one, and
+  // -- places in the log (log_location.h). While they are kept, new entries have room for one, and
   // each change of a key marks its place as changed.
   void keep_places(bool keeps);
   bool has_places() const { return has_places_; }

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -12,7 +12,7 @@
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
-#include "memory/test_heap.h"
+#include "memory/testing/test_heap.h"
 
 namespace cobnut {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "memory/budget.h"
-#include "memory/test_heap.h"
+#include "memory/testing/test_heap.h"
 
 namespace cobnut {
 namespace {

@@ -26,7 +26,7 @@ class Counter {
   std::atomic<uint64_t> value_{0};
 };
 
-// What a loop has read in shards that it shared (keyspace/reading.h). A shard counts the other
+// What a loop has read in shards that it shared (keyspace/read_context.h). A shard counts the other
 // reads itself, so each figure is a sum over loops and shards.
 struct ReaderCounters {
   static constexpr size_t kMaps = 32;
@@ -40,7 +40,7 @@ struct ReaderCounters {
   };
 
   Counter hits, misses;
-  // The misses in the first shard of each half of the slots (process/set_dueling.h).
+  // The misses in the first shard of each half of the slots (server_state/set_dueling.h).
   std::array<Counter, 2> duel_misses;
   std::array<OfMap, kMaps> of_maps;  // by the number of the map
 };

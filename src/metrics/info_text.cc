@@ -7,7 +7,7 @@
 #include "base/modules.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "metrics/map_figures.h"
+#include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
 
 namespace cobnut {

@@ -1,5 +1,5 @@
 // The table of metrics: one row for each, from which INFO is made. Rows read MetricFacts, which
-// commands/server/metric_facts.cc fills each time, since this folder knows no server, shards or
+// commands/server/server_stats.cc fills each time, since this folder knows no server, shards or
 // clients. src/NEW_OPTION.md shows how to add a metric.
 //
 // There are no rows for features that do not exist, except where clients and tools expect the
@@ -15,9 +15,9 @@
 #include <variant>
 #include <vector>
 
-#include "metrics/index_facts.h"
-#include "metrics/map_facts.h"
-#include "metrics/tier_facts.h"
+#include "metrics/map_stats.h"
+#include "metrics/search_index_stats.h"
+#include "metrics/tier_stats.h"
 
 namespace cobnut {
 

@@ -9,7 +9,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/version.h"
-#include "metrics/map_figures.h"
+#include "metrics/map_metrics.h"
 #include "metrics/prometheus_names.h"
 
 namespace cobnut {

@@ -11,8 +11,8 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "loop/descriptor_budget.h"
-#include "loop/sockets.h"
+#include "io/descriptor_budget.h"
+#include "io/sockets.h"
 
 namespace cobnut {
 namespace {

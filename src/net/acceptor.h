@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "loop/stream.h"
+#include "io/stream.h"
 #include "net/loop_thread.h"
 
 namespace cobnut {

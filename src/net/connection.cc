@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "executor/admission/client_memory.h"
-#include "loop/tls.h"
+#include "io/tls.h"
 #include "net/loop_thread.h"
 
 namespace cobnut {

@@ -15,7 +15,7 @@
 #include <memory>
 
 #include "clients/session.h"
-#include "loop/stream.h"
+#include "io/stream.h"
 
 namespace cobnut {
 

@@ -1,7 +1,7 @@
 // One loop thread: its event loop, its inbox, its executor and its connections. Its timer drives
 // its BackgroundWork.
 //
-// A turn of the loop (loop/loop.h):
+// A turn of the loop (io/loop.h):
 //
 //   on_timer      background work; closes connections that are idle for too long
 //   before_poll   submits the reads of cold values, sets the alarm for clients that wait, and lets
@@ -26,11 +26,11 @@
 #include "base/thread.h"
 #include "executor/background/background_work.h"
 #include "executor/background/work_watch.h"
-#include "executor/cold/loop_reads.h"
 #include "executor/executor.h"
-#include "loop/loop.h"
-#include "loop/readable_watch.h"
-#include "loop/socket_watch.h"
+#include "executor/tier/loop_reads.h"
+#include "io/loop.h"
+#include "io/readable_watch.h"
+#include "io/socket_watch.h"
 #include "net/connection.h"
 #include "net/metadata_watch.h"
 

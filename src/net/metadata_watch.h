@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "persist/log/files/log_format.h"
+#include "persist/aof/files/log_format.h"
 
 namespace cobnut::data_log {
 

@@ -6,7 +6,7 @@
 //   E2  Readers come and go while all shards are held. So a reader gets every change from one
 //       moment on, and what is in memory at that moment is all that happened before.
 //   E3  It never waits for a reader. If one is too far behind, commands that write pause
-//       (clients/holds.h) until it has caught up.
+//       (clients/pauses.h) until it has caught up.
 //   E4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
 //       counts as a copy, because nothing has changed.
 //
@@ -16,11 +16,11 @@
 #include <cstdint>
 #include <string>
 
-#include "command/change_listeners.h"
-#include "command/effects.h"
-#include "command/record_content.h"
-#include "persist/log/writer/log_stream.h"
-#include "process/server.h"
+#include "command_api/changes/change_listeners.h"
+#include "command_api/changes/effects.h"
+#include "command_api/changes/record_content.h"
+#include "persist/aof/writer/log_stream.h"
+#include "server_state/server.h"
 
 namespace cobnut::data_log {
 

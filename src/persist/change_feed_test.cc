@@ -2,9 +2,9 @@
 
 #include <doctest/doctest.h>
 
-#include "executor/held_shards.h"
-#include "executor/testing.h"
-#include "persist/log/files/log_format.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/testing/test_executor.h"
+#include "persist/aof/files/log_format.h"
 
 namespace cobnut::data_log {
 namespace {

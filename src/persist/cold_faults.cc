@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/log.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/eviction/evictor.h"
 

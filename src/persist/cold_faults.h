@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "keyspace/values/entry.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "tier/stub.h"
 
 namespace cobnut {

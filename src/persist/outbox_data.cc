@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "executor/stores/outbox_records.h"
-#include "persist/log/files/log_format.h"
+#include "persist/aof/files/log_format.h"
 
 namespace cobnut {
 

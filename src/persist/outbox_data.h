@@ -2,7 +2,7 @@
 // executor/stores/outbox_records.h has the records.
 #pragma once
 
-#include "process/side_data.h"
+#include "server_state/side_data.h"
 
 namespace cobnut {
 

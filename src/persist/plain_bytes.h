@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "keyspace/cold/cold_counts.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

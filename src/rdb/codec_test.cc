@@ -14,8 +14,8 @@
 #include "memory/pages.h"
 #include "rdb/digest.h"
 #include "rdb/stream_codec.h"
-#include "rdb/test_packs.h"
-#include "rdb/test_streams.h"
+#include "rdb/testing/test_packs.h"
+#include "rdb/testing/test_streams.h"
 #include "types/stream/stream.h"
 
 namespace cobnut::rdb {

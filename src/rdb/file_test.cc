@@ -12,8 +12,8 @@
 #include "rdb/crc64.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
-#include "rdb/test_file.h"
-#include "rdb/test_packs.h"
+#include "rdb/testing/test_file.h"
+#include "rdb/testing/test_packs.h"
 
 namespace cobnut::rdb {
 namespace {

@@ -80,7 +80,8 @@ constexpr char kNoEvictFact[] = "cobnut-no-evict";
 // So does this one: its expiry is the TTL of a map. In a payload of MIGRATE, the same text follows
 // the value.
 constexpr std::string_view kMapTtlFact = "cobnut-map-ttl";
-// Facts with this prefix hold the kinds of process/side_data.h, except those that are named here.
+// Facts with this prefix hold the kinds of server_state/side_data.h, except those that are named
+// here.
 constexpr std::string_view kSideFactPrefix = "cobnut-";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
 // last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.

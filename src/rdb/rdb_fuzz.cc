@@ -10,9 +10,9 @@
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
 #include "rdb/digest.h"
-#include "rdb/test_file.h"
-#include "rdb/test_packs.h"
-#include "rdb/test_streams.h"
+#include "rdb/testing/test_file.h"
+#include "rdb/testing/test_packs.h"
+#include "rdb/testing/test_streams.h"
 
 using namespace cobnut;
 using namespace cobnut::rdb;

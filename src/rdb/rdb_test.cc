@@ -11,7 +11,7 @@
 #include "rdb/crc64.h"
 #include "rdb/elements.h"
 #include "rdb/reader.h"
-#include "rdb/test_packs.h"
+#include "rdb/testing/test_packs.h"
 #include "rdb/writer.h"
 
 namespace cobnut::rdb {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "clients/clients.h"
-#include "process/users.h"
+#include "server_state/users.h"
 
 namespace cobnut::replication {
 

@@ -9,7 +9,7 @@
 #include "base/numbers.h"
 #include "base/random.h"
 #include "config/option_table.h"
-#include "loop/sockets.h"
+#include "io/sockets.h"
 
 namespace cobnut::replication {
 namespace {
@@ -129,7 +129,8 @@ void Replicator::after_poll() {
   if (looks_in_each_turn()) look_at_copy();
 }
 
-// What a master's turn does for new changes, on the thread that has made them (short_way.h).
+// What a master's turn does for new changes, on the thread that has made them
+// (master/inline_sender.h).
 bool Replicator::borrowed_turn() {
   if (!sender_.is_traffic_light()) return false;
   const bool looks = looks_in_each_turn();

@@ -20,16 +20,16 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
-#include "command/record_content.h"
-#include "loop/loop.h"
-#include "process/replication.h"
-#include "process/server.h"
-#include "replication/change_sender.h"
-#include "replication/copy_keeper.h"
-#include "replication/handover.h"
-#include "replication/master_link.h"
-#include "replication/own_keys.h"
-#include "replication/short_way.h"
+#include "command_api/changes/record_content.h"
+#include "io/loop.h"
+#include "replication/backup_hooks.h"
+#include "replication/failover_state.h"
+#include "replication/master/change_sender.h"
+#include "replication/master/inline_sender.h"
+#include "replication/replica/local_expiry.h"
+#include "replication/replica/master_link.h"
+#include "server_state/replication.h"
+#include "server_state/server.h"
 
 namespace cobnut::replication {
 

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "base/log.h"
-#include "loop/socket_watch.h"
-#include "process/cluster.h"
+#include "io/socket_watch.h"
 #include "replication/replicator.h"
+#include "server_state/cluster.h"
 
 namespace cobnut::replication {
 

@@ -1,10 +1,11 @@
-// The history of a Replicator (history.h): its ids, and the bookmarks from which a start goes on.
+// The history of a Replicator (replication_ids.h): its ids, and the bookmarks from which a start
+// goes on.
 #include <algorithm>
 #include <future>
 #include <utility>
 
 #include "base/random.h"
-#include "executor/held_shards.h"
+#include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
 #include "replication/replicator.h"
 

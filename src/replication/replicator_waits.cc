@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "executor/held_shards.h"
 #include "executor/home_loop.h"
+#include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
 
 namespace cobnut::replication {

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "resp/long_word.h"
+#include "resp/big_arg.h"
 
 namespace cobnut {
 

@@ -20,7 +20,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "resp/long_word.h"
+#include "resp/big_arg.h"
 
 namespace cobnut {
 

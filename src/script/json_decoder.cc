@@ -5,8 +5,8 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "script/interrupt_check.h"
 #include "script/json_library.h"
-#include "script/pulse.h"
 
 namespace cobnut {
 namespace {

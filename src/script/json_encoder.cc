@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/numbers.h"
-#include "script/growing.h"
+#include "script/interrupt_check.h"
 #include "script/json_library.h"
-#include "script/pulse.h"
+#include "script/lua_buffer.h"
 
 namespace cobnut {
 namespace {

@@ -2,7 +2,7 @@
 // them as Redis writes them. They stay when a node leaves its group, as on Redis.
 #pragma once
 
-#include "process/side_data.h"
+#include "server_state/side_data.h"
 
 namespace cobnut {
 

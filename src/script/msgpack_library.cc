@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "script/growing.h"
+#include "script/interrupt_check.h"
 #include "script/libraries.h"
-#include "script/pulse.h"
+#include "script/lua_buffer.h"
 
 namespace cobnut {
 namespace {

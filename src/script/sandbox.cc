@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "script/interrupt_check.h"
 #include "script/libraries.h"
-#include "script/pulse.h"
 
 namespace cobnut {
 namespace {

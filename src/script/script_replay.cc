@@ -9,7 +9,7 @@
 #include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/replay.h"
 #include "resp/output.h"
 #include "resp/parser.h"

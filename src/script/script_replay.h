@@ -7,7 +7,7 @@
 // Owner: the thread that holds all shards.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -9,15 +9,15 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "executor/admission/eviction.h"
-#include "executor/admission/map_limits.h"
+#include "command_api/arguments.h"
 #include "executor/admission/request_keys.h"
-#include "executor/command_shards.h"
+#include "executor/eviction/eviction.h"
+#include "executor/eviction/map_limits.h"
 #include "executor/home_loop.h"
-#include "process/cluster_errors.h"
-#include "script/script_host.h"
+#include "executor/locks/command_locks.h"
+#include "script/command_host.h"
 #include "script/thread_cache.h"
+#include "server_state/cluster_errors.h"
 
 namespace cobnut {
 

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "command/command.h"
-#include "process/saver.h"
+#include "command_api/command.h"
 #include "script/function_store.h"
 #include "script/interpreter.h"
 #include "script/script_store.h"
+#include "server_state/saver.h"
 
 namespace cobnut {
 
@@ -117,7 +117,7 @@ void run_function(Context& cx, Args args, const Function& function);
 constexpr uint64_t kRunsScript =
     kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kRests;
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
-// The shards of KEYS. A script with the token enters others later (executor/command_shards.h).
+// The shards of KEYS. A script with the token enters others later (executor/locks/command_locks.h).
 void script_shards(const Server& server, Args args, ShardSet& wanted);
 // For commands that remove or replace scripts or libraries: all shards. So they have the first
 // (I20), and cannot run between two scripts of an EXEC (I36).

@@ -4,8 +4,8 @@
 #include <cctype>
 #include <cstring>
 
+#include "script/interrupt_check.h"
 #include "script/libraries.h"
-#include "script/pulse.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 // Functions of `table` that can take long. They do what those of Lua 5.1 do, step by step, but can
 // be interrupted.
+#include "script/interrupt_check.h"
 #include "script/libraries.h"
-#include "script/pulse.h"
 
 namespace cobnut {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "resp/reply_text.h"
 #include "search/index/stats.h"
-#include "search/schema/test_schema.h"
+#include "search/testing/test_schema.h"
 
 namespace cobnut::search {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "shard/shard_lock.h"
-#include "shard/test_loop.h"
+#include "shard/testing/test_loop.h"
 
 namespace cobnut {
 namespace {

@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/interleave.h"
 #include "shard/shard_lock.h"
-#include "shard/test_loop.h"
+#include "shard/testing/test_loop.h"
 #include "tests/support/linearizability.h"
 
 namespace cobnut {

@@ -11,7 +11,7 @@
 #include <map>
 #include <string>
 
-#include "shard/row.h"
+#include "shard/store_row.h"
 
 namespace cobnut {
 

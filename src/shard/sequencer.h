@@ -4,7 +4,7 @@
 // sequencer. So any two jobs stand in the same order in every queue that they share. Only commands
 // that found a busy shard come here, for 30 to 50 ns a shard.
 //
-// A script may enter any shard at any time (late_entry.h), and cannot be undone. So it needs the
+// A script may enter any shard at any time (late_lock.h), and cannot be undone. So it needs the
 // token:
 //
 //   - A script has the token alone. Its loop takes it before any shard.

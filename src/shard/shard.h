@@ -14,7 +14,7 @@
 #include "keyspace/keyspace.h"
 #include "keyspace/listeners/waits.h"
 #include "keyspace/listeners/watches.h"
-#include "keyspace/maps/map_sorter.h"
+#include "keyspace/maps/map_reassigner.h"
 #include "memory/budget.h"
 #include "shard/awaited_positions.h"
 #include "shard/fetches.h"

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/interleave.h"
-#include "base/news_flag.h"
+#include "base/work_flag.h"
 
 namespace cobnut {
 namespace {

@@ -22,7 +22,7 @@
 // no work is missed between the last look and the leaving.
 //
 // Several shards: a thread enters one after another. It may wait briefly for a busy one
-// (ordered_entry.h). If that stays busy, the thread leaves those that it has, and submit() puts the
+// (ordered_lock.h). If that stays busy, the thread leaves those that it has, and submit() puts the
 // job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at
 // the head of its queue. The loop that grants the last shard of a job runs the job from its own run
 // queue.
@@ -45,7 +45,7 @@
 #include "base/assert.h"
 #include "base/interleave.h"
 #include "base/mpsc.h"
-#include "shard/port.h"
+#include "shard/mailbox.h"
 
 namespace cobnut {
 

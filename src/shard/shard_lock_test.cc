@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "shard/test_loop.h"
+#include "shard/testing/test_loop.h"
 
 namespace cobnut {
 namespace {

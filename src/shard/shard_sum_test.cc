@@ -7,7 +7,7 @@
 
 #include "memory/large.h"
 #include "memory/pages.h"
-#include "shard/test_loop.h"
+#include "shard/testing/test_loop.h"
 
 namespace cobnut {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "shard/port.h"
+#include "shard/mailbox.h"
 
 namespace cobnut {
 

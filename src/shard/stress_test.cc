@@ -19,11 +19,11 @@
 
 #include "base/assert.h"
 #include "base/interleave.h"
-#include "shard/late_entry.h"
-#include "shard/ordered_entry.h"
+#include "shard/late_lock.h"
+#include "shard/ordered_lock.h"
 #include "shard/sequencer.h"
 #include "shard/shard_lock.h"
-#include "shard/test_loop.h"
+#include "shard/testing/test_loop.h"
 
 namespace cobnut {
 

@@ -1,8 +1,8 @@
 #include "store/fill_room.h"
 
-#include "executor/admission/demotion_round.h"
-#include "executor/admission/eviction_round.h"
-#include "executor/admission/map_round.h"
+#include "executor/eviction/demotion_round.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/eviction/map_eviction_round.h"
 #include "tier/tier.h"
 
 namespace cobnut::store {

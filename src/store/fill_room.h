@@ -3,7 +3,7 @@
 // Owner: a loop that holds all shards.
 #pragma once
 
-#include "process/server.h"
+#include "server_state/server.h"
 #include "tier/state.h"
 
 namespace cobnut::store {

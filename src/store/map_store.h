@@ -2,7 +2,7 @@
 #pragma once
 
 #include "config/map_definition.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "store/tenure.h"
 
 namespace cobnut::store {

@@ -7,10 +7,10 @@
 #include <cstdint>
 
 #include "base/mutex.h"
-#include "executor/held_shards.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
 #include "executor/stores/loaded_rows.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "store/store_health.h"
 #include "store/store_link.h"
 #include "store/table_columns.h"

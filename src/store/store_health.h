@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "metrics/store_facts.h"
+#include "metrics/store_stats.h"
 
 namespace cobnut::store {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "process/stores.h"
+#include "server_state/stores.h"
 #include "store/retry_rules.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "store/delete_cascade.h"
 #include "store/delete_order.h"
-#include "store/delete_reach.h"
 #include "store/retry_rules.h"
 #include "store/store_context.h"
 #include "store/sweep.h"

@@ -17,9 +17,9 @@
 
 #include "base/clock.h"
 #include "executor/stores/outbox_records.h"
-#include "executor/stores/test_stores.h"
-#include "executor/testing.h"
-#include "persist/log/files/test_log.h"
+#include "executor/testing/test_executor.h"
+#include "executor/testing/test_stores.h"
+#include "persist/testing/test_log.h"
 #include "store/store_loader.h"
 
 namespace cobnut::store {

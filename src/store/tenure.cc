@@ -16,7 +16,7 @@
 #include "base/numbers.h"
 #include "base/sha1.h"
 #include "config/config_file.h"
-#include "persist/log/files/log_files.h"
+#include "persist/aof/files/log_files.h"
 
 namespace cobnut::store {
 namespace {

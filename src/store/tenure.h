@@ -15,7 +15,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut::store {
 

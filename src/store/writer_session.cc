@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/table_catalog.h"
-#include "process/cluster.h"
+#include "server_state/cluster.h"
 
 namespace cobnut::store {
 namespace {

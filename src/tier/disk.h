@@ -1,5 +1,5 @@
-// What the tier needs of a disk. direct_file.cc is the real one, and test_disk.h a fake that
-// delays, reorders and fails.
+// What the tier needs of a disk. direct_file.cc is the real one, and testing/test_disk.h a fake
+// that delays, reorders and fails.
 #pragma once
 
 #include <cstddef>

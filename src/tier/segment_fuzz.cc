@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "tier/geometry.h"
-#include "tier/record.h"
+#include "tier/value_record.h"
 
 namespace cobnut::tier {
 namespace {

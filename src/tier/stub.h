@@ -12,7 +12,7 @@
 namespace cobnut::tier {
 
 constexpr size_t kRecordAlignment = 16;   // bytes; the unit of an address in a packed stub
-constexpr size_t kRecordHeaderBytes = 6;  // record.h
+constexpr size_t kRecordHeaderBytes = 6;  // value_record.h
 constexpr uint64_t kFileBytesMax = uint64_t{kRecordAlignment} << 40;  // 16 TiB
 
 constexpr uint64_t round_up_to(uint64_t unit, uint64_t bytes) {  // `unit` is a power of two

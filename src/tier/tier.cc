@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "tier/record.h"
+#include "tier/value_record.h"
 
 namespace cobnut::tier {
 

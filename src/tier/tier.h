@@ -13,11 +13,11 @@
 
 #include "base/mutex.h"
 #include "base/result.h"
-#include "tier/load.h"
+#include "tier/disk_reader.h"
 #include "tier/read_errors.h"
-#include "tier/reader.h"
+#include "tier/segment_writer.h"
 #include "tier/state.h"
-#include "tier/writer.h"
+#include "tier/value_load.h"
 
 namespace cobnut::tier {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <thread>
 
-#include "tier/record.h"
-#include "tier/test_disk.h"
+#include "tier/testing/test_disk.h"
+#include "tier/value_record.h"
 
 namespace cobnut::tier {
 namespace {

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from .client import Client
 from .server import Server
 
-FILE_HEADER = struct.Struct("<20xI104x")  # `from` of src/persist/log/files/log_format.h
+FILE_HEADER = struct.Struct("<20xI104x")  # `from` of src/persist/aof/files/log_format.h
 DEBUG = ["--enable-debug-command", "yes"]
 SEEN = "generational compactions"
 REPLY_SECONDS = 0.2  # a server that takes longer may be paused, and gets its turn again

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/quoting.h"
-#include "command/record_content.h"
-#include "persist/log/files/test_log.h"
-#include "persist/log/reader/log_reader.h"
+#include "command_api/changes/record_content.h"
+#include "persist/aof/reader/log_reader.h"
+#include "persist/testing/test_log.h"
 #include "tests/support/folder.h"
 #include "tests/support/server_process.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "persist/log/files/test_log.h"
+#include "persist/testing/test_log.h"
 #include "tests/support/folder.h"
 #include "tests/support/server_process.h"
 

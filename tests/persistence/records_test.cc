@@ -4,9 +4,9 @@
 #include <doctest/doctest.h>
 
 #include "base/clock.h"
-#include "command/record_content.h"
-#include "commands/test_effects.h"
-#include "commands/test_requests.h"
+#include "command_api/changes/record_content.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_requests.h"
 #include "rdb/writer.h"
 #include "tests/support/server_process.h"
 

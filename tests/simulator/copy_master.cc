@@ -77,7 +77,7 @@ void SimulatedCopy::change_records(const std::function<void(SimulatedRecords&)>&
   run_.all_need = log_.size();
 }
 
-// As cluster/migrate/slot_control.h does. The keys of a slot that was migrating stay.
+// As cluster/key_migration/slot_control.h does. The keys of a slot that was migrating stay.
 void SimulatedCopy::change_slots(std::span<const action::SetSlot> changes) {
   Machine::Process& process = self().process;
   SlotSet dropped;

@@ -1,5 +1,5 @@
 // A simulated copy as a replica.
-#include "replication/master_identity.h"
+#include "replication/replica/master_identity.h"
 #include "tests/simulator/network.h"
 
 namespace cobnut::cluster {

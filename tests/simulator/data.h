@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster/backups/rule.h"
-#include "cluster/moves/move_record.h"
 #include "cluster/ownership/slot_record.h"
+#include "cluster/slot_migration/migration_record.h"
 
 namespace cobnut::cluster {
 

@@ -20,7 +20,7 @@
 
 #include "cluster/bus_state.h"
 #include "tests/simulator/copy.h"
-#include "tests/simulator/mover.h"
+#include "tests/simulator/migrator.h"
 #include "tests/simulator/writer.h"
 
 namespace cobnut::cluster {

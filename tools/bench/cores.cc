@@ -37,19 +37,19 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
-#include "command/table.h"
+#include "command_api/table.h"
 #include "commands/families.h"
 #include "config/flags.h"
 #include "cores_loop.h"
-#include "executor/held_shards.h"
+#include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
+#include "main/run_server.h"
+#include "persist/aof/aof_manager.h"
 #include "persist/change_feed.h"
-#include "persist/dump/dump_saver.h"
-#include "persist/log/log_keeper.h"
-#include "process/user_sources.h"
+#include "persist/snapshot/dump_saver.h"
 #include "resp/request_encoder.h"
 #include "script/script_running.h"
-#include "server/server.h"
+#include "server_state/user_sources.h"
 
 namespace cobnut::bench {
 namespace {
@@ -148,7 +148,7 @@ std::vector<uint32_t> draw_keys(Bytes choice, size_t keys) {
 
 // ---- the server
 
-// What src/server/server.cc builds, without listeners and without replication.
+// What src/main/run_server.cc builds, without listeners and without replication.
 class Process {
  public:
   Process(const Options& options, acl::UserList users)

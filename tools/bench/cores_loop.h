@@ -18,7 +18,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "executor/executor.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut::bench {
 

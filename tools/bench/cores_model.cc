@@ -13,9 +13,9 @@
 // whose shard is busy. An empty batch waits for its shards in ascending order.
 //
 // It knows neither memory bandwidth, nor the locks of the kernel, nor a thread that loses its core.
-// It also has no queues: its loops wait for as long as it takes. It prints the commands of a second,
-// and the percentage of them that a server would have queued. The more those are, the less the rate
-// can be trusted.
+// It also has no queues: its loops wait for as long as it takes. It prints the commands of a
+// second, and the percentage of them that a server would have queued. The more those are, the less
+// the rate can be trusted.
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
@@ -34,7 +34,7 @@ namespace {
 constexpr int kClients = 50, kDepth = 16;
 constexpr int kCountedTurns = 128;  // of all loops together, at least
 
-// These are the server's: see executor.h, executor_gather.cc and ordered_entry.h.
+// These are the server's: see executor.h, executor_gather.cc and ordered_lock.h.
 constexpr int kBatchCommands = 32, kBatchKeys = 128, kBusyMax = 4;  // each ends a batch
 constexpr int kWrittenKeyWeight = 5, kFirstPassesMax = 2;
 constexpr int kPatienceNs = 80'000, kPollNs = 300;

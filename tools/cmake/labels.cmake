@@ -23,7 +23,7 @@ list(FILTER fuzz_smokes INCLUDE REGEX "_fuzz$")
 set(many_threads atomicity_test log_snapshot_test blocking_test ending_test starvation_test linearizable_test master_stream_test
     observe_test pubsub_test own_master_test script_shards_test script_test tracking_test transaction_test waiting_test)
 cobnut_label(quick_tsan base shard shard_yield tier ${many_threads})
-cobnut_label(quick_asan ${fuzz_smokes} access base compression memory rdb resp search tier types_bitmap types_bloom types_hash
+cobnut_label(quick_asan ${fuzz_smokes} acl base compression memory rdb resp search tier types_bitmap types_bloom types_hash
              types_hyperloglog types_json types_list types_listpack types_set types_stream types_string ${many_threads}
              configuration_test aof_import_test kept_logs_test lifecycle_test log_disk_test long_words_test protocol_test
              random_bytes_test records_test resp3_test security_test)

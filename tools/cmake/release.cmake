@@ -7,34 +7,36 @@
 # A file is hot unless its path in src/ begins with one of these patterns. COLD is tried first. Each kind compiles the
 # headers and templates of a folder again, so it does not pay to split a folder for a few small files.
 set(COLD
-    "access/(absent_commands|denial_log|user_list)"
+    "acl/(absent_commands|denial_log|user_list)"
     "commands/client/acl_"
     "commands/map/(map|store)_commands"
     "commands/search/search_(config|index)_"
     "commands/server/(command_(docs|log|reference)|debug_|hotkeys_|latency_|memory_|save_|small_)"
-    "config/(.*_(rows|checks|lines|doubts)|config_file|flags|lookalikes|manual|map_|re|seeds|toml)"
+    "config/(.*_(rows|checks|lines|warning)|config_(file|loader)|flags|lookalikes|manual|map_|re|seeds|toml)"
     "http/"
-    "net/(metadata_watch|tls_keeper)"
-    "persist/log/(files/log_(backup|inventory|newest)|reader/log_report|replay/(log_reload|log_start|redis_files))"
-    "process/(lifecycle|user_sources)"
+    "net/(metadata_watch|tls_reloader)"
+    "persist/aof/(files/log_(backup|inventory|newest)|reader/log_report|replay/(log_reload|log_start|redis_files))"
+    "server_state/(lifecycle|user_sources)"
     "script/(library_data|script_replay)"
     "search/(info|schema/c)"
-    "server/")
+    "main/")
 set(WARM
     "clients/client_line"
     "cluster/"
-    "command/(introspection|syntax)"
+    "command_api/(introspection|syntax)"
     "commands/(client/(client|monitor)_|cluster/|families|key/migrate_|stream/stream_info_)"
     "commands/server/(command|replication|server)_"
-    "compression/learner"
+    "compression/trainer"
     "config/"
-    "loop/(connect|descriptor_budget|sockets)"
-    "metrics/(latency_monitor|map_figures|metric_table|prometheus|replication_metrics|tier_metrics)"
-    "persist/dump/(aof_|dump_saver|staged_dump)"
-    "persist/log/collector/(file_choice|kept_files|log_collector|log_cycle|log_verify|unlogged_maps)"
-    "persist/log/(files/(log_files|off_mark)|log_keeper|writer/log_writer_)"
-    "process/(cluster_cursor|compression|group_records|maps|side_data|slot_migrations|stores|users)"
-    "replication/(block_file|connecting|handover|incoming_snapshot|listed_peer|master_link|replica|snapshot_loader)"
+    "io/(connect|descriptor_budget|sockets)"
+    "metrics/(latency_monitor|map_metrics|metric_table|prometheus|replication_metrics|tier_metrics)"
+    "peer/connecting"
+    "persist/snapshot/(aof_|dump_saver|staged_dump)"
+    "persist/aof/compactor/(compactor|file_choice|kept_files|log_verify|unlogged_maps)"
+    "persist/aof/(files/(log_files|off_mark)|aof_manager|writer/log_writer_)"
+    "server_state/(cluster_cursor|compression|group_records|maps|side_data|slot_migrations|stores|users)"
+    "replication/(failover_state|listed_peer|master/(block_file|replica)|replicator)"
+    "replication/replica/(incoming_snapshot|master_link|snapshot_loader)"
     "store/")
 
 set(hot_files ${DATA_FILES} ${SERVER_FILES})
@@ -66,4 +68,4 @@ endfunction()
 
 set(RELEASE_SERVER hot_base hot warm cold console_files server_libraries)
 cobnut_link_release(cobnut ${RELEASE_SERVER})
-cobnut_link_release(cobnut-store hot_base store_program)
+cobnut_link_release(cobnut-store hot_base store_drivers)

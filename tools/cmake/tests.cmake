@@ -43,7 +43,7 @@ target_link_libraries(_test_headers PRIVATE doctest_main)
 add_library(linearizability STATIC tests/support/linearizability.cc)
 target_compile_options(linearizability PRIVATE $<$<CONFIG:Release>:-O3>)  # it searches long histories
 
-add_library(commands_testing STATIC src/commands/testing.cc)  # a server without sockets
+add_library(commands_testing STATIC src/commands/testing/test_server.cc)  # a server without sockets
 target_link_libraries(commands_testing PUBLIC server)
 
 # ---- Unit tests and fuzz targets
@@ -57,7 +57,7 @@ function(cobnut_unit_test name)
   add_dependencies(unit_tests ${name}_test)
 
   if(name STREQUAL "commands")  # nearly all of its files include testing.h
-    target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} <commands/testing.h>)
+    target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} <commands/testing/test_server.h>)
   elseif(NOT name STREQUAL "world")  # that has other flags
     target_precompile_headers(${name}_test REUSE_FROM _test_headers)
   endif()
@@ -71,7 +71,7 @@ function(cobnut_unit_test name)
     add_test(NAME ${name} COMMAND ${name}_test)
   endif()
   set_tests_properties(${runs} PROPERTIES TIMEOUT 600)
-  if(name MATCHES "^(base|loop|shard|shard_yield|clients|process|executor|persist|replication|store|commands|net|server)$")
+  if(name MATCHES "^(base|io|shard|shard_yield|clients|server_state|executor|persist|replication|store|commands|net|main)$")
     add_dependencies(shared_tests ${name}_test)
     set_tests_properties(${runs} PROPERTIES LABELS shared)
   endif()
@@ -123,7 +123,7 @@ endfunction()
 cobnut_folder_tests(FOLDERS ${BASE_FOLDERS} DEPS base)
 cobnut_folder_tests(FOLDERS ${DATA_FOLDERS} DEPS data)
 cobnut_folder_tests(FOLDERS ${SERVER_FOLDERS} DEPS server)
-cobnut_folder_tests(FOLDERS store_program DEPS store_program base)
+cobnut_folder_tests(FOLDERS store_drivers DEPS store_drivers base)
 cobnut_unit_test(linearizability SOURCES tests/support/linearizability_test.cc DEPS linearizability)
 
 if(TARGET lua_cjson)  # which our cjson is compared with
@@ -146,8 +146,8 @@ target_compile_definitions(shard_yield_test PRIVATE COBNUT_YIELD_HOOK)
 
 # The simulator of the whole cluster once more, with 64 slots: see tests/simulator/README.md.
 cobnut_product_files(world_sources cluster)
-list(FILTER world_sources EXCLUDE REGEX "/(migrate|runtime)/|(_keys|/mover|/server_host|/socket_link)\\.cc$")
-list(FILTER simulator INCLUDE REGEX "/(network.*|copy.*|mover|database|writer|clients|world.*)\\.cc$")
+list(FILTER world_sources EXCLUDE REGEX "/(key_migration|runtime)/|(_keys|/slot_migrator|/server_host|/socket_link)\\.cc$")
+list(FILTER simulator INCLUDE REGEX "/(network.*|copy.*|migrator|database|writer|clients|world.*)\\.cc$")
 cobnut_unit_test(world SOURCES ${world_sources} ${simulator} DEPS base)
 target_compile_definitions(world_test PRIVATE COBNUT_SLOTS=64)
 target_compile_options(world_test PRIVATE -O2)
@@ -165,7 +165,7 @@ endforeach()
 target_compile_options(disk_faults PRIVATE -U_FORTIFY_SOURCE)  # with it, <fcntl.h> would define open()
 
 # The server with DEBUG_ASSERT, for a run of any suite by hand. It is much faster than one under a sanitizer.
-add_executable(cobnut-checked EXCLUDE_FROM_ALL src/server/main.cc)
+add_executable(cobnut-checked EXCLUDE_FROM_ALL src/main/main.cc)
 target_link_libraries(cobnut-checked PRIVATE server)
 
 # The server with a fourth kind of side data, for the suite `compaction`.

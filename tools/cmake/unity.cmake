@@ -18,7 +18,7 @@ endfunction()
 # cobnut_product_files(VARIABLE folders...): the same for the sources that are neither tests nor a main().
 function(cobnut_product_files variable)
   cobnut_files(files *.cc ${ARGN})
-  list(FILTER files EXCLUDE REGEX "(_test|_fuzz|/main|/testing)\\.cc$")
+  list(FILTER files EXCLUDE REGEX "(_test|_fuzz|/main|/testing/.*)\\.cc$")
   set(${variable} ${files} PARENT_SCOPE)
 endfunction()
 

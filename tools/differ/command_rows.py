@@ -1,4 +1,4 @@
-"""Prints what redis-server tells of commands as rows of our command table (src/command/command.h).
+"""Prints what redis-server tells of commands as rows of our command table (src/command_api/command.h).
 
 usage: python3 -m tools.differ.command_rows NAME...        e.g. hset "client|kill" xgroup
 
@@ -27,9 +27,9 @@ FLAGS = {
     "allow_busy": "kAllowBusy",
     "touches_arbitrary_keys": "kTouchesArbitraryKeys",
 }
-# Categories that follow from the flags (command/introspection.cc).
+# Categories that follow from the flags (command_api/introspection.cc).
 IMPLIED = {"write", "read", "admin", "dangerous", "pubsub", "fast", "slow", "blocking"}
-# As command/syntax.cc guesses them.
+# As command_api/syntax.cc guesses them.
 TYPES = {
     "key": "key",
     "pattern": "pattern",

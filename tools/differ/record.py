@@ -1,4 +1,4 @@
-"""Records what redis-server answers, as the steps of an in-process test (src/commands/testing.h).
+"""Records what redis-server answers, as the steps of an in-process test (src/commands/testing/test_server.h).
 
 usage: python3 -m tools.differ.record [--resp 3] < lines > steps
 

@@ -38,7 +38,7 @@ def units_of(folder: str) -> dict[str, list[str]]:
     """For each unit of the folder, the other units of the folder that it includes."""
     graph: dict[str, list[str]] = {}
     for path in files.ours(folder + "*.h", folder + "*.cc"):
-        if not re.search(r"_test\.cc$|/testing\.h$", path):
+        if not re.search(r"_test\.cc$|/testing/", path):
             unit = unit_of(path)
             used = {unit_of(header) for header in headers_of(path) if header.startswith(folder)}
             graph.setdefault(unit, []).extend(sorted(used - {unit}))

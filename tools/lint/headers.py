@@ -25,8 +25,8 @@ FLAGS += [flag.replace("-I", "-isystem", 1) for flag in  # the libraries that ou
           subprocess.check_output("pkg-config --cflags-only-I lua5.1 libpq libmariadb".split(), text=True).split()]
 # The largest come first.
 SHARED = [frozenset(names.split()) for names in (
-    "process/server.h shard/port.h",
-    "command/command.h",
+    "server_state/server.h shard/mailbox.h",
+    "command_api/command.h",
     "cluster/state/context.h",
     "cluster/bus_step.h",
     "keyspace/keyspace.h",

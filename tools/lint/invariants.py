@@ -16,8 +16,8 @@ import files
 from layers import LAYERS
 
 RULES = "src/README.md"
-RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_program/follow/README.md",
-              "src/indexing/README.md", "src/tier/README.md")
+RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_drivers/follow/README.md",
+              "src/search_service/README.md", "src/tier/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
 # Whose letter no rule has, a word such as L1 is a citation only where it stands in parentheses.
 IN_PARENTHESES = re.compile(r"\(([A-Z]\d{1,2})\)")

@@ -12,31 +12,31 @@ import files
 LAYERS = [
     ["base"],
     ["memory"],
-    ["loop", "resp", "config", "metrics", "access", "compression", "tier"],
-    ["keyspace", "store_program"],
+    ["io", "resp", "config", "metrics", "acl", "compression", "tier"],
+    ["keyspace", "store_drivers"],
     ["types"],
     ["rdb", "search"],
     ["shard"],
-    ["command"],
+    ["command_api", "peer"],
     ["clients"],
-    ["process"],
+    ["server_state"],
     ["executor"],
     ["persist"],
     ["replication"],
     ["cluster", "store"],
-    ["script", "indexing"],
+    ["script", "search_service"],
     ["commands"],
     ["net", "http"],
-    ["server"],
+    ["main"],
 ]
 LEVEL = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
 
 # header, where it may be included (both regular expressions), and why not elsewhere
-TESTS = r"src/.*_(test|fuzz)\.cc|src/.*/(testing|test_\w+)\.(h|cc)|tests/.*"
+TESTS = r"src/.*_(test|fuzz)\.cc|src/.*/testing/.*|tests/.*"
 LIBRARIES = [
-    (r"uv\.h|uv/.*", r"src/loop/.*", "only src/loop wraps libuv"),
-    (r"openssl/.*", r"src/loop/tls\.cc", "only src/loop/tls.cc knows OpenSSL"),
-    (r"backtrace\.h", r"src/server/stack_trace\.cc", "only server/stack_trace.cc knows libbacktrace"),
+    (r"uv\.h|uv/.*", r"src/io/.*", "only src/io wraps libuv"),
+    (r"openssl/.*", r"src/io/tls\.cc", "only src/io/tls.cc knows OpenSSL"),
+    (r"backtrace\.h", r"src/main/stack_trace\.cc", "only main/stack_trace.cc knows libbacktrace"),
     (r"microhttpd\.h", r"src/http/http_port\.cc", "only http/http_port.cc knows libmicrohttpd"),
     (r"hiredis/.*|hiredis\.h", r"tests/.*", "hiredis is for tests only"),
     (r"jemalloc/.*", r"src/memory/.*", "only src/memory knows jemalloc"),
@@ -50,9 +50,9 @@ LIBRARIES = [
      "only search/text and the classes of patterns know Unicode's tables"),
     (r"boost/.*", r"src/base/fiber\.cc", "only base/fiber.cc switches stacks"),
     (r"lua\.hpp", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
-    (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_program/.*",
+    (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_drivers/.*",
      "the server links no driver of a store"),
-    (r"store_program/.*", r"src/store_program/.*", "cobnut-store is a program of its own"),
+    (r"store_drivers/.*", r"src/store_drivers/.*", "cobnut-store is a program of its own"),
     (r"doctest/.*|doctest\.h", TESTS, "doctest is for tests only"),
     (r"toml\+\+/.*|toml\.hpp", r"src/.*", "toml++ is for one file of src"),
 ]

@@ -8,7 +8,7 @@
 
 #include <optional>
 
-#include "cluster/backups/lead.h"
+#include "cluster/backups/leader.h"
 #include "cluster/state/election.h"
 
 namespace cobnut::cluster {

@@ -5,8 +5,8 @@
 #include <deque>
 #include <map>
 
+#include "cluster/backups/backup_message.h"
 #include "cluster/backups/gate.h"
-#include "cluster/backups/note.h"
 #include "cluster/state/node.h"
 
 namespace cobnut::cluster {

@@ -1,6 +1,6 @@
 #include "cluster/backups/group.h"
 
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -2,7 +2,7 @@
 // it tells its group. The bus thread.
 #pragma once
 
-#include "cluster/backups/lead.h"
+#include "cluster/backups/leader.h"
 
 namespace cobnut::cluster {
 

@@ -1,7 +1,7 @@
 // A roster is refused, or it is the same after it was written and read again.
 
 #include "cluster/backups/roster.h"
-#include "cluster/test_fuzzing.h"
+#include "cluster/testing/test_fuzzing.h"
 
 namespace cobnut::cluster {
 namespace {

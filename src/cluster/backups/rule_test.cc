@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "cluster/backups/test_ids.h"
+#include "cluster/testing/test_ids.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -1,7 +1,7 @@
 #include "cluster/ownership/inquiries.h"
 
 #include "cluster/ownership/slot_changes.h"
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 #include "cluster/state/slot_owners.h"
 
 namespace cobnut::cluster {

@@ -1,5 +1,6 @@
-// What a group's data say about slots. It is the group record "slots" (process/group_records.h),
-// so a new or restarted master has it. README.md has the rules that rest on it. Plain data.
+// What a group's data say about slots. It is the group record "slots"
+// (server_state/group_records.h), so a new or restarted master has it. README.md has the rules that
+// rest on it. Plain data.
 //
 // Its text is "group term gained-ms", then a word for each set that is not empty:
 //

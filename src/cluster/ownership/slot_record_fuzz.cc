@@ -1,7 +1,7 @@
 // A slot record or an inquiry is refused, or it is the same after it was written and read again.
 #include "cluster/ownership/inquiry.h"
 #include "cluster/ownership/slot_record.h"
-#include "cluster/test_fuzzing.h"
+#include "cluster/testing/test_fuzzing.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "loop/sockets.h"
-#include "loop/tls.h"
+#include "io/sockets.h"
+#include "io/tls.h"
 
 namespace cobnut::cluster {
 namespace {

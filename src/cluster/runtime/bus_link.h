@@ -11,7 +11,7 @@
 #include <string>
 
 #include "cluster/bus_step.h"
-#include "loop/stream.h"
+#include "io/stream.h"
 
 namespace cobnut::cluster {
 

@@ -1,6 +1,6 @@
 #include "cluster/runtime/bus_link.h"
 
-#include "replication/test_loop.h"
+#include "replication/testing/test_loop.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/log.h"
-#include "loop/connect.h"
-#include "loop/descriptor_budget.h"
-#include "loop/sockets.h"
-#include "loop/tls.h"
+#include "io/connect.h"
+#include "io/descriptor_budget.h"
+#include "io/sockets.h"
+#include "io/tls.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -19,7 +19,7 @@ constexpr int64_t kWarningPeriodMs = 60'000;
 constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
 constexpr int64_t kLookupConnectMs = 5000;
 
-// So few that they leave descriptors to nodes and clients (server/descriptors.h).
+// So few that they leave descriptors to nodes and clients (main/descriptors.h).
 size_t silent_links_max() { return std::min(descriptor_limit() / 16, BusSockets::kLinksMax / 4); }
 
 // "::1" of "[::1]:7001". Empty: the peer has gone already.

@@ -14,8 +14,8 @@
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/shared_state.h"
-#include "loop/tls_in_force.h"
-#include "replication/connecting.h"
+#include "io/current_tls.h"
+#include "peer/connecting.h"
 
 namespace cobnut::cluster {
 

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "cluster/migrate/slot_control.h"
-#include "executor/held_shards.h"
+#include "cluster/key_migration/slot_control.h"
+#include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {

@@ -10,13 +10,13 @@
 #include <memory>
 
 #include "base/thread.h"
-#include "cluster/moves/mover.h"
 #include "cluster/runtime/bus_sockets.h"
 #include "cluster/runtime/local_copy.h"
 #include "cluster/runtime/local_node.h"
 #include "cluster/runtime/name_lookups.h"
 #include "cluster/runtime/nodes_file.h"
-#include "shard/port.h"
+#include "cluster/slot_migration/slot_migrator.h"
+#include "shard/mailbox.h"
 
 namespace cobnut::replication {
 class Replicator;

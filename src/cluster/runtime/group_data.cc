@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "command/effects.h"
-#include "executor/held_shards.h"
+#include "command_api/changes/effects.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/replay.h"
 
 namespace cobnut::cluster {

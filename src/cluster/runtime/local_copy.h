@@ -14,8 +14,8 @@
 
 #include "base/mutex.h"
 #include "cluster/bus_step.h"
-#include "process/backup_state.h"
-#include "replication/copy_keeper.h"
+#include "replication/backup_hooks.h"
+#include "server_state/backup_state.h"
 
 namespace cobnut {
 class Effects;

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "cluster/migrate/slot_control.h"
-#include "cluster/moves/move_record.h"
+#include "cluster/key_migration/slot_control.h"
 #include "cluster/runtime/group_data.h"
-#include "process/server.h"
+#include "cluster/slot_migration/migration_record.h"
+#include "server_state/server.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -4,7 +4,7 @@
 #include <atomic>
 
 #include "base/thread.h"
-#include "loop/connect.h"
+#include "io/connect.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "cluster/nodes_text.h"
 #include "config/config_file.h"
-#include "persist/log/files/log_files.h"
+#include "persist/aof/files/log_files.h"
 
 namespace cobnut::cluster {
 namespace {

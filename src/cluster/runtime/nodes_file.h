@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "process/cluster_view.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut::cluster {
 

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "base/test_system_root.h"
+#include "base/testing/test_system_root.h"
 #include "cluster/bus_state.h"
 
 namespace cobnut::cluster {

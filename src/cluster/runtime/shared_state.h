@@ -15,7 +15,7 @@
 
 #include "base/mutex.h"
 #include "cluster/bus_state.h"
-#include "process/cluster.h"
+#include "server_state/cluster.h"
 
 namespace cobnut::cluster {
 

@@ -2,8 +2,8 @@
 
 #include "base/numbers.h"
 #include "cluster/backups/witnessing.h"
-#include "cluster/state/outbox.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/sending.h"
 #include "cluster/state/slot_owners.h"
 
 namespace cobnut::cluster {

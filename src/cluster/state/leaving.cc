@@ -5,8 +5,8 @@
 #include "cluster/state/groups.h"
 #include "cluster/state/handover.h"
 #include "cluster/state/membership.h"
-#include "cluster/state/outbox.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -1,6 +1,6 @@
 #include "cluster/state/links.h"
 
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -1,6 +1,6 @@
 #include "cluster/state/manual_failover.h"
 
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 #include "cluster/state/serving.h"
 
 namespace cobnut::cluster {

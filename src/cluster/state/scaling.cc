@@ -1,7 +1,7 @@
 #include "cluster/state/scaling.h"
 
 #include "cluster/backups/group.h"
-#include "cluster/state/standing.h"
+#include "cluster/state/readiness.h"
 #include "cluster/state/zones.h"
 
 namespace cobnut::cluster {

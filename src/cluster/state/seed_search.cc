@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "cluster/state/membership.h"
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -3,7 +3,7 @@
 #include <functional>
 
 #include "cluster/backups/group.h"
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "cluster/backups/group.h"
 #include "cluster/ownership/slot_changes.h"
-#include "cluster/state/outbox.h"
 #include "cluster/state/roles.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

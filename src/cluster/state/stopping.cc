@@ -1,7 +1,7 @@
 #include "cluster/state/stopping.h"
 
 #include "cluster/backups/group.h"
-#include "cluster/state/outbox.h"
+#include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {

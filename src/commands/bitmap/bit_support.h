@@ -5,9 +5,9 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 #include "commands/map_room.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -1,7 +1,7 @@
 // BITFIELD: integers of 1 to 64 bits at any bit of a string. Redis 7.0.15's replies and texts.
 #include <algorithm>
 
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/bitmap/bit_support.h"
 #include "types/bitmap/bits.h"
 

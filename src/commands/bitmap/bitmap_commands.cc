@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/bitmap/bit_support.h"
 #include "types/bitmap/bits.h"
 

@@ -2,7 +2,7 @@
 // as 8.2 does.
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 

@@ -2,7 +2,7 @@
 // strings have: integers, short and long ones.
 #include <bit>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

@@ -5,13 +5,13 @@
 #include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/bloom/bloom_support.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/bloom/chunks.h"
 
 namespace cobnut {

@@ -1,5 +1,5 @@
-#include "commands/test_random.h"
-#include "commands/test_script.h"
+#include "commands/testing/test_random.h"
+#include "commands/testing/test_script.h"
 
 namespace cobnut::testing {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstdio>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/bloom/bloom_support.h"
 #include "commands/families.h"
 #include "types/bloom/chunks.h"

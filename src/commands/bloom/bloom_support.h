@@ -1,7 +1,7 @@
 // What the files of BF commands share.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

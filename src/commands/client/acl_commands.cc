@@ -1,4 +1,4 @@
-// ACL: users, their rights, and what was refused. process/users.h keeps them.
+// ACL: users, their rights, and what was refused. server_state/users.h keeps them.
 #include <algorithm>
 #include <vector>
 
@@ -6,14 +6,14 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/introspection.h"
-#include "command/table.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/introspection.h"
+#include "command_api/table.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/index_permissions.h"
 #include "executor/admission/access_check.h"
-#include "process/user_sources.h"
+#include "server_state/user_sources.h"
 
 namespace cobnut {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

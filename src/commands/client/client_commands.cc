@@ -4,14 +4,14 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/client/client_names.h"
 #include "commands/client/client_tracking.h"
 #include "commands/client/client_view.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

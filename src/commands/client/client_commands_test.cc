@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

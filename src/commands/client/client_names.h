@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/errors.h"
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

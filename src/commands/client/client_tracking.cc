@@ -6,8 +6,8 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "process/server.h"
+#include "command_api/arguments.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 // CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO. clients/tracking.h has what they switch.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

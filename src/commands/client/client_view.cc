@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 #include "commands/values.h"
 
 namespace cobnut {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "clients/client_line.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -4,16 +4,16 @@
 #include "base/text.h"
 #include "base/version.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/client/client_names.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
 #include "commands/values.h"
 #include "executor/multi.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

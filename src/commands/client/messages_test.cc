@@ -2,7 +2,7 @@
 // tracking. Every case runs twice: at home, and with commands that run away.
 #include <doctest/doctest.h>
 
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 
 namespace cobnut::testing {
 

@@ -1,10 +1,10 @@
 // MONITOR: the connection is shown every command from here on (clients/monitors.h).
 #include "base/errors.h"
 #include "clients/session.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -1,10 +1,10 @@
 // Publish and subscribe. clients/channels.h says who gets which message when.
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
-#include "process/cluster.h"
 #include "resp/reply_text.h"
+#include "server_state/cluster.h"
 
 namespace cobnut {
 namespace {

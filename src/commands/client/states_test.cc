@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 
 namespace cobnut::testing {
 namespace {

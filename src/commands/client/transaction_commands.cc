@@ -1,7 +1,7 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. clients/transaction.h has what happens.
 #include "base/errors.h"
 #include "clients/session.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/multi.h"
 

@@ -1,7 +1,7 @@
 // The subcommands of DEBUG with which tests disturb the cluster bus.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -1,14 +1,14 @@
 // The rows of CLUSTER and CLUSTERSCAN, whose functions are in the files beside this one.
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
+#include "commands/cluster/admin_commands.h"
 #include "commands/cluster/cluster_scan.h"
-#include "commands/cluster/move_commands.h"
-#include "commands/cluster/order_commands.h"
+#include "commands/cluster/migration_commands.h"
 #include "commands/cluster/slot_commands.h"
 #include "commands/cluster/view_commands.h"
 #include "commands/families.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

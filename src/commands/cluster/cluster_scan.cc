@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "command/scan_arguments.h"
+#include "command_api/scan_arguments.h"
 #include "commands/cluster/slot_commands.h"
 #include "keyspace/table/scan.h"
-#include "process/cluster_cursor.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
+#include "server_state/cluster_cursor.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -5,7 +5,7 @@
 // in the same direction, so none is missed.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

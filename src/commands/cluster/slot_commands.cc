@@ -8,10 +8,10 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
-#include "process/slot_migrations.h"
+#include "command_api/arguments.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
+#include "server_state/slot_migrations.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 // The subcommands of CLUSTER that concern the keys and counters of slots.
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

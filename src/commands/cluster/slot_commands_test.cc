@@ -1,9 +1,9 @@
 // What commands do differently in cluster mode, and how MIGRATE reads its words.
 #include <doctest/doctest.h>
 
-#include "cluster/migrate/slot_control.h"
-#include "commands/testing.h"
-#include "process/test_fixed_cluster.h"
+#include "cluster/key_migration/slot_control.h"
+#include "commands/testing/test_server.h"
+#include "server_state/testing/test_fixed_cluster.h"
 
 namespace cobnut::testing {
 namespace {

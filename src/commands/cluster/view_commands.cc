@@ -5,10 +5,10 @@
 #include <numeric>
 
 #include "cluster/nodes_text.h"
-#include "command/arguments.h"
-#include "process/cluster.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
+#include "command_api/arguments.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

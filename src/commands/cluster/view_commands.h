@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "types/geo/geohash.h"
 
 namespace cobnut {

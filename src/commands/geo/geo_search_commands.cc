@@ -6,11 +6,11 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/geo/geo_commands.h"
 #include "commands/zset/zset_commands.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

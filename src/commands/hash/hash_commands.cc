@@ -5,12 +5,12 @@
 #include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "command/scan_arguments.h"
-#include "command/well_formed.h"
+#include "command_api/scan_arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 #include "commands/values.h"
-#include "types/member_expiry/living_draws.h"
+#include "types/member_expiry/live_sampler.h"
 
 namespace cobnut {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

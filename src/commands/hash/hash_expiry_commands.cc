@@ -1,8 +1,8 @@
 // Hashes: fields with a time to live, as Redis 7.4 (the HEXPIRE family) and 8.0 (HGETDEL, HGETEX,
 // HSETEX) have them. The rules are in commands/member_expiry.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 #include "commands/member_expiry/member_expiry_family.h"

@@ -1,7 +1,7 @@
 // Random commands on hashes against a std::map, over both forms, with fields that expire.
 #include <map>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/numbers.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 

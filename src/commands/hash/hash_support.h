@@ -1,8 +1,8 @@
 // What the families of hash commands share.
 #pragma once
 
-#include "command/arguments.h"
-#include "process/server.h"
+#include "command_api/arguments.h"
+#include "server_state/server.h"
 #include "types/hash/hash.h"
 
 namespace cobnut {

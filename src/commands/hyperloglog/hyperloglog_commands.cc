@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <string>
 
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/hyperloglog/hyperloglog_support.h"
 
 namespace cobnut {

@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/hyperloglog/hyperloglog_support.h"
 
 namespace cobnut {

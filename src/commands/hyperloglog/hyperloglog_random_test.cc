@@ -3,7 +3,7 @@
 #include <cmath>
 #include <set>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

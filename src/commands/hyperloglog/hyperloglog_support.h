@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "command/arguments.h"
-#include "process/server.h"
+#include "command_api/arguments.h"
+#include "server_state/server.h"
 #include "types/hyperloglog/hyperloglog.h"
 
 namespace cobnut {

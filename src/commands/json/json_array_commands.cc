@@ -4,7 +4,7 @@
 #include "base/errors.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_write.h"
 #include "types/json/writer.h"

@@ -5,7 +5,7 @@
 #include "base/errors.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/json/document.h"
 #include "types/json/pack.h"
 

@@ -8,7 +8,7 @@
 #include <span>
 #include <string>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "types/json/path/path.h"
 #include "types/json/print.h"
 

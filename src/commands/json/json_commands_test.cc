@@ -1,4 +1,4 @@
-#include "commands/test_script.h"
+#include "commands/testing/test_script.h"
 
 namespace cobnut::testing {
 namespace {

@@ -3,8 +3,8 @@
 // them reads these as Valkey does.
 #include <functional>
 
-#include "commands/test_effects.h"
-#include "commands/test_random.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

@@ -5,7 +5,7 @@
 #include <unordered_set>
 
 #include "base/text.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_call.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_write.h"
 #include "types/json/writer.h"

@@ -4,11 +4,11 @@
 
 #include "base/errors.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_write.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/json/writer.h"
 
 namespace cobnut {

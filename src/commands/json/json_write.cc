@@ -1,6 +1,6 @@
 #include "commands/json/json_write.h"
 
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 #include "commands/json/json_records.h"
 #include "commands/module_types.h"
 #include "types/json/writer.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "commands/json/json_call.h"
 #include "types/json/change.h"
 

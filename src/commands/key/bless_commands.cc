@@ -2,10 +2,10 @@
 #include <vector>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/scan_arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/scan_arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,12 +1,12 @@
 // Whole databases: counting, emptying and exchanging them, over all shards at once.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
-#include "executor/shortcut.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
-#include "process/slot_migrations.h"
+#include "executor/batch/shortcut.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
+#include "server_state/slot_migrations.h"
 
 namespace cobnut {
 namespace {

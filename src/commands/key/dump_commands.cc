@@ -1,18 +1,18 @@
 // DUMP and RESTORE: a value with all that is in it as one run of bytes, which this server, Redis
 // and Valkey understand (rdb/).
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
 #include "commands/module_types.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
-#include "process/server.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -2,8 +2,8 @@
 // tests/persistence/dump_restore_test.cc exchanges values of every type and encoding with it.
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
-#include "rdb/test_streams.h"
+#include "commands/testing/test_server.h"
+#include "rdb/testing/test_streams.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,8 +1,8 @@
 // Times to live: setting them, reading them, taking them away.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 
 namespace cobnut {

@@ -2,18 +2,18 @@
 // in expire_commands.cc, walks over all keys in scan_commands.cc.
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/record_content.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/changes/record_content.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
 #include "commands/values.h"
 #include "executor/move_value.h"
 #include "keyspace/values/collection.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -2,7 +2,7 @@
 // (tools/differ/record.py).
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/upkeep.h"
 
 namespace cobnut::testing {

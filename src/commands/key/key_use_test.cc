@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/scopes.h"
 
 namespace cobnut::testing {

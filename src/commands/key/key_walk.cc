@@ -3,10 +3,10 @@
 #include <optional>
 
 #include "base/clock.h"
-#include "command/scan_arguments.h"
+#include "command_api/scan_arguments.h"
 #include "keyspace/table/scan.h"
-#include "process/key_spread.h"
-#include "process/server.h"
+#include "server_state/key_distribution.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

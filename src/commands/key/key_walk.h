@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "keyspace/keyspace.h"
 
 namespace cobnut {

@@ -1,15 +1,15 @@
-// MIGRATE: reads the request, and leaves the work to the migrator (cluster/migrate/migration.h).
-// Its client waits, and all others go on.
+// MIGRATE: reads the request, and leaves the work to the migrator
+// (cluster/key_migration/key_migration.h). Its client waits, and all others go on.
 #include <optional>
 #include <utility>
 
 #include "base/text.h"
-#include "cluster/migrate/migrator.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "cluster/key_migration/key_migrator.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
-#include "process/cluster_errors.h"
+#include "server_state/cluster_errors.h"
 
 namespace cobnut {
 namespace {

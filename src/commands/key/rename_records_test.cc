@@ -1,9 +1,9 @@
 // What the log and replicas get of RENAME, RENAMENX and MOVE, and how a start repeats it.
 #include <doctest/doctest.h>
 
-#include "commands/test_effects.h"
+#include "commands/testing/test_effects.h"
 #include "executor/replay.h"
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

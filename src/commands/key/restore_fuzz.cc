@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
 #include "rdb/reader.h"
-#include "rdb/test_packs.h"
-#include "rdb/test_streams.h"
+#include "rdb/testing/test_packs.h"
+#include "rdb/testing/test_streams.h"
 
 using namespace cobnut;
 using namespace cobnut::rdb;

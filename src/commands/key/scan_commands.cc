@@ -4,14 +4,14 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/scan_arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/scan_arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
-#include "executor/shortcut.h"
-#include "process/server.h"
-#include "process/slot_migrations.h"
+#include "executor/batch/shortcut.h"
+#include "server_state/server.h"
+#include "server_state/slot_migrations.h"
 
 namespace cobnut {
 namespace {

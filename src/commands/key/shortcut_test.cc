@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 
 namespace cobnut::testing {
 namespace {

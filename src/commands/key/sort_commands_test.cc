@@ -1,7 +1,7 @@
 // SORT and SORT_RO. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py).
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

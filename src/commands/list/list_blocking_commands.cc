@@ -1,6 +1,6 @@
 // Lists: commands that wait until there is an element. executor/waits/key_waits.h has what happens
 // then.
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/list/list_support.h"
 #include "executor/waits/key_waits.h"
 

@@ -1,7 +1,7 @@
 // Clients that wait for lists. Every case runs twice: at home, and with commands that run away.
 #include <doctest/doctest.h>
 
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 
 namespace cobnut::testing {
 

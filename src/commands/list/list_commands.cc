@@ -1,7 +1,7 @@
 // Lists: pushes, pops and reads. Redis 7.0.15's replies and error texts.
 #include <algorithm>
 
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/list/list_support.h"
 
 namespace cobnut {

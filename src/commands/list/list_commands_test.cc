@@ -5,7 +5,7 @@
 #include <deque>
 #include <random>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 

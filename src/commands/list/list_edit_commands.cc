@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/list/list_support.h"
 
 namespace cobnut {

@@ -1,7 +1,7 @@
 // Random list commands against deques, over nodes of one and of many elements.
 #include <deque>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

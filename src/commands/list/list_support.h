@@ -5,10 +5,10 @@
 #include <optional>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
 #include "commands/listpack_reply.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/list/list_value.h"
 
 namespace cobnut {

@@ -2,8 +2,8 @@
 
 #include <doctest/doctest.h>
 
-#include "commands/test_views.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
+#include "commands/testing/test_views.h"
 
 namespace cobnut::testing {
 namespace {

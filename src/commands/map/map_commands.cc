@@ -5,11 +5,11 @@
 
 #include "base/errors.h"
 #include "base/log.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "config/map_fields.h"
 #include "keyspace/maps/shard_maps.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -4,11 +4,11 @@
 #include <set>
 #include <string>
 
-#include "commands/test_effects.h"
-#include "commands/test_views.h"
-#include "commands/testing.h"
-#include "keyspace/maps/test_maps.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_server.h"
+#include "commands/testing/test_views.h"
 #include "keyspace/scopes.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

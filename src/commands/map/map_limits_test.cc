@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "commands/test_requests.h"
-#include "commands/testing.h"
-#include "keyspace/maps/test_maps.h"
+#include "commands/testing/test_requests.h"
+#include "commands/testing/test_server.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,17 +1,17 @@
-// The commands over many keys: MAP.CLEAR and MAP.FCALL. executor/sliced_command.h runs them.
+// The commands over many keys: MAP.CLEAR and MAP.FCALL. executor/tasks/sliced_command.h runs them.
 #include <atomic>
 #include <utility>
 
 #include "base/errors.h"
 #include "base/text.h"
-#include "command/table.h"
-#include "command/well_formed.h"
+#include "command_api/table.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/map/entry_query.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/client_memory.h"
 #include "executor/remove_key.h"
-#include "executor/sliced_command.h"
+#include "executor/tasks/sliced_command.h"
 #include "script/script_running.h"
 
 namespace cobnut {

@@ -6,13 +6,13 @@
 #include "base/clock.h"
 #include "base/errors.h"
 #include "base/text.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "cluster/runtime/group_data.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
-#include "executor/stores/test_stores.h"
+#include "executor/testing/test_stores.h"
 
 namespace cobnut::testing {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
 
 namespace cobnut {
 namespace {

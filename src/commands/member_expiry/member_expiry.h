@@ -21,7 +21,7 @@
 #include <optional>
 #include <span>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "keyspace/mutation.h"
 
 namespace cobnut {
@@ -100,7 +100,7 @@ struct MemberTtlForm {
 void reply_member_ttl(Context& cx, std::span<const Bytes> names, const ExpiringMembers* members,
                       MemberTtlForm form);
 
-// -- records (command/effects.h)
+// -- records (command_api/changes/effects.h)
 // The members that a request names after FIELDS or MEMBERS, each with the words after it that
 // belong to it: `each` in all. REQUIRES: the command was run and found no mistake.
 std::span<const Bytes> named_members(Args args, size_t each);

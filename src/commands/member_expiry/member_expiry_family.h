@@ -21,8 +21,8 @@
 #include <optional>
 #include <string_view>
 
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/member_expiry/member_expiry.h"
 
 namespace cobnut {

@@ -1,8 +1,8 @@
 // Lua scripts: EVAL and its kin, SCRIPT. script/interpreter.h says how they run.
 #include "base/errors.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "script/script_replay.h"
 #include "script/script_running.h"

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "rdb/file_reader.h"
 #include "script/library_data.h"
 #include "script/script_running.h"

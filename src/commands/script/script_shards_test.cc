@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 #include "shard/sequencer.h"
 
 namespace cobnut::testing {

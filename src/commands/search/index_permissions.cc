@@ -2,8 +2,8 @@
 
 #include "commands/search/search_support.h"
 #include "executor/admission/access_check.h"
-#include "indexing/reach.h"
 #include "search/schema/create.h"
+#include "search_service/coordinator.h"
 
 namespace cobnut {
 namespace {

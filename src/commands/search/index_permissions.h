@@ -3,8 +3,8 @@
 
 #include <span>
 
-#include "access/user.h"
-#include "command/command.h"
+#include "acl/user.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

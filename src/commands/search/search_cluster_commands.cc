@@ -1,11 +1,11 @@
 // The command by which the nodes of a cluster search each other. Its user needs all keys, since
 // only the node that a client has asked checks that client's permissions.
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
-#include "indexing/cluster/own_answer.h"
-#include "process/cluster_errors.h"
+#include "search_service/cluster/own_answer.h"
+#include "server_state/cluster_errors.h"
 
 namespace cobnut {
 namespace {

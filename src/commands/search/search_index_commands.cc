@@ -4,13 +4,13 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
-#include "indexing/covered_stores.h"
-#include "indexing/reach.h"
 #include "search/schema/create.h"
+#include "search_service/coordinator.h"
+#include "search_service/covered_stores.h"
 
 namespace cobnut {
 namespace {

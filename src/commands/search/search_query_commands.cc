@@ -3,17 +3,17 @@
 #include "base/errors.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
-#include "indexing/aggregations.h"
-#include "indexing/covered_stores.h"
 #include "search/aggregate/hybrid.h"
 #include "search/run/options.h"
 #include "search/run/prepared_query.h"
 #include "search/run/search.h"
+#include "search_service/aggregations.h"
+#include "search_service/covered_stores.h"
 
 namespace cobnut {
 namespace {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/text.h"
-#include "command/command.h"
-#include "indexing/task.h"
+#include "command_api/command.h"
+#include "search_service/task.h"
 
 namespace cobnut {
 

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "clients/clients.h"
 #include "commands/search/search_support.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "indexing/task.h"
+#include "search_service/task.h"
 
 namespace cobnut {
 

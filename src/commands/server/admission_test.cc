@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "base/errors.h"
-#include "commands/client/waiting_party.h"
+#include "commands/testing/test_clients.h"
 #include "executor/replay.h"
 
 namespace cobnut::testing {

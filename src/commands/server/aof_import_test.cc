@@ -1,14 +1,15 @@
-// The append-only files of redis-server (persist/dump/aof_import.h), as their commands stand there.
-#include "persist/dump/aof_import.h"
+// The append-only files of redis-server (persist/snapshot/aof_import.h), as their commands stand
+// there.
+#include "persist/snapshot/aof_import.h"
 
 #include <doctest/doctest.h>
 
 #include <filesystem>
 
 #include "base/log.h"
-#include "commands/testing.h"
-#include "persist/dump/dump_file.h"
-#include "persist/log/files/test_log.h"
+#include "commands/testing/test_server.h"
+#include "persist/snapshot/dump_file.h"
+#include "persist/testing/test_log.h"
 
 namespace cobnut::testing {
 namespace {

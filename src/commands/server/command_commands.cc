@@ -5,14 +5,14 @@
 
 #include "base/modules.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/introspection.h"
-#include "command/key_access.h"
-#include "command/table.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/introspection.h"
+#include "command_api/key_access.h"
+#include "command_api/table.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

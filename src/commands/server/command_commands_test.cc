@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <set>
 
-#include "command/introspection.h"
-#include "command/syntax.h"
-#include "commands/testing.h"
+#include "command_api/introspection.h"
+#include "command_api/syntax.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

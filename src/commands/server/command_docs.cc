@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "command/syntax.h"
-#include "command/table.h"
+#include "command_api/syntax.h"
+#include "command_api/table.h"
 
 namespace cobnut {
 namespace {

@@ -1,10 +1,10 @@
 // COMMANDLOG: the latest commands that took long, or had a large request or reply. SLOWLOG shows
 // the slow ones alone.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "command/table.h"
+#include "command_api/table.h"
 #include "commands/families.h"
 
 namespace cobnut {

@@ -1,7 +1,7 @@
 // DEBUG. The steps are what redis-server 7.0.15 answered (tools/differ/record.py).
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/upkeep.h"
 
 namespace cobnut::testing {

@@ -1,16 +1,17 @@
-// Reading a dump.rdb into a server (persist/dump/dump_file.h), by what commands say of its keys.
-#include "persist/dump/dump_file.h"
+// Reading a dump.rdb into a server (persist/snapshot/dump_file.h), by what commands say of its
+// keys.
+#include "persist/snapshot/dump_file.h"
 
 #include <doctest/doctest.h>
 
 #include <filesystem>
 
 #include "base/log.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "persist/file_bytes.h"
-#include "persist/log/files/test_log.h"
+#include "persist/testing/test_log.h"
 #include "rdb/crc64.h"
-#include "rdb/test_packs.h"
+#include "rdb/testing/test_packs.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,4 +1,4 @@
-// HOTKEYS, as Redis 8.8 answers it. process/hot_keys/tracker.h does the counting.
+// HOTKEYS, as Redis 8.8 answers it. server_state/hot_keys/tracker.h does the counting.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -7,12 +7,12 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "cluster/slot_sets.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
-#include "process/cluster_errors.h"
-#include "process/hot_keys/tracker.h"
-#include "process/server.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/hot_keys/tracker.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "base/clock.h"
 #include "config/option_table.h"
-#include "executor/cold/chosen_keys.h"
 #include "executor/home_loop.h"
-#include "keyspace/cold/whole_entry.h"
+#include "executor/tier/chosen_keys.h"
+#include "keyspace/cold/materialized_entry.h"
 #include "keyspace/sliced_walk.h"
 #include "types/hash/hash.h"
 #include "types/list/list_value.h"

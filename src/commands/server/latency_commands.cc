@@ -4,11 +4,11 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
-#include "commands/server/metric_facts.h"
-#include "process/server.h"
+#include "commands/server/server_stats.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

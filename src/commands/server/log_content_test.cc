@@ -3,10 +3,10 @@
 #include <doctest/doctest.h>
 
 #include "base/log.h"
-#include "command/record_content.h"
-#include "commands/testing.h"
-#include "persist/log/files/test_log.h"
-#include "persist/log/replay/log_start.h"
+#include "command_api/changes/record_content.h"
+#include "commands/testing/test_server.h"
+#include "persist/aof/replay/log_start.h"
+#include "persist/testing/test_log.h"
 #include "rdb/codec.h"
 
 namespace cobnut::testing {

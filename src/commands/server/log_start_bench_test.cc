@@ -5,9 +5,9 @@
 #include <ctime>
 
 #include "base/clock.h"
-#include "commands/testing.h"
-#include "persist/log/files/test_log.h"
-#include "persist/log/replay/log_start.h"
+#include "commands/testing/test_server.h"
+#include "persist/aof/replay/log_start.h"
+#include "persist/testing/test_log.h"
 
 namespace cobnut::testing {
 namespace {

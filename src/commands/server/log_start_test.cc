@@ -1,12 +1,12 @@
-// The start with a data log (persist/log/replay/log_start.h), whose records are made by commands.
-#include "persist/log/replay/log_start.h"
+// The start with a data log (persist/aof/replay/log_start.h), whose records are made by commands.
+#include "persist/aof/replay/log_start.h"
 
 #include <doctest/doctest.h>
 
 #include "base/log.h"
-#include "commands/test_effects.h"
-#include "commands/test_requests.h"
-#include "persist/log/files/test_log.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_requests.h"
+#include "persist/testing/test_log.h"
 
 namespace cobnut::testing {
 namespace {

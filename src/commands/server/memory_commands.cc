@@ -5,13 +5,13 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
-#include "commands/server/metric_facts.h"
+#include "commands/server/server_stats.h"
 #include "memory/large.h"
-#include "process/server.h"
 #include "script/script_running.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -2,11 +2,11 @@
 #include <doctest/doctest.h>
 
 #include "base/numbers.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
-#include "memory/test_heap.h"
+#include "memory/testing/test_heap.h"
 
 namespace cobnut::testing {
 namespace {

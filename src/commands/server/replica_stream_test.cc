@@ -1,6 +1,6 @@
-// The commands that replicas get (replication/converter.h) make the same keys elsewhere. Random
-// requests of every command run on one server; another one runs the converted stream, as a replica
-// does: when nothing is due.
+// The commands that replicas get (replication/master/converter.h) make the same keys elsewhere.
+// Random requests of every command run on one server; another one runs the converted stream, as a
+// replica does: when nothing is due.
 //
 // COBNUT_SEED=7 runs that seed. COBNUT_STREAM_FILE=/path keeps the stream, for other servers.
 #include <doctest/doctest.h>
@@ -10,12 +10,12 @@
 #include <set>
 
 #include "base/text.h"
-#include "commands/test_effects.h"
-#include "commands/test_requests.h"
-#include "commands/test_views.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_requests.h"
+#include "commands/testing/test_views.h"
 #include "executor/replay.h"
-#include "replication/converter.h"
-#include "replication/test_stream.h"
+#include "replication/master/converter.h"
+#include "replication/testing/test_stream.h"
 
 namespace cobnut::testing {
 namespace {

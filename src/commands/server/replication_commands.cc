@@ -3,15 +3,15 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
-#include "process/cluster.h"
-#include "process/cluster_errors.h"
-#include "process/server.h"
-#include "replication/master_identity.h"
-#include "replication/peer.h"
+#include "replication/master/replica_peer.h"
+#include "replication/replica/master_identity.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_errors.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {
@@ -146,8 +146,8 @@ void replconf_node_id(Context& cx) {
   cx.reply.simple(cluster->view()->myself().id);
 }
 
-// A replica that is connected has a link of its own (replication/replica_link.h). So from a client
-// an ACK means nothing, and gets no reply.
+// A replica that is connected has a link of its own (replication/master/replica_link.h). So from a
+// client an ACK means nothing, and gets no reply.
 void cmd_replconf(Context& cx, Args args) {
   constexpr size_t kWordsMax = 64;  // that are kept of one client
   if (args.size() % 2 == 0) return cx.reply.error(err::kSyntax);

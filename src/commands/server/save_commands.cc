@@ -1,5 +1,5 @@
-// Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/dump/dump_saver.h says how.
-// BGREWRITEAOF does the same for the data log (persist/log/collector/log_collector.h), and BACKUP
+// Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/snapshot/dump_saver.h says how.
+// BGREWRITEAOF does the same for the data log (persist/aof/compactor/compactor.h), and BACKUP
 // copies that.
 #include <algorithm>
 #include <string>
@@ -8,11 +8,11 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

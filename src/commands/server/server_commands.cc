@@ -7,22 +7,22 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/keysizes.h"
-#include "commands/server/metric_facts.h"
+#include "commands/server/server_stats.h"
 #include "config/config_command.h"
 #include "config/log_options.h"
-#include "config/maxmemory_doubts.h"
+#include "config/maxmemory_warning.h"
 #include "config/option_table.h"
 #include "config/tier_checks.h"
 #include "executor/admission/admission.h"
-#include "executor/admission/eviction.h"
+#include "executor/eviction/eviction.h"
 #include "executor/home_loop.h"
-#include "executor/slot_usage.h"
-#include "process/server.h"
-#include "process/user_sources.h"
+#include "executor/stats/slot_usage.h"
+#include "server_state/server.h"
+#include "server_state/user_sources.h"
 
 namespace cobnut {
 namespace {
@@ -239,7 +239,7 @@ bool data_log_is_whole(const Server& server) {
   return false;
 }
 
-// The main thread does it (server/ending.h), and the client waits. As on Redis there is only a
+// The main thread does it (main/shutdown.h), and the client waits. As on Redis there is only a
 // reply if the server goes on.
 void cmd_shutdown(Context& cx, Args args) {
   if (is_abort(args))

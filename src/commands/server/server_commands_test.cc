@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "commands/server/metric_facts.h"
-#include "commands/testing.h"
+#include "commands/server/server_stats.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

@@ -5,11 +5,11 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "base/version.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -1,17 +1,16 @@
-// The snapshot that replicas get (persist/dump/snapshot.h): all keys as they were at one moment,
-// whatever clients do meanwhile, in the form of each kind of replica.
-#include "persist/dump/snapshot.h"
-
+// The snapshot that replicas get (persist/snapshot/sync_snapshot.h): all keys as they were at one
+// moment, whatever clients do meanwhile, in the form of each kind of replica.
 #include <doctest/doctest.h>
 
 #include <thread>
 
 #include "base/log.h"
-#include "commands/testing.h"
-#include "executor/held_shards.h"
-#include "persist/dump/dump_file.h"
-#include "persist/dump/dump_saver.h"
-#include "persist/log/files/test_log.h"
+#include "commands/testing/test_server.h"
+#include "executor/locks/shard_guard.h"
+#include "persist/snapshot/dump_file.h"
+#include "persist/snapshot/dump_saver.h"
+#include "persist/snapshot/sync_snapshot.h"
+#include "persist/testing/test_log.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,16 +1,16 @@
-// Large values in parts (persist/log/collector/value_parts.h). The tests stand here because they
+// Large values in parts (persist/aof/compactor/value_parts.h). The tests stand here because they
 // need real commands, whose records are replayed between the parts.
-#include "persist/log/collector/value_parts.h"
+#include "persist/aof/compactor/value_parts.h"
 
 #include <doctest/doctest.h>
 
 #include <random>
 
-#include "command/record_content.h"
-#include "commands/test_effects.h"
-#include "commands/testing.h"
+#include "command_api/changes/record_content.h"
+#include "commands/testing/test_effects.h"
+#include "commands/testing/test_server.h"
 #include "executor/replay.h"
-#include "persist/log/replay/part_merger.h"
+#include "persist/aof/replay/part_merger.h"
 
 namespace cobnut::testing {
 namespace {

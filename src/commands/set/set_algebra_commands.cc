@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "command/well_formed.h"
+#include "command_api/well_formed.h"
 #include "commands/map_room.h"
 #include "commands/set/set_support.h"
 

@@ -1,7 +1,7 @@
 // Sets: members added, removed, looked up and listed. Redis 7.0.15's replies and error texts.
-#include "command/effects.h"
-#include "command/scan_arguments.h"
-#include "command/well_formed.h"
+#include "command_api/changes/effects.h"
+#include "command_api/scan_arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/set/set_support.h"
 
 namespace cobnut {

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "commands/set/test_sets.h"
+#include "commands/testing/test_sets.h"
 
 namespace cobnut::testing {
 namespace {

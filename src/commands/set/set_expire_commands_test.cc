@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "commands/set/test_sets.h"
+#include "commands/testing/test_sets.h"
 
 namespace cobnut::testing {
 

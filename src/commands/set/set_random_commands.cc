@@ -4,11 +4,11 @@
 #include <unordered_set>
 #include <vector>
 
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/set/set_support.h"
 #include "commands/values.h"
-#include "types/member_expiry/living_draws.h"
+#include "types/member_expiry/live_sampler.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 // Random commands on sets against std::map, over all three forms, with members that expire.
 #include <map>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,9 +1,9 @@
 // What the set commands share.
 #pragma once
 
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 #include "commands/listpack_reply.h"
-#include "process/server.h"
+#include "server_state/server.h"
 #include "types/set/set.h"
 
 namespace cobnut {

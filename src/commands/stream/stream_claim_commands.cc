@@ -1,7 +1,7 @@
 // XCLAIM and XAUTOCLAIM: pending entries change hands.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/stream/stream_parts.h"
 
 namespace cobnut {

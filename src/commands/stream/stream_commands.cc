@@ -3,12 +3,12 @@
 #include <iterator>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/stream/stream_parts.h"
 #include "commands/stream/stream_producers.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

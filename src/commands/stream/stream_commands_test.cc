@@ -3,7 +3,7 @@
 // for the clock, which stands still.
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 #include "keyspace/values/collection.h"
 #include "types/stream/stream.h"
 

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/stream/stream_parts.h"
 
 namespace cobnut {

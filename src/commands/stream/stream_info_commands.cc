@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/stream/stream_parts.h"
 #include "commands/stream/stream_producers.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "types/stream/stream.h"
 
 namespace cobnut {
@@ -93,7 +93,7 @@ struct SeenConsumer {
 };
 SeenConsumer see_consumer(Context& cx, StreamValue& stream, ConsumerGroup& group, Bytes name);
 
-// -- records (command/effects.h)
+// -- records (command_api/changes/effects.h)
 inline std::string stream_id_text(StreamId id) {
   char text[kStreamIdTextMax];
   return {text, format_stream_id(id, text)};

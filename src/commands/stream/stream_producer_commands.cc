@@ -1,11 +1,11 @@
 // XCFGSET and XIDMPRECORD: what a stream remembers of its idempotent producers.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/stream/stream_producers.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

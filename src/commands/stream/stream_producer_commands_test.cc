@@ -1,7 +1,7 @@
 // Idempotent producers. The replies are those of Redis 8.8, at a clock that stands still.
 #include <doctest/doctest.h>
 
-#include "commands/test_views.h"
+#include "commands/testing/test_views.h"
 #include "executor/replay.h"
 
 namespace cobnut::testing {

@@ -1,8 +1,8 @@
 #include "commands/stream/stream_producers.h"
 
 #include "base/numbers.h"
-#include "command/effects.h"
-#include "process/server.h"
+#include "command_api/changes/effects.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -1,7 +1,7 @@
 // Random stream commands against a std::map of entries, over blocks of one entry and of many.
 #include <map>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

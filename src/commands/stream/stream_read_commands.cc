@@ -4,8 +4,8 @@
 #include <unordered_map>
 
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/stream/stream_delivery.h"
 #include "commands/stream/stream_parts.h"
 #include "executor/waits/key_waits.h"

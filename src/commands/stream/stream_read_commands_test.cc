@@ -2,7 +2,7 @@
 // (tools/differ/record.py), except the clock, which stands still.
 #include <doctest/doctest.h>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

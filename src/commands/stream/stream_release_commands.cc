@@ -1,11 +1,11 @@
 // XNACK: a consumer gives pending entries back to its group.
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/stream/stream_parts.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {
@@ -60,8 +60,8 @@ bool release_entry(StreamValue& stream, ConsumerGroup& group, const NackArgument
   return true;
 }
 
-// Each record has entries with the same count, so that replication/converter.cc can make an XCLAIM
-// of it. That relies on the order of these words.
+// Each record has entries with the same count, so that replication/master/converter.cc can make an
+// XCLAIM of it. That relies on the order of these words.
 void record_released(Context& cx, const Key& key, const ConsumerGroup& group,
                      std::span<const StreamId> ids) {
   if (cx.keys.effects() == nullptr) return;

@@ -1,7 +1,7 @@
 // XNACK, and XREADGROUP CLAIM, which takes what it releases.
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "base/xxh3.h"
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 
 namespace cobnut {
 namespace {

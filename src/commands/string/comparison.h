@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -4,10 +4,10 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
-#include "process/server.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

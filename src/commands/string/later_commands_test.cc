@@ -2,7 +2,7 @@
 // INCREX (8.8). The expectations follow their documentation.
 #include <doctest/doctest.h>
 
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

@@ -4,13 +4,13 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/string/comparison.h"
 #include "commands/values.h"
 #include "memory/loan.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "base/numbers.h"
-#include "command/arguments.h"
-#include "command/effects.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
+#include "command_api/well_formed.h"
 #include "commands/families.h"
 
 namespace cobnut {

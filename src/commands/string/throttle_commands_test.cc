@@ -5,7 +5,7 @@
 #include <random>
 
 #include "base/numbers.h"
-#include "commands/testing.h"
+#include "commands/testing/test_server.h"
 
 namespace cobnut::testing {
 namespace {

@@ -2,7 +2,7 @@
 // redis-server 7.0.15 (tools/differ/record.py) and run on both forms of a sorted set.
 #include <doctest/doctest.h>
 
-#include "commands/zset/test_zsets.h"
+#include "commands/testing/test_zsets.h"
 
 namespace cobnut::testing {
 namespace {

@@ -1,7 +1,7 @@
 // Sorted sets: commands that wait until there is an element. executor/waits/key_waits.h has what
 // happens then.
-#include "command/arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/zset/zset_commands.h"
 #include "executor/waits/key_waits.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 
-#include "command/command.h"
+#include "command_api/command.h"
 #include "types/zset/zset.h"
 
 namespace cobnut {

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "commands/zset/test_zsets.h"
+#include "commands/testing/test_zsets.h"
 
 namespace cobnut::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "commands/zset/test_zsets.h"
+#include "commands/testing/test_zsets.h"
 
 namespace cobnut::testing {
 namespace {

@@ -5,12 +5,12 @@
 #include "base/numbers.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "command/arguments.h"
-#include "command/scan_arguments.h"
-#include "command/well_formed.h"
+#include "command_api/arguments.h"
+#include "command_api/scan_arguments.h"
+#include "command_api/well_formed.h"
 #include "commands/values.h"
 #include "commands/zset/zset_commands.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 
@@ -114,7 +114,7 @@ void cmd_zmpop(Context& cx, Args args) {
 
 // -- ZRANDMEMBER
 
-// Draws of any element: as types/member_expiry/living_draws.h, without a copy of what is drawn.
+// Draws of any element: as types/member_expiry/live_sampler.h, without a copy of what is drawn.
 class Draws {
  public:
   explicit Draws(const ZsetView& zset) : zset_(zset) {}

@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "commands/test_random.h"
+#include "commands/testing/test_random.h"
 
 namespace cobnut::testing {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "clients/client_line.h"
-#include "command/key_access.h"
+#include "command_api/key_access.h"
 
 namespace cobnut {
 namespace {

@@ -6,8 +6,8 @@
 #include <span>
 #include <string>
 
-#include "access/denial_log.h"
-#include "access/user.h"
+#include "acl/denial_log.h"
+#include "acl/user.h"
 #include "executor/admission/admission_request.h"
 
 namespace cobnut {

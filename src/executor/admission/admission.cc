@@ -12,11 +12,11 @@
 #include "base/text.h"
 #include "clients/transaction.h"
 #include "executor/admission/access_check.h"
-#include "executor/admission/eviction.h"
-#include "executor/admission/map_limits.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
-#include "executor/cold/tier_gate.h"
+#include "executor/eviction/eviction.h"
+#include "executor/eviction/map_limits.h"
+#include "executor/tier/tier_gate.h"
 #include "rdb/format.h"
 
 namespace cobnut {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "clients/session.h"
-#include "command/request.h"
-#include "process/server.h"
+#include "command_api/request.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

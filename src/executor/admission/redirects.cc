@@ -4,9 +4,9 @@
 #include <optional>
 
 #include "executor/admission/request_keys.h"
-#include "process/cluster.h"
-#include "process/cluster_cursor.h"
-#include "process/cluster_errors.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_cursor.h"
+#include "server_state/cluster_errors.h"
 
 namespace cobnut {
 namespace {

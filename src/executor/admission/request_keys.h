@@ -3,7 +3,7 @@
 
 #include "base/numbers.h"
 #include "clients/transaction.h"
-#include "command/key_access.h"
+#include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
 
 namespace cobnut {

@@ -9,10 +9,10 @@
 #include "base/random.h"
 #include "base/ticks.h"
 #include "executor/admission/client_memory.h"
-#include "executor/background/background_eviction.h"
-#include "executor/held_shards.h"
+#include "executor/eviction/background_eviction.h"
 #include "executor/key_serving.h"
-#include "executor/shard_entry.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/locks/shard_locking.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 
@@ -46,7 +46,7 @@ NextSlice poll_clients(const ShardSlice& slice) {
   return slice.shard.waits.any_polled() ? NextSlice::kSoon : NextSlice::kIdle;
 }
 
-// A slice of expiry and eviction, by the shard's holder. It keeps the order of held_shards.h.
+// A slice of expiry and eviction, by the shard's holder. It keeps the order of locks/shard_guard.h.
 class QueuedUpkeep final : public Job {
  public:
   QueuedUpkeep(Server& server, Shard& shard, std::shared_ptr<int> witness)

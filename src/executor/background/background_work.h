@@ -1,7 +1,7 @@
 // What one loop does between commands. With n loops, it runs the ShardTasks of every n-th shard.
 // It also evicts what commands had no time for, and frees what its clients have left behind.
 //
-// A tick enters only the shards that may have work (shard_agenda.h).
+// A tick enters only the shards that may have work (shard_schedule.h).
 //
 // Owner: the loop's thread, while it holds no shard.
 #pragma once
@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "executor/background/defrag_pace.h"
-#include "executor/background/gap_guard.h"
-#include "executor/background/shard_agenda.h"
-#include "executor/background/shard_task.h"
+#include "executor/background/rss_guard.h"
+#include "executor/background/shard_cron.h"
+#include "executor/background/shard_schedule.h"
 
 namespace cobnut {
 

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "executor/background/work_watch.h"
-#include "executor/held_shards.h"
-#include "executor/testing.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/testing/test_executor.h"
 #include "keyspace/sliced_walk.h"
 
 namespace cobnut::testing {

@@ -1,10 +1,10 @@
 #include "executor/background/work_watch.h"
 
 #include "base/clock.h"
-#include "compression/learner.h"
-#include "executor/admission/map_round.h"
-#include "executor/background/background_eviction.h"
+#include "compression/trainer.h"
 #include "executor/background/defrag_pace.h"
+#include "executor/eviction/background_eviction.h"
+#include "executor/eviction/map_eviction_round.h"
 
 namespace cobnut {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "command/key_access.h"
-#include "process/stores.h"
+#include "command_api/key_access.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/admission/admission.h"
 #include "keyspace/scopes.h"
 #include "types/hash/hash.h"

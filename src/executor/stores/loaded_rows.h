@@ -6,7 +6,7 @@
 #include <span>
 
 #include "executor/admission/admission_request.h"
-#include "shard/row.h"
+#include "shard/store_row.h"
 
 namespace cobnut {
 

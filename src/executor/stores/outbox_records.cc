@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "command/record.h"
+#include "command_api/changes/record.h"
 
 namespace cobnut {
 namespace {

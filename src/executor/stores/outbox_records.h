@@ -18,8 +18,8 @@
 #include <span>
 #include <string>
 
-#include "command/effects.h"
-#include "process/server.h"
+#include "command_api/changes/effects.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

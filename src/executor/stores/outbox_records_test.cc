@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "command/record.h"
-#include "executor/stores/test_stores.h"
-#include "executor/testing.h"
+#include "command_api/changes/record.h"
+#include "executor/testing/test_executor.h"
+#include "executor/testing/test_stores.h"
 
 namespace cobnut::testing {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "command/key_access.h"
+#include "command_api/key_access.h"
 #include "executor/stores/loaded_rows.h"
 
 namespace cobnut {

@@ -10,8 +10,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "command/request.h"
-#include "process/server.h"
+#include "command_api/request.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "command/effects.h"
-#include "command/key_access.h"
+#include "command_api/changes/effects.h"
+#include "command_api/key_access.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/write_basis.h"

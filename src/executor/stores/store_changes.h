@@ -1,7 +1,7 @@
 // Puts what a client's command has changed into the outbox (rule O1 of src/store/README.md).
 #pragma once
 
-#include "command/command.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 

@@ -5,13 +5,13 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/write_basis.h"
-#include "keyspace/cold/whole_entry.h"
-#include "keyspace/reading.h"
+#include "keyspace/cold/materialized_entry.h"
+#include "keyspace/read_context.h"
 
 namespace cobnut {
 namespace {

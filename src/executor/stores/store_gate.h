@@ -13,12 +13,12 @@
 #include <string>
 #include <vector>
 
-#include "command/key_access.h"
+#include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
 #include "executor/stores/own_writes.h"
-#include "executor/stores/store_wait.h"
 #include "executor/stores/write_checks.h"
 #include "executor/stores/write_turns.h"
+#include "executor/waits/request_wait.h"
 #include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
@@ -44,7 +44,7 @@ inline bool needs_no_store(const Request& request, Keys& keys, const Server& ser
 }
 
 // Whether the gate may act on a command that only reads this key. It writes nothing, so a reader
-// may ask (keyspace/reading.h).
+// may ask (keyspace/read_context.h).
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
                       const Reading& reading);
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "keyspace/cold/whole_entry.h"
+#include "keyspace/cold/materialized_entry.h"
 #include "keyspace/maps/shard_maps.h"
 #include "types/hash/hash.h"
 #include "types/json/spellings.h"

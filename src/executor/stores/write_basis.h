@@ -7,8 +7,8 @@
 
 #include <string>
 
-#include "command/key_access.h"
-#include "process/server.h"
+#include "command_api/key_access.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/errors.h"
 #include "base/text.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 #include "executor/stores/key_fields.h"
 #include "rdb/format.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/errors.h"
 #include "clients/transaction.h"
-#include "command/effects.h"
+#include "command_api/changes/effects.h"
 
 namespace cobnut {
 namespace {

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "command/key_access.h"
+#include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
-#include "executor/stores/store_wait.h"
+#include "executor/waits/request_wait.h"
 
 namespace cobnut {
 

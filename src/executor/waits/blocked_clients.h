@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "clients/blocking.h"
-#include "executor/command_clock.h"
-#include "executor/ready_sessions.h"
+#include "executor/batch/ready_sessions.h"
+#include "executor/stats/command_clock.h"
 #include "executor/waits/doorbell.h"
 
 namespace cobnut {

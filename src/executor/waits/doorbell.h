@@ -8,7 +8,7 @@
 #include <functional>
 #include <utility>
 
-#include "shard/port.h"
+#include "shard/mailbox.h"
 
 namespace cobnut {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "executor/cold/read_ahead.h"
+#include "executor/tier/read_ahead.h"
 #include "shard/fetches.h"
 
 namespace cobnut {

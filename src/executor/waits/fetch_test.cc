@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "executor/waits/signal_waits.h"
-#include "keyspace/maps/test_maps.h"
-#include "shard/test_loop.h"
+#include "keyspace/testing/test_maps.h"
+#include "shard/testing/test_loop.h"
 
 namespace cobnut {
 namespace {

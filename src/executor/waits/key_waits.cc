@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "clients/session.h"
-#include "command/arguments.h"
+#include "command_api/arguments.h"
 
 namespace cobnut {
 namespace {

@@ -25,9 +25,9 @@
 #include <memory>
 #include <vector>
 
-#include "clients/owned_words.h"
-#include "command/request.h"
-#include "process/server.h"
+#include "clients/owned_args.h"
+#include "command_api/request.h"
+#include "server_state/server.h"
 #include "shard/shard_lock.h"
 
 namespace cobnut {

@@ -1,8 +1,8 @@
 // Which replies wait until the disk (append_only_log.h) and the backups (I28) have what they show.
 #pragma once
 
-#include "command/command.h"
-#include "process/backup_state.h"
+#include "command_api/command.h"
+#include "server_state/backup_state.h"
 
 namespace cobnut {
 

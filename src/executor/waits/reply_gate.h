@@ -17,9 +17,9 @@
 #include <span>
 #include <vector>
 
-#include "executor/ready_sessions.h"
+#include "executor/batch/ready_sessions.h"
 #include "executor/waits/doorbell.h"
-#include "process/server.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

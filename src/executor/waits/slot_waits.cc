@@ -1,9 +1,9 @@
 #include "executor/waits/slot_waits.h"
 
 #include "executor/admission/request_keys.h"
-#include "process/cluster.h"
-#include "process/server.h"
-#include "process/slot_migrations.h"
+#include "server_state/cluster.h"
+#include "server_state/server.h"
+#include "server_state/slot_migrations.h"
 
 namespace cobnut {
 namespace {

@@ -5,12 +5,12 @@
 //   - While the target of such a move catches up, those that write to them.
 //   - While the lease of a master has run out, all that use keys (I24).
 //
-// wait_reason.h asks these functions. Any loop.
+// pause_reason.h asks these functions. Any loop.
 #pragma once
 
 #include <cstdint>
 
-#include "command/request.h"
+#include "command_api/request.h"
 
 namespace cobnut {
 

@@ -22,7 +22,7 @@
 #include <memory>
 #include <vector>
 
-#include "compression/learner.h"
+#include "compression/trainer.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/values/entry_store.h"
 

@@ -2,10 +2,10 @@
 
 #include <doctest/doctest.h>
 
-#include "compression/learner.h"
-#include "compression/test_records.h"
+#include "compression/testing/test_records.h"
+#include "compression/trainer.h"
 #include "keyspace/compression/compressed_values.h"
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

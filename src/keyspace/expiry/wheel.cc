@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/news_flag.h"
 #include "base/prefetch.h"
+#include "base/work_flag.h"
 
 namespace cobnut {
 

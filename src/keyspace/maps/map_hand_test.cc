@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "keyspace/eviction/evictor.h"
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

@@ -6,7 +6,7 @@
 #include <random>
 #include <set>
 
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 namespace {

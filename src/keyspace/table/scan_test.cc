@@ -5,7 +5,7 @@
 #include <random>
 #include <string>
 
-#include "keyspace/maps/test_maps.h"
+#include "keyspace/testing/test_maps.h"
 
 namespace cobnut::testing {
 

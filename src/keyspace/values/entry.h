@@ -14,12 +14,12 @@
 // bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
-// while the log was on have a place (log_place.h). A string may be compressed, and all lengths are
-// then those of that form (compression/dictionary.h). A cold entry has a stub of 13 bytes in place
-// of its value (tier/stub.h). Owner: the thread that holds the shard.
+// while the log was on have a place (log_location.h). A string may be compressed, and all lengths
+// are then those of that form (compression/dictionary.h). A cold entry has a stub of 13 bytes in
+// place of its value (tier/stub.h). Owner: the thread that holds the shard.
 //
-// Readers that share the shard note their use in the header, while others read it (reading.h). That
-// changes only the access and kCountsUses. Code that needs these two as a pair takes header().
+// Readers that share the shard note their use in the header, while others read it (read_context.h).
+// That changes only the access and kCountsUses. Code that needs these two as a pair takes header().
 #pragma once
 
 #include <bit>
@@ -30,7 +30,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/poison.h"
-#include "keyspace/values/log_place.h"
+#include "keyspace/values/log_location.h"
 #include "keyspace/values/text_buffer.h"
 #include "keyspace/values/value_types.h"
 #include "memory/pool.h"
@@ -109,7 +109,7 @@ class alignas(8) Entry {
   bool is_compressed() const { return type_encoding() == static_cast<int>(Encoding::kCompressed); }
   // Whether a string is no integer, not compressed and not cold, so that stored() is its text.
   bool stores_text() const { return type_encoding() > static_cast<int>(Encoding::kInt); }
-  // A stub has its sizes, but no bytes and no text (T5). cold/whole_entry.h gives those.
+  // A stub has its sizes, but no bytes and no text (T5). cold/materialized_entry.h gives those.
   bool is_cold() const { return encoding() == Encoding::kCold; }
   bool is_cold_or_compressed() const { return (type_encoding() & 14) == 0; }
   tier::Stub stub() const;        // REQUIRES: is_cold()

@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "search/aggregate/table.h"
+#include "search/aggregate/result_table.h"
 #include "search/budget.h"
 #include "search/run/selection.h"
 

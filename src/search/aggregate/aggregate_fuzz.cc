@@ -1,6 +1,6 @@
 // No request harms the parsers or the pipeline, wherever its budget ends. Nor does a damaged part.
-#include "search/aggregate/test_aggregate.h"
-#include "types/json/test_json.h"
+#include "search/testing/test_aggregate.h"
+#include "types/json/testing/test_json.h"
 
 using namespace cobnut;
 using namespace cobnut::search;

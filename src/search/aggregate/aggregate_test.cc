@@ -3,7 +3,7 @@
 #include <set>
 
 #include "search/aggregate/order.h"
-#include "search/aggregate/test_aggregate.h"
+#include "search/testing/test_aggregate.h"
 
 namespace cobnut::search::aggregation {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "search/aggregate/pipeline.h"
-#include "search/aggregate/words.h"
+#include "search/aggregate/pipeline_args.h"
 
 namespace cobnut::search::aggregation {
 namespace {

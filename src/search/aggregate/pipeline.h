@@ -3,8 +3,8 @@
 // Plain data; any thread.
 #pragma once
 
+#include "search/aggregate/result_table.h"
 #include "search/aggregate/steps.h"
-#include "search/aggregate/table.h"
 #include "search/run/selection.h"
 
 namespace cobnut::search::aggregation {

@@ -3,7 +3,7 @@
 
 #include "search/aggregate/aggregate.h"
 #include "search/aggregate/pipeline.h"
-#include "search/aggregate/words.h"
+#include "search/aggregate/pipeline_args.h"
 
 namespace cobnut::search::aggregation {
 

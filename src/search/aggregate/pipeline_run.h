@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "search/aggregate/frame_builder.h"
-#include "search/aggregate/part.h"
+#include "search/aggregate/partial_result.h"
 #include "search/aggregate/sink.h"
 
 namespace cobnut::search::aggregation {

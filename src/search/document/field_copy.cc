@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/numbers.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 #include "search/vector/exact.h"
 #include "types/geo/geohash.h"
 

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "search/expression/expression.h"
 #include "search/expression/program.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut::search::expressions {
 namespace {

@@ -2,7 +2,7 @@
 #include <cmath>
 
 #include "search/expression/expression.h"
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 
 using namespace cobnut;
 using namespace cobnut::search;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "search/index/batch.h"
+#include "search/index/index_batch.h"
 #include "search/index/key_table.h"
 #include "search/index/merge.h"
 #include "search/index/merge_policy.h"

@@ -7,9 +7,9 @@
 
 #include "search/index/contents.h"
 #include "search/index/overlay.h"
-#include "search/index/test_fixture.h"
-#include "search/index/test_model.h"
 #include "search/match/listings.h"
+#include "search/testing/test_fixture.h"
+#include "search/testing/test_model.h"
 #include "search/text/unicode.h"
 
 namespace cobnut::search {

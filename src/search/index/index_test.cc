@@ -7,8 +7,8 @@
 
 #include "search/index/key_table.h"
 #include "search/index/overlay.h"
-#include "search/index/test_fixture.h"
 #include "search/match/matcher.h"
+#include "search/testing/test_fixture.h"
 
 namespace cobnut::search {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "search/index/contents.h"
-#include "search/segment/ordinal_set.h"
+#include "search/segment/doc_id_set.h"
 
 namespace cobnut::search {
 

@@ -4,8 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "search/match/doc_iterator.h"
 #include "search/match/neighbours.h"
-#include "search/match/walker.h"
 #include "search/segment/builder.h"
 #include "search/vector/exact.h"
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <random>
 
-#include "search/index/test_fixture.h"
+#include "search/testing/test_fixture.h"
 
 namespace cobnut::search {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "search/index/contents.h"
 #include "search/match/matcher.h"
-#include "search/segment/ordinal_set.h"
+#include "search/segment/doc_id_set.h"
 
 namespace cobnut::search {
 

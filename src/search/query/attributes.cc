@@ -4,7 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 #include "search/text/characters.h"
 
 namespace cobnut::search {

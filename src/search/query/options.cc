@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "search/query/parse.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut::search {
 namespace {

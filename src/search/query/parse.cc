@@ -19,7 +19,7 @@
 #include "search/query/terms.h"
 #include "search/query/token_reader.h"
 #include "search/query/vectors.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 #include "search/text/stemmer.h"
 
 namespace cobnut::search {

@@ -1,7 +1,7 @@
 // A query gives an error of one line, or a tree that keeps the promises of query.h.
 #include "search/query/parse.h"
-#include "search/schema/test_schema.h"
-#include "types/json/test_json.h"
+#include "search/testing/test_schema.h"
+#include "types/json/testing/test_json.h"
 
 using namespace cobnut;
 using namespace cobnut::search;

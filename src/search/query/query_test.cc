@@ -2,7 +2,7 @@
 
 #include "base/numbers.h"
 #include "search/query/parse.h"
-#include "search/schema/test_schema.h"
+#include "search/testing/test_schema.h"
 #include "search/text/stemmer.h"
 
 namespace cobnut::search {

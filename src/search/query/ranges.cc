@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "base/numbers.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 #include "types/geo/geohash.h"
 #include "types/geo/units.h"
 

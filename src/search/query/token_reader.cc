@@ -4,8 +4,8 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "search/schema/arg_reader.h"
 #include "search/schema/keywords.h"
-#include "search/schema/word_reader.h"
 #include "search/text/characters.h"
 
 namespace cobnut::search {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/numbers.h"
-#include "search/run/test_index.h"
+#include "search/testing/test_index.h"
 
 namespace cobnut::search {
 namespace {

@@ -8,7 +8,7 @@
 #include "resp/reply_text.h"
 #include "search/run/candidates.h"
 #include "search/run/search.h"
-#include "search/run/test_index.h"
+#include "search/testing/test_index.h"
 #include "search/text/stemmer.h"
 
 namespace cobnut::search {

@@ -1,6 +1,6 @@
 #include "search/run/options.h"
 
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut::search {
 

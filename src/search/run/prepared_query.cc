@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "search/query/parse.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut::search {
 

@@ -6,7 +6,7 @@
 
 #include "base/numbers.h"
 #include "search/expression/value.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 #include "search/text/unicode.h"
 #include "types/hash/hash.h"
 #include "types/json/print.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "search/run/options.h"
-#include "search/schema/word_reader.h"
+#include "search/schema/arg_reader.h"
 
 namespace cobnut::search {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "resp/reply_text.h"
 #include "search/run/search.h"
-#include "search/run/test_index.h"
+#include "search/testing/test_index.h"
 
 namespace cobnut::search {
 namespace {

@@ -1,6 +1,6 @@
 // Every definition that is accepted comes back from its canonical words. An error is one line.
-#include "search/schema/test_schema.h"
-#include "types/json/test_json.h"
+#include "search/testing/test_schema.h"
+#include "types/json/testing/test_json.h"
 
 using namespace cobnut;
 using namespace cobnut::search;

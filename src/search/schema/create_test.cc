@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "base/numbers.h"
-#include "search/schema/test_schema.h"
+#include "search/testing/test_schema.h"
 
 namespace cobnut::search {
 namespace {

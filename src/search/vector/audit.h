@@ -9,8 +9,8 @@
 #include <cstddef>
 
 #include "search/budget.h"
-#include "search/vector/coder.h"
 #include "search/vector/generation.h"
+#include "search/vector/quantizer.h"
 
 namespace cobnut::search::ann {
 

@@ -14,13 +14,13 @@
 
 #include "base/bytes.h"
 #include "search/budget.h"
-#include "search/vector/coder.h"
 #include "search/vector/directory.h"
 #include "search/vector/grace.h"
 #include "search/vector/graph.h"
-#include "search/vector/nodes.h"
+#include "search/vector/graph_nodes.h"
+#include "search/vector/graph_sweep.h"
+#include "search/vector/quantizer.h"
 #include "search/vector/records.h"
-#include "search/vector/sweep.h"
 
 namespace cobnut::search::ann {
 

@@ -11,8 +11,8 @@
 
 #include "base/mutex.h"
 #include "search/budget.h"
-#include "search/vector/nodes.h"
-#include "search/vector/walk.h"
+#include "search/vector/graph_nodes.h"
+#include "search/vector/graph_walk.h"
 
 namespace cobnut::search::ann {
 

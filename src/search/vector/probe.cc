@@ -5,8 +5,8 @@
 #include <cmath>
 #include <string>
 
+#include "search/vector/graph_walk.h"
 #include "search/vector/shortlist.h"
-#include "search/vector/walk.h"
 
 namespace cobnut::search::ann {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "search/budget.h"
 #include "search/vector/candidates.h"
-#include "search/vector/coder.h"
 #include "search/vector/generation.h"
+#include "search/vector/quantizer.h"
 
 namespace cobnut::search::ann {
 

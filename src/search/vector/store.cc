@@ -7,10 +7,10 @@
 
 #include "base/mutex.h"
 #include "search/vector/audit.h"
-#include "search/vector/coder.h"
 #include "search/vector/generation.h"
 #include "search/vector/grace.h"
 #include "search/vector/probe.h"
+#include "search/vector/quantizer.h"
 
 namespace cobnut::search {
 

@@ -8,8 +8,8 @@
 #include <mutex>
 #include <thread>
 
+#include "search/testing/test_vectors.h"
 #include "search/vector/directory.h"
-#include "search/vector/test_vectors.h"
 
 namespace cobnut::search {
 namespace {

@@ -78,7 +78,7 @@ class HashView {
     });
   }
   // One at random, each with the same probability. Nothing: all are due, or, for the second,
-  // nearly all (types/member_expiry/living_draws.h).
+  // nearly all (types/member_expiry/live_sampler.h).
   std::optional<HashField> random() const;
   std::optional<HashField> try_random() const;
 

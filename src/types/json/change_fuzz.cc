@@ -4,7 +4,7 @@
 
 #include "types/json/change.h"
 #include "types/json/path/path.h"
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 #include "types/json/writer.h"
 
 using namespace cobnut;

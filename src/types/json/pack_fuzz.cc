@@ -1,7 +1,7 @@
 // What is packed prints as a text that packs to the same bytes. The slow check of a text agrees
 // with simdjson. The old spellings of its numbers change no value.
 #include "types/json/spellings.h"
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 #include "types/json/text_check.h"
 
 using namespace cobnut;

@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "types/json/document.h"
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 
 namespace cobnut::json {
 namespace {

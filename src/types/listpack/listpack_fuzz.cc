@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <random>
 
-#include "types/listpack/test_storage.h"
+#include "types/listpack/testing/test_storage.h"
 
 using namespace cobnut;
 using namespace cobnut::listpack;

@@ -8,7 +8,7 @@
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "types/listpack/entry_blob.h"
-#include "types/listpack/test_storage.h"
+#include "types/listpack/testing/test_storage.h"
 
 namespace cobnut::listpack {
 namespace {

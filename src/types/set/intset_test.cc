@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "types/listpack/test_storage.h"
+#include "types/listpack/testing/test_storage.h"
 
 namespace cobnut {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/random.h"
 #include "types/listpack/edit.h"
 #include "types/listpack/entry_blob.h"
-#include "types/member_expiry/living_draws.h"
+#include "types/member_expiry/live_sampler.h"
 #include "types/member_expiry/settled.h"
 
 namespace cobnut {

@@ -112,7 +112,7 @@ class SetView {
     } while (more && cursor != 0);
   }
   // One at random, each with the same probability. Nothing: all are due, or, for the second,
-  // nearly all (types/member_expiry/living_draws.h).
+  // nearly all (types/member_expiry/live_sampler.h).
   std::optional<SetMember> random() const;
   std::optional<SetMember> try_random() const;
   // Parts the members that are not due at random: `taken` sees `count` of them, each with the same

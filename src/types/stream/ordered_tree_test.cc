@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "types/stream/consumer_group.h"
-#include "types/stream/test_memory.h"
+#include "types/stream/testing/test_memory.h"
 
 namespace cobnut {
 namespace {

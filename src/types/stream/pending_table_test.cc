@@ -6,7 +6,7 @@
 #include <random>
 #include <tuple>
 
-#include "types/stream/test_memory.h"
+#include "types/stream/testing/test_memory.h"
 
 namespace cobnut {
 namespace {

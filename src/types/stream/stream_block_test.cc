@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "types/stream/stream_listpack.h"
-#include "types/stream/test_memory.h"
+#include "types/stream/testing/test_memory.h"
 
 namespace cobnut {
 namespace {

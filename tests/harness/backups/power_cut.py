@@ -1,4 +1,4 @@
-"""Takes from the data log of a killed server what a power cut could have taken (src/persist/log/files/log_format.h).
+"""Takes from the data log of a killed server what a power cut could have taken (src/persist/aof/files/log_format.h).
 
 Each frame tells how much of its file was on disk when it was written. The rest may be lost, unless a sync ended after
 the last frame and the server has acted on that. So cut only the log of a server that was under a steady load with

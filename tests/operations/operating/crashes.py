@@ -1,4 +1,4 @@
-"""The crash report of the whole server. src/server/crash_report_test.cc has the faults that no command causes."""
+"""The crash report of the whole server. src/main/crash_report_test.cc has the faults that no command causes."""
 import json
 import os
 import pathlib

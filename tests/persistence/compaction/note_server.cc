@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "command/table.h"
+#include "command_api/table.h"
 #include "commands/families.h"
 #include "config/flags.h"
-#include "process/server.h"
-#include "process/user_sources.h"
-#include "server/server.h"
+#include "main/run_server.h"
+#include "server_state/server.h"
+#include "server_state/user_sources.h"
 
 namespace cobnut {
 namespace {

@@ -1,7 +1,7 @@
 // No path harms the parser or the walk, and a match is the value to which its places lead.
 #include "types/json/path/path.h"
 #include "types/json/path/pattern_syntax.h"
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 
 using namespace cobnut;
 using namespace cobnut::json;

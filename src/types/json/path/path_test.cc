@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "types/json/test_json.h"
+#include "types/json/testing/test_json.h"
 
 namespace cobnut::json {
 namespace {

@@ -1,0 +1,236 @@
+#include "cluster/backups/leader.h"
+
+#include "cluster/backups/group.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kDropAfterMs = 2000;  // replicas report once a second when nothing happens
+constexpr int64_t kTellAgainMs = 250;
+constexpr size_t kWitnessesMin = 3;
+
+NodeIds wanted_witnesses(const BusContext& bus) {
+  NodeIds voters = cobnut_voters(bus);
+  if (voters.size() < kWitnessesMin) voters.clear();
+  return voters;
+}
+
+// A master that starts without data waits for the replicas in its table. So no other may be a copy.
+bool is_own_replica(const BusContext& bus, const PeerFacts& peer) {
+  const Node* const node = bus.members.find(peer.id.bytes());
+  return peer.is_linked && node != nullptr && node->master == &bus.myself();
+}
+
+// It could take no part in an election, also if its replication link still works.
+bool is_dead(const BusContext& bus, const NodeId& copy) {
+  const Node* const node = bus.members.find(copy.bytes());
+  return node != nullptr && node->is_failed() && !fresh_status(bus, copy);
+}
+
+bool asks_to_go(const BusContext& bus, const NodeId& copy) {
+  const Note* const status = last_status(bus, copy);
+  return status != nullptr && status->wants_out;
+}
+
+std::string describe(const Roster& roster) {
+  const CopyList& list = roster.lists.back();
+  return "Roster " + std::to_string(roster.version.epoch) + "." +
+         std::to_string(roster.version.serial) +
+         (roster.lists.size() > 1 ? " begins a change to " : " has ") + "the copies " +
+         joined(list.copies) + ", " + std::to_string(list.backups()) + " of them as backups, and " +
+         std::to_string(list.witnesses.size()) + " witnesses";
+}
+
+}  // namespace
+
+void Lead::begin_term(BusContext& bus, uint64_t epoch) {
+  const Roster& last = *bus.copy.roster;
+  Roster first = last.without(forgotten_nodes(bus, last)).of_winner(bus.myself().id, epoch);
+  if (first.lists.empty()) return begin_anew(bus);
+  write(bus, std::move(first), true);
+  bus.copy.has_won_term = true;
+}
+
+// Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
+// of them have the first one, and its first list says that.
+void Lead::begin_anew(BusContext& bus) {
+  const NodeId& id = bus.myself().id;
+  const auto backup_count = static_cast<size_t>(bus.settings.backup_count);
+  CopyList list = {{id}, backup_count, wanted_witnesses(bus)};
+  for (const PeerFacts& peer : bus.replication.copy.peers) {
+    if (backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
+      list.copies.push_back(peer.id);
+  }
+  std::sort(list.copies.begin(), list.copies.end());
+  bus.current_epoch = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
+  Roster first = {{bus.current_epoch, 1}, bus.copy.group, id};
+  if (list.copies.size() > 1) first.lists.push_back({list.copies});
+  first.lists.push_back(std::move(list));
+  write(bus, std::move(first), true);
+  bus.actions->roster->gives_up_writes = true;
+  bus.copy.has_won_term = false;
+}
+
+void Lead::write(BusContext& bus, Roster roster, bool is_first) {
+  CopyState& copy = bus.copy;
+  bus.note(describe(roster));
+  if (is_first) {
+    *this = {};
+    began_ms_ = bus.now_ms;
+    copy.term = roster.version.epoch;
+    copy.promise.follow(copy.term);
+    copy.deposed_ms = kNever;
+    copy.is_outdated = false;
+    copy.trust = Trust::kAll;
+  }
+  if (std::exchange(copy.is_ruled, roster.has_backups()) != roster.has_backups() || is_first)
+    bus.changed();
+  round_.reset();
+  told_ms_ = kNever;
+  copy.roster = std::make_shared<const Roster>(std::move(roster));
+  std::optional<action::WriteRoster>& action = bus.actions->roster;
+  action = {copy.roster, is_first || (action && action->is_first),
+            action && action->gives_up_writes};
+  stir(bus);
+}
+
+void Lead::end(BusContext& bus) {
+  *this = {};
+  bus.copy.term = 0;
+  bus.copy.deposed_ms = kNever;
+  bus.copy.is_outdated = false;
+  bus.actions->roster.reset();
+}
+
+void Lead::advance(BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  const CopyFacts& facts = bus.replication.copy;
+  if (copy.term == 0) round_.reset();
+  if (copy.is_ruled && copy.term == 0) return depose(bus, "it has started, or has a new group");
+  if (copy.is_deposed() || !bus.can_save) return;
+  if (!copy.is_ruled && bus.settings.backup_count > 0) {
+    if (bus.myself().is_voter() || !facts.peers.empty()) begin_anew(bus);
+    return;
+  }
+  if (copy.term == 0) return;
+  if (!round_ && facts.roster != nullptr && facts.roster->version == copy.roster->version)
+    round_.emplace(*copy.roster, facts.roster_place);
+  if (!round_) return;
+  tell_witnesses(bus);
+  if (!copy.is_ruled) return;
+  const Bytes reason = reason_to_be_elected(bus);
+  reason.empty() ? change_roster(bus) : depose(bus, reason);
+}
+
+// All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.
+void Lead::tell_witnesses(BusContext& bus) {
+  if (bus.since(told_ms_) < kTellAgainMs || !round_->may_tell_witnesses(bus.replication.copy.acks))
+    return;
+  told_ms_ = bus.now_ms;
+  const Roster& roster = round_->roster();
+  NodeIds witnesses = roster.witnesses();
+  for (const NodeId& voter : cobnut_voters(bus)) add_once(witnesses, voter);
+  for (const NodeId& witness : witnesses) {
+    if (contains(round_->stored_by(), witness) || contains(refused_by_, witness)) continue;
+    send_note(bus, witness,
+              {.kind = Note::Kind::kTellRoster,
+               .group = roster.group,
+               .holding = {.roster = roster.version},
+               .has_backups = roster.has_backups()});
+  }
+}
+
+void Lead::take_stored(BusContext& bus, const NodeId& witness, const Note& note) {
+  if (note.is_granted && round_) round_->take_stored(witness, note.holding.roster);
+  if (!note.is_granted && note.promise > bus.copy.term) add_once(refused_by_, witness);
+  bus.has_changed = true;
+}
+
+// A candidate that did not win leaves promises behind, which only a later epoch ends.
+Bytes Lead::reason_to_be_elected(BusContext& bus) {
+  const Roster& roster = round_->roster();
+  if (!refused_by_.empty()) {
+    NodeIds helpers = roster.witnesses();
+    std::erase_if(helpers, [&](const NodeId& id) {
+      const Node* const node = bus.members.find(id.bytes());
+      return contains(refused_by_, id) || node == nullptr || node->is_failing();
+    });
+    if (round_->is_refused(helpers)) return "its witnesses have promised a later epoch";
+  }
+  const bool is_ignored = std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
+    const Note* const status = fresh_status(bus, entry.first);
+    return status != nullptr && status->role == Note::Role::kReplica &&
+           status->promise > bus.copy.term;
+  });
+  if (!is_ignored) ignored_ms_ = kNever;
+  if (is_ignored && ignored_ms_ == kNever) ignored_ms_ = bus.now_ms;
+  if (!is_ignored || bus.since(ignored_ms_) < turn_ms(bus) / 2) return {};
+  // Copies that are away would hold up the election, so they leave the roster first.
+  const bool all_live = std::ranges::all_of(roster.copies(), [&](const NodeId& id) {
+    return id == bus.myself().id || fresh_status(bus, id) != nullptr;
+  });
+  return all_live ? "a replica has promised a later epoch" : Bytes();
+}
+
+void Lead::change_roster(BusContext& bus) {
+  const Roster& roster = round_->roster();
+  if (const NodeIds gone = forgotten_nodes(bus, roster); !gone.empty()) {
+    Roster rest = roster.without(gone);
+    rest.version.serial++;
+    return rest.lists.empty() ? begin_anew(bus) : write(bus, std::move(rest), false);
+  }
+  if (round_->may_end_change(bus.replication.copy.acks))
+    return write(bus, roster.with_last_list(), false);
+  const CopyList& last = roster.lists.back();
+  CopyList wanted = wanted_list(bus);
+  if (wanted == last || roster.lists.size() == Roster::kListsMax) return;
+  const bool drops = std::ranges::any_of(
+      last.copies, [&](const NodeId& copy) { return !contains(wanted.copies, copy); });
+  if (drops && roster.lists.front().backup_count == 0) return begin_anew(bus);  // none is promised
+  if (drops || roster.lists.size() == 1) write(bus, roster.with_list(std::move(wanted)), false);
+}
+
+CopyList Lead::wanted_list(const BusContext& bus) const {
+  const NodeId& id = bus.myself().id;
+  CopyList list = {{id}, static_cast<size_t>(bus.settings.backup_count), wanted_witnesses(bus)};
+  if (list.backup_count == 0) return list;
+  const std::vector<CopyList>& lists = round_->roster().lists;
+  const CopyList& last = lists.back();
+  for (const NodeId& copy : last.copies)
+    if (!is_late(bus, copy)) add_once(list.copies, copy);
+  // Without witnesses, nobody could agree to a list that is too short.
+  if (!last.has_witnesses() && lists.front().backup_count > 0 &&
+      list.copies.size() <= last.backups()) {
+    for (const NodeId& copy : last.copies) add_once(list.copies, copy);
+  }
+  for (const PeerFacts& peer : bus.replication.copy.peers)
+    if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
+      add_once(list.copies, peer.id);
+  std::erase_if(list.copies, [&](const NodeId& copy) { return asks_to_go(bus, copy); });
+  std::sort(list.copies.begin(), list.copies.end());
+  return list;
+}
+
+bool Lead::is_late(const BusContext& bus, const NodeId& copy) const {
+  if (copy == bus.myself().id) return false;
+  const std::vector<PeerFacts>& peers = bus.replication.copy.peers;
+  const auto peer = std::find_if(peers.begin(), peers.end(),
+                                 [&](const PeerFacts& each) { return each.id == copy; });
+  const bool is_known = peer != peers.end();
+  return is_dead(bus, copy) ||
+         std::min(is_known ? peer->late_ms : kForever, bus.since(began_ms_)) >= kDropAfterMs;
+}
+
+bool Lead::is_settled(const BusContext& bus) const {
+  if (!round_ || !bus.copy.is_ruled || bus.copy.is_deposed()) return false;
+  const std::vector<CopyList>& lists = round_->roster().lists;
+  return lists.size() == 1 && round_->is_answered(bus.replication.copy.acks) &&
+         (!lists[0].has_witnesses() || lists[0].are_most_witnesses(round_->stored_by()));
+}
+
+bool Lead::lets_go(const BusContext& bus, const NodeId& replica) const {
+  return asks_to_go(bus, replica) && is_settled(bus) &&
+         !contains(round_->roster().lists[0].copies, replica);
+}
+
+}  // namespace cobnut::cluster

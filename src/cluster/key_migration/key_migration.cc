@@ -1,0 +1,319 @@
+#include "cluster/key_migration/key_migration.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "cluster/key_migration/key_migrator.h"
+#include "cluster/key_migration/migrate_link.h"
+#include "cluster/key_migration/slot_control.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/remove_key.h"
+#include "executor/tier/read_ahead.h"
+#include "keyspace/cold/materialized_entry.h"
+#include "keyspace/cold/unreadable_value.h"
+#include "rdb/codec.h"
+#include "rdb/format.h"
+#include "server_state/cluster_errors.h"
+#include "shard/sequencer.h"
+
+namespace cobnut {
+namespace {
+
+// A batch ends at one of these. So the shard is held briefly, and the replies fit into the socket.
+constexpr size_t kMigrateBatchKeys = 256;
+constexpr size_t kBatchBytes = 256 << 10;
+
+struct Copy {
+  Key key;
+  std::string ttl_ms;
+  std::string payload;
+  std::string valkey_payload;  // for a target that refuses `payload`; empty: there is no other form
+};
+
+Bytes trailer_of(const Entry& entry) { return entry.has_map_ttl() ? rdb::kMapTtlFact : Bytes(); }
+
+// Redis and Valkey each have a form of their own for a hash whose fields have deadlines.
+std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
+  constexpr uint16_t kValkeyVersion = 80;
+  if (static_cast<rdb::ValueType>(payload[0]) != rdb::ValueType::kHashMetadata) return {};
+  rdb::Writer out(rdb::LongTexts::kCompressed, rdb::Deadlines::kValkeyFields);
+  out.needs_version(kValkeyVersion);
+  rdb::kHashCodec.save(out, entry, now_ms);
+  out.raw(trailer_of(entry));
+  return out.finish();
+}
+
+// Nothing: all members of the value have expired.
+std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t now_ms) {
+  std::optional<std::string> payload = rdb::dump(entry, now_ms, trailer_of(entry));
+  if (!payload) return std::nullopt;
+  const int64_t expiry_ms = entry.expiry_ms();
+  const int64_t ttl_ms = expiry_ms == kNoExpiry ? 0 : std::max<int64_t>(expiry_ms - now_ms, 1);
+  std::string other = valkey_payload(*payload, entry, now_ms);
+  return Copy{key, std::to_string(ttl_ms), std::move(*payload), std::move(other)};
+}
+
+class Transfer {
+ public:
+  Transfer(Server& server, const Migration& order, MigrateLink& link)
+      : server_(server), order_(order), link_(link) {
+    std::set<Bytes> named;
+    for (const std::string& name : order.keys) {
+      const Key key(name);
+      if (named.insert(name).second) wanted_[server.shards.index_of(key.position)].push_back(key);
+    }
+  }
+
+  MigrationEnd run() {
+    if (!has_some()) return {false, error_};
+    if (!await_stores() || !connect()) return {true, error_};
+    close_slots(true);
+    sequencer().await_running_scripts();  // they were let in before, and may use any key (I23)
+    const bool is_drained = drain_outbox();
+    for (const auto& [shard, keys] : wanted_) {
+      if (is_drained) send(shard, keys);
+    }
+    for (const auto& [shard, keys] : stored_) remove(shard, keys);
+    for (const auto& [shard, keys] : in_doubt_) remove(shard, rows_among(shard, keys));
+    close_slots(false);
+    server_.resume_clients();
+    return {true, error_};
+  }
+
+ private:
+  using ByShard = std::map<size_t, std::vector<Key>>;
+
+  bool fail(Bytes error) {
+    if (error_.empty()) error_ = error;
+    return false;
+  }
+  bool fail_by_target(const std::string& line) {
+    return fail("ERR Target instance replied with error: " + line.substr(1));
+  }
+  bool may_go_on() {
+    const bool stops = server_.lifecycle.phase() == Phase::kLastSave || server_.lifecycle.hurries();
+    const bool has_role = server_.replication.epoch.load() == order_.role;
+    return (!stops && has_role) || fail(err::kMigrateInterrupted);
+  }
+
+  // REQUIRES: its shard is held.
+  bool is_unsent(const Key& key) const {
+    return order_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+  }
+
+  // Strays do not wait, since their slot has left already.
+  bool await_stores() {
+    if (!server_.cluster.enabled() || order_.if_there == Migration::IfThere::kYields) return true;
+    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    while (awaits_stores(server_)) {
+      if (monotonic_clock_ms() >= until_ms || !may_go_on()) return fail(err::kAwaitsFence);
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return true;
+  }
+
+  // The target may write to the store as soon as it has a key, so that must have our writes first.
+  // No new ones come, since the slots are closed.
+  bool drain_outbox() {
+    if (server_.stores.all().empty()) return true;
+    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    bool has_unsent = false;
+    server_.stores.begin_drain({});
+    for (const auto& [shard, keys] : wanted_) {
+      do {
+        if (has_unsent) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        server_.stores.wake_all();
+        with_shard(server_, shard, [&, &keys = keys] {
+          has_unsent = std::ranges::any_of(keys, [&](const Key& key) { return is_unsent(key); });
+        });
+      } while (has_unsent && monotonic_clock_ms() < until_ms && may_go_on());
+      if (has_unsent) break;
+    }
+    server_.stores.end_drain({});
+    return (!has_unsent && await_backups(until_ms)) || fail(err::kMigrateUnsent);
+  }
+
+  // A successor that still had the entry of a key would keep that key and take writes to it. They
+  // would be hidden by the target's copy.
+  bool await_backups(int64_t until_ms) {
+    const BackupState& backups = server_.backups;
+    if (!backups.holds.load()) return true;
+    const uint64_t position = server_.data_log.log->appended();
+    while (backups.fate_of(position) == BackupState::Fate::kWaits &&
+           monotonic_clock_ms() < until_ms && may_go_on())
+      std::this_thread::sleep_for(std::chrono::microseconds(100));
+    const BackupState::Fate fate = backups.fate_of(position);
+    return fate == BackupState::Fate::kLeaves || fate == BackupState::Fate::kUnbacked ||
+           fail(err::kMigrateUnbacked);
+  }
+
+  bool has_some() {
+    return std::ranges::any_of(wanted_, [this](const auto& of_shard) {
+      Keyspace& keyspace = server_.shards[of_shard.first]->keyspace;
+      bool found = false;
+      with_shard(server_, of_shard.first, [&] {
+        for (const Key& key : of_shard.second)
+          found = found || keyspace.peek(order_.db, key) || is_unsent(key);
+      });
+      return found;
+    });
+  }
+
+  bool ask(const std::vector<Bytes>& words) {
+    link_.add(words);
+    if (!link_.flush()) return fail(err::kMigrateWrite);
+    const std::optional<std::string> line = link_.read_line();
+    if (!line) return fail(err::kMigrateRead);
+    return *line == "+OK" || fail_by_target(*line);
+  }
+
+  // It awaits each reply, so that no key goes into the wrong database.
+  bool connect() {
+    using enum MigrateLink::Opening;
+    // Without TLS, Redis notices a refusal only when it writes. Tools know its words.
+    if (const MigrateLink::Opening opening = link_.open(order_.to); opening != kDone)
+      return fail(opening == kRefused && !order_.to.tls ? err::kMigrateWrite
+                                                        : err::kMigrateConnect);
+    std::vector<Bytes> auth = {"AUTH"};
+    auth.insert(auth.end(), order_.login.begin(), order_.login.end());
+    if (!order_.login.empty() && !ask(auth)) return false;
+    if (link_.db != order_.target_db && !ask({"SELECT", std::to_string(order_.target_db)}))
+      return false;
+    link_.db = order_.target_db;
+    return true;
+  }
+
+  // A command that has missed this holds its shard, and so ends before serialize() begins.
+  void close_slots(bool closed) {
+    for (const auto& [shard, keys] : wanted_) {
+      for (const Key& key : keys) server_.cluster.slots.set_closed(slot_of(key.position), closed);
+    }
+    server_.cluster.migrator->count_closed(closed);
+  }
+
+  void send(size_t shard, std::span<const Key> left) {
+    ReadAhead ahead;
+    std::span<const Key> loaded;
+    while (!(loaded.empty() && left.empty()) && link_.is_open() && may_go_on()) {
+      if (loaded.empty()) loaded = read_ahead(shard, left, ahead);
+      restore(restore(serialize(shard, loaded)));
+    }
+  }
+
+  // Takes some keys off the front of `left`, and loads those of their values that are cold.
+  std::span<const Key> read_ahead(size_t shard, std::span<const Key>& left, ReadAhead& ahead) {
+    if (server_.tier == nullptr) return std::exchange(left, {});
+    const Keyspace& keyspace = server_.shards[shard]->keyspace;
+    size_t count = 0;
+    ahead.clear();
+    with_shard(server_, shard, [&] {
+      while (count < std::min(left.size(), kMigrateBatchKeys) && !ahead.is_full()) {
+        if (const Entry* const entry = keyspace.reader(order_.db).find(left[count++]))
+          ahead.add(keyspace, *entry);
+      }
+    });
+    ahead.load();
+    return std::exchange(left, left.subspan(count)).first(count);
+  }
+
+  // Takes a batch off the front of `left`.
+  std::vector<Copy> serialize(size_t shard, std::span<const Key>& left) {
+    Keyspace& keyspace = server_.shards[shard]->keyspace;
+    std::vector<Copy> copies;
+    with_shard(server_, shard, [&] {
+      const int64_t now_ms = keyspace.now_ms();
+      for (size_t bytes = 0;
+           !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
+           left = left.subspan(1)) {
+        const Found found = keyspace.peek(order_.db, left.front());
+        if (!found) continue;
+        const WholeEntry whole(keyspace, *found.entry);
+        if (!whole) {
+          const UnreadValue unread(left.front().bytes, whole.fault());
+          if (!unread.evict(keyspace, order_.db)) fail(unread.error());
+        } else if (std::optional<Copy> copy = copy_to_migrate(left.front(), *whole, now_ms)) {
+          bytes += copy->payload.size();
+          copies.push_back(std::move(*copy));
+        }
+      }
+    });
+    return copies;
+  }
+
+  // Returns those that the target has refused, and may take in their other form.
+  std::vector<Copy> restore(std::vector<Copy> copies) {
+    using enum Migration::IfThere;
+    const Bytes command = server_.cluster.enabled() ? "RESTORE-ASKING" : "RESTORE";
+    for (const Copy& copy : copies) {
+      const Bytes words[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
+      link_.add(std::span(words).first(order_.if_there == kReplaces ? 5 : 4));
+    }
+    bool is_linked = link_.flush() || fail(err::kMigrateWrite);
+    std::vector<Copy> refused;
+    for (Copy& copy : copies) {
+      const std::optional<std::string> line = is_linked ? link_.read_line() : std::nullopt;
+      if (!line || line->starts_with("-INDETERMINATE"))
+        in_doubt_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
+      if (!line) {
+        is_linked = fail(err::kMigrateRead);
+      } else if (*line == "+OK" || (order_.if_there == kYields && line->starts_with("-BUSYKEY"))) {
+        if (!order_.copies) stored_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
+      } else if (line->starts_with("-ERR") && !copy.valkey_payload.empty()) {
+        refused.push_back({copy.key, copy.ttl_ms, std::move(copy.valkey_payload), {}});
+      } else {
+        fail_by_target(*line);
+      }
+    }
+    return is_linked ? refused : std::vector<Copy>();
+  }
+
+  // The target may have a copy of these keys. If they changed here and were then evicted, ASK would
+  // lead to that older copy. Keys whose store has them leave now, since the target can load them.
+  std::vector<Key> rows_among(size_t shard, std::vector<Key> keys) {
+    if (order_.copies) return {};
+    with_shard(server_, shard, [&] {
+      std::erase_if(keys, [&](const Key& key) {
+        const Store* const store = server_.stores.of_key(order_.db, key.bytes);
+        return store == nullptr || !store->writes() ||
+               server_.cluster.slots.state(slot_of(key.position)) != SlotState::kMigrating;
+      });
+    });
+    return keys;
+  }
+
+  // This is a write, so it waits for the end of a pause.
+  void remove(size_t shard, std::span<const Key> keys) {
+    constexpr std::chrono::milliseconds kPausePoll{1};
+    for (bool waits = !keys.empty(); waits;) {
+      with_shard(server_, shard, [&](Effects* effects) {
+        const bool may = may_go_on();
+        waits = may && server_.holds_writes(monotonic_clock_ms());
+        if (!may || waits) return;
+        for (const Key& key : keys) remove_key(server_, order_.db, key, effects, Notifies::kYes);
+      });
+      if (waits) std::this_thread::sleep_for(kPausePoll);
+    }
+  }
+
+  Server& server_;
+  const Migration& order_;
+  MigrateLink& link_;
+  ByShard wanted_;
+  ByShard stored_;    // at the target, and to be removed here
+  ByShard in_doubt_;  // sent, but the target has neither confirmed nor refused them
+  std::string error_;
+};
+
+}  // namespace
+
+MigrationEnd migrate(Server& server, const Migration& migration, MigrateLink& link) {
+  return Transfer(server, migration, link).run();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,174 @@
+#include "cluster/key_migration/key_migrator.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "executor/locks/shard_guard.h"
+#include "server_state/cluster.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kMigrateLinksMax = 16;
+constexpr int64_t kLinkIdleMs = 10'000;  // then it is closed
+// For idle links, and between two attempts to send strays.
+constexpr int64_t kMigratorTickMs = 1000;
+constexpr size_t kStrayKeys = 1024;  // of one migration
+constexpr int64_t kStrayTimeoutMs = 2000;
+constexpr int64_t kWarnEveryMs = 60'000;
+// Between two migrations in a row, so that the commands that have waited get their turn.
+constexpr std::chrono::milliseconds kBreak{1};
+
+}  // namespace
+
+std::vector<std::string> login_of_node(const Options& options) {
+  const std::string& password =
+      options.masterauth.empty() ? options.requirepass : options.masterauth;
+  if (password.empty()) return {};
+  if (options.masteruser.empty()) return {password};
+  return {options.masteruser, password};
+}
+
+Migrator::Migrator(Server& server) : server_(server) { server.cluster.migrator = this; }
+
+Status Migrator::wake() {
+  if (ends_.load()) return Error{"the server stops"};
+  has_work_.notify_one();
+  if (thread_.joinable()) return Ok{};
+  Result<Thread> started = start_thread("migrator", [this] { work(); });
+  if (!started.ok()) return Error{started.error()};
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+void Migrator::submit(Migration migration, Done done) {
+  const MutexLock lock(mutex_);
+  if (const Status woken = wake(); !woken.ok())
+    return done({.error = "ERR MIGRATE cannot begin: " + woken.error()});
+  queue_.emplace_back(std::move(migration), std::move(done));
+}
+
+void Migrator::send_strays(uint16_t slot) {
+  const Options& options = server_.options.current();
+  const MutexLock lock(mutex_);
+  strays_[slot] = {.to = {.from = options.bind_source_addr, .timeout_ms = kStrayTimeoutMs},
+                   .login = login_of_node(options),
+                   .if_there = Migration::IfThere::kYields,
+                   .role = server_.replication.epoch.load()};
+  strays_due_ms_ = 0;
+  if (const Status woken = wake(); !woken.ok())
+    log::warning("cluster", "keys of slot %d stay on this node: %s", slot, woken.error().c_str());
+}
+
+bool Migrator::has_strays() {
+  const MutexLock lock(mutex_);
+  return !strays_.empty();
+}
+
+void Migrator::count_closed(bool closes) {
+  const MutexLock lock(mutex_);
+  closings_ += closes ? 1 : -1;
+  server_.holds.set(Hold::kClosedSlots, closings_ > 0);
+}
+
+void Migrator::end() {
+  MutexLock lock(mutex_);
+  ends_.store(true);
+  has_work_.notify_one();
+  Thread thread = std::move(thread_);
+  lock.unlock();
+  if (thread.joinable()) thread.join();
+}
+
+// ---- its thread
+
+void Migrator::work() {
+  MutexLock lock(mutex_);
+  while (!ends_.load() || !queue_.empty()) {
+    if (!ends_.load() && !strays_.empty() && monotonic_clock_ms() >= strays_due_ms_) {
+      lock.unlock();
+      tend_strays();
+      lock.lock();
+    } else if (!queue_.empty()) {
+      const auto [migration, done] = std::move(queue_.front());
+      queue_.pop_front();
+      const bool has_more = !queue_.empty();
+      lock.unlock();
+      done(run(migration));
+      if (has_more) std::this_thread::sleep_for(kBreak);
+      lock.lock();
+    } else {
+      has_work_.wait_for(lock, std::chrono::milliseconds(kMigratorTickMs));
+      drop_links();
+    }
+  }
+}
+
+MigrationEnd Migrator::run(const Migration& migration) {
+  const auto gives_up = [this] { return ends_.load(); };
+  MigrateLink& link =
+      links_.try_emplace({migration.to.host, migration.to.port}, gives_up).first->second;
+  MigrationEnd end = migrate(server_, migration, link);
+  link.used_ms = monotonic_clock_ms();
+  drop_links();
+  return end;
+}
+
+void Migrator::drop_links() {
+  const int64_t idle_from_ms = monotonic_clock_ms() - kLinkIdleMs;
+  const auto used_ms = [](const auto& entry) { return entry.second.used_ms; };
+  std::erase_if(links_, [&](const auto& entry) {
+    return !entry.second.is_open() || used_ms(entry) < idle_from_ms;
+  });
+  if (links_.size() > kMigrateLinksMax) links_.erase(std::ranges::min_element(links_, {}, used_ms));
+  link_count_.store(links_.size());
+}
+
+void Migrator::tend_strays() {
+  MutexLock lock(mutex_);
+  for (auto at = strays_.begin(); at != strays_.end();) {  // only this thread erases one
+    const auto [slot, migration] = *at;
+    lock.unlock();
+    const Status sent = send_strays_now(slot, migration);
+    if (!sent.ok() && monotonic_clock_ms() >= warns_from_ms_) {
+      warns_from_ms_ = monotonic_clock_ms() + kWarnEveryMs;
+      log::warning("cluster",
+                   "keys of slot %d are still here, and will be sent to its new owner again: %s",
+                   slot, printable(sent.error()).c_str());
+    }
+    lock.lock();
+    at = sent.ok() ? strays_.erase(at) : std::next(at);
+  }
+  strays_due_ms_ = monotonic_clock_ms() + kMigratorTickMs;
+}
+
+// Ok: no key of the slot is a stray any more.
+Status Migrator::send_strays_now(uint16_t slot, Migration migration) {
+  const size_t shard = server_.shards.index_of_slot(slot);
+  for (; server_.replication.epoch.load() == migration.role; std::this_thread::sleep_for(kBreak)) {
+    migration.keys.clear();
+    with_shard(server_, shard, [&] {
+      const SlotState state = server_.cluster.slots.state(slot);
+      if (is_owned(state) || state == SlotState::kImporting) return;
+      server_.shards[shard]->keyspace.reader(0).for_each_in_slot(
+          slot, kStrayKeys, [&](Bytes name, const Entry&) { migration.keys.emplace_back(name); });
+    });
+    if (migration.keys.empty()) return Ok{};
+    const std::shared_ptr<const ClusterView> view = server_.cluster.cluster->view();
+    const NodeView* const owner = view->owner_of(slot);
+    if (owner == nullptr || owner->ip.empty()) return Error{"its address is not known"};
+    migration.to.host = owner->ip;
+    migration.to.tls = server_.tls.get().cluster;
+    migration.to.port = owner->port_for(migration.to.tls != nullptr);
+    if (const MigrationEnd end = run(migration); !end.error.empty()) return Error{end.error};
+  }
+  log::warning("cluster", "keys that were left in slot %d are lost: this node is a replica now",
+               slot);
+  return Ok{};
+}
+
+}  // namespace cobnut

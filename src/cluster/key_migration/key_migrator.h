@@ -1,0 +1,74 @@
+// The thread that runs migrations (key_migration.h), one after the other. It starts with the first
+// one. A client has at most one in the queue, since it waits for the reply. Any thread may call it.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "cluster/key_migration/key_migration.h"
+#include "cluster/key_migration/migrate_link.h"
+#include "config/options.h"
+
+namespace cobnut {
+
+// The words after AUTH with which a node logs in at other nodes, as it would at its master. Empty:
+// there is no password.
+std::vector<std::string> login_of_node(const Options& options);
+
+class Migrator {
+ public:
+  explicit Migrator(Server& server);  // enters itself there
+  ~Migrator() { end(); }
+  Migrator(const Migrator&) = delete;
+  Migrator& operator=(const Migrator&) = delete;
+
+  // `done` is called once, on any thread.
+  using Done = std::function<void(const MigrationEnd&)>;
+  void submit(Migration migration, Done done);
+
+  // Strays are keys that were left in a migrating slot when another master took it. They are sent
+  // to the owner of the slot, again and again until it has them (I25). For a loop (I21).
+  void send_strays(uint16_t slot);
+  bool has_strays();
+
+  // Commands look for closed slots while MIGRATE or a move of whole slots has closed some.
+  void count_closed(bool closes);
+
+  size_t links() const { return link_count_.load(); }  // that are kept for the next migration
+  // What runs or waits fails. REQUIRES: the loops still run, and nobody keeps a shard for ever.
+  void end();
+
+ private:
+  Status wake() NEEDS(mutex_);
+  void work();
+  MigrationEnd run(const Migration& migration);
+  void tend_strays();
+  Status send_strays_now(uint16_t slot, Migration migration);
+  void drop_links();
+
+  Server& server_;
+  std::atomic<bool> ends_{false};
+  std::atomic<size_t> link_count_{0};
+
+  Mutex mutex_;
+  std::condition_variable_any has_work_;
+  Thread thread_ GUARDED_BY(mutex_);
+  std::deque<std::pair<Migration, Done>> queue_ GUARDED_BY(mutex_);
+  std::map<uint16_t, Migration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
+  int closings_ GUARDED_BY(mutex_) = 0;
+  int64_t strays_due_ms_ GUARDED_BY(mutex_) = 0;
+
+  // -- its thread
+  std::map<std::pair<std::string, int64_t>, MigrateLink> links_;  // by host and port
+  int64_t warns_from_ms_ = 0;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,136 @@
+#include "cluster/key_migration/migrate_link.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "io/sockets.h"
+#include "resp/request_encoder.h"
+
+namespace cobnut {
+namespace {
+
+constexpr int64_t kLookMs = 50;    // how often a wait asks whether to give up
+constexpr size_t kLineMax = 4096;  // bytes
+
+}  // namespace
+
+void MigrateLink::close() {
+  if (tls_ != nullptr) std::exchange(tls_, nullptr)->say_goodbye();
+  if (is_open()) ::close(std::exchange(fd_, -1));
+  in_.clear();
+  db = 0;
+}
+
+MigrateLink::Opening MigrateLink::open(const ConnectTo& to) {
+  using enum Opening;
+  timeout_ms_ = to.timeout_ms;
+  // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
+  pollfd idle{.fd = fd_, .events = POLLIN};
+  const bool is_same_kind = (tls_ == nullptr) == (to.tls == nullptr);
+  if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return kDone;
+  close();
+  Result<std::vector<std::string>> addresses = addresses_of(to.host);
+  if (!addresses.ok()) return kFailed;
+  Opening opening = kFailed;
+  for (const std::string& address : *addresses) {
+    opening = connect(to, address);
+    if (opening != kDone) continue;
+    tune_tcp(fd_, 0);
+    tls_ = with_tls_to(to.host, fd_, to.tls).tls;
+    return shake_hands() ? kDone : kFailed;
+  }
+  return opening;
+}
+
+MigrateLink::Opening MigrateLink::connect(ConnectTo to, const std::string& address) {
+  to.host = address;
+  Result<int> begun = begin_connecting(to);
+  if (!begun.ok()) return Opening::kFailed;
+  fd_ = *begun;
+  if (!await(POLLOUT)) return close(), Opening::kFailed;
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0)
+    return Opening::kDone;
+  return close(), Opening::kRefused;
+}
+
+bool MigrateLink::shake_hands() {
+  while (tls_ != nullptr && !tls_->is_established()) {
+    if (!may_go_on(tls_->shake_hands())) return close(), false;
+  }
+  return true;
+}
+
+TlsSession::Step MigrateLink::send_some(Bytes bytes) {
+  using enum TlsSession::Outcome;
+  const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};
+  if (tls_ != nullptr) return tls_->write({&piece, 1});
+  const ssize_t sent = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent >= 0) return {kDone, static_cast<size_t>(sent)};
+  return {errno == EAGAIN ? kWantsWrite : kFailed};
+}
+
+TlsSession::Step MigrateLink::receive_some(std::span<char> room) {
+  using enum TlsSession::Outcome;
+  if (tls_ != nullptr) return tls_->read(room.data(), room.size());
+  const ssize_t got = recv(fd_, room.data(), room.size(), 0);
+  if (got > 0) return {kDone, static_cast<size_t>(got)};
+  return {got < 0 && errno == EAGAIN ? kWantsRead : kFailed};
+}
+
+// Waits for what the last step wants.
+bool MigrateLink::may_go_on(TlsSession::Outcome outcome) {
+  using enum TlsSession::Outcome;
+  if (outcome == kWantsRead) return await(POLLIN);
+  if (outcome == kWantsWrite) return await(POLLOUT);
+  if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty())
+    log::verbose("cluster", "the link for keys that move has failed: %s", tls_->why().c_str());
+  return outcome == kDone;
+}
+
+bool MigrateLink::await(int16_t events) {
+  const int64_t began_ms = monotonic_clock_ms();
+  pollfd look{.fd = fd_, .events = events};
+  for (int64_t left_ms = timeout_ms_; left_ms > 0 && !gives_up_();) {
+    if (poll(&look, 1, static_cast<int>(std::min(left_ms, kLookMs))) > 0) return true;
+    left_ms = timeout_ms_ - (monotonic_clock_ms() - began_ms);
+  }
+  return false;
+}
+
+void MigrateLink::add(std::span<const Bytes> words) { append_request(out_, words); }
+
+bool MigrateLink::flush() {
+  const std::string bytes = std::exchange(out_, {});
+  for (Bytes left = bytes; !left.empty();) {
+    const TlsSession::Step step = send_some(left);
+    if (!may_go_on(step.outcome)) return close(), false;
+    left.remove_prefix(step.bytes);
+  }
+  return true;
+}
+
+std::optional<std::string> MigrateLink::read_line() {
+  size_t end = 0;
+  while ((end = in_.find("\r\n")) == std::string::npos) {
+    if (in_.size() > kLineMax) return close(), std::nullopt;
+    char piece[kLineMax];
+    const TlsSession::Step step = receive_some(piece);
+    if (!may_go_on(step.outcome)) return close(), std::nullopt;
+    in_.append(piece, step.bytes);
+  }
+  std::string line = in_.substr(0, end);
+  in_.erase(0, end + 2);
+  // Something else than a Redis has answered, and must not be taken to have stored a key.
+  if (line != "+OK" && !line.starts_with('-')) return close(), std::nullopt;
+  return line;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,60 @@
+// A connection on which MIGRATE sends requests and reads replies of one line. Each call waits, for
+// at most the timeout without progress. Owner: the migrator's thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "io/connect.h"
+#include "io/tls.h"
+
+namespace cobnut {
+
+class MigrateLink {
+ public:
+  // `gives_up` is asked during each wait, and ends it.
+  explicit MigrateLink(std::function<bool()> gives_up) : gives_up_(std::move(gives_up)) {}
+  ~MigrateLink() { close(); }
+  MigrateLink(const MigrateLink&) = delete;
+  MigrateLink& operator=(const MigrateLink&) = delete;
+
+  enum class Opening : uint8_t {
+    kDone,
+    kRefused,  // the network has answered that nobody is there
+    kFailed,   // the name is unknown, the time is over, or the handshake has failed
+  };
+
+  // All three close the link if they fail.
+  Opening open(const ConnectTo& to);       // with to.tls; keeps a connection that is still good
+  bool flush();                            // sends what was added
+  std::optional<std::string> read_line();  // "+OK", or an error with its "-"
+
+  void add(std::span<const Bytes> words);
+  bool is_open() const { return fd_ >= 0; }
+
+  int64_t db = 0;       // that is selected
+  int64_t used_ms = 0;  // monotonic
+
+ private:
+  Opening connect(ConnectTo to, const std::string& address);
+  bool shake_hands();
+  TlsSession::Step send_some(Bytes bytes);
+  TlsSession::Step receive_some(std::span<char> room);
+  bool may_go_on(TlsSession::Outcome outcome);
+  bool await(int16_t events);
+  void close();
+
+  const std::function<bool()> gives_up_;
+  int fd_ = -1;
+  std::shared_ptr<TlsSession> tls_;  // nullptr: the link is plain
+  int64_t timeout_ms_ = 0;
+  std::string in_, out_;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,70 @@
+// Stores at the target what the source sends.
+//
+// The target expires and evicts these keys like all others. So a change may find that its key, or a
+// member of it, is gone here and not at the source. Such a change is left out. An evicted key then
+// stays away. An expired one is stale, until the source removes it or sends all of it. So are both
+// keys of a rename that is left out.
+//
+// With a tier it demotes values before each slice, and rests while the disk is behind.
+//
+// The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
+//
+// Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.
+#pragma once
+
+#include <set>
+#include <span>
+#include <string>
+#include <unordered_map>
+
+#include "base/mutex.h"
+#include "cluster/slot_migration/server_host.h"
+#include "command_api/changes/change_listeners.h"
+#include "executor/replay.h"
+
+namespace cobnut::cluster {
+
+class IncomingKeys final : public KeyReceiver, private ChangeListener {
+ public:
+  // Both wait for all shards.
+  IncomingKeys(const ServerHost& host, const SlotSet& slots);
+  ~IncomingKeys() override;
+  IncomingKeys(const IncomingKeys&) = delete;
+  IncomingKeys& operator=(const IncomingKeys&) = delete;
+
+  Result<bool> has_room(int64_t now_ms) override;
+  Status in_slice(const std::function<Status()>& store) override;
+  Status apply(std::span<const Bytes> words) override;
+  void add_library(Bytes code) override;
+  bool is_in_transaction() const override { return is_in_transaction_; }
+  std::set<std::string, std::less<>> take_stale() override { return std::exchange(stale_, {}); }
+  std::string problem() override;
+
+ private:
+  enum class Gone : uint8_t { kMembers, kExpired, kEvicted };
+
+  void hear(const Effects& effects) override;
+  bool wants_records() const override { return false; }
+  Status run(std::span<const Bytes> words, bool gives_map_ttl = false);
+  bool leaves_out_followed(const CommandSpec& spec);
+  bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
+
+  const ServerHost& host_;
+  Server& server_;
+  const SlotSet slots_;
+  Replay replay_;
+  bool is_in_transaction_ = false, is_in_other_database_ = false;
+  bool gives_map_ttl_ = false;  // the next request does
+  std::vector<Key> keys_;       // of the request that runs
+  std::set<std::string, std::less<>> stale_;
+  std::string maps_digest_;  // of the time when the first followed key came; empty: none has
+  // While the keys take far more than maxmemory: the least that they have taken, and when.
+  size_t least_used_ = SIZE_MAX;
+  int64_t shrank_ms_ = 0;
+
+  Mutex mutex_;
+  std::unordered_map<Position, Gone> gone_ GUARDED_BY(mutex_);
+  std::string problem_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,37 @@
+#include "cluster/slot_migration/migration_record.h"
+
+#include <algorithm>
+#include <array>
+
+#include "cluster/bus_message.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr std::array<Bytes, 4> kKindNames = {"given", "arriving", "taken", "dropped"};
+
+}  // namespace
+
+std::string value_of(const MoveRecord& record) {
+  return std::string(kKindNames[static_cast<size_t>(record.kind)]) + " " + record.peer + " " +
+         record.peer_group + " " + ranges_text(record.slots);
+}
+
+std::optional<MoveRecord> read_move_record(Bytes full_name, Bytes value) {
+  if (!full_name.starts_with(MoveRecord::kPrefix)) return std::nullopt;
+  const auto* const kind = std::ranges::find(kKindNames, cut_field(&value, ' '));
+  if (kind == kKindNames.end()) return std::nullopt;
+  MoveRecord record;
+  record.name = full_name.substr(MoveRecord::kPrefix.size());
+  record.kind = static_cast<MoveRecord::Kind>(kind - kKindNames.begin());
+  record.peer = cut_field(&value, ' ');
+  record.peer_group = cut_field(&value, ' ');
+  if (!is_node_id(record.name) || !is_node_id(record.peer) || !is_node_id(record.peer_group))
+    return std::nullopt;
+  const std::optional<SlotSet> slots = read_ranges(value);
+  if (!slots) return std::nullopt;
+  record.slots = *slots;
+  return record;
+}
+
+}  // namespace cobnut::cluster

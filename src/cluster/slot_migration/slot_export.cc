@@ -1,0 +1,362 @@
+#include "cluster/slot_migration/slot_export.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "cluster/slot_migration/migration_rules.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using End = MigrationStats::End;
+using SlotStep = cluster_order::MoveSlots::Step;
+
+constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests
+constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
+constexpr size_t kReplyShown = 200;  // bytes
+
+}  // namespace
+
+SlotExport::SlotExport(MoveContext& context, MoveRecord record, bool is_given)
+    : context_(context),
+      host_(context.host),
+      record_(std::move(record)),
+      role_(host_.role()),
+      is_cobnut_(is_given) {
+  is_given ? enter(Phase::kGiven, "failover-granted") : enter(Phase::kConnecting, "connecting");
+}
+
+void SlotExport::enter(Phase phase, Bytes state) {
+  phase_ = phase;
+  context_.board.set_state(name(), state);
+}
+
+int64_t SlotExport::end(End how, const std::string& message) {
+  open_slots();
+  context_.board.end(name(), how, message);
+  return kOver;
+}
+
+int64_t SlotExport::step(int64_t now_ms) {
+  if (link_ != nullptr) read(now_ms);
+  const std::shared_ptr<const ClusterView> view = host_.view();
+  const int64_t next = phase_ == Phase::kLeft    ? release(now_ms)
+                       : phase_ == Phase::kGiven ? hand_over(*view, now_ms)
+                                                 : send(*view, now_ms);
+  if (keys_ != nullptr) keys_->pace_writers(now_ms);
+  if (link_ == nullptr) return next;
+  link_->flush();
+  return link_->unsent() > 0 && link_->problem().empty() ? std::min(next, kSoon) : next;
+}
+
+// ---- the link
+
+void SlotExport::connect(const NodeView& target, int64_t now_ms) {
+  link_ = host_.connect(target);
+  linked_to_ = target.id;
+  linked_group_ = group_of(target);
+  connected_ms_ = now_ms;
+  granted_ms_ = 0;
+  refusal_.clear();
+  std::vector<std::string> words = context_.settings.login;
+  words.insert(words.begin(), "AUTH");
+  replies_due_ = words.size() > 1 ? 2 : 1;
+  words.size() > 1 ? link_->send(words) : introduce();
+}
+
+void SlotExport::introduce() {
+  std::vector<std::string> words = {"CLUSTER",
+                                    "SYNCSLOTS",
+                                    phase_ == Phase::kGiven ? "RESUME" : "ESTABLISH",
+                                    "SOURCE",
+                                    host_.view()->myself().id,
+                                    "NAME",
+                                    name(),
+                                    "SLOTSRANGE"};
+  for (const SlotRange& range : ranges_of(record_.slots)) {
+    words.push_back(std::to_string(range.first));
+    words.push_back(std::to_string(range.last));
+  }
+  link_->send(words);
+}
+
+void SlotExport::read(int64_t now_ms) {
+  while (replies_due_ > 0) {
+    const std::optional<std::string> line = refusal_.empty() ? link_->read_line() : std::nullopt;
+    if (!line) return;
+    if (!line->starts_with('+')) {
+      refusal_ = "The target has replied " + printable(*line, kReplyShown);
+    } else if (--replies_due_ == 1) {
+      introduce();
+    } else {
+      acknowledged_ms_ = 0;
+    }
+  }
+  if (now_ms - acknowledged_ms_ >= kAckEveryMs && link_->unsent() <= kUnsentMax) {
+    link_->say("ACK");
+    acknowledged_ms_ = now_ms;
+  }
+  for (auto words = link_->read_request(); !words.empty(); words = link_->read_request())
+    take_step(words, now_ms);
+}
+
+// Another node may have taken the target's address. It must neither take nor refuse the slots.
+void SlotExport::take_capability(Bytes word) {
+  is_cobnut_ |= word == "cobnut";
+  if (word.starts_with(kGroupCapability) && word.substr(kGroupCapability.size()) != linked_group_)
+    refusal_ = "A node of another group answers at the address of the target";
+}
+
+void SlotExport::take_step(std::span<const Bytes> words, int64_t now_ms) {
+  if (!refusal_.empty()) return;
+  const std::string step = step_of(words);
+  if (step == "ACK") {
+    context_.board.acknowledge(name());
+  } else if (step == "CAPA") {
+    if (words.size() > 3) take_capability(words[3]);
+  } else if (step == "STORED" && words.size() == 4) {
+    const int64_t bytes = parse_int(words[3]).value_or(-1);
+    if (keys_ != nullptr && bytes >= 0) keys_->note_stored(bytes, now_ms);
+  } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kStreaming) {
+    wants_pause_ = true;
+  } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kClosed) {
+    wants_keys_ = true;
+  } else if (step == "RESEND" && words.size() == 4 && wanted_keys_.size() < KeyReceiver::kGoneMax) {
+    wanted_keys_.emplace_back(words[3]);
+  } else if (step == "REQUEST-FAILOVER" && phase_ == Phase::kClosed) {
+    wants_slots_ = true;
+  } else if (step == "REFUSED" && phase_ == Phase::kGiven) {
+    refuses_ = true;
+  } else if (step == "FAILED" && words.size() == 4) {
+    refusal_ = "The target has given up: " + printable(words[3], kReplyShown);
+  } else {
+    refusal_ = "The target has sent " + printable(step.empty() ? words[0] : step, kReplyShown) +
+               " out of turn";
+  }
+}
+
+std::string SlotExport::link_problem(int64_t now_ms) const {
+  if (!refusal_.empty()) return refusal_;
+  if (!link_->problem().empty()) return "Connection lost to target: " + link_->problem();
+  const bool is_silent = now_ms - link_->heard_ms() > context_.settings.silence_ms;
+  return is_silent ? "The target has been silent for longer than repl-timeout" : "";
+}
+
+// ---- before the slots are given
+
+int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
+  if (context_.board.take_cancel(name())) return end(End::kCancelled);
+  // A walk over all slots is too dear for each slice, and close_slots() looks again.
+  if (now_ms - checked_ms_ >= kLater) {
+    checked_ms_ = now_ms;
+    if (!serves_all()) return end(End::kFailed, "Slots are no longer owned by myself");
+  }
+  const NodeView* const target = view.find(record_.peer);
+  if (target == nullptr || target->has(node_flag::kFailed))
+    return end(End::kFailed, "The target has failed, or has left the cluster");
+  if (link_ == nullptr) connect(*target, now_ms);
+  std::string problem = link_problem(now_ms);
+  if (problem.empty() && keys_ != nullptr) problem = keys_->problem();
+  if (!problem.empty()) return end(End::kFailed, problem);
+  if (replies_due_ > 0) return kLater;
+  if (phase_ == Phase::kConnecting) {
+    link_->say("CAPA", "cobnut");
+    keys_ = host_.send_keys(record_.slots, *link_);
+    enter(Phase::kSnapshot, "snapshotting");
+  }
+  return phase_ == Phase::kClosed ? await_request(now_ms) : send_keys(*target, now_ms);
+}
+
+bool SlotExport::serves_all() const {
+  return host_.leads(role_) && host_.in_state(record_.slots, SlotState::kServed) == record_.slots;
+}
+
+// The libraries go before the slots close, and those that are newer just after it.
+int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
+  if (link_->unsent() > kUnsentMax) return kSoon;
+  const bool is_caught_up = link_->unsent() == 0;
+  if (phase_ == Phase::kSnapshot) keys_->walk();
+  const bool closes = wants_pause_ && is_caught_up && keys_->is_target_near() && close_slots();
+  const bool ends_walk = phase_ == Phase::kSnapshot && keys_->is_walked();
+  keys_->send();
+  if ((closes || ends_walk) && target.keeps_records) keys_->send_libraries();
+  if (closes) {
+    link_->say("PAUSED");
+    enter(Phase::kClosed, "failover-paused");
+    closed_ms_ = now_ms;
+  } else if (ends_walk) {
+    link_->say("SNAPSHOT-EOF");
+    enter(Phase::kStreaming, "replicating");
+  }
+  return phase_ == Phase::kSnapshot ? kAtOnce : kSoon;
+}
+
+// Slots that have only just come here stay until their own move is settled.
+bool SlotExport::close_slots() {
+  for (const MoveRecord& other : host_.records()) {
+    if ((other.slots & record_.slots).any()) return false;
+  }
+  if ((slots_in(host_.slot_record().arrived) & record_.slots).any()) return false;
+  host_.write(role_, [this] {
+    if (!serves_all() || !keys_->drain()) return;
+    keys_->end_changes();
+    host_.set_closed(record_.slots, true);
+    is_closed_ = true;
+  });
+  return is_closed_;
+}
+
+void SlotExport::open_slots() {
+  if (std::exchange(is_closed_, false)) host_.set_closed(record_.slots, false);
+}
+
+int64_t SlotExport::await_request(int64_t now_ms) {
+  const SourceStep step =
+      source_step({.is_closed = is_closed_,
+                   .is_requested = wants_slots_,
+                   .is_late = now_ms - closed_ms_ > context_.settings.closed_ms});
+  if (step == SourceStep::kReopen) return end(End::kFailed, "Unpaused before failover completed");
+  if (step == SourceStep::kRecord) {
+    bool gives = false;
+    host_.write(role_, [&] {
+      gives = serves_all() && keys_->problem().empty() && (!is_cobnut_ || host_.store(record_));
+    });
+    if (!gives) return kSoon;
+    position_ = host_.position();
+    enter(Phase::kGiven, "failover-granted");
+    return kAtOnce;
+  }
+  if (!wants_keys_) return kSoon;
+  wants_keys_ = !host_.write(role_, [this] {
+    for (const std::string& key : std::exchange(wanted_keys_, {})) keys_->add_key(key);
+  });
+  keys_->send();
+  if (!wants_keys_) link_->say("PAUSED");
+  return kSoon;
+}
+
+// ---- afterwards
+
+bool SlotExport::store(MoveRecord::Kind kind) {
+  record_.kind = kind;
+  if (!host_.write(role_, [this] { host_.store(record_); })) return false;
+  position_ = host_.position();
+  return true;
+}
+
+// The group stops claiming the slots before it grants them. This master cannot know how far the
+// records of its predecessor have come, so it writes them again.
+bool SlotExport::disown() {
+  if (!is_disowned_ && (position_ || store(MoveRecord::Kind::kGiven))) {
+    is_disowned_ = host_.write(role_, [this] {
+      host_.order({SlotStep::kGive, ranges_of(record_.slots), {}});
+    });
+    position_ = host_.position();
+  }
+  return is_disowned_;
+}
+
+// A claim on the bus may be stale, so only the SlotRecord says that a Cobnut node has the slots.
+bool SlotExport::is_taken(const ClusterView& view) const {
+  if (!is_cobnut_) return owned_by(view, record_.slots, view.myself().id).none();
+  return is_disowned_ && (host_.slot_record().given & record_.slots).none();
+}
+
+int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
+  if (is_taken(view)) return leave(view, now_ms);
+  if (!host_.leads(role_)) {
+    if (is_cobnut_) withhold_slots();  // this master may be elected again
+    return end(End::kFailed, "The role of this node has changed");
+  }
+  if (!is_cobnut_) return grant_to_valkey(now_ms);
+  if (!disown()) return kLater;
+  // Clients need not wait for the target's statement: a redirect harms nobody.
+  const bool is_claimed = owned_by(view, record_.slots, view.myself().id).none();
+  if (is_closed_ && (is_claimed || now_ms - closed_ms_ > context_.settings.closed_ms))
+    withhold_slots();
+  // CLUSTER FORGET and CANCELSLOTMIGRATIONS together say that the target is gone for good.
+  const NodeView* const target = peer_master(view, record_);
+  if (target == nullptr && !std::exchange(has_warned_, true))
+    log::warning("cluster",
+                 "The target group of slot migration %s has no node. If it is gone for good, take "
+                 "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
+                 name().c_str());
+  is_abandoned_ |= context_.board.take_cancel(name()) && target == nullptr;
+  const SourceStep step = source_step({.has_record = true,
+                                       .is_answered = host_.is_answered(*position_),
+                                       .is_refused = refuses_ || is_abandoned_});
+  if (step == SourceStep::kTakeBack) return take_back();
+  if (step == SourceStep::kGrant && target != nullptr) grant(*target, now_ms);
+  return now_ms - closed_ms_ < kRepeatMs || is_closed_ ? kSoon : kLater;
+}
+
+// From here on, commands for the slots get an error and wait no more.
+void SlotExport::withhold_slots() {
+  host_.hold([this] {
+    const SlotSet served = host_.in_state(record_.slots, SlotState::kServed);
+    host_.set_state(served, SlotState::kElsewhere);
+  });
+  open_slots();
+  keys_.reset();
+}
+
+// The grant is repeated, because the target may have a new master, or an older version.
+void SlotExport::grant(const NodeView& target, int64_t now_ms) {
+  if (link_ == nullptr || linked_to_ != target.id || !link_problem(now_ms).empty()) {
+    if (now_ms - connected_ms_ < kRepeatMs) return;
+    keys_.reset();
+    connect(target, now_ms);
+  } else if (replies_due_ == 0 && link_->unsent() == 0 && now_ms - granted_ms_ >= kRepeatMs) {
+    link_->say("FAILOVER-GRANTED");
+    granted_ms_ = now_ms;
+  }
+}
+
+// Valkey keeps no record and never refuses. So only the time can end the wait.
+int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
+  if (granted_ms_ == 0) {
+    link_->say("FAILOVER-GRANTED");
+    granted_ms_ = now_ms;
+  }
+  if (now_ms - granted_ms_ <= context_.settings.closed_ms) return kSoon;
+  return end(End::kFailed, "Unpaused before failover completed");
+}
+
+// The record ends last. A successor that still finds it asks the target again.
+int64_t SlotExport::take_back() {
+  const bool took = host_.write(role_, [this] {
+    const SlotSet given = host_.slot_record().given & record_.slots;
+    host_.order({SlotStep::kTake, ranges_of(given), {}});
+    host_.erase(record_);
+    host_.set_state(host_.in_state(given, SlotState::kElsewhere), SlotState::kServed);
+  });
+  if (!took) return kSoon;
+  return refuses_ ? end(End::kFailed, "The target has refused the slots") : end(End::kCancelled);
+}
+
+int64_t SlotExport::leave(const ClusterView& view, int64_t now_ms) {
+  open_slots();
+  keys_.reset();
+  const bool is_stored = store(MoveRecord::Kind::kDropped);
+  if (!is_stored && host_.leads(role_)) return kSoon;
+  const NodeView* const target = peer_master(view, record_);
+  if (target == nullptr || owned_by(view, record_.slots, target->id) != record_.slots)
+    return end(End::kFailed, "Slots are no longer owned by myself");
+  end(End::kSuccess);
+  enter(Phase::kLeft, {});
+  left_ms_ = now_ms;
+  return is_stored ? kAtOnce : kOver;
+}
+
+int64_t SlotExport::release(int64_t now_ms) {
+  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0 || !host_.leads(role_)) return kOver;
+  if (!host_.is_answered(*position_))
+    return now_ms - left_ms_ > context_.settings.closed_ms ? kOver : kSoon;
+  link_->say("RELEASED");
+  return kOver;
+}
+
+}  // namespace cobnut::cluster

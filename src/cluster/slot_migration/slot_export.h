@@ -1,0 +1,91 @@
+// One move at its source. README.md has the conversation, and migration_rules.h the rules of its
+// end. Owner: the mover's thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cluster/slot_migration/slot_migration.h"
+
+namespace cobnut::cluster {
+
+class SlotExport final : public Move {
+ public:
+  // `is_given`: the group has this record already, from an earlier master or an earlier start.
+  SlotExport(MoveContext& context, MoveRecord record, bool is_given);
+  ~SlotExport() override { open_slots(); }
+
+  const std::string& name() const override { return record_.name; }
+  bool is_import() const override { return false; }
+  int64_t step(int64_t now_ms) override;
+
+ private:
+  enum class Phase : uint8_t {
+    kConnecting,
+    kSnapshot,   // the walk goes on
+    kStreaming,  // only changes are sent
+    kClosed,     // the last of them too
+    kGiven,      // the target may take the slots
+    kLeft,       // it has confirmed that, and will be told when the group cannot grant again
+  };
+
+  void enter(Phase phase, Bytes state);
+  int64_t end(MigrationStats::End how, const std::string& message = {});
+
+  // -- the link
+  void connect(const NodeView& target, int64_t now_ms);
+  void introduce();
+  void read(int64_t now_ms);
+  void take_capability(Bytes word);
+  void take_step(std::span<const Bytes> words, int64_t now_ms);
+  std::string link_problem(int64_t now_ms) const;
+
+  // -- before the slots are given
+  int64_t send(const ClusterView& view, int64_t now_ms);
+  bool serves_all() const;
+  int64_t send_keys(const NodeView& target, int64_t now_ms);
+  bool close_slots();
+  void open_slots();
+  int64_t await_request(int64_t now_ms);
+
+  // -- afterwards
+  bool store(MoveRecord::Kind kind);
+  bool disown();
+  bool is_taken(const ClusterView& view) const;
+  int64_t hand_over(const ClusterView& view, int64_t now_ms);
+  void withhold_slots();
+  void grant(const NodeView& target, int64_t now_ms);
+  int64_t grant_to_valkey(int64_t now_ms);
+  int64_t take_back();
+  int64_t leave(const ClusterView& view, int64_t now_ms);
+  int64_t release(int64_t now_ms);
+
+  MoveContext& context_;
+  MoveHost& host_;
+  MoveRecord record_;
+  const uint64_t role_;
+  Phase phase_ = Phase::kConnecting;
+  int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
+  bool is_abandoned_ = false;
+  bool has_warned_ = false;           // that the target group is gone
+  bool is_disowned_ = false;          // this master has told the bus that the slots are given
+  bool is_closed_ = false;            // commands wait for the slots
+  std::optional<uint64_t> position_;  // after the newest record that this master has written
+
+  std::unique_ptr<MoveLink> link_;
+  std::string linked_to_, linked_group_;  // the ids of a node and of its group
+  int replies_due_ = 0;
+  std::string refusal_;  // the link is of no use: the target's error
+  int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never
+
+  // -- what the target has said
+  bool is_cobnut_;
+  bool wants_pause_ = false, wants_slots_ = false, refuses_ = false;
+  std::vector<std::string> wanted_keys_;
+  bool wants_keys_ = false;  // the list is complete
+
+  std::unique_ptr<KeySender> keys_;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,75 @@
+// One move at its target. README.md has the conversation, and migration_rules.h the rules of its
+// end. When it fails, its record stays, and Leftovers drops the keys. Owner: the mover's thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cluster/slot_migration/migration_rules.h"
+#include "cluster/slot_migration/slot_migration.h"
+
+namespace cobnut::cluster {
+
+class SlotImport final : public Move {
+ public:
+  // `resumes`: as in ImportOrder.
+  SlotImport(MoveContext& context, MoveRecord record, bool resumes, std::unique_ptr<MoveLink> link);
+
+  const std::string& name() const override { return record_.name; }
+  bool is_import() const override { return true; }
+  int64_t step(int64_t now_ms) override;
+
+ private:
+  enum class Phase : uint8_t {
+    kClearing,   // older keys of the slots are dropped
+    kSnapshot,   // the source walks over the slots
+    kStreaming,  // it sends only changes
+    kComplete,   // it has closed the slots, and all has arrived
+    kResumed,    // no keys come over this link
+  };
+
+  void introduce();
+  int64_t advance(int64_t now_ms);
+  int64_t fail(const std::string& message);
+  std::string problem(int64_t now_ms);
+
+  // -- the keys
+  int64_t clear();
+  int64_t receive(int64_t now_ms);
+  Status store_slice(const MoveHost::Slice& slice);
+  void report_progress();
+  Status take_step(const std::string& step, std::span<const Bytes> words);
+  Status take_pause();
+
+  // -- the slots
+  int64_t decide(int64_t now_ms);
+  Verdict recorded_verdict() const;
+  int64_t record(Verdict verdict);
+  int64_t claim();
+  int64_t finish();
+
+  MoveContext& context_;
+  MoveHost& host_;
+  MoveRecord record_;
+  const uint64_t role_;
+  Phase phase_;
+  std::unique_ptr<MoveLink> link_;
+  std::unique_ptr<KeyReceiver> keys_;
+  int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
+  uint64_t reported_ = 0;  // the byte of the link up to which it has said STORED
+
+  // -- what the source has said
+  bool is_cobnut_;
+  bool is_acknowledged_ = false;  // Valkey reads nothing but the reply before its first ACK
+  bool owes_pause_request_ = false;
+  std::optional<uint64_t> counts_from_;  // the byte of the link at which it has asked for STORED
+  bool is_granted_ = false;              // and that is not answered yet
+  bool is_released_ = false;
+
+  Verdict verdict_ = Verdict::kNone;  // that this master has written
+  uint64_t position_ = 0;             // after its record
+  bool has_claimed_ = false;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,34 @@
+#include "cluster/slot_migration/slot_migration.h"
+
+#include <algorithm>
+
+namespace cobnut::cluster {
+
+SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id) {
+  const NodeView* const node = view.find(id);
+  return node == nullptr ? SlotSet() : slots & slots_in(node->slots);
+}
+
+// A replaced master may still show as a master, so the highest epoch of the group counts. A group
+// without backups may have taken a new id, and then only the node's own id finds it.
+const NodeView* peer_master(const ClusterView& view, const MoveRecord& record) {
+  const NodeView* best = nullptr;
+  for (const NodeView& node : view.nodes) {
+    if (!node.has(node_flag::kMaster) || group_of(node) != record.peer_group) continue;
+    if (best == nullptr || node.config_epoch > best->config_epoch) best = &node;
+  }
+  const NodeView* const peer = view.find(record.peer);
+  return best != nullptr || peer == nullptr || !peer->has(node_flag::kMaster) ? best : peer;
+}
+
+bool has_older_replica(const ClusterView& view) {
+  return std::ranges::any_of(view.nodes, [&](const NodeView& node) {
+    return node.master_id == view.myself().id && node.predates_records;
+  });
+}
+
+std::string group_of(const NodeView& node) {
+  return node.group_id.empty() ? node.id : node.group_id;
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,64 @@
+// The thread that moves whole slots from and to this node. It has a loop for the connections of the
+// moves. Unlike the bus thread, it waits for shards.
+#pragma once
+
+#include <vector>
+
+#include "base/thread.h"
+#include "cluster/slot_migration/migration_manager.h"
+#include "cluster/slot_migration/server_host.h"
+#include "shard/mailbox.h"
+
+namespace cobnut::cluster {
+
+class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks {
+ public:
+  // -- the main thread, in this order
+  Mover(Server& server, Cluster& cluster, ServerHost::Orders orders, const Options& options);
+  void prepare(input::Start& start, Effects* effects) {  // on a loop that holds all shards
+    host_.run_held(effects, [&] { moves_.prepare(start); });
+  }
+  Status start_thread();  // REQUIRES: the shards know their slots
+  // Moves write nothing from here on. The shards may be held.
+  void stop() { host_.stop(); }
+  void end();  // REQUIRES: the shards are free, and the loops run
+  ~Mover() override { discard_all(); }
+
+  // -- any thread
+  void follow_options(const Options& options);
+  void amend(std::vector<action::SetSlot>& changes) const { moves_.amend(changes); }
+
+  // -- SlotMigrations
+  Status start(const std::vector<ExportOrder>& orders) override;
+  bool cancel() override { return moves_.board().cancel_exports(); }
+  size_t active() const override { return moves_.board().active(); }
+  std::optional<MigrationStats> last_export() const override {
+    return moves_.board().last_export();
+  }
+  std::vector<MigrationStats> moves() const override { return moves_.board().all(); }
+  Status check(const ImportOrder& order) const override;
+  void adopt(ConnectedSocket socket, ImportOrder order) override;
+  bool is_closed(uint32_t slot) const override { return host_.is_closed(slot); }
+  bool has_closed() const override { return host_.has_closed(); }
+  std::optional<SlotSet> hidden_slots() const override { return moves_.hidden_slots(); }
+
+ private:
+  void wake() override { loop_.wake(); }
+
+  // -- its thread
+  bool before_poll() override;
+  void after_poll() override;
+  void on_timer() override {}
+  void on_alarm() override {}
+
+  Loop loop_;
+  ServerHost host_;
+  Moves moves_;
+  Thread thread_;
+
+  // -- its thread
+  int64_t due_ms_ = 0;
+  bool ends_ = false;
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,80 @@
+#include "cluster/state/local_actions.h"
+
+#include "base/numbers.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// Redis 7.0 has no ids of groups, so there a successor seems to be of another group.
+std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
+  const bool tells_group = &master == &bus.myself() || master.make == Node::Make::kCobnut;
+  return tells_group ? std::optional(master.group) : std::nullopt;
+}
+
+}  // namespace
+
+bool Duties::update_role(BusContext& bus) {
+  const Node* master = bus.myself().master;
+  const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
+  NodeAddress address = master != nullptr ? master->address : NodeAddress();
+  address.port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls);
+  const bool is_new = id != master_id_;
+  const std::optional<NodeId> group = certain_group(bus, bus.myself().head());
+  if (is_new || address != master_address_ || bus.drops_all_keys) {
+    master_id_ = id;
+    master_address_ = address;
+    std::optional<action::SetRole>& role = bus.actions->role;
+    const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
+    const bool changes_group =
+        (role && role->changes_group) ||
+        (is_new && master != nullptr && group && data_group_ && *group != *data_group_);
+    role = {master == nullptr, address.ip, address.port, drops_keys};
+    role->master_id = id;
+    role->has_backups = std::exchange(bus.has_won_with_backups, false);
+    role->was_handed_over = std::exchange(bus.has_caught_up, false);
+    role->changes_group = changes_group;
+  }
+  // A master that has become a replica tells its new group before this node follows it there.
+  if (is_new || bus.myself().head().is_master()) data_group_ = group;
+  has_new_role_ |= is_new;
+  return is_new;
+}
+
+void Duties::update_slots(BusContext& bus) {
+  const OwnershipState& ownership = bus.ownership;
+  if (!std::exchange(has_new_role_, false) && slots_version_ == bus.slots.version() &&
+      record_version_ == ownership.version)
+    return;
+  slots_version_ = bus.slots.version();
+  record_version_ = ownership.version;
+  const Node& myself = bus.myself();
+  std::vector<SlotState> roles(kSlots, SlotState::kElsewhere);
+  const SlotState own_role = myself.is_master() ? SlotState::kServed : SlotState::kOfMaster;
+  for (const uint16_t slot : bus.slots.slots_of(myself.head())) roles[slot] = own_role;
+  for (const auto& [slot, move] : bus.slots.moves()) {
+    const bool is_ours = bus.slots.owner(slot) == &myself;
+    if (move.is_importing != is_ours)
+      roles[slot] = is_ours ? SlotState::kMigrating : SlotState::kImporting;
+  }
+  for_each_slot(ownership.record.gone | slots_in(ownership.unknown_targets), [&](uint16_t slot) {
+    if (is_owned(roles[slot])) roles[slot] = SlotState::kElsewhere;
+  });
+
+  std::vector<uint16_t> dirty;
+  for (const uint16_t slot : std::exchange(bus.lost_slots, {})) {
+    if (std::exchange(roles_[slot], roles[slot]) != SlotState::kMigrating) dirty.push_back(slot);
+    bus.actions->slots.push_back({slot, roles[slot], true});
+  }
+  if (!dirty.empty()) {
+    const std::string more =
+        dirty.size() > 1 ? " and " + std::to_string(dirty.size() - 1) + " more" : "";
+    bus.note("Deleting keys in dirty slot " + to_text(dirty.front()) + more +
+             ", which another master has taken");
+  }
+  for (uint32_t slot = 0; slot < kSlots; slot++)
+    if (roles[slot] != roles_[slot])
+      bus.actions->slots.push_back({static_cast<uint16_t>(slot), roles[slot], false});
+  roles_ = std::move(roles);
+}
+
+}  // namespace cobnut::cluster

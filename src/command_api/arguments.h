@@ -1,0 +1,73 @@
+// Reads numbers and times from the arguments of a command, and checks the type of its keys. On a
+// mistake each function writes the error reply itself, and returns nothing (or false).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/errors.h"
+#include "command_api/command.h"
+
+namespace cobnut {
+
+std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error = err::kNotInteger);
+// A 32-bit number; whether there is such a database is not checked. `malformed` is the error for
+// text that is no such number; if it is empty, Redis's usual errors are used.
+std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed = {});
+// Whether one of the words is one of the options, in any case.
+bool has_option(std::span<const Bytes> words, std::initializer_list<Bytes> options);
+// For CommandSpec::key_flags_of: kIfExists if the option stands after the key, before any data.
+KeyFlags if_exists_with(Bytes option, const Args& args);
+// The same: kNeedsOld, unless the request has the option REPLACE.
+KeyFlags needs_old_unless_replaced(const Args& args);
+// SETEX, SET EX ...: positive; `scale` 1000 for seconds, 1 for milliseconds; relative to the
+// command's time or Unix time.
+struct ExpiryArgument {
+  Bytes text;
+  int64_t scale = 1;
+  bool relative = false;
+};
+// Whether `name` is EX, PX, EXAT or PXAT; then sets scale and relative.
+bool expiry_option(Bytes name, ExpiryArgument* argument);
+std::optional<int64_t> expiry_argument(Context& cx, const ExpiryArgument& argument);
+// How long a command may wait, in milliseconds, not negative.
+std::optional<int64_t> timeout_argument(Context& cx, Bytes text);
+// When a command that waits gives up, monotonic ms. Zero means never.
+int64_t wait_until(int64_t timeout_ms);
+// The same from seconds, which may have a fraction: BLPOP.
+std::optional<int64_t> wait_until_argument(Context& cx, Bytes seconds);
+int64_t add_ms(int64_t time_ms, int64_t more_ms);  // INT64_MAX rather than overflow
+// The error for a subcommand with too many arguments, if its arity is only a minimum.
+void reply_subcommand_syntax(Context& cx, Args args);
+void reply_invalid_expire_time(Context& cx);
+void reply_wrong_arity(Context& cx);
+// The reply of "OBJECT HELP" and the like: the container's name, then `lines`, then HELP itself.
+void reply_help(Context& cx, std::span<const Bytes> lines);
+
+// False: the key holds another type, WRONGTYPE is replied. An absent key is fine.
+inline bool type_or_absent(Context& cx, const Entry* entry, Type type) {
+  if (entry == nullptr || entry->type() == type) return true;
+  cx.reply.error(err::kWrongType);
+  return false;
+}
+inline bool type_or_absent(Context& cx, Found found, Type type) {
+  return type_or_absent(cx, found.entry, type);
+}
+inline bool string_or_absent(Context& cx, const Entry* entry) {
+  return type_or_absent(cx, entry, Type::kString);
+}
+inline bool string_or_absent(Context& cx, Found found) { return string_or_absent(cx, found.entry); }
+// True when the write was made; else -OOM is replied.
+inline bool written(Context& cx, Written result) {
+  if (result == Written::kOk) return true;
+  cx.reply.error(err::kOutOfMemory);
+  return false;
+}
+
+// How many bytes of a client's word an error repeats. An int, as "%.*s" needs it.
+inline int shown_size(Bytes word) {
+  constexpr size_t kShownMax = 1 << 20;  // bytes; Redis repeats all of it
+  return static_cast<int>(word.size() < kShownMax ? word.size() : kShownMax);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,333 @@
+// What the thread that holds some shards has changed there: which keys, and the records that repeat
+// the changes elsewhere (record.h).
+//
+// While somebody listens (change_listeners.h), a thread that enters shards calls begin() and
+// attach() before anything changes. It calls finish(), which gives all to the readers, before it
+// leaves the first of these shards (I19). So changes reach the readers in the order in which
+// clients see them. Without a reader none of this happens, and nothing is recorded.
+//
+// How a command is written, in this order:
+//
+//   1. A key that is gone: DEL, or the command's own words if they are short (LPOP of the last
+//      element). What expires or is evicted is written at once, also while a command only reads, as
+//      UNLINK.
+//   2. Words that the command has handed over by write(), since its outcome is not in the request:
+//      SPOP as SREM.
+//   3. After an error the whole value, since nobody knows how far the command came.
+//   4. What CommandSpec::record writes: SET EX as SET PXAT.
+//   5. A command that names one key, and changed only that: its own words. The same for one that
+//      has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
+//   6. All others: the whole value of each changed key.
+//
+// RENAME, RENAMENX and MOVE have a record of their own, with other rules (effects_renames.cc).
+//
+// Maps add to these. A key that has got the TTL of its map is recorded with its expiry time, and
+// each record that gives such a time says so (Record::has_map_ttl). The
+// records of a map without persistence are marked, and the log leaves them out. While the log may
+// lack a key (MapTable::refilled()), it gets the whole value instead of the words.
+//
+// What holds for every record: replayed at now_ms() on the same value, it gives the same value,
+// whatever other keys there are, whatever the options say, and however random the command was. So a
+// command that is random, or looks at the clock or at options, needs 2 or 4. Rows with several keys
+// are right by 6.
+//
+// The same holds if it is replayed at a time at which nothing is due, as a replica does: it waits
+// for its master to remove what expires. So a command meets no member that has expired:
+// Keyspace::edit() removes those first, and their record stands before that of the command.
+//
+// HDEL, SREM and ZREM are replayed as if no member were due. They also stand for members that have
+// expired, which these commands otherwise leave to the keyspace.
+//
+// Owner: the thread that holds the shards.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <memory_resource>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "command_api/changes/record.h"
+#include "command_api/changes/record_buffer.h"
+#include "command_api/command.h"
+#include "keyspace/mutation.h"
+#include "keyspace/scopes.h"
+#include "shard/awaited_positions.h"
+
+namespace cobnut {
+
+struct Bookmark;
+class ChangeListeners;
+class LoopPort;
+class Message;
+class MapTable;
+struct RenameContent;
+struct Request;
+struct Shard;
+struct WriteTicket;
+
+class Effects final : public MutationListener {
+ public:
+  Effects() = default;
+  ~Effects() override = default;
+  Effects(const Effects&) = delete;
+  Effects& operator=(const Effects&) = delete;
+
+  // -- for readers
+  struct Change {
+    Mutation::Kind kind;
+    Event event;
+    bool made;  // there was no such key before
+    uint16_t db;
+    Key key;
+    uint64_t by = 0;  // the client whose command did it; 0: none, it has expired or was evicted
+    // Not of one key, but of whole databases: `db` was flushed, or all were, or `db` and `other_db`
+    // have changed places.
+    enum class Whole : uint8_t { kNo, kFlushed, kAllFlushed, kSwapped };
+    Whole whole = Whole::kNo;
+    uint16_t other_db = 0;
+    Mutation::MapTtl map_ttl = Mutation::MapTtl::kNone;
+    bool sets_expiry = false;
+
+    bool is_whole() const { return whole != Whole::kNo; }
+  };
+  struct Read {
+    size_t changes_before;  // how many changes came before it
+    uint64_t client;
+    Key key;
+  };
+  // A key that the log has got by a Record::Kind::kRename, and not whole. A compaction that runs
+  // has to copy it again. `db` is the database that has the key now, after any SWAPDB.
+  struct Moved {
+    uint16_t db;
+    Key key;
+  };
+  std::span<const Moved> moved_in() const { return moved_in_; }
+  // Both in the order in which they happened.
+  std::span<const Change> changes() const { return changes_; }
+  std::span<const Change> changes_of_command() const {  // that has not ended yet
+    return std::span(changes_).subspan(first_change_);
+  }
+  std::span<const Read> reads() const { return reads_; }        // of tracked clients
+  Bytes records() const { return records_.records(); }          // one after another
+  Bytes bookmark() const { return bookmark_; }                  // the last of them, if it is one
+  bool nothing_due() const { return nothing_due_; }             // see set_nothing_due()
+  int64_t now_ms() const;                                       // when all this happened: Unix time
+  std::span<Shard* const> shards() const { return attached_; }  // those that are held alone
+  // Those that other threads may be reading too. Nothing has changed there.
+  std::span<const Shard* const> shared_shards() const { return shared_; }
+  const RecordBuffer& buffer() const { return records_; }  // that holds records()
+  const MapTable& maps() const;                            // REQUIRES: there is such a shard
+  bool has_unlogged() const { return has_unlogged_; }      // Record::is_unlogged
+  bool has_outbox_records() const { return has_outbox_records_; }
+  // The log format that the records of side data without a key need; 0: there are none.
+  uint16_t keyless_format() const { return keyless_format_; }
+  std::span<const Key> outbox_puts() const { return outbox_puts_; }  // keys with a new entry
+  bool has_weaker_maps() const { return has_weaker_maps_; }          // MapTable::Sets::weaker
+  bool restarts_ttls() const { return restarts_ttls_; }              // MapTable::Sets::ttl_on_write
+  bool logs_map_ttl() const { return logs_map_ttl_; }  // the log gets a Record::has_map_ttl
+
+  // -- for the thread that holds shards
+  void begin(const ChangeListeners& readers);
+  void attach(Shard& shard);
+  // In place of attach(), for a shard that is shared with other readers. Nothing is written there.
+  void attach_reader(const Shard& shard);
+  // begin() and attach(), if somebody listens.
+  void begin(const ChangeListeners& readers, std::span<Shard* const> shards);
+  // Without begin() it does nothing. Returns what a reply depends on that shows something of these
+  // shards.
+  AwaitedPositions finish() {
+    const AwaitedPositions needs = finish_records();
+    tell();
+    return needs;
+  }
+  // Its two steps: the log gets the records, then clients are told of the changes.
+  AwaitedPositions finish_records();
+  void tell();
+  // A message that shows changes: finish() posts it when the log has them.
+  void post_later(LoopPort& port, Message* message) { letters_.emplace_back(&port, message); }
+  Effects* if_begun() { return readers_ != nullptr ? this : nullptr; }
+
+  // -- for the executor
+  void begin_command(uint64_t client) {
+    client_ = client;
+    in_command_ = true;
+  }
+  // After the function of a command: writes the records of what it has changed.
+  void end_command(Context& cx, Args args);
+  // The same after keys or members have expired between two commands.
+  void end_expiry() {
+    write_removed();
+    first_change_ = changes_.size();
+  }
+  // The command writes to this key of a map with `ttl-on write`. So end_command() restarts its TTL,
+  // also if nothing has changed.
+  void note_written(int db, const Key& key);
+  // While this is set, commands repeat a record that has Record::has_map_ttl.
+  void set_repeats_map_ttl(bool repeats) { repeats_map_ttl_ = repeats; }
+  // A client that tracking.h follows has read the keys of this request.
+  void note_read(uint64_t client, const Args& args);
+  // With has_weaker_maps(): a reply waits only for what the keys that were touched for it ask for.
+  // The second form ends a command. take_awaits() may be called until the next begin().
+  void note_touched(Awaits awaits) { touched_ |= awaits; }
+  void note_touched(const Request& request, Awaits awaits);
+  Awaits take_awaits(const Request& request);
+  // What commands change from here on takes effect at once: EXEC, and scripts, which EXEC may run.
+  void begin_transaction() { transactions_++; }
+  void end_transaction() { joins_ &= --transactions_ > 0; }
+
+  // -- for commands and their rows: Keys::effects() has the object, or nullptr
+  bool wants_records() const { return with_records_; }  // else the next functions do nothing
+  // A request that repeats the change of `key`, which is its word `key_word`. Called after the
+  // change; as a lookup, it voids what was found before. Several calls for one key are several
+  // records.
+  using Words = std::initializer_list<Bytes>;
+  void write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word = 1);
+  void write(Keys& keys, const Key& key, Words words, uint8_t key_word = 1) {
+    write(keys, key, std::span(words.begin(), words.size()), key_word);
+  }
+  // Words that make all of the value, whatever was there: SET. REQUIRES: the caller is a
+  // CommandSpec::record, which runs once for each key.
+  void write_whole(Keys& keys, const Key& key, Found found, Words words);
+  // The whole value of a key that is there.
+  void write_value(Keys& keys, const Key& key, Found found);
+  // A key of the selected database has given its value to another key. Called after the change.
+  void write_rename(Keys& keys, const RenameContent& rename);
+  // FUNCTION has changed the libraries. REQUIRES: I20, so that the records have the order of the
+  // changes.
+  void write_function(std::span<const Bytes> words);
+  // A record that concerns no key and no database. REQUIRES: the same.
+  void write_without_key(std::span<const Bytes> words, uint16_t log_format);
+  // A record of the outbox, whose word 1 is its key. The log gets it, whatever the key's map says.
+  // `put`: that key, if the record makes an entry. Replies about the key depend on that.
+  void write_outbox(std::span<const Bytes> words, const Key* put = nullptr);
+  // The number of the first change that has made an entry since begin(). It is `next` if none has.
+  uint64_t first_outbox_number(uint64_t next) {
+    if (outbox_puts_.empty()) first_outbox_number_ = next;
+    return first_outbox_number_;
+  }
+  // The reply to the request that runs now waits for a write-through, for at most so long.
+  void add_ticket(std::shared_ptr<WriteTicket> ticket, int64_t timeout_ms) {
+    tickets_.all.push_back(std::move(ticket));
+    tickets_.timeout_ms = std::max(tickets_.timeout_ms, timeout_ms);
+  }
+  struct Tickets {
+    std::vector<std::shared_ptr<WriteTicket>> all;
+    int64_t timeout_ms = 0;
+  };
+  Tickets take_tickets() { return std::exchange(tickets_, {}); }
+  // The data are now those of this history at this offset. It goes into the log with all changes of
+  // these shards, so after a crash the log has both or neither.
+  void write_bookmark(const Bookmark& bookmark);
+  // All changes were made at a time at which nothing is due: those of a master, on its replica.
+  void set_nothing_due() { nothing_due_ = true; }
+  // All keys were read from the log again, so this change gets no record.
+  void reloaded();
+
+  void on_mutation(const Mutation& mutation) override;
+  void on_flush(int db) override { note_whole(Change::Whole::kFlushed, db); }
+  void on_flush_all() override { note_whole(Change::Whole::kAllFlushed); }
+  void on_swap(int db_a, int db_b) override { note_whole(Change::Whole::kSwapped, db_a, db_b); }
+
+ private:
+  using Place = std::pair<uint16_t, Bytes>;  // database and key
+
+  const Shard& first_shard() const;
+  void take_settings(const Shard& shard);
+  Key keep(const Key& key);
+  void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
+  bool collect_changed();
+  void write_changed(Context& cx, const Args& args);
+  void write_databases(Context& cx, Args args);
+  void write_one(Context& cx, const Args& args, const Change& change, bool own_words);
+  // The key that a record is about, if it is there afterwards.
+  struct Subject {
+    Keyspace* home;
+    Entry* entry;
+  };
+  void write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags,
+                       Subject subject = {});
+  void write_value_of(Keyspace& keyspace, int db, const Key& key, Found found);
+  void write_gone(uint16_t db, const Key& key, Bytes command);
+  void write_expired(const Mutation& mutation);
+  void write_removed();
+  void append(Record record, Subject subject = {});
+  bool needs_unlogged_value(uint8_t flags, int db, Bytes key) const;
+  // -- effects_maps.cc
+  void restart_ttls(Context& cx);
+  void restart_unchanged(Keys& keys);
+  void write_for_maps(Keyspace& home, const Change& change);
+  bool log_may_lack(int db, const Key& key) const;
+  // -- effects_renames.cc
+  bool log_holds(int db, const Key& key) const;
+  void swap_moved_in(uint16_t db_a, uint16_t db_b);
+
+  uint8_t made_flag(const Key& key);
+  void clear();
+
+  const ChangeListeners* readers_ = nullptr;
+  bool with_records_ = false;
+  [[no_unique_address]] ChangePermit permit_;
+  std::vector<Shard*> attached_;
+  std::vector<const Shard*> shared_;
+  std::vector<std::pair<LoopPort*, Message*>> letters_;
+
+  std::vector<Change> changes_;
+  std::vector<Read> reads_;
+  RecordBuffer records_;
+  std::string bookmark_;
+  bool nothing_due_ = false;
+  bool has_weaker_maps_ = false;
+  bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
+  bool has_unlogged_ = false;
+  bool restarts_ttls_ = false;
+  bool logs_map_ttl_ = false;
+  bool has_outbox_records_ = false;
+  uint16_t keyless_format_ = 0;
+  std::vector<Key> outbox_puts_;
+  uint64_t first_outbox_number_ = 0;
+  std::vector<Moved> moved_in_;
+  Tickets tickets_;
+  using WeakerReply = std::pair<const Request*, Awaits>;
+  std::vector<WeakerReply> weaker_replies_;
+
+  // of the current command
+  uint64_t client_ = 0;
+  size_t first_change_ = 0;
+  std::vector<Change> changed_;    // each key once
+  std::map<Place, bool> written_;  // keys that write() has dealt with, and whether they were gone
+  std::optional<Position> made_;   // a key that no record has made yet
+  std::optional<Position> whole_;  // the key of the last record with a whole value and its expiry
+  int transactions_ = 0;           // that have begun, one inside the other
+  bool joins_ = false;             // the next record belongs to the one before
+  bool in_command_ = false;
+  bool is_log_only_ = false;  // the next record is
+  bool has_map_ttl_ = false;  // some change of it has, or unchanged_ may have keys
+  bool repeats_map_ttl_ = false;
+  // The keys of note_written(), until their changes are known.
+  std::vector<std::pair<uint16_t, Key>> unchanged_;
+  Awaits touched_ = kAwaitsNothing;
+  std::vector<Bytes> words_;
+
+  // The keys of changes_ are copies: the entry that a key was a view of may be gone.
+  static constexpr size_t kKeyBytes = 2048;  // of a usual batch
+  char first_keys_[kKeyBytes];
+  std::pmr::monotonic_buffer_resource keys_{first_keys_, sizeof first_keys_};
+};
+
+// For rows, as CommandSpec::record: the whole value, SET with PXAT, PEXPIREAT or PERSIST.
+void record_value(Context& cx, Args args, const Key& key, Found found);
+void record_string(Context& cx, Args args, const Key& key, Found found);
+void record_expiry(Context& cx, Args args, const Key& key, Found found);
+
+// For commands that choose what they remove: "SREM key member ...", after the change.
+void record_removed(Context& cx, const Key& key, Bytes command,
+                    std::span<const std::string> members);
+
+}  // namespace cobnut

@@ -1,0 +1,96 @@
+// A record says what has happened to one key, or to whole databases, so that it can be repeated
+// elsewhere. Only kRename concerns two keys. The data log keeps records as they stand here.
+//
+//   u32  bytes of the record / 8
+//   u8   kind (low 4 bits) and flags (high 4 bits)
+//   u8   kWords: which word is the key; 0: the record concerns whole databases
+//        kValue: how often the key is used, where no last use is given
+//   u16  database. Bit 13 is Record::has_map_ttl. In memory, the two highest bits are is_unlogged
+//        and is_log_only
+//   kWords: their count, then each as text
+//   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
+//           rdb::append_value_body()
+//   kCycle: u32 from, u32 marks
+//   all others: record_content.h
+//   0 to 7 zero bytes
+//
+// Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
+// Format 1 of the data log knows kWords, kValue and kCycle with the flags kMade, kGone and kJoined,
+// and format 2 the rest except kRename, which needs format 3. Record::has_map_ttl needs format 4.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+struct Record {
+  enum class Kind : uint8_t {
+    kWords = 1,
+    kValue = 2,
+    // Replicas get none of the kinds 3 to 8.
+    kBookmark = 3,  // which history of changes this is, and how far it has come
+    kCycle = 4,     // the file `from` and all after it hold everything, with what `marks` names
+    kPart = 5,      // some members of a value
+    kMarks = 6,     // which records of an older file count
+    kStore = 7,     // what a store behind the server has
+    kClear = 8,     // all keys with a prefix are gone
+    kRename = 9,    // a value has moved to another key, or to another database
+  };
+  enum Flag : uint8_t {
+    kMade = 1,    // the key was absent before, or all of it was replaced
+    kStays = 2,   // kValue: eviction spares the key
+    kGone = 4,    // the key is absent afterwards
+    kJoined = 8,  // takes effect together with the record before it: of one command, or one EXEC
+  };
+  Kind kind = Kind::kWords;
+  uint8_t flags = 0;
+  uint8_t key_word = 1;
+  uint16_t db = 0;
+  bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key(), or kRename
+  bool is_log_only = false;      // replicas get a kRename instead. REQUIRES: has_key()
+  bool has_map_ttl = false;      // the expiry that it gives is a map's. REQUIRES: has_key()
+  std::span<const Bytes> words;  // kWords: a request
+  Bytes key;                     // kValue and kPart, as all that follow
+  int64_t expiry_ms = -1;
+  static constexpr uint32_t kNoLastUse = UINT32_MAX;
+  uint32_t last_use_s = 0;
+  uint8_t frequency = 0;  // as OBJECT FREQ answers. Only with kNoLastUse
+  // Perhaps with some zero bytes after it. Of the kinds in record_content.h: their content, of
+  // kPart without what stands above.
+  Bytes value;
+
+  uint32_t from = 0;   // kCycle
+  uint32_t marks = 0;  // kCycle: the file in which its marks begin; 0: it has none
+
+  bool has_key() const {  // else it concerns two keys, whole databases, or the log
+    if (kind == Kind::kWords) return key_word != 0;
+    return kind == Kind::kValue || kind == Kind::kPart;
+  }
+  // Whole records are those that marks can name (keyspace/values/log_location.h).
+  bool is_whole() const { return kind == Kind::kPart || (has_key() && (flags & kMade) != 0); }
+  Bytes key_name() const {
+    if (kind != Kind::kWords) return key;
+    return key_word == 0 ? Bytes() : words[key_word];
+  }
+};
+
+void append_record(std::string& to, const Record& record);
+// Its two halves, for a caller that appends more of the value in between. The first returns where
+// the record begins.
+size_t begin_record(std::string& to, const Record& record);
+void end_record(std::string& to, size_t begin);
+
+// Appends the records that are not marked as unlogged, as the log stores them. REQUIRES: all are
+// well formed.
+void append_logged_records(std::string& to, Bytes records);
+
+// Takes the first record off `bytes`; its words are kept in `words`, and all are views of `bytes`.
+// False: malformed.
+bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record);
+
+}  // namespace cobnut

@@ -1,0 +1,99 @@
+// What the rarer kinds of records hold (record.h). Each struct lists its fields in the order in
+// which they stand. Texts are views of the record.
+//
+// A bookmark says: the data are now those of this history at this offset, and this database is
+// selected there. Replication goes on from it after a restart.
+//
+// Marks and parts belong to the collector of the data log. A cycle may leave whole records (kMade,
+// and parts) where they are, in older files. Its marks say which of them still count.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "command_api/changes/record.h"
+
+namespace cobnut {
+
+struct Bookmark {
+  static constexpr size_t kIdDigits = 40;
+  std::string id;      // hex digits, of which 20 bytes are stored
+  int64_t offset = 0;  // of the last byte that was applied
+  uint16_t db = 0;
+  bool operator==(const Bookmark&) const = default;
+};
+// The whole record. REQUIRES: kIdDigits digits.
+std::string record_of(const Bookmark& bookmark);
+constexpr size_t kBookmarkRecordBytes = 40;
+
+// Some members of a hash, a set or a sorted set: all that there are with these hashes, both
+// included (keyed_hash() with the seed that the log's files name). The key, its expiry and its last
+// use are in the record.
+struct PartContent {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  Bytes members;  // as the value of kValue
+};
+
+// Of one shard and one older file: which of its whole records count. The record's database is the
+// one to load them into.
+struct MarksContent {
+  enum class File : uint8_t { kLog = 1, kKept = 2 };
+  uint32_t from = 0;  // of the cycle: its end has the same
+  uint32_t file = 0;  // its number
+  File kind = File::kLog;
+  uint8_t shards_log2 = 0;
+  uint16_t shard = 0;
+  uint32_t count = 0;
+  Bytes counts, used;  // a bit for each whole record; `used`: since the cycle before
+
+  bool counts_at(uint32_t i) const { return bit(counts, i); }
+  bool used_at(uint32_t i) const { return bit(used, i); }
+
+ private:
+  static bool bit(Bytes bits, uint32_t i) {
+    return (static_cast<unsigned char>(bits[i / 8]) >> (i & 7) & 1) != 0;
+  }
+};
+
+struct StoreContent {  // no version writes it, but a log that has one must open
+  uint8_t what = 0;
+  uint64_t number = 0;
+  Bytes map, key;
+};
+
+// All keys that begin with `prefix` are gone, except those that begin with one of `longer`.
+struct ClearContent {
+  static constexpr uint16_t kAllDatabases = 65535;
+  Bytes prefix;
+  std::vector<Bytes> longer;
+};
+
+// The value of `from` in the record's database is now that of `to` in `to_db`, with its expiry.
+// RENAME and RENAMENX change only the name, and MOVE only the database.
+struct RenameContent {
+  enum class Command : uint8_t { kRename = 1, kRenamenx = 2, kMove = 3 };
+  Command command = Command::kRename;
+  uint16_t to_db = 0;
+  Bytes from, to;
+
+  Bytes command_name() const;
+};
+std::string content_of(const RenameContent& rename);  // as Record::value
+
+// Nothing: the record is of another kind, or malformed.
+std::optional<Bookmark> bookmark_in(const Record& record);
+std::optional<PartContent> part_in(const Record& record);
+std::optional<MarksContent> marks_in(const Record& record);
+std::optional<StoreContent> store_in(const Record& record);
+std::optional<ClearContent> clear_in(const Record& record);
+std::optional<RenameContent> rename_in(const Record& record);
+
+// The server never writes a record of a store. That one is for tests.
+void append_part(std::string& to, const Record& record, const PartContent& part);
+void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
+void append_clear(std::string& to, uint16_t db, const ClearContent& clear);
+
+}  // namespace cobnut

@@ -1,0 +1,53 @@
+// A request whose words have been read: its command, and its keys.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "command_api/command.h"
+#include "command_api/table.h"
+
+namespace cobnut {
+
+// A request that found its row and its keys, and whose shards are held.
+struct Request {
+  Session* session = nullptr;         // nullptr when it runs away from its connection
+  const CommandSpec* spec = nullptr;  // nullptr: unknown command
+  Args args;
+  // It has one key, the same as the request before it in the batch. That is only a hint, except
+  // that the shard is the same: SELECT may have changed the database in between.
+  bool same_key = false;
+  bool shares = false;  // other threads may be reading in its shards (keyspace/read_context.h)
+  const char* text = nullptr;  // in a batch: where it begins in the input of its session
+};
+
+// A request gets the row of a container only if there is no such subcommand.
+inline bool unknown_subcommand(const CommandSpec& spec, size_t words) {
+  return !spec.subcommands.empty() && words > 1;
+}
+
+// Whether the keys of a request can be found: the command exists and has the right number of words.
+// All others get an error reply, and need no shard.
+inline bool routable(const CommandSpec* spec, std::span<const Bytes> words) {
+  return spec != nullptr && spec->run != nullptr && arity_matches(*spec, words.size()) &&
+         !unknown_subcommand(*spec, words.size());
+}
+
+// The flags of the command, without kMayReplicate if this request changes nothing.
+inline uint64_t flags_of(const CommandSpec& spec, std::span<const Bytes> words) {
+  const bool only_reads = spec.only_reads != nullptr && spec.only_reads(words);
+  return only_reads ? spec.flags & ~kMayReplicate : spec.flags;
+}
+
+// How far a request got.
+enum class Outcome : uint8_t {
+  kRan,       // its function was called, which may have replied an error
+  kRejected,  // it may not run as it stands, or not now
+  kUnknown,   // there is no such command
+  kWaits,     // for a store or the tier. It has not run, and has no reply (waits/fetch.h)
+  // A reader has met what it may not do. The request has left no trace, and is to run again with
+  // its shards held alone (keyspace/read_context.h).
+  kRunsAlone,
+};
+
+}  // namespace cobnut

@@ -1,0 +1,398 @@
+#include "executor/deferred/deferred_command.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/errors.h"
+#include "clients/transaction.h"
+#include "command_api/changes/effects.h"
+#include "executor/admission/client_memory.h"
+#include "executor/call.h"
+#include "executor/key_serving.h"
+#include "executor/multi.h"
+#include "executor/session_steps.h"
+#include "executor/tier/loop_reads.h"
+#include "executor/waits/key_waits.h"
+#include "executor/waits/log_needs.h"
+#include "executor/waits/pause_reason.h"
+#include "executor/waits/slot_waits.h"
+
+namespace cobnut {
+namespace {
+
+bool nobody_waits(std::span<Shard* const> shards) {
+  return std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
+}
+
+void await_reply(const Request& request) {
+  Session& session = *request.session;
+  session.await_letter();
+  session.keep_pushes();
+  note_command(session, request.spec);
+}
+
+bool depends_on_lease(const CommandSpec& spec) {
+  return needs_lease(spec) || spec.route == Route::kQueued;
+}
+
+// A script goes on writing when the cluster goes down (I36). If the lease ends before the script, a
+// replica may have taken over. The bus counts that as a loss only if the lease ends first (I24).
+void count_lease_loss(ClusterState& cluster) {
+  if (cluster.is_down.load() && monotonic_clock_ms() >= cluster.serves_until_ms.load())
+    cluster.lease_losses.fetch_add(1);
+}
+
+}  // namespace
+
+// The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
+// cannot be a deadlock.
+void TravellingCommands::send(const Request& request, StoreWait wait) {
+  if (may_rest(request)) {
+    line_up(request, std::move(wait));
+    return scripts_.run_soon();
+  }
+  const std::span<Shard* const> shards = wanted_.of(request);
+  await_reply(request);
+  if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
+    home_.counters.commands_queued.add();
+    shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0], std::move(wait)),
+                         home_.port);
+  } else {
+    home_.counters.transactions_queued.add();
+    submit(new SequencedCommand(*this, request, shards, std::move(wait)), home_.port);
+  }
+}
+
+void TravellingCommands::line_up(const Request& request, StoreWait wait) {
+  await_reply(request);
+  scripts_.add(new SequencedCommand(*this, request, wanted_.of(request), std::move(wait)));
+}
+
+void TravellingCommands::park(const Request& request, StoreWait wait) {
+  await_reply(request);
+  Signal& signal = *wait.signals.back();
+  const int64_t until_ms = wait.until_ms;
+  auto* const parked = new Completion(*this, request, std::move(wait));
+  home_.signals.hold(signal, until_ms, [parked] { parked->try_again(); });
+}
+
+void TravellingCommands::refuse_queued() {
+  const Server& server = home_.server;
+  const bool loads = !server.lifecycle.has_data();
+  if (!loads && !server.slow_scripts.any()) return;  // it has ended meanwhile
+  // Clients that wait for eviction are refused too: the script may hold the keys that may go.
+  if (server.holds.now().has_any_of(kHoldsForMemory)) home_.held.resume();
+  const Bytes error = loads ? err::kLoadingData : busy_error(server);
+  const uint32_t runs_now = loads ? kLoading : kAllowBusy;
+  for (Completion* const command : all_) {
+    const Request request = command->request();
+    if ((request.spec->flags & runs_now) || !command->withdraw()) continue;
+    Output reply;
+    reply.open(nullptr);
+    refuse_request(request, error, reply, home_);
+    reply.close();
+    home_.complete(*request.session, reply);
+  }
+}
+
+void TravellingCommands::drop_queued() {
+  for (Completion* const command : all_) {
+    if (!command->withdraw()) continue;
+    Output nothing;
+    home_.complete(*command->request().session, nothing);
+  }
+  home_.held.resume();
+}
+
+// ---- one command
+
+Completion::Completion(TravellingCommands& owner, const Request& request, StoreWait wait)
+    : owner_(owner),
+      home_(owner.home_),
+      session_(*request.session),
+      spec_(request.spec),
+      wait_way_(may_rest(request) ? WaitWay::kSlice : WaitWay::kGranted),
+      words_(request.args),
+      place_(owner.all_.insert(owner.all_.end(), this)),
+      store_wait_(std::move(wait)) {
+  output_.set_limit(reply_bytes_max(session_, home_.server.options.current()));
+}
+
+std::vector<uint32_t> Completion::missing(const Server& server,
+                                          std::span<Shard* const> shards) const {
+  if (nobody_waits(shards)) return {};
+  return missing_shards(server, {nullptr, spec_, words_.args()}, ShardSet(server.shards, shards));
+}
+
+void Completion::run(Server& server, Client& client, CommandShards& shards) {
+  withdrawn_ = taken_.exchange(true);
+  if (withdrawn_) return post();
+  DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
+  const uint8_t alerts = client.info->alerts.load();
+  if (alerts & ClientInfo::kKilled) {  // CLIENT KILL has answered: nothing may happen after that
+    outcome_ = Outcome::kUnknown;
+    return post();
+  }
+  if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
+    client.judged = true;
+    if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
+  }
+  const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
+  lease_losses_ = server.cluster.lease_losses.load();
+  must_wait_ = wait_reason(wait_way_, request(), server, shards.clock_ms()).has_value();
+  if (must_wait_) return post();
+  shards.record();
+  Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
+  const Request request{session, spec_, words_.args()};
+  output_.open(nullptr);
+  Call call(server, request, client, shards.held(), output_);
+  // The commands that it calls are shown as the options and monitors of now want it.
+  if (session != nullptr) home_.clock.begin_batch();
+  outcome_ = call.run_timed(Way::kRun, nullptr, &store_wait_);
+  must_wait_ = outcome_ == Outcome::kWaits;
+  if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
+    count_lease_loss(server.cluster);
+  took_ns_ = call.took_ns();
+  error_code_ = call.reply.error_code();
+  output_.close();
+  for (Shard* shard : shards.all()) shard->publish_memory();
+  Effects& effects = shards.effects();
+  log_needs_.raise(effects.finish_records(), effects.take_awaits(request));
+  // Clients hear of a change before its author has the reply. The author itself hears of it after
+  // the reply, since EXEC may show it values from before the change. On its own loop the reply only
+  // leaves when this function has ended, so there both are possible: the reply is posted first.
+  const bool is_home = session != nullptr;
+  if (!is_home) effects.tell();
+  post();  // before serve_waiting(), since it may bring the news that it waits
+  if (is_home) effects.tell();
+  if (nobody_waits(shards.all())) return;
+  shards.advance_time();  // what EXEC has put there may have expired meanwhile
+  shards.record();
+  serve_waiting(server, shards.all(), effects.if_begun());
+  effects.finish();
+}
+
+void Completion::try_again() {
+  const bool is_wanted = !taken_.load();  // else it was withdrawn, and its session may be gone
+  if (is_wanted && session_.closing) {
+    Output nothing;
+    home_.complete(session_, nothing);
+  } else if (is_wanted) {
+    // It has no place in a queue any more, so a pause or a failover may have overtaken it.
+    const int64_t now_ms = monotonic_clock_ms();
+    if (const auto reason = wait_reason(WaitWay::kSlice, request(), home_.server, now_ms)) {
+      // Other holds may last, and other requests need that memory.
+      if (!kHoldsForMemory.has(*reason)) store_wait_.forget_cold();
+      return home_.held.hold([this] { try_again(); }, *reason);
+    }
+    if (awaits_values()) return;
+    session_.letter_came();
+    owner_.send(request(), std::move(store_wait_));
+  }
+  owner_.all_.erase(place_);
+  delete this;
+}
+
+bool Completion::awaits_values() {
+  Signal* const signal = store_wait_.next_signal(monotonic_clock_ms());
+  if (signal == nullptr) return false;
+  session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
+  home_.signals.hold(*signal, store_wait_.until_ms, [this] { try_again(); });
+  return true;
+}
+
+// If the store refuses a write, or is too slow, its error replaces the reply.
+bool Completion::awaits_write_through() {
+  Signal* const ticket = store_wait_.next_ticket(monotonic_clock_ms());
+  if (next_ != nullptr && !store_wait_.tickets.empty())
+    store_wait_.tickets.back()->awaited_until_ms.store(store_wait_.tickets_until_ms);
+  if (ticket != nullptr && !session_.closing) {
+    home_.signals.hold(*ticket, store_wait_.tickets_until_ms, [this] { reply_when_stored(); });
+    return true;
+  }
+  const std::string error = store_wait_.tickets_error();
+  if (error.empty()) return false;
+  output_.clear();
+  output_.open(nullptr);
+  Reply reply(output_, session_.client.resp);
+  reply.error(error);
+  error_code_ = reply.error_code();
+  output_.close();
+  return false;
+}
+
+void Completion::reply_when_stored() {
+  for (Completion* command = this; !command->awaits_write_through();) {
+    std::exchange(command, command->next_)->reply();
+    if (command == nullptr) return;
+    command->restart_timeout();
+  }
+}
+
+void Completion::deliver() {
+  if (!store_wait_.tickets.empty()) run_following_writes();
+  if (must_wait_ || !store_wait_.tickets.empty()) home_.server.stores.wake_all();
+  if (must_wait_) {
+    taken_.store(false);
+    return try_again();
+  }
+  store_wait_.tickets.empty() ? reply() : reply_when_stored();
+}
+
+void Completion::reply() {
+  owner_.all_.erase(place_);
+  if (withdrawn_) return delete this;
+  if (!store_wait_.cold.empty() && !session_.input.unread().empty())
+    home_.cold->keep_for_pipeline(std::move(store_wait_.cold));
+  const Request request = this->request();
+  // This loop may have run no batch since HOTKEYS START.
+  if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
+  home_.clock.account(request, {outcome_, took_ns_, error_code_});
+  if (home_.clock.weighs()) home_.clock.weigh(request, outcome_, output_.bytes());
+  if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
+  if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
+                                : shows_absent_key(error_code_))
+    session_.reply_needs.add_positions(log_needs_);
+  if (outcome_ != Outcome::kRan && shows_absent_key(error_code_))
+    need_outbox_removals(session_, home_.server);
+  if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
+    home_.gate.check(session_, lease_losses_);
+  // The reply gate may have dropped the replies before this one.
+  if (session_.closing && (next_ != nullptr || store_wait_.after != nullptr)) output_.clear();
+  if (next_ != nullptr) {
+    append_reply(session_, output_);
+    home_.sessions.touch(session_);
+  } else if (session_.info().key_wait != nullptr) {
+    home_.begin_wait(session_);
+  } else {
+    home_.complete(session_, output_);
+  }
+  delete this;
+}
+
+QueuedCommand::QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard,
+                             StoreWait wait)
+    : server_(owner.home_.server),
+      shard_(shard),
+      client_(request.session->client),
+      completion_(new Completion(owner, request, std::move(wait))) {}
+
+void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
+  DEBUG_ASSERT(&lock == &shard_.lock);
+  Shard* const held[] = {&shard_};
+  const std::vector<uint32_t> missing = completion_->missing(server_, held);
+  if (missing.empty()) {
+    CommandShards shards(server_);
+    shards.begin(held);
+    completion_->run(server_, client_, shards);
+  } else {
+    submit(new SequencedCommand(*this, missing), me);
+  }
+  delete this;
+}
+
+SequencedCommand::SequencedCommand(TravellingCommands& owner, const Request& request,
+                                   std::span<Shard* const> shards, StoreWait wait)
+    : server_(owner.home_.server),
+      shards_(shards.begin(), shards.end()),
+      client_(request.session->client),
+      completion_(new Completion(owner, request, std::move(wait))) {
+  locks.reserve(shards_.size());
+  for (Shard* shard : shards_) locks.push_back(&shard->lock);
+  if (request.spec->flags & kAtHome) runs_on = &owner.home_.port;
+  if (request.session->queueing()) request.session->transaction->keep_words();
+  if (!may_rest(request)) return;
+  owner_ = &owner;
+  has_token = server_.options.current().script_keys == ScriptKeys::kAll;
+  fiber_.emplace([this] { run_with_shards(); });
+}
+
+SequencedCommand::SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more)
+    : server_(queued.server_),
+      shards_{&queued.shard_},
+      client_(queued.client_),
+      completion_(queued.completion_) {
+  add_shards(more);
+}
+
+void SequencedCommand::add_shards(std::span<const uint32_t> more) {
+  for (const uint32_t index : more) shards_.push_back(server_.shards[index]);
+  std::ranges::sort(shards_, {}, [](const Shard* shard) { return shard->lock.id(); });
+  locks.clear();
+  for (Shard* shard : shards_) locks.push_back(&shard->lock);
+}
+
+// A client may have begun to wait since the shards were chosen, for whom one more is needed. Then
+// all are left, and the command waits for more. As the set only grows, this ends.
+void SequencedCommand::execute(LoopPort& me) {
+  missing_ = completion_->missing(server_, shards_);
+  if (!missing_.empty()) return;
+  if (!fiber_) return run_with_shards();
+  if (!has_token) {
+    rests = !fiber_->resume();
+    return;
+  }
+  // While it rests, the thread does not count as holding its late shards either.
+  CommandShards& shards = *owner_->home_.token_shards;
+  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::entered();
+  rests = !fiber_->resume();
+  if (!rests) return shards.end(me);
+  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::left();
+}
+
+void SequencedCommand::run_with_shards() {
+  const auto run = [this](CommandShards& shards) {
+    shards.begin(shards_);
+    completion_->run(server_, client_, shards);
+  };
+  if (has_token) return run(*owner_->home_.token_shards);
+  CommandShards own(server_);
+  run(own);
+}
+
+// Goes on with a command that rests, and whose shards are in no grant queue.
+class SequencedCommand::Resting final : public Message, public Runnable {
+ public:
+  explicit Resting(SequencedCommand& command) : command_(command) {}
+  // The thread does not count as holding the shards meanwhile, so that it may serve others.
+  void rest() {
+    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::left();
+    // Not into the run queue, of which this turn may still take many pieces.
+    command_.runs_on->post(this);
+  }
+  void deliver() override { command_.runs_on->enqueue(this); }
+  void run(LoopPort& me) override {
+    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::entered();
+    command_.execute(me);
+    if (command_.rests) return rest();
+    for (ShardLock* lock : command_.locks) lock->leave(me);
+    command_.finished(me);
+    delete this;
+  }
+
+ private:
+  SequencedCommand& command_;
+};
+
+bool SequencedCommand::run_entered(LoopPort& me, std::vector<Message*>& replies) {
+  completion_->reply_into(&replies);
+  execute(me);
+  completion_->reply_into(nullptr);
+  if (rests) return (new Resting(*this))->rest(), false;
+  for (ShardLock* lock : locks) lock->leave(me);
+  if (!missing_.empty()) return finished(me), false;
+  delete this;
+  return true;
+}
+
+void SequencedCommand::finished(LoopPort& me) {
+  if (!missing_.empty()) {
+    add_shards(missing_);
+    return submit(this, me);
+  }
+  if (has_token) owner_->scripts_.take_token_back();
+  delete this;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,163 @@
+// A command that found a shard busy. It owns copies of its words and of what it must know of its
+// client, so that any loop can run it. Only the reply goes back: it is posted to the loop of the
+// connection before the shards are left (I16).
+//
+// A command that waits for a store or the tier travels too: it is parked, and then sent anew.
+//
+// When a script is slow, the loop of the connection answers -BUSY to what still waits
+// (refuse_queued). At the end of the process it drops what still waits (drop_queued).
+// Such a command keeps its place in the queues, and does nothing when its turn comes.
+#pragma once
+
+#include <atomic>
+#include <list>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/fiber.h"
+#include "clients/owned_args.h"
+#include "command_api/request.h"
+#include "executor/deferred/script_queue.h"
+#include "executor/home_loop.h"
+#include "executor/locks/command_locks.h"
+#include "executor/locks/route.h"
+#include "executor/waits/pause_reason.h"
+#include "executor/waits/request_wait.h"
+#include "shard/shard_lock.h"
+
+namespace cobnut {
+
+class Completion;
+
+// Those of one loop's clients. Owner: the loop's thread.
+class TravellingCommands {
+ public:
+  explicit TravellingCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
+
+  bool empty() const { return all_.empty(); }
+  // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
+  // session sent before has run.
+  void send(const Request& request, StoreWait wait = {});  // `wait`: of an earlier try
+  // The same for a request that may rest. It starts with the next ScriptLine::run().
+  void line_up(const Request& request, StoreWait wait = {});
+  // The same for a request that is sent only when the signals of `wait` have fired.
+  void park(const Request& request, StoreWait wait);
+  ScriptLine& scripts() { return scripts_; }
+  // A script is slow, or all keys are being replaced. Those that still wait get an error.
+  void refuse_queued();
+  // The process ends. Those that still wait never run, and get no reply. A command in slices ends
+  // too. REQUIRES: the connections are closing.
+  void drop_queued();
+
+ private:
+  friend class Completion;
+  friend class QueuedCommand;
+  friend class SequencedCommand;
+
+  HomeLoop& home_;
+  WantedShards wanted_;
+  ScriptLine scripts_{home_};
+  std::list<Completion*> all_;
+};
+
+// Carries the reply to the connection's loop. It carries the request too, since that loop counts
+// and times its clients' commands.
+class Completion final : public Message {
+ public:
+  Completion(TravellingCommands& owner, const Request& request, StoreWait wait);
+  Request request() const { return {&session_, spec_, words_.args()}; }
+  // For the connection's loop, which then answers the client itself. False: the command runs
+  // already.
+  bool withdraw() { return !taken_.exchange(true); }
+  // More shards that it needs, for clients who wait (key_waits.h). REQUIRES: `shards` are held.
+  std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
+  // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
+  void run(Server& server, Client& client, CommandShards& shards);
+  // For the connection's loop, while it runs the request itself: this goes there instead of into
+  // the inbox. nullptr: no longer.
+  void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
+  void deliver() override;
+  // It has not run, since it found a reason to wait (pause_reason.h). Queues it anew if that is
+  // over, else parks it.
+  void try_again();
+
+ private:
+  void post() { replies_ != nullptr ? replies_->push_back(this) : home_.port.post(this); }
+  void reply();
+  bool awaits_values();
+  bool awaits_write_through();
+  void reply_when_stored();
+
+  // -- write_pipeline.cc
+  void run_following_writes();
+  Completion* try_following_write(std::span<const Bytes> words, const TicketPointer& after);
+  bool run_at_once(Shard& shard);  // false: it would have to wait
+  void restart_timeout();
+
+  TravellingCommands& owner_;
+  HomeLoop& home_;
+  Session& session_;  // gone if the command was withdrawn
+  const CommandSpec* spec_;
+  // A script is judged anew: a pause or a failover may have had the token before it.
+  const WaitWay wait_way_;
+  OwnedWords words_;
+  const std::list<Completion*>::iterator place_;  // among those of its loop
+  std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
+  std::vector<Message*>* replies_ = nullptr;
+  bool withdrawn_ = false;
+  bool must_wait_ = false;
+  uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
+  Output output_;
+  Outcome outcome_ = Outcome::kRan;
+  uint64_t took_ns_ = 0;
+  AwaitedPositions log_needs_;  // what the reply depends on
+  std::string error_code_;
+  StoreWait store_wait_;
+  Completion* next_ = nullptr;  // the next write of its pipeline, which has run already
+  std::string map_name_;        // only such a write has it
+};
+
+// For one shard that was busy.
+class QueuedCommand final : public Job {
+ public:
+  QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard, StoreWait wait);
+  void run_held(ShardLock& lock, LoopPort& me) override;
+
+ private:
+  friend class SequencedCommand;
+  Server& server_;
+  Shard& shard_;
+  Client client_;
+  Completion* completion_;
+};
+
+// For several shards, one of which was busy, and for a command that may rest.
+class SequencedCommand final : public LinedScript {
+ public:
+  SequencedCommand(TravellingCommands& owner, const Request& request,
+                   std::span<Shard* const> shards, StoreWait wait = {});
+  // Goes on with a command that needs more than its one shard.
+  SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more);
+  void execute(LoopPort& me) override;
+  void finished(LoopPort& me) override;
+
+  Request request() const override { return completion_->request(); }
+  int db() const override { return client_.db; }
+  bool run_entered(LoopPort& me, std::vector<Message*>& replies) override;
+
+ private:
+  class Resting;
+  void add_shards(std::span<const uint32_t> more);
+  void run_with_shards();
+
+  TravellingCommands* owner_ = nullptr;  // only of a command that may rest
+  Server& server_;
+  std::vector<Shard*> shards_;
+  std::vector<uint32_t> missing_;
+  Client client_;
+  Completion* completion_;
+  std::optional<Fiber> fiber_;  // of a command that may rest
+};
+
+}  // namespace cobnut

@@ -1,0 +1,166 @@
+#include "executor/eviction/demotion_round.h"
+
+#include <algorithm>
+#include <atomic>
+
+#include "base/clock.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/eviction/fullest_first.h"
+#include "keyspace/cold/cold_values.h"
+#include "keyspace/upkeep.h"
+#include "tier/tier.h"
+
+namespace cobnut {
+namespace {
+
+DemotionRound::End end_at(tier::Room room) {
+  using enum DemotionRound::End;
+  if (room == tier::Room::kYes) return kGoesOn;
+  return room == tier::Room::kSoon ? kAwaitsDisk : kExhausted;
+}
+
+}  // namespace
+
+bool has_values_to_demote(const Server& server) {
+  const auto has_some = [](const Shard* shard) {
+    return shard->keyspace.maps().tierable_keys.get() > 0;
+  };
+  return server.tier != nullptr && server.tier->writer.room() != tier::Room::kNo &&
+         std::ranges::any_of(server.shards, has_some);
+}
+
+DemotionRound::DemotionRound(Server& server, int64_t budget_us)
+    : server_(server),
+      maps_(server.maps.tiered()),
+      limit_(data_limit(server)),
+      budget_us_(budget_us) {}
+
+DemotionRound::DemotionRound(Server& server, const MapTable& table, MapNumber map,
+                             int64_t budget_us)
+    : server_(server),
+      table_(&table),
+      map_(map),
+      maps_(table[map].max_bytes > 0 ? table.sets().tiered & map_bit(map) : 0),
+      limit_(table[map].max_bytes),
+      budget_us_(budget_us) {}
+
+// A map admits a write only while it is below its limit.
+int64_t DemotionRound::excess() const {
+  const int64_t used = table_ == nullptr ? static_cast<int64_t>(server_.budget.used())
+                                         : table_->load(map_).bytes.load() + 1;
+  return used - static_cast<int64_t>(limit_);
+}
+
+uint64_t DemotionRound::tierable_in(const Shard& shard) const {
+  const ShardMaps& maps = shard.keyspace.maps();
+  return (table_ == nullptr ? maps.tierable_bytes : maps.stats(map_).tierable_bytes).get();
+}
+
+// Then it can give without a look at the others.
+bool DemotionRound::has_its_share(const Shard& shard) const {
+  const uint64_t share = limit_ / server_.shards.size();
+  const uint64_t here =
+      table_ == nullptr ? shard.entry_bytes.get() : shard.keyspace.maps().stats(map_).bytes.get();
+  return here > share - share / 4 && tierable_in(shard) > share / 10 &&
+         excess() < static_cast<int64_t>(tierable_in(shard) / 8);
+}
+
+bool DemotionRound::run(Shard* written, const Enter& enter, const std::function<bool()>& evict) {
+  if (maps_ == 0) return evict();
+  End end = End::kExhausted;
+  if (written != nullptr && has_its_share(*written))
+    enter(*written, [&](Shard& held) { end = demote_from(held, excess()); });
+  if (end == End::kExhausted) end = demote_above_tenth(enter);
+  if (end == End::kExhausted && evict()) return true;
+  if (end == End::kExhausted) end = demote(server_.shards.all(), 0, enter);
+  if (end == End::kAwaitsDisk)
+    server_.holds.begin(table_ == nullptr ? Hold::kEvictionBehind : Hold::kMapBehind);
+  return end != End::kExhausted;
+}
+
+DemotionRound::End DemotionRound::run_in_held(std::span<Shard* const> held) {
+  return demote(held, 0, [](Shard& shard, const auto& work) { return work(shard), true; });
+}
+
+DemotionRound::End DemotionRound::free_in_held(Shard& held, int64_t bytes) {
+  return demote_from(held, std::min(bytes, excess()));
+}
+
+// Shards give a little more than is needed, so that not every write has to look at all of them.
+int64_t DemotionRound::extra_bytes(size_t shards) const {
+  return static_cast<int64_t>(
+      std::min<uint64_t>(limit_ / 256, 64 * std::max<size_t>(shards, 1024)));
+}
+
+// Step 1. If it has found too few values, the next small writes rely on that. Otherwise each of
+// them would read all shards before it evicts.
+DemotionRound::End DemotionRound::demote_above_tenth(const Enter& enter) {
+  constexpr size_t kShardsLeast = 256;
+  const size_t count = server_.shards.size();
+  if (count < kShardsLeast) return demote(server_.shards.all(), limit_ / 10, enter);
+  std::atomic<int64_t>& until_us = server_.eviction_hints.keeps_values_until_us[map_];
+  const int64_t now_us = monotonic_clock_us();
+  if (now_us < until_us.load() && excess() > 0 && excess() <= extra_bytes(count))
+    return End::kExhausted;
+  const End end = demote(server_.shards.all(), limit_ / 10, enter);
+  // A quarter of a microsecond for each shard is several times what the walk takes.
+  if (end == End::kExhausted) until_us.store(now_us + static_cast<int64_t>(count / 4));
+  return end;
+}
+
+// The fullest shard gives up to an eighth of its values, and then the next one. Only a fresh sum
+// shows that too few values are left, since other threads store more meanwhile.
+DemotionRound::End DemotionRound::demote(std::span<Shard* const> shards, uint64_t kept_bytes,
+                                         const Enter& enter) {
+  if (excess() <= 0) return End::kGoesOn;
+  End end = end_at(server_.tier->writer.room());
+  const int64_t extra = extra_bytes(shards.size());
+  // An eighth of one among many shards is less than the extra bytes.
+  const int64_t goal = shards.size() > kSampledShards ? -extra : 0;
+  const auto goes_on = [&] { return end == End::kGoesOn && !time_is_up_; };
+  while (goes_on() && excess() > 0) {
+    uint64_t sum = 0;
+    FullestFirst fullest(shards, [&](const Shard& shard) {
+      const uint64_t bytes = tierable_in(shard);
+      sum += bytes;
+      return bytes;
+    });
+    if (sum <= kept_bytes) return End::kExhausted;
+    while (goes_on() && excess() > goal && sum > kept_bytes) {
+      if (fullest.empty()) return end;  // the rest is in busy shards
+      const auto [most, shard] = fullest.take();
+      const bool is_needed = excess() > 0;
+      const int64_t wanted = std::min(excess() + extra, static_cast<int64_t>(most / 8 + 1));
+      if (!enter(*shard, [&](Shard& held) { end = demote_from(held, wanted); })) continue;
+      if (end != End::kGoesOn && !is_needed) return End::kGoesOn;
+      const uint64_t left = tierable_in(*shard);
+      sum = sum - most + left;
+      fullest.put_back(*shard, left);
+    }
+  }
+  return end;
+}
+
+DemotionRound::End DemotionRound::demote_from(Shard& shard, int64_t bytes) {
+  const auto target = std::max<int64_t>(static_cast<int64_t>(tierable_in(shard)) - bytes, 0);
+  End end = End::kGoesOn;
+  while (end == End::kGoesOn && static_cast<int64_t>(tierable_in(shard)) > target &&
+         !is_time_up()) {
+    const Demoted demoted = shard.keyspace.cold_values().demote_coldest(maps_);
+    if (demoted == Demoted::kNone) end = End::kExhausted;
+    if (demoted == Demoted::kNoRoom) end = end_at(server_.tier->writer.room());
+    shard.keyspace.upkeep().free_piece();  // of a large value, or of a flushed table with stubs
+  }
+  shard.publish_all_memory();
+  return end;
+}
+
+bool DemotionRound::is_time_up() {
+  constexpr uint64_t kSearchesPerLook = 8;
+  if (++searches_ % kSearchesPerLook != 0) return time_is_up_;
+  const int64_t now_us = monotonic_clock_us();
+  if (deadline_us_ == 0) deadline_us_ = now_us + budget_us_;
+  return time_is_up_ = now_us >= deadline_us_;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,95 @@
+#include "executor/eviction/eviction.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "executor/eviction/demotion_round.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/eviction/request_shards.h"
+#include "keyspace/upkeep.h"
+
+namespace cobnut {
+
+// As Redis: up to 10 it grows by 50 us a step, above by 15 %, and 100 means without end.
+int64_t eviction_budget_us(const Options& options) {
+  const int64_t tenacity = options.maxmemory_eviction_tenacity;
+  if (tenacity <= 10) return 50 * tenacity;
+  if (tenacity >= 100) return INT64_MAX / 2;
+  return static_cast<int64_t>(500 * std::pow(1.15, static_cast<double>(tenacity - 10)));
+}
+
+namespace {
+
+// False: no key may go.
+bool evict_for(const Request& request, const ShardsOfRequest& held, Server& server) {
+  const EvictionSpike spike(server);
+  const Options& options = server.options.current();
+  const NamedKeys named(request);
+  EvictionRound round(server, eviction_budget_us(options), named.positions());
+  Shard* fullest = nullptr;
+  uint64_t most = 0;
+  held.each([&](Shard& shard) {
+    const uint64_t keys = round.candidates_of(shard);
+    if (keys <= most) return;
+    most = keys;
+    fullest = &shard;
+  });
+  if (fullest != nullptr && round.has_enough(fullest->keyspace.used_bytes()))
+    round.evict_from(*fullest);
+  if (!round.done()) {
+    round.visit_fullest_first([&](Shard& shard) {
+      return evict_in_shard(shard, held, server, [&](Shard&) { round.evict_from(shard); });
+    });
+  }
+  // Other threads may have taken at once what was given.
+  return round.done() || round.may_free_more();
+}
+
+// False: nothing can be freed.
+bool make_room(const Request& request, const ShardsOfRequest& held, Shard* written,
+               Server& server) {
+  const auto evict = [&] {
+    return evicts_at_maxmemory(server) && evict_for(request, held, server);
+  };
+  if (server.maps.tiered() == 0) return evict();
+  const auto enter = [&](Shard& shard, const auto& work) {
+    return evict_in_shard(shard, held, server, work);
+  };
+  return DemotionRound(server, eviction_budget_us(server.options.current()))
+      .run(written, enter, std::cref(evict));
+}
+
+// Frees at least as much of what was flushed or deleted as the request may bring.
+void free_for(const Args& args, Keyspace& keyspace) {
+  constexpr size_t kPieceBytes = 32 << 10;  // of a table of small values
+  constexpr size_t kPiecesMost = 16;
+  if (!keyspace.upkeep().free_piece()) return;
+  size_t pieces = std::min(word_bytes(args) / kPieceBytes, kPiecesMost);
+  while (pieces > 0 && keyspace.upkeep().free_piece()) pieces--;
+}
+
+}  // namespace
+
+bool memory_admits(const Request& request, Keys* keys, Server& server) {
+  const Options& options = server.options.current();
+  if (own_limit(server) == 0) return true;
+  const bool may_be_long = request.session == nullptr || request.session->input.has_long_words();
+  if (may_be_long && word_bytes(request.args) > options.maxmemory) return false;
+  const uint64_t limit = data_limit(server);
+  const size_t key_count = keys == nullptr ? 0 : request.args.key_count();
+  if (key_count > 0) free_for(request.args, keys->at(request.args.key()));
+  for (size_t i = 0; i < key_count; i++)
+    keys->shards()[keys->shard_index(request.args.key(i).position)]->publish_memory();
+  if (server.budget.used() <= limit) return true;
+  const ShardsOfRequest held(request, keys, server);
+  held.each([](Shard& shard) { shard.publish_memory(); });
+  if (server.budget.used() <= limit) return true;
+  Shard* const written = key_count > 0 ? &server.shards.of(request.args.key().position) : nullptr;
+  if (!make_room(request, held, written, server))
+    return server.budget.used() <= options.maxmemory;  // refuses nothing for what is withheld
+  if (growth_above_limit(server) > growth_tolerated(server))
+    server.holds.begin(Hold::kEvictionBehind);
+  return true;
+}
+
+}  // namespace cobnut

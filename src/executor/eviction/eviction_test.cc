@@ -1,0 +1,252 @@
+// Which writes maxmemory admits, lets wait and refuses, whatever other threads hold.
+#include "executor/eviction/eviction.h"
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/errors.h"
+#include "executor/background/background_work.h"
+#include "executor/eviction/background_eviction.h"
+#include "executor/testing/test_executor.h"
+
+namespace cobnut {
+
+using namespace testing;
+
+namespace {
+
+constexpr size_t kValueBytes = 1000;
+const std::string kRefused = "-" + std::string(err::kOutOfMemory) + "\r\n";
+
+// A cache that is full of keys of one shard, or of all if it has more than four.
+struct Full : Harness {
+  explicit Full(size_t shards = 4) : Harness(shards) {
+    session->info().loop = &port;
+    session->info().home = &executor.home();
+    for (int i = 0; keys < 4000; i++) {
+      const std::string name = "key:" + std::to_string(i);
+      if (shards == 4 && &shard_of(name) != &shard_of("a")) continue;
+      put(name, kValueBytes);
+      keys++;
+    }
+    for (Shard* shard : server.shards) shard->publish_all_memory();
+    limit(server.budget.used());
+  }
+  ~Full() override { executor.home().forget(*session); }
+
+  void limit(size_t maxmemory, int64_t tenacity = 10) {
+    REQUIRE(server.options
+                .update([&](Options& options) -> Status {
+                  options.maxmemory = maxmemory;
+                  options.maxmemory_policy = "allkeys-lru";
+                  options.maxmemory_eviction_tenacity = tenacity;
+                  return Ok{};
+                })
+                .ok());
+    run(*session, "");  // the loop takes note
+    server.maps.follow(server.options.current());
+    server.budget.mark();
+  }
+  void limit_only_map(uint64_t max_keys) {
+    REQUIRE(server.options
+                .update([&](Options& options) -> Status {
+                  options.maps.push_back({.name = "m:*",
+                                          .max_size = {.amount = max_keys},
+                                          .eviction = MapEviction::kLru});
+                  return Ok{};
+                })
+                .ok());
+    limit(0);
+  }
+  std::string put(const std::string& name, size_t bytes) {
+    const auto word = [](const std::string& text) {
+      return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+    };
+    const std::string sent = "*3\r\n" + word("put") + word(name) + word(std::string(bytes, 'v'));
+    run(*session, sent.substr(0, 35));  // a long value never comes at once
+    return run(*session, sent.substr(35));
+  }
+  size_t used() const { return server.budget.used(); }
+  size_t maxmemory() const { return server.options.current().maxmemory; }
+  void evict() {
+    while (evict_in_background(server, port, 1000)) {
+    }
+  }
+
+  std::unique_ptr<Session> session = make_session();
+  int keys = 0;
+};
+
+}  // namespace
+
+TEST_CASE("keys are evicted from a shard that the loop never finds free") {
+  Full full;
+  full.server.tracking.prepare();
+  Shard& shard = full.shard_of("a");
+  BackgroundWork work(full.server, 0, full.port);
+  Intruder intruder(shard);
+  full.limit(full.maxmemory() / 2);
+  while (!shard.lock.has_queued_work()) work.on_timer(monotonic_clock_ms());
+  intruder.leave();
+  CHECK(shard.keyspace.stats().evicted.get() > 0);
+}
+
+TEST_CASE("listeners hear of each eviction, also if MULTI queues a write beside a batch") {
+  struct Evictions final : ChangeListener {
+    bool wants_records() const override { return false; }
+    void hear(const Effects& effects) override {
+      for (const Effects::Change& change : effects.changes())
+        count += change.event == Event::kEvicted ? 1 : 0;
+    }
+    uint64_t count = 0;
+  } heard;
+  Full full;
+  full.server.change_listeners.add(heard);
+  full.limit(full.maxmemory() - 10 * kValueBytes, 100);
+  const auto other = make_session();
+  full.receive(*other, "get a\r\n");  // the batch enters the only shard with keys
+  CHECK(full.run(*full.session, "multi\r\nput a 1\r\nexec\r\n").ends_with("*1\r\n+OK\r\n"));
+  CHECK(heard.count > 0);
+  CHECK(heard.count == full.shard_of("a").keyspace.stats().evicted.get());
+  full.server.change_listeners.remove(heard);
+}
+
+TEST_CASE("a write is admitted while another thread holds the keys that may go, and then waits") {
+  Full full;
+  REQUIRE(&full.shard_of("a") != &full.shard_of("b"));
+  Intruder intruder(full.shard_of("a"));
+  const size_t step = full.maxmemory() / 200;
+  size_t bytes = 0;
+  while (full.used() <= full.maxmemory() + full.maxmemory() / 100) {
+    REQUIRE(bytes < 4 * full.maxmemory() / 100);
+    CHECK(full.put("b", bytes += step) == "+OK\r\n");
+  }
+  CHECK(full.put("b", bytes += step) == "+OK\r\n");  // it finds that the data have grown too much
+  CHECK(full.put("b", bytes += step) == "");
+  CHECK(full.session->state() == Session::State::kHeldBack);
+  auto other = make_session();
+  CHECK(full.run(*other, "get c\r\ndrop c\r\n") == "$-1\r\n+OK\r\n");  // these need no memory
+  Intruder second(full.shard_of("b"));
+  CHECK(evict_in_background(full.server, full.port, 1000));  // more is due, but nothing can go now
+  CHECK(full.run(*other, "") == "");
+  second.leave();
+  intruder.leave();
+  full.evict();
+  CHECK(full.used() <= full.maxmemory());
+  CHECK(full.run(*other, "") == "+OK\r\n");
+  CHECK(full.session->state() == Session::State::kIdle);
+  full.executor.home().forget(*other);
+}
+
+TEST_CASE("a write is refused if all keys stay, and those that wait for room then are too") {
+  Full full;
+  for (Shard* shard : full.server.shards) {
+    std::vector<std::string> names;
+    shard->keyspace.reader(0).for_each([&](Bytes key, const Entry&) { names.emplace_back(key); });
+    for (const std::string& name : names)
+      shard->keyspace.set_stays(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
+  }
+  full.server.holds.begin(Hold::kEvictionBehind);
+  CHECK(full.put("b", 10) == "");
+  full.limit(full.used() - 10);
+  full.evict();
+  CHECK(full.run(*full.session, "") == kRefused);
+  for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
+  Intruder intruder(full.shard_of("a"));  // it is known that these stay
+  for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
+  intruder.leave();
+  Shard& shard = full.shard_of("a");
+  std::string name;
+  REQUIRE(shard.keyspace.reader(0).random_key(7, &name));
+  shard.keyspace.set_stays(0, Key(name), shard.keyspace.peek(0, Key(name)), false);
+  CHECK(full.put("b", 10) == "+OK\r\n");
+  full.evict();
+  CHECK(!shard.keyspace.peek(0, Key(name)));
+}
+
+TEST_CASE("a value that is larger than maxmemory is refused, and evicts nothing") {
+  Full full;
+  full.limit(2 * full.used());
+  CHECK(full.put("b", full.maxmemory() + 1) == kRefused);
+  CHECK(full.run(*full.session, "count\r\n") == ":" + std::to_string(full.keys) + "\r\n");
+}
+
+TEST_CASE("after maxmemory was lowered clients go on writing while eviction catches up") {
+  Full full;
+  full.limit(full.used() / 2, 0);  // one command evicts a few keys only
+  for (int i = 0; i < 20; i++) CHECK(full.put("b" + std::to_string(i), kValueBytes) == "+OK\r\n");
+  CHECK(full.used() > full.maxmemory());
+  full.evict();
+  CHECK(full.used() <= full.maxmemory());
+  CHECK(full.used() > full.maxmemory() * 9 / 10);
+}
+
+TEST_CASE("of many shards none is emptied for a lower maxmemory") {
+  Full full(64);
+  full.limit(full.used() * 3 / 4);
+  while (evict_in_background(full.server, full.port, 60'000'000)) {
+  }
+  CHECK(full.used() <= full.maxmemory());
+  for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62
+}
+
+TEST_CASE("a shard with most keys gives first, also if keys take little of the memory") {
+  Full full(256);
+  full.limit(0);
+  for (int i = 0; i < 1000; i++) full.put("{a}" + std::to_string(i), kValueBytes);
+  full.server.budget.publish(100 << 20);  // as an index does
+  for (int i = 0; i < 50; i++) {
+    full.limit(full.used() - 5 * kValueBytes);
+    full.evict();
+  }
+  for (const Shard* shard : full.server.shards)
+    CHECK((shard->keyspace.stats().evicted.get() > 0) == (shard == &full.shard_of("a")));
+}
+
+TEST_CASE("a shard with slack seldom publishes, and never more than it uses") {
+  Full full;
+  full.limit(0);
+  full.server.budget.share_slack(0, full.server.shards.size());
+  const auto slack = static_cast<size_t>(full.server.budget.slack());
+  int publications = 0;
+  for (int i = 0; i < 400; i++) {
+    const size_t before = full.used();
+    const std::string name = "{a}" + std::to_string(i % 200);
+    i < 200 ? full.put(name, 200) : full.run(*full.session, "drop " + name + "\r\n");
+    publications += full.used() != before;
+    size_t used = 0;
+    for (const Shard* shard : full.server.shards) used += shard->keyspace.used_bytes();
+    REQUIRE(full.server.used_memory() == used);
+    REQUIRE((full.used() <= used && used <= full.used() + slack));
+  }
+  CHECK((publications > 0 && publications < 20));
+}
+
+TEST_CASE("a map with fewer keys than shards keeps the key that is read again and again") {
+  constexpr uint64_t kMapKeys = 8;
+  Full full(256);
+  full.limit_only_map(kMapKeys);
+  for (int i = 0; i < 300; i++) {
+    if (i == 50) full.put("m:hot", 10);
+    if (i >= 50) REQUIRE(full.run(*full.session, "get m:hot\r\n") == "$10\r\nvvvvvvvvvv\r\n");
+    REQUIRE(full.put("m:" + std::to_string(i), 10) == "+OK\r\n");
+  }
+  CHECK(full.run(*full.session, "count\r\n") ==
+        ":" + std::to_string(static_cast<uint64_t>(full.keys) + kMapKeys) + "\r\n");
+}
+
+TEST_CASE("a large map evicts up to three keys at once, also if its shards have few") {
+  constexpr int kMapKeys = 8192;
+  Full full(256);
+  full.limit_only_map(kMapKeys);
+  const MapTablePointer table = full.server.maps.table();
+  std::set<int64_t> sizes;
+  for (int i = 0; i < kMapKeys + 30; i++) {
+    full.put("m:" + std::to_string(i), 10);
+    if (i >= kMapKeys) sizes.insert(table->load(table->find("m:*")).keys.load());
+  }
+  CHECK(sizes == std::set<int64_t>{kMapKeys - 2, kMapKeys - 1, kMapKeys});
+}
+
+}  // namespace cobnut

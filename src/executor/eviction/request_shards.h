@@ -1,0 +1,105 @@
+// What eviction needs to know of the request for which it makes room: the keys that it names, and
+// the shards that its thread holds.
+#pragma once
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+#include "command_api/changes/effects.h"
+#include "executor/admission/request_keys.h"
+#include "executor/home_loop.h"
+#include "executor/locks/shard_locking.h"
+
+namespace cobnut {
+
+// The keys that a request names, those of EXEC being all that its queue names. They are not evicted
+// for it: it would find nothing where its client has just seen a value.
+class NamedKeys {
+ public:
+  explicit NamedKeys(const Request& request) {
+    if (request.args.key_count() == 1) {
+      one_ = request.args.key().position;
+      has_one_ = true;  // as most requests, which so need no vector
+      return;
+    }
+    for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+      for_each_key(spec, args, [&](const Key& key) { all_.push_back(key.position); });
+    });
+    std::ranges::sort(all_);
+  }
+
+  std::span<const Position> positions() const {  // sorted
+    return has_one_ ? std::span(&one_, 1) : std::span(all_);
+  }
+
+ private:
+  Position one_ = 0;
+  bool has_one_ = false;
+  std::vector<Position> all_;
+};
+
+// The shards that this thread holds alone while it runs the request. MULTI may queue a request
+// while a batch is still gathered. The shards of that batch count as busy, and EXEC evicts there.
+class ShardsOfRequest {
+ public:
+  ShardsOfRequest(const Request& request, const Keys* keys, const Server& server)
+      : request_(request),
+        keys_(keys),
+        several_(keys != nullptr && request.spec->route > Route::kAll ? keys->held() : nullptr),
+        server_(server) {
+    const HomeLoop* home = request.session != nullptr ? request.session->info().home : nullptr;
+    if (home != nullptr && home->entered.is_running()) batch_ = &home->entered;
+  }
+
+  bool has(const Shard& shard) const {
+    const uint32_t index = shard.lock.id();
+    if (batch_ != nullptr && batch_->has(index)) return true;
+    if (several_ != nullptr && several_->has(index)) return true;
+    for (size_t i = 0; keys_ != nullptr && i < request_.args.key_count(); i++) {
+      if (shard_of(i) == &shard) return true;
+    }
+    return false;
+  }
+  template <typename F>
+  void each(F f) const {
+    for (size_t i = 0; keys_ != nullptr && i < request_.args.key_count(); i++) f(*shard_of(i));
+    if (several_ != nullptr) several_->each(f);
+    if (batch_ == nullptr) return;
+    for (const uint32_t index : batch_->indexes()) f(*server_.shards[index]);
+  }
+
+ private:
+  Shard* shard_of(size_t i) const {
+    return keys_->shards()[keys_->shard_index(request_.args.key(i).position)];
+  }
+
+  const Request& request_;
+  const Keys* keys_;
+  const ShardSet* several_;  // of EXEC and scripts
+  const Server& server_;
+  const EnteredShards* batch_ = nullptr;  // of the request's loop
+};
+
+// Calls evict(shard), and enters the shard for that if the request does not hold it. False: the
+// shard is busy.
+template <typename F>
+bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, const F& evict) {
+  if (held.has(shard)) return evict(shard), true;
+  Shard* const shards[] = {&shard};
+  if (!try_enter_shards(server, shards)) return false;
+  Effects effects;
+  effects.begin(server.change_listeners, shards);
+  evict(shard);
+  effects.finish();
+  leave_shards(server, shards);
+  return true;
+}
+
+inline size_t word_bytes(const Args& args) {
+  size_t bytes = 0;
+  for (const Bytes word : args.words()) bytes += word.size();
+  return bytes;
+}
+
+}  // namespace cobnut

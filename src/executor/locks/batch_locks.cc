@@ -1,0 +1,116 @@
+#include "executor/locks/batch_locks.h"
+
+#include <sched.h>
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/prefetch.h"
+
+namespace cobnut {
+namespace {
+
+bool runs_on_one_cpu() noexcept {
+  cpu_set_t cpus;
+  return sched_getaffinity(0, sizeof cpus, &cpus) == 0 && CPU_COUNT(&cpus) == 1;
+}
+
+// In a process that starts on one CPU, the holder of a shard cannot run while a loop spins for it.
+const bool kSpinsInVain = runs_on_one_cpu();
+
+}  // namespace
+
+EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& counters)
+    : server_(server),
+      port_(port),
+      modes_(server.shards.size()),
+      set_(server.shards),
+      reading_(counters) {
+  indexes_.reserve(server.shards.size());
+  shared_.reserve(server.shards.size());
+}
+
+[[gnu::always_inline]] inline void EnteredShards::add(Shard& shard, LockMode mode) {
+  const uint32_t index = shard.lock.id();
+  modes_[index] = mode;
+  clock_ms_ = std::max(clock_ms_, shard.keyspace.clock_ms());
+  if (mode == LockMode::kShared) return shared_.push_back(index);
+  set_.add_shard(index);
+  indexes_.push_back(index);
+  have_waiters_ |= shard.has_waiters();
+}
+
+[[gnu::noinline, gnu::flatten]] bool EnteredShards::enter(size_t index, LockMode mode) {
+  if (has(index, mode)) return true;
+  Shard& shard = *server_.shards[index];
+  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_enter(mode))
+    return add(shard, mode), true;
+  busy_ = &shard;
+  return false;
+}
+
+// An interrupted wait counts as a quarter of the patience at least: a script that rests on this
+// loop interrupts every wait at once.
+Entering EnteredShards::await(std::span<Shard* const> shards, LockMode mode) {
+  leave();
+  awaited_.clear();
+  for (Shard* shard : shards) awaited_.push_back(&shard->lock);
+  Patience patience(kSpinsInVain ? 0 : Patience::kUsualUs - waited_us_);
+  const Entering end = enter_in_order(awaited_, mode, port_, patience);
+  waited_us_ += std::max(patience.waited_us(), Patience::kUsualUs / 4);
+  if (end == Entering::kInterrupted && waited_us_ < Patience::kUsualUs) return end;
+  waited_us_ = 0;
+  if (end != Entering::kEntered) return Entering::kImpatient;
+  for (Shard* shard : shards) add(*shard, mode);
+  return end;
+}
+
+void EnteredShards::stamp() {
+  DEBUG_ASSERT(empty() || server_.lifecycle.phase() != Phase::kLastSave);
+  const Moment now = moment_at(clock_ms_);
+  now_ms_ = now.unix_ms;
+  reading_.begin(now);
+  is_running_ = true;
+  for (const uint32_t index : indexes_) {
+    Keyspace& keyspace = server_.shards[index]->keyspace;
+    keyspace.set_time(now);
+    permit_.add(keyspace);
+  }
+}
+
+void EnteredShards::record() {
+  recording_ = &effects_;
+  effects_.begin(server_.change_listeners);
+  for (const uint32_t index : indexes_) effects_.attach(*server_.shards[index]);
+  for (const uint32_t index : shared_) {
+    if (!has(index)) effects_.attach_reader(*server_.shards[index]);
+  }
+}
+
+void EnteredShards::leave() {
+  if (recording_ != nullptr) [[unlikely]] {
+    log_needs_ = effects_.finish();
+    recording_ = nullptr;
+  }
+  is_running_ = false;
+  permit_.end();
+  reading_.end();
+  // Other readers have taken some of these lines. So they come back at the same time.
+  for (const uint32_t index : shared_) prefetch_for_writing(&server_.shards[index]->lock);
+  for (const uint32_t index : shared_) {
+    if (has(index)) continue;
+    modes_[index] = LockMode::kNone;
+    server_.shards[index]->lock.leave_shared(port_);
+  }
+  shared_.clear();
+  for (const uint32_t index : indexes_) {
+    modes_[index] = LockMode::kNone;
+    set_.remove_shard(index);
+    prefetch_for_writing(&server_.shards[index]->lock);  // leave() reads this line, then writes it
+    server_.shards[index]->leave(port_);
+  }
+  indexes_.clear();
+  have_waiters_ = false;
+}
+
+}  // namespace cobnut

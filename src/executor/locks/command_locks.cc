@@ -1,0 +1,117 @@
+#include "executor/locks/command_locks.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "base/fiber.h"
+#include "executor/admission/request_keys.h"
+#include "executor/locks/shard_locking.h"
+#include "executor/waits/key_waits.h"
+#include "keyspace/upkeep.h"
+#include "shard/late_lock.h"
+#include "shard/ordered_lock.h"
+
+namespace cobnut {
+
+void CommandShards::begin(std::span<Shard* const> first) {
+  for (Shard* shard : first) add(*shard);
+  first_count_ = first.size();
+  advance_time();
+}
+
+void CommandShards::add(Shard& shard) {
+  set_.add_shard(shard.lock.id());
+  all_.push_back(&shard);
+  have_waiters_ |= !shard.waits.empty();
+}
+
+void CommandShards::advance_time() {
+  set_back_.clear();
+  now_.unix_ms = advance_clocks(all_);
+  now_.clock_ms = all_.front()->keyspace.clock_ms();
+}
+
+void CommandShards::end(LoopPort& me) {
+  set_back_.clear();
+  if (!written_.empty()) written_ = {};
+  for (const Shard* shard : all_) set_.remove_shard(shard->lock.id());
+  for (Shard* shard : all().subspan(first_count_)) shard->leave(me);
+  all_.clear();
+  first_count_ = 0;
+  have_waiters_ = false;
+}
+
+// ---- a script needs more
+
+bool CommandShards::enter_for(const Request& request, LoopPort& me, const IsKilled& is_killed) {
+  if (!enter_route(request, me, is_killed)) return false;
+  while (have_waiters_) {
+    const std::vector<uint32_t> targets = missing_shards(server_, request, set_);
+    if (targets.empty()) break;
+    for (const uint32_t index : targets) {
+      if (!enter(index, me, is_killed)) return false;
+    }
+  }
+  if (!set_back_.empty()) [[unlikely]]
+    remove_due_keys(request);
+  return true;
+}
+
+bool CommandShards::enter_route(const Request& request, LoopPort& me, const IsKilled& is_killed) {
+  const auto enter_all = [&](std::span<Shard* const> shards) {
+    return std::ranges::all_of(
+        shards, [&](const Shard* shard) { return enter(shard->lock.id(), me, is_killed); });
+  };
+  // These take their shards by themselves, which they can't do inside a script.
+  if (request.spec->flags & (kOrdersCluster | kSearches)) return enter_all(server_.shards.all());
+  if (request.spec->route > Route::kKeys) return enter_all(WantedShards(server_).of(request));
+  for (size_t i = 0; request.spec->route == Route::kKeys && i < request.args.key_count(); i++) {
+    if (!enter(server_.shards.index_of(request.args.key(i).position), me, is_killed)) return false;
+  }
+  return true;
+}
+
+// False: the script was killed.
+static bool await_late_entry(ShardLock& lock, LoopPort& me,
+                             const CommandShards::IsKilled& is_killed) {
+  LateEntry* const entry = LateEntry::ask(lock, me);
+  for (Patience patience; !entry->take();) {
+    if (me.idle() && patience.pause()) continue;
+    if (is_killed() && entry->give_up()) return false;
+    if (patience.is_over()) std::this_thread::yield();  // the holder may need this core
+    Fiber::rest();
+  }
+  return true;
+}
+
+bool CommandShards::enter_late(Shard& shard, LoopPort& me, const IsKilled& is_killed) {
+  if (!shard.lock.try_enter() && !await_late_entry(shard.lock, me, is_killed)) return false;
+  add(shard);
+  Keyspace& keyspace = shard.keyspace;
+  if (keyspace.clock_ms() <= now_.clock_ms) {
+    keyspace.set_time(now_);
+  } else {
+    shard.advance_clock(now_.clock_ms);
+    // What is due could not be removed, and must stay hidden.
+    if (!keyspace.expiry_paused()) set_back_.emplace_back(keyspace, now_.unix_ms);
+  }
+  // CLIENT TRACKING needs no shard, so somebody may have begun to listen since the start.
+  effects_.if_begun() != nullptr ? effects_.attach(shard) : record();
+  return true;
+}
+
+// Others may have seen these keys or their members gone, so the script must not see them.
+void CommandShards::remove_due_keys(const Request& request) {
+  for_each_key(*request.spec, request.args, [&](const Key& key) {
+    const size_t index = server_.shards.index_of(key.position);
+    if (!set_.has(index) || written_.contains(key.position)) return;
+    Keyspace& keyspace = server_.shards[index]->keyspace;
+    if (keyspace.clock_ms() == now_.clock_ms || keyspace.expiry_paused()) return;
+    const AtTime own_time(keyspace, moment_at(keyspace.clock_ms()).unix_ms);
+    keyspace.upkeep().expire_key(key);
+    if (request.spec->flags & kWrite) written_.insert(key.position);
+  });
+  if (effects_.if_begun() != nullptr) effects_.end_expiry();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,84 @@
+#include "executor/locks/shard_guard.h"
+
+#include <doctest/doctest.h>
+
+#include "command_api/changes/change_listeners.h"
+#include "executor/testing/test_executor.h"
+
+namespace cobnut::testing {
+namespace {
+
+struct Reader final : ChangeListener {
+  bool wants_records() const override { return true; }
+  void hear(const Effects& effects) override {
+    for (const Effects::Change& change : effects.changes())
+      text += std::string(event_name(change.event)) + ":" + std::string(change.key.bytes) + " ";
+  }
+  std::string text;
+};
+
+TEST_CASE("held shards: a key that expires as it is looked up is recorded") {
+  Harness h;
+  const Key a("a");
+  const size_t index = h.server.shards.index_of(a.position);
+  Keyspace& keyspace = h.server.shards[index]->keyspace;
+  with_shard(h.server, index, [&] {
+    CHECK(keyspace.put(0, a, keyspace.peek(0, a), string_value("1"), keyspace.now_ms() - 1,
+                       Event::kSet) == Written::kOk);
+  });
+  Reader reader;
+  h.server.change_listeners.add(reader);
+  with_shard(h.server, index, [&] {
+    CHECK(!keyspace.peek(0, a));
+    CHECK(reader.text.empty());  // the readers are told at the end
+  });
+  CHECK(reader.text == "expired:a ");
+  h.server.change_listeners.remove(reader);
+}
+
+// Each time that it runs, it queues itself again.
+struct EndlessJob final : Job {
+  void run_held(ShardLock& lock, LoopPort& me) override {
+    if (!ends) lock.push(this, me);
+  }
+  std::atomic<bool> ends{false};
+};
+
+TEST_CASE("held shards: a thread that is no loop gets a shard whose queue never ends") {
+  Harness h;
+  ShardLock& lock = h.server.shards[0]->lock;
+  EndlessJob job;
+  lock.push(&job, h.port);
+  std::thread other([&] {
+    for (int i = 0; i < 10; i++)
+      with_shard(h.server, 0, [&] { CHECK(lock.held_by_this_thread()); });
+    job.ends = true;
+  });
+  while (!job.ends || !h.port.idle()) {
+    h.port.deliver_all();
+    h.port.run_all();
+  }
+  other.join();
+  CHECK(lock.word() == 0);
+}
+
+TEST_CASE("held shards: all of them or none") {
+  Harness h;
+  Shard* const shards[] = {h.server.shards[0], h.server.shards[1]};
+  {
+    Intruder intruder(*shards[1]);
+    const HeldShards held(h.server, shards, nullptr);
+    CHECK(!held.entered());
+    CHECK(!shards[0]->lock.held());
+    intruder.leave();
+  }
+  {
+    const HeldShards held(h.server, shards, &h.port);
+    CHECK(held.entered());
+    CHECK(shards[0]->keyspace.now_ms() == shards[1]->keyspace.now_ms());
+  }
+  CHECK(!shards[0]->lock.held());
+}
+
+}  // namespace
+}  // namespace cobnut::testing

@@ -1,0 +1,221 @@
+#include "executor/stats/command_clock.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/ticks.h"
+#include "clients/session.h"
+#include "executor/waits/key_waits.h"
+
+namespace cobnut {
+namespace {
+
+// A negative threshold is off, and becomes the longest time that account() counts.
+uint64_t threshold_ns(int64_t threshold, uint64_t unit_ns) {
+  return std::min(static_cast<uint64_t>(threshold), DurationHistogram::kMostNs / unit_ns) * unit_ns;
+}
+
+// The conjunction is negative only if both thresholds are off.
+bool logs_large_commands(const Options& options) {
+  return (options.commandlog_request_larger_than & options.commandlog_reply_larger_than) >= 0;
+}
+
+size_t digits_of(size_t number) {
+  size_t digits = 1;
+  for (; number >= 10; number /= 10) digits++;
+  return digits;
+}
+
+// As an array of bulk strings: "*2\r\n$3\r\nGET\r\n$1\r\na\r\n".
+size_t request_bytes(Args args) {
+  size_t bytes = 1 + digits_of(args.size()) + 2;
+  for (const Bytes word : args.words()) bytes += 1 + digits_of(word.size()) + 2 + word.size() + 2;
+  return bytes;
+}
+
+// A request as SLOWLOG keeps it: its first words and their first bytes, and how much is missing.
+std::vector<std::string> slow_log_words(const CommandSpec& spec, Args args) {
+  constexpr size_t kWordsMax = 32, kBytesMax = 128;
+  std::vector<std::string> kept;
+  for (const Bytes word : words_without_secrets(spec, args)) {
+    if (kept.size() + 1 == kWordsMax && args.size() > kWordsMax) {
+      kept.push_back("... (" + std::to_string(args.size() - kept.size()) + " more arguments)");
+      break;
+    }
+    kept.emplace_back(word.substr(0, kBytesMax));
+    if (word.size() > kBytesMax)
+      kept.back() += "... (" + std::to_string(word.size() - kBytesMax) + " more bytes)";
+  }
+  return kept;
+}
+
+}  // namespace
+
+CommandClock::CommandClock(Server& server, size_t loop_index)
+    : server_(server),
+      counters_(server.counters[loop_index]),
+      stats_(server.stats[loop_index]),
+      tick_scale_(tick_scale()),
+      coarse_step_ns_(static_cast<uint64_t>(coarse_clock_step_ns())),
+      keys_(server.hot_keys, loop_index) {}
+
+[[gnu::noinline]] void CommandClock::account(const Request& request, const Verdict& verdict) {
+  if (verdict.outcome == Outcome::kRan) {
+    if ((request.spec->flags & (kBlocking | kSearches)) && !verdict.after_wait) [[unlikely]] {
+      // It is counted when its wait ends.
+      if ((request.spec->flags & kSearches) && !verdict.in_script && !request.session->queueing()) {
+        if (!(request.spec->flags & kAdmin)) show_to_monitors(request);
+        return;
+      }
+      if (const auto& wait = request.session->info().key_wait) {
+        wait->took_ns = verdict.ns;
+        return show_to_monitors(request);
+      }
+    }
+    const uint64_t ns = std::min(verdict.ns, DurationHistogram::kMostNs);
+    stats_.ran(request.spec->number, ns, track_latency_);
+  }
+  if (verdict.ns >= observed_ns_ || !verdict.error_code.empty()) [[unlikely]]
+    observe(request, verdict);
+}
+
+void CommandClock::begin_batch() {
+  const Options& options = server_.options.current();
+  track_latency_ = options.latency_tracking;
+  weighs_ = logs_large_commands(options);
+  uint64_t ns = threshold_ns(options.slowlog_log_slower_than, 1000);
+  if (options.latency_monitor_threshold > 0)
+    ns = std::min(ns, threshold_ns(options.latency_monitor_threshold, 1'000'000));
+  observed_ns_ = server_.monitors.any() ? 0 : ns;
+  counts_slots_ = options.cluster_slot_stats_enabled;
+  if (counts_slots_) [[unlikely]] {
+    weighs_ = true;
+    observed_ns_ = 0;
+  }
+  if (keys_.begin_batch(server_.hot_keys.readers.load(std::memory_order_relaxed))) [[unlikely]] {
+    weighs_ = true;
+    if (keys_.tracks()) observed_ns_ = 0;
+  }
+  // Ticks may come late: what takes two steps sees the clock go on.
+  coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kEachAlone : coarse_clock_ns();
+  last_ticks_ = ticks();
+}
+
+void CommandClock::begin_solo() {
+  begin_batch();
+  observed_ns_ = 0;
+  coarse_ns_ = kEachAlone;
+}
+
+// Since the last call: the end of one run is the beginning of the next.
+uint64_t CommandClock::lap_ns() {
+  const uint64_t now = ticks();
+  const auto passed = static_cast<int64_t>(now - std::exchange(last_ticks_, now));
+  return ticks_to_ns(passed > 0 ? static_cast<uint64_t>(passed) : 0, tick_scale_);
+}
+
+// The commands of a run share its time, unless it is so long that the last one must have taken
+// nearly all of it: the others ended within a step of the coarse clock.
+void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_code) {
+  constexpr uint64_t kQuickNs = 1000;
+  const uint64_t length = std::exchange(run_length_, 0);
+  const uint64_t ns = lap_ns();
+  const uint64_t mean = ns / length;
+  const uint64_t others = ns < 2 * coarse_step_ns_ ? mean : std::min(mean, kQuickNs);
+  if (length > 1) stats_.ran(last.spec->number, others, track_latency_, length - 1);
+  if (coarse_ns_ != kEachAlone) coarse_ns_ = coarse_clock_ns();
+  account(last, {outcome, ns - others * (length - 1), error_code});
+}
+
+// Reads the options again: CONFIG SET is judged by what it has set, as on Redis.
+[[gnu::noinline]] void CommandClock::observe(const Request& request, const Verdict& verdict) {
+  if (!verdict.error_code.empty() && verdict.error_code[0] != Reply::kCountedBefore) {
+    counters_.errors.add();
+    stats_.errors.add(verdict.error_code);
+  }
+  if (verdict.outcome != Outcome::kRan && verdict.outcome != Outcome::kRejected) return;
+  const CommandSpec& spec = *request.spec;
+  CommandStats& stats = stats_.command(spec.number);
+  if (verdict.outcome == Outcome::kRejected) return stats.rejected.add();
+  if (!verdict.error_code.empty()) stats.failed.add();
+  const bool has_slots = counts_slots_ && server_.cluster.enabled();
+  has_slots ? slots_.count_time(request, verdict.ns, verdict.in_script) : slots_.stop();
+  took_ns_ = verdict.ns;
+  const Options& options = server_.options.current();
+  const auto took_us = static_cast<int64_t>(verdict.ns / 1000);
+  const int64_t took_ms = took_us / 1000;
+  if (options.latency_monitor_threshold > 0 && took_ms >= options.latency_monitor_threshold)
+    server_.latency.add(spec.flags & kFast ? "fast-command" : "command",
+                        moment_at(monotonic_clock_ms()), took_ms);
+  if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than &&
+      !(spec.flags & kSkipSlowlog)) {
+    server_.command_logs.slow.add(logged(request, took_us),
+                                  static_cast<size_t>(options.slowlog_max_len));
+  }
+  if (!verdict.after_wait && !(spec.flags & (kAdmin | kSkipMonitor)))
+    show_to_monitors(request, verdict.in_script);
+}
+
+LoggedCommand CommandClock::logged(const Request& request, int64_t amount) const {
+  const ClientInfo& client = request.session->info();
+  return {.time_s = wall_clock_ms() / 1000,
+          .amount = amount,
+          .words = slow_log_words(*request.spec, request.args),
+          .address = client.address,
+          .client_name = server_.clients.name(client)};
+}
+
+[[gnu::noinline]] void CommandClock::weigh_for_slot(const Request& request, size_t reply_bytes) {
+  const size_t bytes = request_bytes(request.args);
+  // Each subscriber gets a message that is as long as the request.
+  if ((request.spec->flags & kMayReplicate) && request.spec->key_flags.has(KeyFlags::kNotKey) &&
+      request.args.size() > 1)
+    reply_bytes +=
+        bytes * server_.channels.subscribers(ChannelKind::kShardChannel, request.args[1]);
+  slots_.count_bytes(request, bytes, reply_bytes);
+}
+
+// A command that has begun to wait for a key counts when its wait ends.
+void CommandClock::count_usage(const Request& request, Outcome outcome, size_t reply_bytes) {
+  if (counts_slots_) weigh_for_slot(request, reply_bytes);
+  if (outcome != Outcome::kRan) return;
+  if ((request.spec->flags & kBlocking) && request.session->info().key_wait) return;
+  if (keys_.tracks())
+    keys_.track(request, std::exchange(took_ns_, 0), request_bytes(request.args) + reply_bytes);
+  if (keys_.samples()) keys_.sample(request);
+}
+
+void CommandClock::weigh(const Request& request, Outcome outcome, size_t reply_bytes) {
+  if (request.spec == nullptr) return;
+  if (logs_large_commands(server_.options.current())) log_if_large(request, reply_bytes);
+  count_usage(request, outcome, reply_bytes);
+}
+
+[[gnu::noinline]] void CommandClock::log_if_large(const Request& request, size_t reply_bytes) {
+  if (request.spec->flags & kSkipSlowlog) return;
+  const Options& options = server_.options.current();
+  const auto look = [&](CommandLog& log, size_t bytes, int64_t least, int64_t most) {
+    const auto amount = static_cast<int64_t>(bytes);
+    if (least >= 0 && amount >= least) log.add(logged(request, amount), static_cast<size_t>(most));
+  };
+  look(server_.command_logs.large_requests, request_bytes(request.args),
+       options.commandlog_request_larger_than, options.commandlog_large_request_max_len);
+  look(server_.command_logs.large_replies, reply_bytes, options.commandlog_reply_larger_than,
+       options.commandlog_large_reply_max_len);
+}
+
+void CommandClock::show_to_monitors(const Request& request, bool in_script) {
+  if (!server_.monitors.any()) return;
+  const Client& client = request.session->client;
+  append_monitor_line(monitor_lines_, in_script ? nullptr : client.info, client.db, *request.spec,
+                      request.args);
+}
+
+void CommandClock::publish_monitor_lines() {
+  if (monitor_lines_.empty()) return;
+  server_.monitors.publish(std::move(monitor_lines_));
+  monitor_lines_.clear();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,55 @@
+// For tests: a store without threads or a database, behind the map "m:*".
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server_state/server.h"
+
+namespace cobnut::testing {
+
+struct FakeStore final : Store {
+  using Store::Store;
+
+  bool submit(FetchPointer fetch) override { return asked.push_back(std::move(fetch)), true; }
+  void wake() override {}
+  std::string load_outage() const override { return {}; }
+  std::string write_outage() const override { return {}; }
+  bool lacks_column(Bytes) const override { return false; }
+  uint64_t ask_columns() override { return 1; }
+  bool has_answered_columns(uint64_t) const override { return true; }
+  std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const override {
+    return loaded_ms <= RowOrigin::kThisRun ? new_columns : std::vector<std::string>();
+  }
+  size_t column_count() const override { return 0; }
+  void note_outdated(Bytes) override {}
+  bool begin_fill() override { return false; }
+  void retry() override {}
+  SignalPointer sync() override { return std::make_shared<Signal>(); }
+  void note_filled(Bytes) override {}
+  StoreFacts facts() const override { return {}; }
+  void stop() override {}
+  bool has_stopped() const override { return true; }
+  void await_stop() override {}
+
+  std::vector<FetchPointer> asked;  // the test answers them
+  std::vector<std::string> new_columns;
+};
+
+constexpr char kStringColumns[] = "id, body, expiry", kHashColumns[] = "id, *, expiry";
+
+inline FakeStore& add_store(Server& server, StoreWrite write, const char* columns) {
+  const MapDefinition map{.name = "m:*",
+                          .store = {.kind = "sqlite", .columns = columns, .write = write},
+                          .store_tuning = {.write_delay_ms = 0}};
+  const auto store = std::make_shared<FakeStore>(map.name, map.store);
+  server.stores.open = [store](const MapDefinition&) { return StorePointer(store); };
+  Options options = server.options.current();
+  options.maps = {map};
+  ASSERT(server.maps.prepare(options).ok());
+  server.maps.follow(options);
+  return *store;
+}
+
+}  // namespace cobnut::testing

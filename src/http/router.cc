@@ -1,0 +1,106 @@
+#include "http/router.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "http/console_data.h"
+#include "http/console_files.h"
+#include "http/permission.h"
+#include "http/scrape.h"
+
+namespace cobnut::http {
+namespace {
+
+constexpr Bytes kConsoleFolder = "/console/";
+constexpr int64_t kSamplePeriodMs = 1000;
+
+HttpAnswer not_found() {
+  return {HttpStatus::kNotFound, "This port has /, /metrics, /health/live and /health/ready.\n"};
+}
+
+const char* type_of_file(Bytes name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".svg")) return "image/svg+xml";
+  return "text/javascript; charset=utf-8";
+}
+
+HttpAnswer answer_file(Bytes name) {
+  for (const ConsoleFile& file : console_files()) {
+    if (file.name == name) return {.body = std::string(file.content), .type = type_of_file(name)};
+  }
+  return not_found();
+}
+
+bool may_see_console(Users& users, const acl::UserPointer& user) {
+  return user != nullptr && users.may_run(*user, {"info", "slowlog|get", "client|list", "scan"});
+}
+
+ConsoleUsers console_users(Users& users) {
+  return {!users.default_is_open() || !may_see_console(users, users.find(acl::kDefaultUser)),
+          [&users](const Credentials& given) {
+            return may_see_console(users, users.verify(given.user, given.password, "the console"));
+          }};
+}
+
+}  // namespace
+
+int64_t Site::work() {
+  const ReadsOptions reads(server_.options, PublishedOptions::Other::kHttp);
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms >= sample_due_ms_) {
+    watch_.look(server_.counters, server_.lifecycle, now_ms);
+    sampler_.sample(now_ms);
+    server_.hot_keys.set_reading(HotKeyState::kSamples,
+                                 server_.options.current().http_console != Access::kNo);
+    hottest_.add_second(server_.hot_keys.samples->take());
+    // The beat stays the same, unless the thread has missed one.
+    sample_due_ms_ += kSamplePeriodMs;
+    if (sample_due_ms_ < now_ms + kSamplePeriodMs / 2) sample_due_ms_ = now_ms + kSamplePeriodMs;
+  }
+  return std::min(sample_due_ms_, walk_.work(now_ms));
+}
+
+HttpAnswer Site::answer(const HttpRequest& request) {
+  if (!only_reads(request.method))
+    return {HttpStatus::kMethodNotAllowed, "This port answers only GET and HEAD.\n"};
+  const ReadsOptions reads(server_.options, PublishedOptions::Other::kHttp);
+  const Options& options = server_.options.current();
+  if (request.path == "/health/live") return answer_live(watch_);
+  if (request.path == "/health/ready")
+    return answer_ready(server_, request.query.contains("strict"));
+  if (request.path == "/metrics") {
+    const std::optional<HttpAnswer> refusal = refuse_metrics(request, options);
+    return refusal ? *refusal : answer_metrics(server_);
+  }
+  if (request.path != "/" && !request.path.starts_with(kConsoleFolder)) return not_found();
+  const std::optional<HttpAnswer> refusal =
+      refuse_console(request, options, console_users(server_.users));
+  return refusal ? *refusal : answer_console(request);
+}
+
+HttpAnswer Site::answer_console(const HttpRequest& request) {
+  if (request.path == "/") return answer_file("index.html");
+  const Bytes name = Bytes(request.path).substr(kConsoleFolder.size());
+  if (name == "now.json") {
+    const Json now = now_json(server_, sampler_.facts(), history_, watch_);
+    return {.body = now.text(), .type = kJson};
+  }
+  if (name == "seconds.json" || name == "minutes.json") {
+    const auto after = request.query.find("after");
+    const uint64_t serial =
+        after == request.query.end() ? 0 : parse_uint(after->second).value_or(0);
+    const auto& samples = name == "seconds.json" ? history_.seconds() : history_.minutes();
+    return {.body = samples_json(samples, serial).text(), .type = kJson};
+  }
+  if (name == "hottest.json") return {.body = hottest_json(hottest_).text(), .type = kJson};
+  if (name == "keys.json") {
+    if (request.query.contains("start")) walk_.start();
+    walk_.note_look(monotonic_clock_ms());
+    return {.body = keys_json(walk_).text(), .type = kJson};
+  }
+  return answer_file(name);
+}
+
+}  // namespace cobnut::http

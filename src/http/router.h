@@ -1,0 +1,40 @@
+// What the HTTP port answers to each path, and the work between requests. It knows no socket.
+// Owner: the thread of the HTTP port.
+#pragma once
+
+#include <cstdint>
+
+#include "http/big_keys_scan.h"
+#include "http/health.h"
+#include "http/hottest_keys.h"
+#include "http/http_message.h"
+#include "http/sample_history.h"
+#include "http/sampler.h"
+#include "server_state/server.h"
+
+namespace cobnut::http {
+
+inline bool only_reads(Bytes method) { return method == "GET" || method == "HEAD"; }
+
+class Site {
+ public:
+  explicit Site(Server& server) : server_(server), sampler_(server, history_), walk_(server) {}
+
+  // Takes the sample of this second, and goes on with the walk. Returns the monotonic time, in
+  // milliseconds, of the next call.
+  int64_t work();
+  HttpAnswer answer(const HttpRequest& request);  // REQUIRES: work() was called before
+
+ private:
+  HttpAnswer answer_console(const HttpRequest& request);
+
+  Server& server_;
+  LoopWatch watch_;
+  History history_;
+  Sampler sampler_;
+  KeyWalk walk_;
+  HottestKeys hottest_;
+  int64_t sample_due_ms_ = 0;  // monotonic
+};
+
+}  // namespace cobnut::http

@@ -1,0 +1,129 @@
+// TLS by OpenSSL 3, which only tls.cc includes. OpenSSL reads and writes the socket itself, so the
+// bytes pass no second buffer. The process must ignore SIGPIPE.
+#pragma once
+
+#include <sys/uio.h>
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "io/connected_socket.h"
+
+struct ssl_ctx_st;
+struct ssl_st;
+
+namespace cobnut {
+
+struct TlsIdentity {
+  std::string option_prefix;  // for errors: "tls-" or "tls-client-"
+  std::string cert_file, key_file, key_password;
+};
+
+// A part of a certificate that says whose it is.
+enum class TlsNameField : uint8_t { kNone, kCommonName, kUri };
+
+struct TlsSettings {
+  TlsIdentity server, client;  // of connections that are accepted, and of those that are opened
+  std::string ca_file, ca_folder;
+  bool asks_clients = true, requires_clients = true;  // for a certificate
+  TlsNameField client_names = TlsNameField::kNone;    // for TlsSession::peer_names()
+  bool allows_1_2 = true, allows_1_3 = true;
+  std::string ciphers, ciphersuites;  // empty: those of the system
+  bool prefers_own_ciphers = false;
+  bool resumes = true;  // a client may come back by a ticket or by the id of its session
+  int64_t sessions_max = 0, session_seconds = 0;
+  int64_t handshakes_per_turn = 1;  // of one loop
+};
+
+// Certificates, keys and rules, as they were read at one moment. Constant; any thread.
+class TlsContext {
+ public:
+  // Reads the files. The error names the option that is wrong.
+  static Result<std::shared_ptr<const TlsContext>> make(const TlsSettings& settings);
+
+  std::string expiry() const;  // of the server's certificate: "2031-05-17 09:30:00 UTC"
+  bool has_expired() const;
+
+ private:
+  friend class TlsSession;
+  using Handle = std::unique_ptr<ssl_ctx_st, void (*)(ssl_ctx_st*)>;
+  TlsContext(Handle server, Handle client, const TlsSettings& settings);
+
+  const Handle server_, client_;
+  const int64_t handshakes_per_turn_;
+  const TlsNameField client_names_;
+};
+
+enum class TlsRole : uint8_t {
+  kAcceptsClient,
+  kAcceptsNode,  // the peer needs a certificate, whatever tls-auth-clients says
+  kConnects,
+};
+
+// The keys of one connection on a socket that does not block. One thread at a time.
+class TlsSession {
+ public:
+  static constexpr size_t kRecordBytes = 16 << 10;  // the most that one record holds
+
+  enum class Outcome : uint8_t {
+    kDone,
+    kWantsRead,   // call again when the socket is readable
+    kWantsWrite,  // call again when it is writable
+    kEnded,       // the peer sends nothing more; only read() says so
+    kFailed,      // see error()
+  };
+  struct Step {
+    Outcome outcome;
+    size_t bytes = 0;
+  };
+
+  TlsSession(const TlsContext& context, TlsRole role, int fd);  // does not own the descriptor
+  ~TlsSession();
+  TlsSession(const TlsSession&) = delete;
+  TlsSession& operator=(const TlsSession&) = delete;
+
+  // Tells the server by which name it is reached (SNI). An address is not told. REQUIRES:
+  // connects(), and the handshake has not begun.
+  void name_server(const std::string& host);
+  Outcome shake_hands();
+  // -- REQUIRES: is_established()
+  Step read(char* room, size_t size);  // at most one record
+  // Takes bytes until the socket is full. After kWantsWrite the next kRecordBytes are encrypted
+  // already, so the next call must begin with the same ones.
+  Step write(std::span<const iovec> pieces);
+  bool has_unread() const;  // bytes that have left the socket, so that no poll tells of them
+  // What the peer's verified certificate has in the field TlsSettings::client_names.
+  std::vector<std::string> peer_names() const;
+
+  void say_goodbye();                        // before the socket closes; it does not wait
+  Outcome fail(int error, std::string why);  // returns kFailed
+
+  bool is_established() const { return is_established_; }
+  bool connects() const { return connects_; }
+  int64_t handshakes_per_turn() const { return handshakes_per_turn_; }
+  int error() const { return error_; }             // an errno; 0: nothing has failed
+  const std::string& why() const { return why_; }  // empty: the errno says all
+
+ private:
+  Outcome outcome_of(int returned);
+
+  ssl_st* const ssl_;  // nullptr: there was no memory
+  const int64_t handshakes_per_turn_;
+  const TlsNameField peer_name_field_;
+  const bool connects_;
+  bool is_established_ = false;
+  int error_ = 0;
+  std::string why_;
+};
+
+// The socket with a new session, or a plain one if `context` is nullptr.
+ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& context, TlsRole role);
+// The same for a socket that was connected to `host`, a name or an address.
+ConnectedSocket with_tls_to(const std::string& host, int fd,
+                            const std::shared_ptr<const TlsContext>& context);
+
+}  // namespace cobnut

@@ -1,0 +1,108 @@
+#include "keyspace/read_context.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/hash.h"
+#include "keyspace/keyspace.h"
+#include "keyspace/keyspace_parts.h"
+#include "keyspace/table/table.h"
+#include "keyspace/values/entry.h"
+#include "keyspace/values/entry_store.h"
+#include "metrics/counters.h"
+
+namespace cobnut {
+
+static_assert(ReaderCounters::kMaps == kMapNumbers);
+
+[[gnu::flatten]] Reading::Met Reading::prepare(const Keyspace& keyspace, int db, const Key& key) {
+  const Table* const table = keyspace.table(db);
+  const Found found = table != nullptr ? table->peek(key) : Found();
+  if (prepared_count_ < kPreparedMax) prepared_[prepared_count_++] = {key.bytes, found};
+  if (!found) return Met::kAbsent;
+  return found->may_be_due() && is_due(keyspace, db, *found.entry) ? Met::kDue : Met::kThere;
+}
+
+bool Reading::has_met_stub(const Keyspace& keyspace, int db, const Key& key) const {
+  const bool is_kept = prepared_count_ < kPreparedMax;
+  return (is_kept ? prepared_[prepared_count_ - 1].found : keyspace.table(db)->peek(key))
+      ->is_cold();
+}
+
+// A reader whose clock is ahead may have used the key. Its idle time then counts by that clock. If
+// that use comes between the two loads, the key seems idle for long, and the command runs alone.
+bool Reading::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {
+  return entry.map() != kNoMap &&
+         keyspace.maps().has_idled_out(db, entry, std::max(now_.clock_ms, keyspace.clock_ms()));
+}
+
+[[gnu::noinline]] bool Reading::is_due(const Keyspace& keyspace, int db, const Entry& entry) const {
+  return entry.next_deadline_ms() < now_.unix_ms || has_idled_out(keyspace, db, entry);
+}
+
+// A search cannot run again alone, so it asks twice. The second time it sees that reader's clock.
+void Reading::visit_position(Keyspace& keyspace, int db, Position position,
+                             const std::function<void(const Entry&)>& visit) const {
+  const auto visit_living = [&](Found found) {
+    const Entry& entry = *found.entry;
+    if (entry.has_expiry() && entry.expiry_ms() < now_.unix_ms) return;
+    const bool seems_idle = has_idled_out(keyspace, db, entry);
+    if (seems_idle && has_idled_out(keyspace, db, entry)) return;
+    if (touches_ && keyspace.parts_->entries.is_use_new_at(entry, clock_s_))
+      note_use(keyspace, found);
+    visit(entry);
+  };
+  if (const Table* const table = keyspace.table(db))
+    table->visit_position(position, std::cref(visit_living));
+}
+
+[[gnu::always_inline]] inline Found Reading::take(const Keyspace& keyspace, int db,
+                                                  const Key& key) {
+  if (next_ < prepared_count_) [[likely]] {
+    const Bytes name = prepared_[next_].name;
+    if (name.data() == key.bytes.data() && name.size() == key.bytes.size())
+      return prepared_[next_++].found;
+  }
+  const Table* const table = keyspace.table(db);
+  return table != nullptr ? table->peek(key) : Found();
+}
+
+const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
+  return take(keyspace, db, key).entry;
+}
+
+[[gnu::noinline]] const Entry* Reading::read(Keyspace& keyspace, int db, const Key& key) {
+  const Found found = take(keyspace, db, key);
+  if (!found) {
+    count_miss(keyspace, db, key);
+    return nullptr;
+  }
+  counters_.hits.add();
+  if (found->map() != kNoMap) counters_.of_maps[found->map()].hits.add();
+  if (touches_ && keyspace.parts_->entries.is_use_new_at(*found.entry, clock_s_))
+    note_use(keyspace, found);
+  return found.entry;
+}
+
+[[gnu::noinline]] void Reading::count_miss(const Keyspace& keyspace, int db, const Key& key) {
+  counters_.misses.add();
+  if (keyspace.first_slot() % (kSlots / 2) == 0)
+    counters_.duel_misses[keyspace.first_slot() / (kSlots / 2)].add();
+  if (keyspace.has_maps_) counters_.of_maps[keyspace.map_table().match(db, key.bytes)].misses.add();
+}
+
+// The clock is read after the header, and raised before the header is written. So it is never
+// behind a use that the header shows.
+//
+// Only max-idle needs a time that never falls, and only a map has that. Other keys get a plain
+// store, which does not wait until the other cores have given up the cache line.
+[[gnu::noinline]] void Reading::note_use(Keyspace& keyspace, Found found) const {
+  Entry before, after;
+  do {
+    after = before = found->header();
+    keyspace.parts_->entries.touch_at(&after, keyspace.raise_reader_clock(clock_s_));
+  } while (!found.entry->change_header(before, after, before.map() != kNoMap));
+  if (!keyspace.parts_->entries.only_times()) keyspace.note_hit(found, false);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,109 @@
+// Where the append-only log has the last whole record of a key: one that alone gives the value,
+// such as SET or the first HSET. A compaction leaves that record where it is, if the value has not
+// changed since (persist/aof/compactor/README.md).
+//
+// An entry has no room for the name of a file. So each shard numbers its whole records, and the
+// entry keeps the low bits of that number. LogPlaces knows which numbers lie in which file.
+//
+//   A1  Each whole record that the log gets is counted, in the order of the log. A reader counts
+//       them in the same way, so the n-th number of a file is its n-th whole record of this shard.
+//   A2  A key gets its place while its record is made. Each later change marks it as changed.
+//   A3  No place is always right: the next compaction copies such a key.
+//
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+namespace cobnut {
+
+class LogPlace {
+ public:
+  // Each area numbers its records by itself. kYoung and kOld are the two generations of kept files.
+  enum class Area : uint8_t { kNone, kStream, kYoung, kOld };
+  static constexpr size_t kAreas = 4;
+  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // that a place tells apart
+
+  LogPlace() = default;
+  LogPlace(Area area, uint64_t number)
+      : bits_(static_cast<uint32_t>(number) << kNumberAt | static_cast<uint32_t>(area)) {}
+
+  Area area() const { return static_cast<Area>(bits_ & (kAreas - 1)); }
+  explicit operator bool() const { return area() != Area::kNone; }
+  uint32_t low_number() const { return bits_ >> kNumberAt; }
+  bool is_changed() const { return (bits_ & kChanged) != 0; }
+  LogPlace changed() const {
+    LogPlace place = *this;
+    place.bits_ |= kChanged;
+    return place;
+  }
+  bool is_of_same_record(LogPlace other) const { return changed().bits_ == other.changed().bits_; }
+
+ private:
+  static constexpr uint32_t kChanged = kAreas;
+  static constexpr int kNumberAt = 3;
+
+  uint32_t bits_ = 0;
+};
+static_assert(sizeof(LogPlace) == 4);
+
+// The numbers of one shard.
+class LogPlaces {
+ public:
+  using Area = LogPlace::Area;
+  // The records that the shard has in one file. `file` is the serial of a file of the stream
+  // (log_stream.h), or the number of a kept file.
+  struct Run {
+    uint64_t first;
+    uint32_t count;
+    uint32_t file;
+  };
+
+  // Counts one whole record.
+  LogPlace count(Area area) { return {area, of(area).next++}; }
+  // What was counted since the last call lies in this file.
+  void note_file(Area area, uint32_t file) {
+    Numbers& numbers = of(area);
+    if (numbers.next == numbers.noted) return;
+    if (numbers.runs.empty() || numbers.runs.back().file != file)
+      numbers.runs.push_back({numbers.noted, 0, file});
+    numbers.runs.back().count += static_cast<uint32_t>(numbers.next - numbers.noted);
+    numbers.noted = numbers.next;
+  }
+  // Drops the runs of files that are gone. REQUIRES: no entry has its place in them.
+  template <typename IsGone>
+  void forget_files(Area area, IsGone is_gone) {
+    std::erase_if(of(area).runs, [&](const Run& run) { return is_gone(run.file); });
+  }
+
+  uint64_t next(Area area) const { return of(area).next; }
+  std::span<const Run> runs(Area area) const { return of(area).runs; }  // by rising numbers
+  // How far the oldest number that an entry may hold lies behind.
+  uint64_t spread(Area area) const {
+    return runs(area).empty() ? 0 : next(area) - runs(area).front().first;
+  }
+  // REQUIRES: spread() <= LogPlace::kNumbers.
+  uint64_t number_of(LogPlace place) const {
+    const uint64_t last = next(place.area()) - 1;
+    return last - (last - place.low_number()) % LogPlace::kNumbers;
+  }
+
+  void skip_for_test(Area area, uint64_t numbers) { of(area).next += numbers; }
+
+ private:
+  struct Numbers {
+    uint64_t next = 0;
+    uint64_t noted = 0;
+    std::vector<Run> runs;
+  };
+  Numbers& of(Area area) { return areas_[static_cast<size_t>(area) - 1]; }
+  const Numbers& of(Area area) const { return areas_[static_cast<size_t>(area) - 1]; }
+
+  std::array<Numbers, LogPlace::kAreas - 1> areas_;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,23 @@
+// File descriptors for maxclients connections, and what the server itself needs beside them.
+//
+// Other connections need some too: those of the cluster bus, of HTTP, replication and migrations.
+// If the limit is too low for all, they get up to a quarter of it, and maxclients the rest. These
+// shares only size maxclients. What protects the files is in io/descriptor_budget.h.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/result.h"
+#include "config/options.h"
+
+namespace cobnut {
+
+// Raises the process's soft limit as far as needed and allowed. Returns for how many clients there
+// is room, at most maxclients; 0: not even for the server's own descriptors and one client.
+int64_t room_for_clients(const Options& options, size_t threads);
+
+// Why a server does not start that has no room for any client.
+Error too_few_descriptors(size_t threads);
+
+}  // namespace cobnut

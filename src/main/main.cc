@@ -1,0 +1,125 @@
+// The program: reads its command line, then prints what was asked for or runs the server.
+#include <cstdio>
+#include <string>
+
+#include "base/text.h"
+#include "base/thread.h"
+#include "base/version.h"
+#include "command_api/table.h"
+#include "commands/families.h"
+#include "commands/server/command_reference.h"
+#include "config/flags.h"
+#include "config/manual.h"
+#include "config/option_table.h"
+#include "config/reference.h"
+#include "main/cpu_lists.h"
+#include "main/preflight.h"
+#include "main/run_server.h"
+#include "main/try_cluster.h"
+#include "persist/aof/reader/log_report.h"
+#include "server_state/user_sources.h"
+#include "store/check/all_stores.h"
+
+namespace cobnut {
+namespace {
+
+int print(const std::string& text) {
+  const bool written = fwrite(text.data(), 1, text.size(), stdout) == text.size();
+  return written && fflush(stdout) == 0 ? 0 : 1;
+}
+
+CommandTable& commands() {
+  static CommandTable table(command_families());
+  return table;
+}
+
+Status rename_command(Bytes from, Bytes to) { return commands().rename(from, to); }
+
+int refuse_configuration(const std::string& problems) {
+  fprintf(stderr, "cobnut: cannot start with this configuration:\n%s\n", problems.c_str());
+  return 1;
+}
+
+void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
+  for (std::string& doubt : doubts_about_rules(users, catalog_of(commands())))
+    line.notes.push_back(std::move(doubt));
+  const std::string& password = line.options.requirepass;
+  const acl::User& user = *users.find(acl::kDefaultUser)->second;
+  if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
+    line.notes.emplace_back("the aclfile defines no user with a password: everybody is let in");
+  if (password.empty() || (user.needs_password() && user.accepts(acl::password_hash(password))))
+    return;
+  line.notes.emplace_back(
+      "requirepass has no effect: the user default has rules of its own, which say how it logs in");
+}
+
+// A store that is away does not stop the server, so that is only a note. After a problem, stdout
+// has nothing but SQL.
+int check_configuration(CommandLine& line) {
+  const StartObstacles obstacles = find_start_obstacles(line.options);
+  if (!obstacles.certain.empty()) return refuse_configuration(join(obstacles.certain, "\n"));
+  for (const std::string& obstacle : obstacles.of_this_user)
+    line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
+  for (const std::string& doubt : obstacles.doubts) line.notes.push_back(doubt);
+  const store::StoresVerdict stores =
+      store::check_all_stores(line.options.maps, line.options.cluster_enabled);
+  const bool has_script = !stores.problems.empty() && !stores.scripts.empty();
+  const char* const comment = has_script ? "-- " : "";  // a terminal shows both streams as one
+  for (const std::string& warning : stores.warnings)
+    fprintf(stderr, "%scobnut: warning: %s\n", comment, warning.c_str());
+  for (const std::string& problem : stores.problems)
+    fprintf(stderr, "%scobnut: %s\n", comment, problem.c_str());
+  if (has_script) print(stores.scripts);
+  if (!stores.problems.empty()) return 1;
+  line.notes.insert(line.notes.end(), stores.absences.begin(), stores.absences.end());
+  return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
+               "the configuration is good\n");
+}
+
+int run(std::span<const char* const> words) {
+  Result<CommandLine> line = parse_command_line(words, rename_command);
+  if (!line.ok()) return refuse_configuration(line.error());
+  Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
+  if (!users.ok()) return refuse_configuration(users.error());
+  note_doubts_of_users(*line, *users);
+  apply_cpu_lists(line->options, line->notes);
+  switch (line->action) {
+    case CommandLine::Action::kHelp:
+      return print(help_text());
+    case CommandLine::Action::kHelpAll:
+      return print(help_text_all());
+    case CommandLine::Action::kVersion:
+      return print("cobnut " + std::string(kCobnutVersion) + " (as Redis " + redis_version() +
+                   ")\n");
+    case CommandLine::Action::kCheckConfig:
+      return check_configuration(*line);
+    case CommandLine::Action::kTryCluster:
+      return try_cluster(line->trial);
+    case CommandLine::Action::kCheckLog:
+      return data_log::check_log(line->path, stdout) ? 0 : 1;
+    case CommandLine::Action::kDumpLog:
+      return data_log::dump_log(line->path, stdout) ? 0 : 1;
+    case CommandLine::Action::kPrintManPage:
+      return print(manual_page());
+    case CommandLine::Action::kPrintCompletion:
+      return print(bash_completion());
+    case CommandLine::Action::kPrintWithoutEffect:
+      return print(options_without_effect());
+    case CommandLine::Action::kPrintReferenceConfig:
+      return print(reference_toml());
+    case CommandLine::Action::kPrintCommandTable:
+      return print(command_table_markdown());
+    case CommandLine::Action::kRun:
+      break;
+  }
+  return run_server(*line, commands(), std::move(*users));
+}
+
+}  // namespace
+}  // namespace cobnut
+
+int main(int argc, char** argv) {
+  return cobnut::run_with_enough_stack([&] {
+    return cobnut::run({argv + 1, static_cast<size_t>(argc > 0 ? argc - 1 : 0)});
+  });
+}

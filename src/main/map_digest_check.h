@@ -1,0 +1,21 @@
+// Compares the maps of a master and its replicas. The master publishes its digest, and a replica
+// warns if its own differs. Owner: the main thread.
+#pragma once
+
+#include "server_state/server.h"
+
+namespace cobnut {
+
+class MapTender {
+ public:
+  explicit MapTender(Server& server) : server_(server) {}
+  void tick();
+
+ private:
+  void publish(const std::string& digest);
+
+  Server& server_;
+  bool has_warned_ = false;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,575 @@
+// The start and the end of the process.
+//
+// run_server() starts in this order:
+//
+//   1  working folder, log, daemon: before there is any thread
+//   2  shards and loops are built, and the sockets listen. So a second server on the same port
+//      fails before it reads or writes any data
+//   3  the loops run, and the HTTP port answers. Clients get -LOADING, or wait if the load is short
+//   4  the main thread reads the data, and the cluster bus starts. From then on clients are served
+//   5  the main thread waits for signals, and looks after memory, saves and the log
+//
+// It ends in this order:
+//
+//   1  Ending::attempt() takes all shards, syncs the data log and saves. If that fails, the server
+//      goes on
+//   2  the sockets stop listening, and all connections close: no command begins any more. The
+//      cluster bus ends
+//   3  the shards are free again, and the threads of saves and of the log's collector end
+//   4  the loops end, and the log's writer last, since it gets what they still had to say
+#include "main/run_server.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <thread>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "base/version.h"
+#include "cluster/key_migration/key_migrator.h"
+#include "cluster/key_migration/slot_control.h"
+#include "cluster/runtime/bus_thread.h"
+#include "cluster/runtime/nodes_file.h"
+#include "command_api/table.h"
+#include "config/config_command.h"
+#include "config/log_options.h"
+#include "config/option_checks.h"
+#include "config/seeds.h"
+#include "config/shard_count.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/tier/tier_collector.h"
+#include "http/http_port.h"
+#include "keyspace/maps/shard_maps.h"
+#include "main/crash_report.h"
+#include "main/daemon.h"
+#include "main/descriptors.h"
+#include "main/loop_count.h"
+#include "main/map_digest_check.h"
+#include "main/memory_trimmer.h"
+#include "main/shutdown.h"
+#include "main/signals.h"
+#include "main/start_files.h"
+#include "memory/large.h"
+#include "memory/size_classes.h"
+#include "net/acceptor.h"
+#include "net/loop_thread.h"
+#include "net/tls_reloader.h"
+#include "persist/aof/aof_manager.h"
+#include "persist/aof/replay/log_start.h"
+#include "persist/change_feed.h"
+#include "persist/outbox_data.h"
+#include "persist/snapshot/dump_saver.h"
+#include "replication/replicator.h"
+#include "script/function_store.h"
+#include "script/library_data.h"
+#include "script/script_running.h"
+#include "script/script_store.h"
+#include "search_service/install.h"
+#include "server_state/hot_keys/tracker.h"
+#include "server_state/server.h"
+#include "store/map_store.h"
+#include "tier/tier.h"
+
+namespace cobnut {
+namespace {
+
+// What works beside the loops.
+struct Services {
+  explicit Services(Server& server)
+      : tls(server.tls),
+        saver(server),
+        feed(server),
+        keeper(server, feed),
+        replicator(server, feed, saver),
+        migrator(server),
+        http(server) {
+    if (server.tier != nullptr) tier_collector.emplace(server);
+  }
+
+  std::optional<TierCollector> tier_collector;
+  TlsKeeper tls;
+  DumpSaver saver;
+  data_log::ChangeFeed feed;
+  data_log::LogKeeper keeper;
+  replication::Replicator replicator;
+  Migrator migrator;
+  std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
+  http::HttpPort http;
+};
+
+// Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
+Status fit_descriptors(Options& options, size_t threads) {
+  const int64_t room = room_for_clients(options, threads);
+  if (room >= options.maxclients) return Ok{};
+  if (room == 0) return too_few_descriptors(threads);
+  log::warning("server",
+               "maxclients %lld needs more file descriptors than the limit allows: maxclients is "
+               "now %lld; raise it with ulimit -n",
+               static_cast<long long>(options.maxclients), static_cast<long long>(room));
+  options.maxclients = room;
+  return Ok{};
+}
+
+void explain_threads(const Options& options, size_t threads, size_t cpus) {
+  if (threads < loop_count(options.threads, cpus, 0)) {
+    log::info("server",
+              "threads=%zu on %zu CPUs, because maxmemory is small: set threads to have more",
+              threads, cpus);
+  }
+  if (threads <= cpus) return;
+  log::warning("server",
+               "threads=%zu is more than the %zu CPUs there are: a loop that is put aside while it "
+               "holds a shard holds up the others",
+               threads, cpus);
+}
+
+// What CONFIG SET asks of the process (Server::apply).
+Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
+                     Services& services, size_t threads) {
+  AppendOnlyLog& data_log = services.keeper;
+  if (const Bytes name = backups_without_cluster(after); !name.empty())
+    return config_set_failed(name, kBackupsNeedCluster);
+  if (!after.cluster_seeds.empty() && !after.cluster_enabled)
+    return config_set_failed("cluster-seeds", kSeedsNeedCluster);
+  if (after.maxclients > before.maxclients) {
+    const int64_t room = room_for_clients(after, threads);
+    if (room < after.maxclients) {
+      return config_set_failed("maxclients",
+                               "The operating system is not able to handle the specified number of "
+                               "clients, try with " +
+                                   std::to_string(room));
+    }
+  }
+  if (const Status loaded = services.tls.follow(after); !loaded.ok())
+    return Error{"ERR CONFIG SET failed - Unable to update TLS configuration: " + loaded.error()};
+  if (Status followed = data_log.follow(before, after); !followed.ok()) {
+    services.tls.undo();
+    return followed;
+  }
+  const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
+  const bool moves = after.bind != before.bind || port_moves;
+  const Status moved = moves ? acceptor.move(after) : Ok{};
+  if (moved.ok()) {
+    services.replicator.follow_options(after);
+    if (services.bus != nullptr) services.bus->follow_options(before, after);
+    return Ok{};
+  }
+  static_cast<void>(data_log.follow(after, before));
+  services.tls.undo();
+  log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
+  const Bytes port = after.port != before.port ? "port" : "tls-port";
+  return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
+                    : config_set_failed("bind", "Failed to bind to specified addresses.");
+}
+
+// Before the first key is hashed. A log keeps its seed over restarts.
+void take_seed_of_log(const Options& options) {
+  const std::optional<uint64_t> seed = data_log::seed_of_log(options.dir + "/log");
+  if (seed) set_hash_seed(*seed);
+}
+
+// The group records are there from the beginning. The other kinds live in higher layers.
+void add_side_data(Server& server) {
+  server.side_data.add(std::make_unique<OutboxData>(server));
+  server.side_data.add(std::make_unique<LibraryData>());
+  server.saving.libraries = library_codes;
+}
+
+Status open_tier(Server& server, const Options& options) {
+  if (options.tier_dir.empty()) return Ok{};
+  if (const auto doubt = tier::file_system_doubt(options.tier_dir))
+    log::warning("config", "%s", doubt->c_str());
+  const tier::Geometry geometry{options.tier_segment_size,
+                                options.tier_size / options.tier_segment_size};
+  auto file = tier::open_direct_file(options.tier_dir, geometry.file_bytes());
+  auto opened = file.ok() ? tier::Tier::open(std::move(*file), geometry) : Error{file.error()};
+  if (!opened.ok()) return Error{"tier-dir " + options.tier_dir + ": " + opened.error()};
+  if (options.tier_debug != "no") {
+    (*opened)->settings.forced.store(options.tier_debug == "always" ? tier::Forced::kAlways
+                                                                    : tier::Forced::kInPlace);
+  }
+  server.use_tier(std::move(*opened));
+  return Ok{};
+}
+
+Status build_shards(Server& server, const Options& options, size_t count) {
+  server.run_id = random_hex(40);
+  server.started_ms = monotonic_clock_ms();
+  if (options.appendonly) take_seed_of_log(options);
+  const ShardSetup setup{
+      .databases = static_cast<int>(options.databases),
+      .pages = server.pages,
+      .large = large_allocator(options.allocator == Allocator::kPooled ? AllocatorKind::kPooled
+                                                                       : AllocatorKind::kStandard),
+      .budget = server.budget,
+      .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
+  static_assert(kShardsMax <= ShardMap::kCountMax);
+  server.pages.set_shards(count);
+  server.shards.build(count, setup);
+  for (Shard* shard : server.shards)
+    shard->keyspace.require_permit_while([&server] { return server.lifecycle.has_data(); });
+  if (Status opened = open_tier(server, options); !opened.ok()) return opened;
+  for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
+  add_side_data(server);
+  indexing::install(server);
+  const auto tenure = std::make_shared<store::Tenure>(server, options);
+  server.stores.open = [&server, tenure](const MapDefinition& map) {
+    return store::open_store(server, *tenure, map);
+  };
+  server.stores.before_new_replica = [tenure] { tenure->expect_replica(); };
+  server.stores.save_tenure = [tenure] { tenure->follow(); };
+  if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
+  server.maps.follow(options);
+  server.follow_maxmemory();
+  server.follow_import_mode();
+  for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
+  server.notifications.follow_options();
+  server.tracking.prepare();
+  return Ok{};
+}
+
+// A log collector then reads the output, often with stderr mixed in. It expects no plain text.
+bool is_output_structured(const Options& options) {
+  return options.logfile.empty() && log::is_structured();
+}
+
+void print_start(const Options& options, const Server& server, size_t threads) {
+  char memory[32] = "no limit";
+  if (options.maxmemory > 0)
+    snprintf(memory, sizeof memory, "%.1f MiB", static_cast<double>(options.maxmemory) / (1 << 20));
+  std::string where;
+  if (options.port != 0 || options.tls_port != 0) {
+    for (const std::string& address : options.bind) where += (where.empty() ? "" : " ") + address;
+    if (options.port != 0) where += " port " + std::to_string(options.port);
+    if (options.tls_port != 0) where += " tls-port " + std::to_string(options.tls_port);
+  }
+  if (!options.unixsocket.empty()) where += (where.empty() ? "" : ", ") + options.unixsocket;
+  if (is_output_structured(options)) {
+    const std::string facts =
+        std::string("Cobnut ") + kCobnutVersion + ", PID: " + std::to_string(getpid()) +
+        ", listening: " + where + ", loops: " + std::to_string(threads) +
+        ", shards: " + std::to_string(server.shards.size()) + ", memory: " + memory;
+    for (const char* text : {facts.c_str(), "Server initialized", "Ready to accept connections"})
+      log::always(log::Level::kNotice, "server", text);
+    return;
+  }
+  printf(
+      "\n  Cobnut %s, speaking the Redis protocol (as Redis %s)\n\n"
+      "  listening   %s\n"
+      "  PID: %d\n"
+      "  threads     %zu loops, %zu shards\n"
+      "  memory      %s\n"
+      "  to stop     Ctrl-C, or redis-cli shutdown\n\n",
+      kCobnutVersion, redis_version().c_str(), printable(where).c_str(), static_cast<int>(getpid()),
+      threads, server.shards.size(), memory);
+  printf("Server initialized\nReady to accept connections\n");  // tools wait for Redis's words
+  fflush(stdout);
+}
+
+// Why there is no start: to the terminal, and to the log where that is something else.
+int fail_start(const Options& options, const std::string& reason) {
+  if (is_output_structured(options)) {
+    log::always(log::Level::kWarning, "server", "cannot start: " + reason);
+    return 1;
+  }
+  fprintf(stderr, "cobnut: %s\n", printable(reason).c_str());
+  if (!options.logfile.empty() || options.syslog_enabled)
+    log::warning("server", "cannot start: %s", reason.c_str());
+  return 1;
+}
+
+// What the configuration asks of the process before anything is built. False: said on stderr.
+bool prepare_process(const CommandLine& line, const Options& options, Background& background) {
+  if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
+  Status prepared = log::open_file(options.logfile);
+  if (prepared.ok()) prepared = background.start();
+  if (!prepared.ok()) {
+    fail_start(options, prepared.error());
+    return false;
+  }
+  install_crash_report();
+  for (const std::string& note : line.notes) log::warning("config", "%s", note.c_str());
+  return true;
+}
+
+// What the main thread looks after ten times a second.
+class Tender {
+ public:
+  Tender(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper, TlsKeeper& tls)
+      : server_(server),
+        saver_(saver),
+        keeper_(keeper),
+        tls_(tls),
+        memory_(server),
+        maps_(server) {}
+
+  void tick() {
+    saver_.tick();
+    keeper_.tick();
+    tls_.tick();
+    if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
+      log::info("server", "the system's clock was set by %+.3f s: keys expire by the new time",
+                static_cast<double>(step_ms) / 1000);
+    }
+    server_.pages.tend();
+    memory_.tick();
+    maps_.tick();
+    server_.compression.tend();
+    server_.search->tend();
+    server_.hot_keys.tracker->stop_if_due();
+    server_.stores.tend();
+    server_.stores.save_tenure();
+  }
+
+ private:
+  Server& server_;
+  DumpSaver& saver_;
+  data_log::LogKeeper& keeper_;
+  TlsKeeper& tls_;
+  MemoryTender memory_;
+  MapTender maps_;
+};
+
+// Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.
+Ending::Outcome serve_until_stop(const sigset_t& signals, Tender& tender, Ending& ending) {
+  constexpr int64_t kTickNs = 100'000'000;
+  for (;;) {
+    int signal = 0;
+    while ((signal = next_stop(signals, kTickNs)) == 0) tender.tick();
+    const Ending::Outcome outcome = ending.attempt(signal);
+    if (outcome != Ending::Outcome::kGoesOn) return outcome;
+  }
+}
+
+using Loops = std::span<const std::unique_ptr<LoopThread>>;
+
+// Waits until all connections close: from then on nobody gets a reply, and no command begins.
+void await_stopped(Loops loops, int64_t most_ms) {
+  const int64_t began_ms = monotonic_clock_ms();
+  const auto has_stopped = [](const auto& loop) { return loop->has_stopped(); };
+  while (!std::ranges::all_of(loops, has_stopped) && monotonic_clock_ms() - began_ms < most_ms)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+}
+
+// From here there is no way back. A second Ctrl-C ends the process at once.
+void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
+               Services& services) {
+  const OnInterrupt exits(nullptr);
+  services.http.stop();
+  loops[0]->begin_stop();
+  acceptor.wait_closed();  // it hands sockets to the others
+  for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
+  await_stopped(loops, INT64_MAX);
+  if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
+  if (server.lifecycle.has_data()) server.stores.save_tenure();
+  server.search->stop();
+  server.stores.stop();
+  ending.finish();
+  server.stores.await_stop();
+  if (services.tier_collector) services.tier_collector->stop();
+  if (services.bus != nullptr) services.bus->end_moves();
+  if (services.bus != nullptr) services.bus->await_jobs();
+  services.migrator.end();
+  services.replicator.stop_syncs();
+  services.saver.end();  // first, since a snapshot for replicas may wait for their thread
+  services.replicator.end();
+  services.keeper.begin_stop();
+  for (const auto& loop : loops) loop->end();
+  for (const auto& loop : loops) loop->join();
+}
+
+// Without the loops, on which the scripts still run. What was answered is in the log; what these
+// scripts have changed is not.
+[[noreturn]] void end_amid_scripts(const Options& options, const Background& background,
+                                   Loops loops, data_log::LogKeeper& keeper) {
+  constexpr int64_t kMostMs = 5000;  // one long step of a script keeps its loop from looking
+  log::warning("server", "scripts or transactions still run: nothing is kept of them");
+  for (const auto& loop : loops) loop->begin_stop();
+  await_stopped(loops, kMostMs);
+  keeper.end();
+  if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+  background.remove_pidfile();
+  log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
+  _exit(0);
+}
+
+Status load_at_start(const sigset_t& signals, const Background& background, const Options& options,
+                     Services& services) {
+  const StopsWhileLoading stops(signals, [&] {
+    background.stopping();
+    background.remove_pidfile();
+    if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+  });
+  const Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
+  return started.ok() ? services.keeper.load_at_start(services.saver) : started;
+}
+
+// Replication and the bus begin when the data are loaded.
+Status start_with_data(Services& services) {
+  Status started = services.replicator.start(services.keeper.bookmark());
+  if (started.ok() && services.bus != nullptr)
+    started = services.bus->start(services.keeper.is_snapshot());
+  if (started.ok()) services.keeper.unmark_snapshot();
+  return started;
+}
+
+// Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
+Status take_role(Server& server, Services& services, const Options& options) {
+  if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
+  services.replicator.take_role();
+  if (!options.cluster_enabled)
+    return cluster::check_start_outside_cluster(options.cluster_config_file);
+  auto opened = cluster::BusThread::open(server, services.replicator, options);
+  if (!opened.ok()) return Error{opened.error()};
+  services.bus = std::move(*opened);
+  return Ok{};
+}
+
+void begin_serving(Server& server, DumpSaver& saver) {
+  saver.end_loading();
+  for (size_t i = 0; i < server.shards.size(); i++)
+    with_shard(server, i, [&] { server.shards[i]->keyspace.maps().resume_idling(); });
+  server.stores.first_role = server.replication.epoch.load();
+  if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
+    log::warning("store",
+                 "%lld writes are set aside, since no map has their store now. Define the map "
+                 "again, and see MAP.STORE",
+                 static_cast<long long>(keys));
+  }
+  server.stores.save_tenure();
+  server.search->start();
+  server.lifecycle.enter(Phase::kServing);
+}
+
+NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {
+  constexpr int64_t kSliceUs = 500;
+  if (!slice.server.cluster.enabled()) return NextSlice::kIdle;
+  const size_t shard = slice.shard.lock.id();
+  if (drop_lost_keys(slice.server, shard, slice.effects, kSliceUs)) return NextSlice::kOverdue;
+  return later_if(!slice.server.cluster.lost[shard].empty());  // writes are paused
+}
+
+std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count) {
+  std::vector<std::unique_ptr<LoopThread>> loops;
+  loops.reserve(count);
+  for (size_t i = 0; i < count; i++) loops.push_back(std::make_unique<LoopThread>(server, i));
+  for (const auto& loop : loops) {
+    loop->add_on_tick(tidy_interpreters);
+    loop->background().add(drop_keys_of_lost_slots);
+    server.loops.push_back(loop.get());
+  }
+  loops[0]->work_watch().add(  // for tidy_interpreters()
+      [] { return script_store().generation() + function_store().generation(); });
+  server.kick = [](ClientInfo& client) {  // the replication thread looks by itself
+    if (client.loop != nullptr) static_cast<LoopThread*>(client.loop)->kick();
+  };
+  return loops;
+}
+
+// If there is no thread for a loop, the process ends: others may run already. Nothing was read yet.
+void start_loops(Loops loops, const Options& options, const Background& background) {
+  for (const auto& loop : loops) {
+    const Status started = loop->start();
+    if (started.ok()) continue;
+    fail_start(options, started.error());
+    if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+    background.remove_pidfile();
+    _exit(1);
+  }
+}
+
+int fail_listening(const Options& options, const std::string& reason) {
+  log::warning("server", "Failed listening on port %lld, aborting.",
+               static_cast<long long>(options.port != 0 ? options.port : options.tls_port));
+  return fail_start(options, reason);
+}
+
+void announce_ready(const Options& options, Server& server, Background& background) {
+  print_start(options, server, server.loops.size());
+  if (!options.logfile.empty()) log::info("server", "ready to accept connections");
+  background.ready();
+}
+
+}  // namespace
+
+Status prepare_shards(Server& server, const Options& options, size_t threads) {
+  return build_shards(server, options, shard_count(options, threads));
+}
+
+int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users,
+               const std::function<void(Server&)>& extend) {
+  const sigset_t signals = block_signals();
+  Options options = line.options;
+  apply_log_options(options);
+  set_redis_version(options.redis_version);
+  if (options.dir.empty()) options.dir = ".";
+  if (Status entered = enter_folder(options); !entered.ok())
+    return fail_start({}, "dir " + options.dir + ": " + entered.error());
+  Background background(options);
+  if (!prepare_process(line, options, background)) return 1;
+  const size_t cpus = available_cpus();
+  const size_t threads = loop_count(options.threads, cpus, options.maxmemory);
+  if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
+    return fail_start(options, fitted.error());
+  explain_threads(options, threads, cpus);
+
+  set_command_table(&commands);
+  set_min_block_bytes(options.memory_min_block_size);
+  Server server(options, threads);
+  server.lifecycle.enter(Phase::kReading);  // before the threads of stores begin
+  server.users.replace(nullptr, std::move(users));
+  server.config_source = line.source;
+  server.supervised = background.supervised();
+  if (Status built = prepare_shards(server, options, threads); !built.ok())
+    return fail_start(options, built.error());
+  const std::vector<std::unique_ptr<LoopThread>> loops = make_loops(server, threads);
+  Acceptor acceptor(server, loops);
+  if (Status listening = acceptor.listen(options); !listening.ok())
+    return fail_listening(options, listening.error());
+  Services services(server);
+  if (Status taken = take_role(server, services, options); !taken.ok()) {
+    if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+    return fail_start(options, taken.error());
+  }
+  Ending ending(server, services.saver, services.keeper, services.replicator, services.bus.get());
+  server.apply = [&, threads](const Options& before, const Options& after) {
+    const Lifecycle::LongStep step(server.lifecycle);
+    return apply_options(before, after, acceptor, services, threads);
+  };
+  background.write_pidfile();
+  if (extend) extend(server);
+  acceptor.start();
+  start_loops(loops, options, background);
+  services.http.start(options);
+  const bool accepts_early = is_load_long(options);
+  if (accepts_early) acceptor.begin_accepting();
+  Ending::Outcome outcome = Ending::Outcome::kEnds;
+  Status loaded = load_at_start(signals, background, options, services);
+  if (loaded.ok()) loaded = start_with_data(services);
+  if (!loaded.ok()) {
+    server.lifecycle.enter(Phase::kUnreadable);
+  } else {
+    begin_serving(server, services.saver);
+    if (!accepts_early) acceptor.begin_accepting();
+    announce_ready(options, server, background);
+    Tender tender(server, services.saver, services.keeper, services.tls);
+    outcome = serve_until_stop(signals, tender, ending);
+  }
+  background.stopping();
+  if (outcome == Ending::Outcome::kEndsAmidScripts)
+    end_amid_scripts(options, background, loops, services.keeper);
+  end_loops(server, loops, acceptor, ending, services);
+  if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
+  if (!loaded.ok()) return fail_start(options, loaded.error());
+  services.keeper.end();
+  log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
+  return 0;
+}
+
+}  // namespace cobnut

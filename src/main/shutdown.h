@@ -1,0 +1,82 @@
+// The end of the process up to the moment from which it can't go on any more: waits for scripts and
+// transactions, syncs the data log, and saves if there are save points (server_state/lifecycle.h).
+// Clients without a key are served meanwhile. Main thread, except where it says otherwise.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "base/mutex.h"
+#include "persist/aof/aof_manager.h"
+#include "persist/snapshot/dump_saver.h"
+#include "replication/replicator.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+
+class ShardsHold;
+namespace cluster {
+class BusThread;
+}
+
+class Ending {
+ public:
+  Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
+         replication::Replicator& replicator, cluster::BusThread* bus);
+
+  // -- any thread
+  using Done = std::function<void(bool ends)>;
+  void ask(const StopWish& wish, Done done);  // Server::shutdown
+  bool abort();                               // Server::abort_shutdown
+
+  enum class Outcome : uint8_t {
+    kGoesOn,  // the server, as if nothing had been
+    kEnds,    // no command that needs a shard runs any more
+    // The same, but scripts or transactions still run. What they have changed is in no file, and
+    // nobody sees it, since they hold their shards. The process has to end without them.
+    kEndsAmidScripts,
+  };
+  // After a signal, which SHUTDOWN raises too. A second Ctrl-C hurries it.
+  Outcome attempt(int signal);
+  // The process ends. Clients that sent SHUTDOWN get no reply, and the shards are free again.
+  // REQUIRES: no loop begins commands any more.
+  void finish();
+  // Whether the next start finds all data as they are. REQUIRES: attempt() has ended the server.
+  bool has_stored_all() const { return has_stored_all_; }
+
+ private:
+  Outcome try_to_end();
+  StopWish wish();
+  bool is_unsafe();
+  void hand_over();
+  Status await_log();
+  void begin_drain();
+  void await_stores();
+  void await_outbox(int64_t most_ms, bool waits_for_absent_store);
+  Status check_outbox();
+  void await_replicas();
+  Outcome await_shards();
+  bool has_new_log();
+  Status save();
+  void release();
+  void go_on();
+  void answer(bool ends);
+
+  bool has_stored_all_ = false;  // the main thread
+  bool drains_ = false;          // the same: begin_drain() has run
+  bool is_last_copy_ = false;    // the same: no other node of the cluster is known to have the keys
+  Server& server_;
+  DumpSaver& saver_;
+  data_log::LogKeeper& keeper_;
+  replication::Replicator& replicator_;
+  cluster::BusThread* const bus_;  // nullptr: cluster-enabled no
+  ShardsHold* hold_ = nullptr;     // deletes itself after it was let go
+
+  Mutex mutex_;
+  StopWish wish_ GUARDED_BY(mutex_);  // of all who have asked
+  std::vector<Done> asked_ GUARDED_BY(mutex_);
+  bool runs_ GUARDED_BY(mutex_) = false;  // attempt()
+  bool over_ GUARDED_BY(mutex_) = false;  // the process ends
+};
+
+}  // namespace cobnut

@@ -1,0 +1,103 @@
+#include "main/signals.h"
+
+#include <pthread.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <ctime>
+#include <utility>
+
+#include "base/log.h"
+
+namespace cobnut {
+namespace {
+
+constexpr int kLoaded = SIGALRM;  // nobody else uses it
+
+constexpr int kInterrupted = 128 + SIGINT;  // exit status
+
+std::atomic<Lifecycle*> hurried_by_interrupt{nullptr};
+
+void on_interrupt(int) {
+  Lifecycle* const hurried = hurried_by_interrupt.load();
+  if (hurried == nullptr) _exit(kInterrupted);
+  hurried->hurry();
+}
+
+// False: it asks for a stop.
+bool is_hangup(int signal) {
+  if (signal != SIGHUP) return false;
+  const Status opened = log::reopen_file();
+  if (opened.ok())
+    log::info("server", "SIGHUP: the log file is open again");
+  else
+    log::warning("server", "SIGHUP: %s; the old one stays", opened.error().c_str());
+  return true;
+}
+
+}  // namespace
+
+sigset_t block_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  // The write that causes one of these signals also fails, and its caller handles that.
+  for (const int signal_number : {SIGPIPE, SIGXFSZ}) signal(signal_number, SIG_IGN);
+  return signals;
+}
+
+int next_stop(const sigset_t& signals, int64_t within_ns) {
+  const timespec within{0, within_ns};
+  const int signal = sigtimedwait(&signals, nullptr, &within);
+  if (signal < 0 || is_hangup(signal)) return 0;
+  log::info("server", "%s: stopping", signal == SIGINT ? "Ctrl-C" : "asked to stop");
+  return signal;
+}
+
+OnInterrupt::OnInterrupt(Lifecycle* hurried)
+    : before_(hurried_by_interrupt.exchange(hurried)), mask_before_() {
+  signal(SIGINT, on_interrupt);
+  sigset_t interrupt;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  pthread_sigmask(SIG_UNBLOCK, &interrupt, &mask_before_);
+}
+
+OnInterrupt::~OnInterrupt() {
+  pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr);
+  hurried_by_interrupt.store(before_);
+}
+
+StopsWhileLoading::StopsWhileLoading(const sigset_t& signals, std::function<void()> clean_up)
+    : signals_(signals), clean_up_(std::move(clean_up)) {
+  sigset_t loaded;
+  sigemptyset(&loaded);
+  sigaddset(&loaded, kLoaded);
+  pthread_sigmask(SIG_BLOCK, &loaded, nullptr);
+  sigaddset(&signals_, kLoaded);
+  Result<Thread> started = start_thread("signals", [this] { run(); });
+  if (started.ok())
+    thread_ = std::move(*started);
+  else
+    log::warning("server", "%s: a stop waits until the keys are loaded", started.error().c_str());
+}
+
+StopsWhileLoading::~StopsWhileLoading() {
+  if (!thread_.joinable()) return;
+  pthread_kill(thread_.handle(), kLoaded);
+  thread_.join();
+}
+
+void StopsWhileLoading::run() {
+  for (;;) {
+    const int signal = sigwaitinfo(&signals_, nullptr);
+    if (signal == kLoaded) return;
+    if (signal < 0 || is_hangup(signal)) continue;
+    log::info("server", "asked to stop while keys are loaded: stopped, bye");
+    clean_up_();
+    _exit(0);
+  }
+}
+
+}  // namespace cobnut

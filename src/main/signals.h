@@ -1,0 +1,51 @@
+// The signals that operators send: SIGTERM and SIGINT stop the server, SIGHUP opens the log file
+// again. All threads block them, and one at a time waits for them.
+#pragma once
+
+#include <csignal>
+#include <functional>
+
+#include "base/thread.h"
+#include "server_state/lifecycle.h"
+
+namespace cobnut {
+
+// To be called before the first thread begins.
+sigset_t block_signals();
+
+// The next signal that asks for a stop; 0: there was none within that time.
+int next_stop(const sigset_t& signals, int64_t within_ns);
+
+// While it lives, Ctrl-C makes the end of the process hurry. nullptr: it ends the process at once,
+// which the system's own action would not do for process 1 of a container. Main thread.
+class OnInterrupt {
+ public:
+  explicit OnInterrupt(Lifecycle* hurried);
+  ~OnInterrupt();  // as before
+  OnInterrupt(const OnInterrupt&) = delete;
+  OnInterrupt& operator=(const OnInterrupt&) = delete;
+
+ private:
+  Lifecycle* const before_;
+  sigset_t mask_before_;
+};
+
+// While it lives, a stop ends the process at once, with status 0: it is loading, and has changed
+// nothing that could be saved. Main thread.
+class StopsWhileLoading {
+ public:
+  // `clean_up` runs on another thread than the one that loads.
+  StopsWhileLoading(const sigset_t& signals, std::function<void()> clean_up);
+  ~StopsWhileLoading();
+  StopsWhileLoading(const StopsWhileLoading&) = delete;
+  StopsWhileLoading& operator=(const StopsWhileLoading&) = delete;
+
+ private:
+  void run();
+
+  sigset_t signals_;  // and the one that says that loading is over
+  const std::function<void()> clean_up_;
+  Thread thread_;
+};
+
+}  // namespace cobnut

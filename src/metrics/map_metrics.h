@@ -1,0 +1,23 @@
+// The table of a map's figures. The map's line in INFO, its series in /metrics and its data for the
+// console are made from these rows. Any thread, no state.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "metrics/map_stats.h"
+#include "metrics/metric_table.h"
+
+namespace cobnut {
+
+struct MapFigure {
+  const char* name;  // /metrics puts `cobnut_map_` before it, and `_total` after a counter
+  MetricKind kind;
+  std::optional<uint64_t> (*get)(const MapFacts&);  // nothing: this map has no such figure
+  const char* doc;
+};
+
+std::span<const MapFigure> map_figures();  // in INFO's order
+
+}  // namespace cobnut

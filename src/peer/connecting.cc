@@ -1,0 +1,46 @@
+#include "peer/connecting.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "base/thread.h"
+
+namespace cobnut::replication {
+
+std::unique_ptr<Connecting> Connecting::begin(ConnectTo to, LoopPort& home, Done done) {
+  auto shared = std::make_shared<Shared>();
+  {
+    const MutexLock lock(shared->mutex);
+    shared->home = &home;
+  }
+  shared->done = std::move(done);
+  auto started =
+      start_thread("connect", [shared, to = std::move(to)] { deliver(shared, connect_tcp(to)); });
+  if (started.ok()) {
+    started->detach();
+  } else {
+    deliver(shared, Error{started.error()});
+  }
+  return std::unique_ptr<Connecting>(new Connecting(std::move(shared)));
+}
+
+Connecting::~Connecting() {
+  shared_->done = nullptr;
+  const MutexLock lock(shared_->mutex);
+  shared_->home = nullptr;
+}
+
+void Connecting::deliver(const std::shared_ptr<Shared>& shared, Result<int> connected) {
+  const MutexLock lock(shared->mutex);
+  if (shared->home == nullptr) {
+    if (connected.ok()) close(*connected);
+    return;
+  }
+  shared->home->post_call([shared, connected = std::move(connected)]() mutable {
+    if (shared->done) return shared->done(std::move(connected));
+    if (connected.ok()) close(*connected);
+  });
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,37 @@
+// An attempt to connect to another server, on a thread of its own: looking up a name may take long,
+// and nobody can end it.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/mutex.h"
+#include "io/connect.h"
+#include "shard/mailbox.h"
+
+namespace cobnut::replication {
+
+class Connecting {
+ public:
+  // Called on `home` with the socket, or with the reason why there is none.
+  using Done = std::function<void(Result<int>)>;
+
+  static std::unique_ptr<Connecting> begin(ConnectTo to, LoopPort& home, Done done);
+  // From here on `done` is not called any more. On the thread of `home`.
+  ~Connecting();
+  Connecting(const Connecting&) = delete;
+  Connecting& operator=(const Connecting&) = delete;
+
+ private:
+  struct Shared {
+    Mutex mutex;
+    LoopPort* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
+    Done done;                                   // the thread of `home`; empty: the same
+  };
+  explicit Connecting(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
+  static void deliver(const std::shared_ptr<Shared>& shared, Result<int> connected);
+
+  const std::shared_ptr<Shared> shared_;
+};
+
+}  // namespace cobnut::replication

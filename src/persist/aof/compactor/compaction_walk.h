@@ -1,0 +1,166 @@
+// The walk of the collector over all keys, shard by shard. For each key it sees to it that a start
+// finds the value without the files that the cycle deletes.
+//
+//   the key's whole record is                     the walk
+//   in the stream, in `from` or later             does nothing
+//   in a file that stays, and nothing changed     marks the record
+//   in a kept file of the cycle before            marks it, changed or not
+//   in a chosen file, and nothing changed         copies the value to a kept file, and marks that
+//   unknown, or older than a change               copies the value into the stream
+//
+//   K1  A copy is appended to the stream while its shard is held. So it stands in the right order
+//       among the changes of its key. Only a value that was the same at `from` may go elsewhere.
+//   K2  A mark names the database that the key's table had at `from`, since a start repeats each
+//       SWAPDB from there on. The walk follows tables in the same way.
+//   K3  Keys that are due are kept too, as long as they are in memory. They are there again if the
+//       system's clock is set back. Keys of a map without persistence are not kept.
+//   K4  A key that RENAME or MOVE has made without a whole record has no place, since a start may
+//       lack its source. The walk comes back to it before the cycle ends.
+//   K5  A large value goes into the stream in parts (value_parts.h). The key has the place of the
+//       last one so far, and the walk remembers the others. So a walk that is broken off within a
+//       shard must be followed by a full one.
+//   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
+//       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
+//
+// A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
+// the shard of the slice; swap_databases() and begin() hold all.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/hash.h"
+#include "executor/tier/read_ahead.h"
+#include "keyspace/keyspace.h"
+#include "persist/aof/compactor/cold_documents.h"
+#include "persist/aof/compactor/kept_files.h"
+#include "persist/aof/compactor/live_records.h"
+#include "persist/aof/writer/log_stream.h"
+#include "server_state/server.h"
+
+namespace cobnut::data_log {
+
+class LogWalk {
+ public:
+  enum class Kind : uint8_t {
+    kSurvey,        // only counts
+    kGenerational,  // as above
+    kFull,          // copies every key into the stream
+  };
+  struct Plan {
+    Census* census = nullptr;   // nullptr in a full walk
+    KeptFiles* kept = nullptr;  // nullptr: survivors go into the stream
+    int64_t used_since_ms = 0;  // monotonic: later uses of a key are noted in its mark
+  };
+  struct Counts {  // bytes of records
+    uint64_t living = 0;
+    uint64_t appended = 0;  // to the stream
+    uint64_t kept = 0;
+  };
+
+  LogWalk(Server& server, LogStream& stream) : server_(server), stream_(stream) {}
+
+  // -- REQUIRES: all shards are held
+  // At the beginning of a file. The walk before began at `from`.
+  void begin(Kind kind);
+  // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
+  // False: a cold value cannot be read, so its key is still left.
+  bool end();
+  void swap_databases(int a, int b);
+
+  // -- REQUIRES: this shard is held
+  // What slice() goes through next: all keys of the shard, or those of K4.
+  void begin_shard(size_t index, const Plan& plan);
+  bool begin_moved_keys(size_t index);              // false: there are none
+  bool slice();                                     // false: it has reached the end
+  void append_others(size_t index, Bytes records);  // copies of what is no key
+  void note_moved_in(int db, const Key& key);
+  void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
+
+  // -- the collector's thread, between two slices (K6)
+  void read_ahead();  // waits for the disk, if the next slice needs that
+  void drop_loads();  // frees the values that were read
+  void read_samples() { cold_documents_.correct(home(), &counts_.living); }  // after each slice
+  // Why the last slice has stopped at a key. The next one tries it again. Empty: it has not.
+  const std::string& obstacle() const { return obstacle_; }
+
+  const Counts& counts() const { return counts_; }
+
+ private:
+  using Area = LogPlace::Area;
+  using Name = std::pair<int, std::string>;  // database and key
+  struct Parts {                             // of a value
+    std::vector<uint64_t> numbers;           // of their records
+    uint64_t bytes = 0;
+    bool is_seen = true;  // by this walk
+  };
+  struct Cutting {  // a value that is being copied in parts
+    Name name;
+    uint64_t next_hash = 0;
+    LogPlace place;  // of the last part
+    Parts parts;
+  };
+  enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };  // of cold values
+  struct OfShard {
+    std::set<Name> moved;              // K4. Each has a large value, or had one
+    std::map<uint64_t, Parts> parted;  // by the number of the last part
+  };
+
+  Keyspace& home() const { return server_.shards[shard_]->keyspace; }
+  bool step();
+  bool has_room() const;
+  void visit_segment(int db);
+  void visit(const Name& name);
+  void visit_cold();
+  bool is_logged(int db, const Entry& entry) const;
+  Area judge(int db, Entry& entry);
+  Area judge_parts(int db, const Entry& entry, const Parts& parts);
+  void keep(int db, const Entry& entry, const Census::Spot& spot, uint64_t bytes, uint64_t cost);
+  uint64_t estimate(const Entry& entry);
+  void copy(int db, Found found, Area to);
+  void leave_out(int db, const Entry& stub, tier::Fault fault);
+  void copy_part();
+  void flush();
+  void append(size_t index, Bytes records);
+
+  Server& server_;
+  LogStream& stream_;
+  std::vector<OfShard> shards_;
+  // By today's database: the one that its table had when this walk began, and at `from`.
+  std::vector<uint16_t> at_begin_, at_from_;
+  uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;  // of all that were ever copied
+
+  // of this walk
+  Kind kind_ = Kind::kFull;
+  bool follows_moves_ = false;
+  Plan plan_;
+  Counts counts_;
+  ColdDocuments cold_documents_;
+
+  // of this shard
+  size_t shard_ = 0;
+  bool is_at_moved_keys_ = false;
+  std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
+  std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
+  std::optional<Cutting> cutting_;
+  Batch batch_ = Batch::kGathers;
+  std::set<Name> cold_;  // the keys of that batch
+  ReadAhead gathered_, read_;
+  int64_t gathers_since_ms_ = 0;  // monotonic
+
+  // of this slice
+  int64_t now_ms_ = 0;  // Unix
+  const MapTable* maps_ = nullptr;
+  bool trusts_places_ = false;
+  uint64_t kept_before_ = 0;
+  std::string records_;
+  std::string obstacle_;
+  std::vector<std::pair<Found, Area>> to_copy_;
+};
+
+}  // namespace cobnut::data_log

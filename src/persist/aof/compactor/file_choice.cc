@@ -1,0 +1,42 @@
+#include "persist/aof/compactor/file_choice.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr uint64_t kGarbageLeastPercent = 5;
+constexpr uint64_t kSmallFilePart = 8;  // a small file has less than an eighth of the usual size
+constexpr ptrdiff_t kSmallFilesMax = 16;
+
+uint64_t garbage_of(const OlderFile& file) {
+  return file.bytes - std::min(file.bytes, file.living);
+}
+
+double benefit_of(const OlderFile& file) {
+  return static_cast<double>(garbage_of(file)) / static_cast<double>(file.cost + 1) *
+         (static_cast<double>(file.age) + 1);
+}
+
+}  // namespace
+
+std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess,
+                                uint64_t file_bytes) {
+  const auto is_small = [&](const OlderFile& file) {
+    return std::max(file.bytes, file.cost) < file_bytes / kSmallFilePart;
+  };
+  const bool merges = std::ranges::count_if(files, is_small) > kSmallFilesMax;
+  std::ranges::sort(files, std::greater(), benefit_of);
+  std::set<FileName> chosen;
+  uint64_t freed = 0;
+  for (const OlderFile& file : files) {
+    const bool pays = garbage_of(file) * 100 >= file.bytes * kGarbageLeastPercent;
+    if (!(pays && freed < excess) && !(merges && is_small(file))) continue;
+    chosen.insert(file.name);
+    freed += garbage_of(file);
+  }
+  return chosen;
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,52 @@
+#include "persist/aof/compactor/file_choice.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+namespace cobnut::data_log {
+namespace {
+
+OlderFile older(uint32_t number, uint64_t living, uint32_t age, uint64_t bytes = 1000) {
+  return {{.number = number}, bytes, living, living, age};
+}
+
+std::string chosen_of(const std::vector<OlderFile>& files, uint64_t excess) {
+  std::string numbers;
+  for (const FileName name : choose_files(files, excess, 1000))
+    numbers += std::to_string(name.number) + " ";
+  return numbers;
+}
+
+TEST_CASE("file choice: the emptiest files go first, until enough is freed") {
+  const std::vector<OlderFile> files = {older(1, 500, 5), older(2, 100, 5), older(3, 300, 5)};
+  CHECK(chosen_of(files, 0) == "");
+  CHECK(chosen_of(files, 900) == "2 ");
+  CHECK(chosen_of(files, 901) == "2 3 ");
+  CHECK(chosen_of(files, 99'999) == "1 2 3 ");
+}
+
+TEST_CASE("file choice: an old file goes before an emptier one that is still dying") {
+  CHECK(chosen_of({older(1, 700, 100), older(2, 400, 3)}, 1) == "1 ");
+}
+
+TEST_CASE("file choice: a file with hardly any garbage stays") {
+  CHECK(chosen_of({older(1, 951, 1000), older(2, 950, 1), older(3, 1200, 1)}, 99'999) == "2 ");
+}
+
+TEST_CASE("file choice: one part of a large value makes its file as dear as the whole value") {
+  std::vector<OlderFile> files = {older(1, 10, 5), older(2, 500, 5)};
+  files[0].cost = 50'000;
+  CHECK(chosen_of(files, 1) == "2 ");
+}
+
+TEST_CASE("file choice: small files are merged when there are many") {
+  std::vector<OlderFile> files = {older(100, 1000, 5)};
+  for (uint32_t number = 1; number <= 16; number++) files.push_back(older(number, 50, 5, 50));
+  CHECK(choose_files(files, 0, 1000).empty());
+  files.push_back(older(17, 50, 5, 50));
+  CHECK(choose_files(files, 0, 1000).size() == 17);
+}
+
+}  // namespace
+}  // namespace cobnut::data_log

@@ -1,0 +1,94 @@
+// What one walk finds in the files of the log: how much of each is alive, and which whole records
+// of the older ones count. These are the marks, which a start reads back (marked_records.h).
+//
+// It also turns the number of a place (keyspace/values/log_location.h) into a record of a file.
+// Owner: the collector's thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "keyspace/values/log_location.h"
+#include "persist/aof/files/log_inventory.h"
+
+namespace cobnut::data_log {
+
+class Census {
+ public:
+  using Area = LogPlace::Area;
+  // What becomes of a file when the cycle ends.
+  enum class Fate : uint8_t {
+    kInStream,  // a start reads all of it
+    kStays,     // a start reads its marked records
+    kFresh,     // the same. The cycle before has written it, so it has the values of `from`
+    kChosen,    // it goes, so its living values are copied
+  };
+  // The marks of one shard in one file.
+  class Marks {
+   public:
+    void set(uint32_t index, uint16_t db, bool is_used);
+
+   private:
+    friend class Census;
+    struct Bits {
+      uint16_t db;
+      std::string counts, used;
+    };
+    uint32_t records_ = 0;
+    std::vector<Bits> by_database_;
+  };
+  struct File {
+    Fate fate = Fate::kInStream;
+    uint64_t living = 0, cost = 0;  // as in OlderFile
+    Marks marks;                    // of the shard that is being walked
+    // The marks of the shards before it. Records take far less memory than Marks do.
+    std::string mark_records;
+  };
+  // A whole record.
+  struct Spot {
+    File* file = nullptr;  // nullptr: the log has no such file
+    Marks* marks = nullptr;
+    uint32_t index = 0;
+  };
+
+  // `files`: as of the beginning of the walk. `from`: the serial where a start will begin.
+  Census(const Inventory& files, uint32_t from, size_t shards, const std::set<FileName>& chosen,
+         const std::set<FileName>& fresh);
+
+  // The calls after it are about this shard. REQUIRES: it is held.
+  void begin_shard(uint16_t shard, const LogPlaces& places);
+  Spot find(Area area, uint64_t number);
+  Spot add_to_kept(uint32_t file);  // a copy that this cycle has made
+  void end_shard();                 // it need not be held
+
+  // -- after the walk
+  const std::map<FileName, File>& files() const { return files_; }
+  std::set<FileName> marked_files() const;
+  // Gives `append` the marks of one file at a time, so that a damaged frame loses only those.
+  void write_marks(const std::function<void(Bytes)>& append);
+
+ private:
+  struct Run {
+    uint64_t first;
+    File* file;
+    Marks* marks;
+  };
+  File* file_of(Area area, uint32_t file);
+
+  uint32_t from_number_;  // of the file where a start will begin
+  uint8_t shards_log2_;
+  std::map<FileName, File> files_;
+  std::map<uint32_t, uint32_t> numbers_;  // of the stream's files, by their serials
+  File newer_;                            // stands for all that was written since the walk began
+  uint16_t shard_ = 0;
+  // By area. The first run begins at 0 and the last has no end, so each number is in one.
+  std::array<std::vector<Run>, LogPlace::kAreas> runs_;
+};
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,151 @@
+#include "persist/aof/compactor/log_verify.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "executor/replay.h"
+#include "keyspace/cold/materialized_entry.h"
+#include "keyspace/scopes.h"
+#include "keyspace/values/collection.h"
+#include "memory/large.h"
+#include "persist/aof/reader/log_reader.h"
+#include "rdb/digest.h"
+
+namespace cobnut::data_log {
+namespace {
+
+class PlaceCheck {
+ public:
+  PlaceCheck(Server& server, const Inventory& files) : server_(server), files_(files) {
+    empty_->shards.build(1, {.databases = 1,
+                             .pages = empty_->pages,
+                             .large = large_allocator(AllocatorKind::kPooled),
+                             .budget = empty_->budget,
+                             .now_ms = 0});
+    ASSERT(empty_->shards[0]->lock.try_enter());
+  }
+  // Nobody else knows that shard, so no work is left for the loop.
+  ~PlaceCheck() { empty_->shards[0]->lock.leave_to(*server_.loops[0]); }
+  PlaceCheck(const PlaceCheck&) = delete;
+  PlaceCheck& operator=(const PlaceCheck&) = delete;
+
+  Status run() {
+    for (Shard* shard : server_.shards) note_keys(*shard);
+    for (const auto& [name, file] : files_.all()) {
+      if (Status checked = check_file(name, file); !checked.ok())
+        return Error{file_name(name.number, name.kind) + ": " + checked.error()};
+    }
+    for (const auto& [spot, entry] : entries_) {
+      // The list lacks the kept files of a cycle that runs, or has failed.
+      if (spot.file.kind == FileHeader::Kind::kLog || files_.all().contains(spot.file))
+        return Error{"no file has the record of " + printable(entry->key())};
+    }
+    return Ok{};
+  }
+
+ private:
+  struct Spot {
+    FileName file;  // as LogPlaces names it
+    uint32_t shard = 0;
+    uint64_t index = 0;
+    auto operator<=>(const Spot&) const = default;
+  };
+
+  static FileName file_of(LogPlace::Area area, const LogPlaces::Run& run) {
+    const bool is_kept = area != LogPlace::Area::kStream;
+    return {is_kept ? FileHeader::Kind::kKept : FileHeader::Kind::kLog, run.file};
+  }
+
+  void note_keys(Shard& shard) {
+    using enum LogPlace::Area;
+    Keyspace& keyspace = shard.keyspace;
+    const LogPlaces& places = keyspace.places();
+    for (const LogPlace::Area area : {kStream, kYoung, kOld}) {
+      for (const LogPlaces::Run& run : places.runs(area))
+        counted_[file_of(area, run)][shard.lock.id()] = run.count;
+    }
+    const auto note = [&](Bytes, const Entry& entry) {
+      if (!entry.place()) return;
+      const uint64_t number = places.number_of(entry.place());
+      const std::span<const LogPlaces::Run> runs = places.runs(entry.place().area());
+      const auto after = std::ranges::upper_bound(runs, number, {}, &LogPlaces::Run::first);
+      Spot spot;
+      if (after != runs.begin())
+        spot = {file_of(entry.place().area(), after[-1]), shard.lock.id(),
+                number - after[-1].first};
+      entries_.emplace(spot, &entry);
+    };
+    const NothingDue still(keyspace);
+    for (int db = 0; db < keyspace.databases(); db++) keyspace.reader(db).for_each(note);
+  }
+
+  Status check_file(FileName name, const Inventory::File& file) {
+    auto bytes = FileBytes::read(files_.folder + "/" + file_name(name.number, name.kind));
+    if (!bytes.ok()) return Error{bytes.error()};
+    auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
+    if (!header.ok()) return Error{header.error()};
+    if (name.kind == FileHeader::Kind::kLog) name.number = file.serial;
+    std::map<uint32_t, uint64_t> found;  // whole records, by shard
+    FrameReader reader(*header, (*bytes)->bytes());
+    std::vector<Bytes> words;
+    Record record;
+    for (Frame frame; reader.next(&frame);) {
+      for (Bytes rest = frame.records; !rest.empty();) {
+        if (!read_record(&rest, &words, &record)) return Error{"a record is malformed"};
+        if (!record.is_whole()) continue;
+        const auto shard =
+            static_cast<uint32_t>(server_.shards.index_of(key_position(record.key_name())));
+        const auto node = entries_.extract({name, shard, found[shard]++});
+        if (Status same = node ? compare(record, frame, *node.mapped()) : Ok{}; !same.ok())
+          return same;
+      }
+    }
+    if (!reader.problem().empty()) return Error{std::string(reader.problem())};
+    if (found != counted_[name]) return Error{"it has other records than were counted"};
+    return Ok{};
+  }
+
+  Status compare(Record record, const Frame& frame, const Entry& entry) {
+    if (record.key_name() != entry.key())
+      return Error{"the place of " + printable(entry.key()) + " has another key"};
+    if (entry.place().is_changed() || record.kind == Record::Kind::kPart) return Ok{};
+    const Key key(entry.key());
+    const WholeEntry whole(server_.shards.of(key.position).keyspace, entry);
+    if (!whole) return Error{"the cold value of " + printable(entry.key()) + " cannot be read"};
+    Keyspace& scratch = empty_->shards[0]->keyspace;
+    Replay replay(*empty_);
+    replay.set_nothing_due((frame.header.flags & FrameHeader::kNothingDue) != 0);
+    record.db = 0;
+    if (Status applied = replay.apply(record, frame.header.now_ms); !applied.ok()) return applied;
+    const NothingDue still(scratch);
+    const Found made = scratch.peek(0, key);
+    const bool is_same =
+        made && made->expiry_ms() == entry.expiry_ms() &&
+        made->has_map_ttl() == entry.has_map_ttl() &&
+        entry.stays() == ((record.flags & Record::kStays) != 0) &&
+        rdb::value_digest(*made.entry, 0).hex() == rdb::value_digest(*whole, 0).hex();
+    if (made) scratch.remove(0, key, made, Event::kNone);
+    while (scratch.heap().free_step()) {
+    }
+    return is_same ? Status(Ok{})
+                   : Error{"the record of " + printable(entry.key()) + " gives another value"};
+  }
+
+  Server& server_;
+  const Inventory& files_;
+  const std::unique_ptr<Server> empty_ = std::make_unique<Server>(Options{}, 1);
+  std::multimap<Spot, const Entry*> entries_;  // whose records are yet to come
+  std::map<FileName, std::map<uint32_t, uint64_t>> counted_;
+};
+
+}  // namespace
+
+Status verify_places(Server& server, const Inventory& files) {
+  return PlaceCheck(server, files).run();
+}
+
+}  // namespace cobnut::data_log

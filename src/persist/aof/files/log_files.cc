@@ -1,0 +1,203 @@
+#include "persist/aof/files/log_files.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+#include "base/clock.h"
+#include "base/disk_reserve.h"
+#include "base/files.h"
+#include "config/option_checks.h"
+#include "persist/aof/files/log_newest.h"
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr int kNewFolder = 0750;  // modes
+constexpr int kNewFile = 0640;
+
+Error file_error(const std::string& path, const char* what) {
+  return Error{path + ": " + what + ": " + strerror(errno)};
+}
+
+}  // namespace
+
+int sync_file(const std::string& path) {
+  const int file = open(path.c_str(), O_RDWR | O_CLOEXEC);
+  const int error = file >= 0 && fsync(file) == 0 ? 0 : errno;
+  if (file >= 0) close(file);
+  return error;
+}
+
+int sync_parent(const std::string& path) {
+  const int error = sync_folder(parent_of(path));
+  return error == EACCES ? 0 : error;
+}
+
+int replace_file(int folder, const std::string& name, Bytes content) {
+  const std::string fresh = name + ".new";
+  const int file =
+      openat(folder, fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
+  if (file < 0) return errno;
+  const ssize_t written = pwrite(file, content.data(), content.size(), 0);
+  int error = written < 0 ? errno : written < static_cast<ssize_t>(content.size()) ? ENOSPC : 0;
+  if (error == 0 && fdatasync(file) != 0) error = errno;
+  close(file);
+  if (error == 0 && renameat(folder, fresh.c_str(), folder, name.c_str()) != 0) error = errno;
+  if (error != 0) unlinkat(folder, fresh.c_str(), 0);
+  return error;
+}
+
+int numbers_in(const std::string& folder, std::vector<uint32_t>* numbers, FileHeader::Kind kind) {
+  DIR* const entries = opendir(folder.c_str());
+  if (entries == nullptr) return errno;
+  numbers->clear();
+  errno = 0;  // the only way to tell an error from the end
+  while (const dirent* entry = readdir(entries)) {
+    if (const uint32_t number = number_in(entry->d_name, kind); number != 0)
+      numbers->push_back(number);
+    errno = 0;
+  }
+  const int error = errno;
+  closedir(entries);
+  std::ranges::sort(*numbers);
+  return error;
+}
+
+// ---- the folder
+
+FolderId folder_id(const std::string& path) {
+  struct stat facts {};
+  if (stat(path.c_str(), &facts) != 0) return {};
+  return {.device = facts.st_dev, .number = facts.st_ino};
+}
+
+Result<std::unique_ptr<LogFolder>> LogFolder::open(const std::string& path) {
+  if (mkdir(path.c_str(), kNewFolder) != 0 && errno != EEXIST)
+    return file_error(path, "cannot make the folder of the data log");
+  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (folder < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
+  if (folder < 0) return file_error(path, "cannot open the folder of the data log");
+  std::unique_ptr<LogFolder> opened(new LogFolder(path, folder));
+  if (Status locked = opened->lock(); !locked.ok()) return Error{locked.error()};
+  errno = sync_parent(path);  // always: an earlier start may have made the folder, and ended then
+  if (errno != 0) return file_error(parent_of(path), "cannot sync this folder");
+  return opened;
+}
+
+Status LogFolder::lock() {
+  lock_ = openat(folder_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
+  if (lock_ < 0) return file_error(path_, "cannot write to the folder of the data log");
+  int result = 0;
+  do {
+    result = flock(lock_, LOCK_EX | LOCK_NB);
+  } while (result != 0 && errno == EINTR);
+  if (result == 0) return Ok{};
+  if (errno == EWOULDBLOCK)
+    return Error{path_ + ": another server uses this data log; give this one another dir"};
+  return file_error(path_, "cannot lock the folder of the data log");
+}
+
+LogFolder::~LogFolder() {
+  if (lock_ >= 0) close(lock_);
+  close(folder_);
+}
+
+Result<std::map<uint32_t, uint64_t>> LogFolder::sizes(FileHeader::Kind kind) const {
+  std::vector<uint32_t> numbers;
+  errno = numbers_in(path_, &numbers, kind);
+  if (errno != 0) return file_error(path_, "cannot read the folder of the data log");
+  std::map<uint32_t, uint64_t> sizes;
+  for (const uint32_t number : numbers) {
+    struct stat facts {};
+    if (fstatat(folder_, file_name(number, kind).c_str(), &facts, 0) != 0)
+      return file_error(path_ + "/" + file_name(number, kind), "cannot look at this file");
+    sizes[number] = static_cast<uint64_t>(facts.st_size);
+  }
+  return sizes;
+}
+
+Result<uint32_t> LogFolder::next_number() const {
+  auto newest = read_newest(path_);
+  if (!newest.ok()) return Error{newest.error()};
+  auto sizes = this->sizes();
+  if (!sizes.ok()) return Error{sizes.error()};
+  return std::max(newest->number, sizes->empty() ? 0 : sizes->rbegin()->first) + 1;
+}
+
+bool LogFolder::has(uint32_t number, FileHeader::Kind kind) const {
+  return faccessat(folder_, file_name(number, kind).c_str(), F_OK, 0) == 0;
+}
+
+int LogFolder::remove(uint32_t number, FileHeader::Kind kind) const {
+  return unlinkat(folder_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
+}
+
+uint64_t LogFolder::free_bytes() const { return free_disk_of(folder_); }
+
+// ---- a file
+
+int StreamFile::create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file) {
+  const std::string name = file_name(header.number, header.kind);
+  const int made = openat(folder, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
+  if (made < 0) return errno;
+  std::unique_ptr<StreamFile> created(new StreamFile(made, header));
+  int error = created->write(encode(header));
+  if (error == 0) error = created->sync();
+  if (error == 0) error = sync_folder(folder);
+  if (error == 0) {
+    *file = std::move(created);
+  } else {
+    unlinkat(folder, name.c_str(), 0);
+  }
+  return error;
+}
+
+StreamFile::~StreamFile() { close(file_); }
+
+int StreamFile::write(Bytes bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = pwrite(file_, bytes.data(), bytes.size(), static_cast<off_t>(size_));
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) return written == 0 ? ENOSPC : errno;
+    size_ += static_cast<uint64_t>(written);
+    bytes.remove_prefix(static_cast<size_t>(written));
+  }
+  return 0;
+}
+
+int StreamFile::write_frame(Bytes records, uint32_t flags) {
+  const FrameHeader header{.bytes = records.size(),
+                           .records_sum = sum_of(records),
+                           .now_ms = wall_clock_ms(),
+                           .durable = static_cast<uint32_t>(synced_ / kUnit),
+                           .flags = flags};
+  const uint64_t begin = size_;
+  std::string frame = encode(header, header_.salt, begin);
+  frame += records;
+  const int error = write(frame);
+  if (error != 0) cut(begin);
+  return error;
+}
+
+int StreamFile::sync() {
+  if (synced_ == size_) return 0;
+  if (fdatasync(file_) != 0) return errno;
+  synced_ = size_;
+  return 0;
+}
+
+int StreamFile::cut(uint64_t size) {
+  if (ftruncate(file_, static_cast<off_t>(size)) != 0) return errno;
+  size_ = size;
+  synced_ = std::min(synced_, size);
+  return 0;
+}
+
+}  // namespace cobnut::data_log

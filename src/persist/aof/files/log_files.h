@@ -1,0 +1,104 @@
+// The folder of the data log, and the file in it that is being written (log_format.h).
+//
+// Functions that can fail on the disk return 0 or errno, since the writer does another thing for
+// each reason. Owner: the log's thread; before it runs, who opens the folder. Of a kept file: the
+// collector's thread.
+#pragma once
+
+#include <cerrno>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/sync_folder.h"
+#include "persist/aof/files/log_format.h"
+
+namespace cobnut::data_log {
+
+inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
+
+// Brings to disk what was written to a file.
+int sync_file(const std::string& path);
+// For a folder that may be new. A parent that may not be read cannot be synced, which is no error.
+int sync_parent(const std::string& path);
+
+// Gives a small file new content, all or nothing. The disk has it when the folder is synced.
+int replace_file(int folder, const std::string& name, Bytes content);
+
+// The numbers of the log's files in a folder, in ascending order.
+int numbers_in(const std::string& folder, std::vector<uint32_t>* numbers,
+               FileHeader::Kind kind = FileHeader::Kind::kLog);
+
+// Which folder a path leads to now. It may be another one after somebody has moved the first away.
+struct FolderId {
+  uint64_t device = 0;
+  uint64_t number = 0;  // 0: there is none
+  bool operator==(const FolderId&) const = default;
+};
+FolderId folder_id(const std::string& path);
+
+class LogFolder {
+ public:
+  // Makes the folder if it is missing, and locks it until the object goes. The error says what to
+  // do.
+  static Result<std::unique_ptr<LogFolder>> open(const std::string& path);
+  ~LogFolder();
+  LogFolder(const LogFolder&) = delete;
+  LogFolder& operator=(const LogFolder&) = delete;
+
+  const std::string& path() const { return path_; }
+  std::string path_of(uint32_t number) const { return path_ + "/" + file_name(number); }
+  int descriptor() const { return folder_; }
+  // Bytes of the files, by their numbers.
+  Result<std::map<uint32_t, uint64_t>> sizes(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
+  // For a new log: after all files that are there, or that the folder names (log_newest.h).
+  Result<uint32_t> next_number() const;
+  // Which files there are.
+  int sync() const { return sync_folder(folder_); }
+  bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
+  int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
+  uint64_t free_bytes() const;  // of its disk; UINT64_MAX: unknown
+
+ private:
+  LogFolder(std::string path, int folder) : path_(std::move(path)), folder_(folder) {}
+
+  Status lock();
+
+  const std::string path_;
+  const int folder_;
+  int lock_ = -1;
+};
+
+class StreamFile {
+ public:
+  // Makes a file in the folder with this descriptor. It returns when the header and the file's name
+  // are on disk.
+  static int create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file);
+  ~StreamFile();
+  StreamFile(const StreamFile&) = delete;
+  StreamFile& operator=(const StreamFile&) = delete;
+
+  // Appends. What was written before an error stays: the caller goes on at size().
+  int write(Bytes bytes);
+  // Appends a frame. After an error the file is as before.
+  int write_frame(Bytes records, uint32_t flags);
+  int sync();              // all that was written
+  int cut(uint64_t size);  // drops what follows
+  const FileHeader& header() const { return header_; }
+  uint64_t size() const { return size_; }
+  uint64_t synced() const { return synced_; }
+
+ private:
+  StreamFile(int file, const FileHeader& header) : file_(file), header_(header) {}
+
+  const int file_;
+  const FileHeader header_;
+  uint64_t size_ = 0;
+  uint64_t synced_ = 0;
+};
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,121 @@
+// The files of the data log, as they stand on disk: DIR/log/N.log. All of them together are one
+// ordered stream of frames. A frame holds what one holder of shards has changed before it left
+// them, as records (command_api/changes/record.h). It takes effect as a whole. Beside the stream
+// there may be files N.kept, which a cycle has filled with copies of old values, and which have
+// numbers of their own.
+//
+// Frames and records begin at multiples of 8. Numbers are little endian. Sums are the low 32 bits
+// of XXH3.
+//
+//   file header, 128 bytes
+//     0  "COBNUTLG"  u16 format that wrote it  u16 lowest format that can read it
+//    12  u8 kind (1: N.log, 2: N.kept)  u8 flags  u16 zero  u32 number
+//    20  u32 from: the stream from this file on is everything, as known when the file was made;
+//        0: no cycle has finished yet
+//    24  u32 marks: the marks of that cycle begin in this file of the stream, and name records of
+//        older files that count too; 0: there are none  u32 born: its own number
+//    32  u64 id of the log  u64 salt, random for each file  u64 seed of the key hash
+//    56  i64 made (Unix ms)  u64 bytes of the file before it (0: unknown)  52 zero bytes
+//   124  u32 sum of bytes 0 to 123
+//
+//   frame header, 32 bytes, then the records
+//     0  u32 sum of the salt, the frame's offset (u64) and bytes 4 to 31  u32 sum of the records
+//     8  u64 bytes of the records
+//    16  i64 now_ms of its commands  u32 durable: so many 8-byte units of this file were on disk
+//        when the frame was written  u32 flags
+//
+// A reader refuses a file that only a later format can read. It reads all earlier formats. What
+// a written word means is part of the format too: a command that changes what it does to old
+// arguments needs a new name here.
+//
+// Format 2 has more kinds of records (record.h), the files N.kept, and marks. A log is written in
+// format 1 until it needs one of these. So whoever uses none of the features behind them can go
+// back to a server that knows format 1 alone. Format 3 adds the records of the outbox
+// (executor/stores/outbox_records.h), and Record::Kind::kRename. Format 4 adds Record::has_map_ttl.
+// A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
+// Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
+// with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
+// producers or released entries.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut::data_log {
+
+constexpr uint16_t kFirstFormat = 1;
+constexpr uint16_t kSecondFormat = 2;
+constexpr uint16_t kOutboxFormat = 3;
+constexpr uint16_t kRenameFormat = 3;
+constexpr uint16_t kMapTtlFormat = 4;
+constexpr uint16_t kModuleFormat = 5;
+constexpr uint16_t kStreamFormat = 6;
+constexpr uint16_t kFormat = 6;  // the newest that this server knows
+constexpr size_t kUnit = 8;      // bytes
+
+struct FileHeader {
+  static constexpr size_t kBytes = 128;
+  enum Flag : uint8_t {
+    kAfterFailedSync = 1,  // the file before it may have lost what it held
+    kBesideData = 2,       // the log began beside data that it does not hold
+  };
+  enum class Kind : uint8_t { kLog = 1, kKept = 2 };
+  uint16_t format = kFirstFormat;  // that wrote it, and the lowest that can read it
+  Kind kind = Kind::kLog;
+  uint8_t flags = 0;
+  uint32_t number = 0;
+  uint32_t from = 0;
+  uint32_t marks = 0;
+  uint64_t log_id = 0;
+  uint64_t salt = 0;
+  uint64_t hash_seed = 0;
+  int64_t made_ms = 0;
+  uint64_t before_bytes = 0;  // of the file before it; 0: unknown
+};
+
+std::string encode(const FileHeader& header);
+// `bytes`: the beginning of the file. The error says what is wrong with it.
+Result<FileHeader> decode_file_header(Bytes bytes);
+
+struct FrameHeader {
+  static constexpr size_t kBytes = 32;
+  static constexpr size_t kBytesAt = 8, kDurableAt = 24;  // where `bytes` and `durable` stand
+  enum Flag : uint32_t {
+    kCollector = 1,  // copies of what is there: nothing has changed
+    kCleanEnd = 2,   // the server has stopped after it
+    // What a replica has got from its master: its records are repeated as if nothing were due,
+    // since only the master removes what is. From format 2 on.
+    kNothingDue = 4,
+  };
+  uint64_t bytes = 0;  // of the records
+  uint32_t records_sum = 0;
+  int64_t now_ms = 0;
+  uint32_t durable = 0;  // in units
+  uint32_t flags = 0;
+};
+
+uint32_t sum_of(Bytes bytes);
+std::string encode(const FrameHeader& header, uint64_t salt, uint64_t offset);
+// Completes a header in memory, of which `bytes`, `now_ms` and `flags` are there. It writes only
+// the sums and `durable`, since other threads may read the rest.
+void complete(char* place, const FrameHeader& header, uint64_t salt, uint64_t offset);
+// False: no frame begins there, or a damaged one.
+bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeader* header);
+
+// A file of the folder.
+struct FileName {
+  FileHeader::Kind kind = FileHeader::Kind::kLog;
+  uint32_t number = 0;
+  auto operator<=>(const FileName&) const = default;
+};
+
+std::string file_name(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog);  // "12.log"
+// 0: not the name of such a file.
+uint32_t number_in(Bytes file_name, FileHeader::Kind kind = FileHeader::Kind::kLog);
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,29 @@
+// A log of which no file has a header that can be read.
+#include <doctest/doctest.h>
+
+#include "persist/aof/reader/log_reader.h"
+#include "persist/testing/test_log.h"
+
+namespace cobnut::data_log {
+namespace {
+
+TEST_CASE("log reader: without any header, the error names file, byte and what can be done") {
+  testing::TestLog log;
+  log.begin(1);
+  log.frame(testing::words_record({"SET", "a", "1"}));
+  std::string bytes = testing::read_file(log.path(1));
+  bytes[20] ^= 1;
+  testing::write_file(log.path(1), bytes);
+  for (const OnDamage choice : {OnDamage::kStop, OnDamage::kCut, OnDamage::kSkip}) {
+    const auto reader = LogReader::open(log.folder, {.on_damage = choice});
+    REQUIRE_FALSE(reader.ok());
+    for (const std::string& part :
+         {log.path(1) + " is damaged at byte 0: the file header is damaged",
+          std::string("log-corrupt can't help"), std::string("BACKUP"),
+          std::string("move the folder away")})
+      CHECK(reader.error().find(part) != std::string::npos);
+  }
+}
+
+}  // namespace
+}  // namespace cobnut::data_log

@@ -1,0 +1,53 @@
+#include "persist/aof/files/log_newest.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+
+#include "persist/aof/files/log_files.h"
+
+namespace cobnut::data_log {
+namespace {
+
+std::string newest_line(const NewestFile& newest) {
+  return "file=" + std::to_string(newest.number) + " bytes=" + std::to_string(newest.bytes) +
+         " skipped-before=" + std::to_string(newest.skipped_before) + "\n";
+}
+
+uint64_t number_after(const std::string& line, const char* name) {
+  const size_t at = line.find(name);
+  return at == std::string::npos ? 0 : strtoull(line.c_str() + at + strlen(name), nullptr, 10);
+}
+
+}  // namespace
+
+Result<NewestFile> read_newest(const std::string& folder) {
+  constexpr size_t kBytesMax = 256;
+  const std::string path = folder + "/" + kNewestName;
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0 && (errno == ENOENT || errno == ENOTDIR)) return NewestFile{};
+  char bytes[kBytesMax];
+  const ssize_t got = file < 0 ? -1 : pread(file, bytes, sizeof bytes, 0);
+  const int error = errno;
+  if (file >= 0) close(file);
+  if (got < 0) return Error{"cannot read " + path + ": " + strerror(error)};
+  const std::string line(bytes, static_cast<size_t>(got));
+  const NewestFile newest{
+      .number = static_cast<uint32_t>(number_after(line, "file=")),
+      .bytes = number_after(line, "bytes="),
+      .skipped_before = static_cast<uint32_t>(number_after(line, "skipped-before="))};
+  return line == newest_line(newest) ? newest : NewestFile{};
+}
+
+int write_newest(int folder, const NewestFile& newest) {
+  return replace_file(folder, kNewestName, newest_line(newest));
+}
+
+int write_newest(const std::string& folder, const NewestFile& newest) {
+  return replace_file(AT_FDCWD, folder + "/" + kNewestName, newest_line(newest));
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,76 @@
+#include "persist/aof/files/off_mark.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <vector>
+
+#include "persist/aof/reader/log_reader.h"
+#include "persist/snapshot/dump_file.h"
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr char kName[] = "off";
+
+std::string mark_line(const OffMark& mark) {
+  return "last=" + std::to_string(mark.last) + " dump=" + mark.dump + "\n";
+}
+
+}  // namespace
+
+// The beginning has the time of the save, and the end has the sum of all bytes.
+std::string print_of(const std::string& dump) {
+  constexpr std::streamoff kEachEnd = 256;  // bytes
+  std::ifstream file(dump, std::ios::binary | std::ios::ate);
+  if (!file) return {};
+  const std::streamoff size = file.tellg();
+  std::string ends(2 * kEachEnd, '\0');
+  file.seekg(0);
+  file.read(ends.data(), std::min(size, kEachEnd));
+  file.seekg(std::max<std::streamoff>(size - kEachEnd, 0));
+  file.read(ends.data() + kEachEnd, std::min(size, kEachEnd));
+  return std::to_string(size) + "-" + std::to_string(sum_of(ends));
+}
+
+// A line that a crash has cut short is no mark.
+OffMark read_off_mark(const std::string& folder) {
+  std::ifstream file(folder + "/" + kName, std::ios::binary);
+  const std::string line{std::istreambuf_iterator<char>(file), {}};
+  constexpr Bytes kLast = "last=", kDump = " dump=";
+  const size_t dump = line.find(kDump);
+  if (!line.starts_with(kLast) || dump == std::string::npos || !line.ends_with('\n')) return {};
+  OffMark mark;
+  mark.last = static_cast<uint32_t>(strtoul(line.c_str() + kLast.size(), nullptr, 10));
+  mark.dump = line.substr(dump + kDump.size());
+  mark.dump.pop_back();
+  return mark;
+}
+
+int write_off_mark(const LogFolder& folder, const OffMark& mark) {
+  const int error = replace_file(folder.descriptor(), kName, mark_line(mark));
+  return error == 0 ? folder.sync() : error;
+}
+
+int remove_off_mark(const LogFolder& folder) {
+  if (unlinkat(folder.descriptor(), kName, 0) != 0) return errno == ENOENT ? 0 : errno;
+  return folder.sync();
+}
+
+// Damage in a log that is too old keeps nobody from a newer dump.rdb, so it is passed over here.
+bool is_dump_newer(const Options& options, const std::string& folder) {
+  const OffMark mark = read_off_mark(folder);
+  if (mark.last == 0) return false;
+  const std::string dump = print_of(dump_path(options));
+  if (dump.empty() || dump == mark.dump) return false;
+  std::vector<uint32_t> numbers;
+  if (numbers_in(folder, &numbers) == 0 && numbers.empty()) return true;  // somebody tidied up
+  auto log = LogReader::open(folder, {.on_damage = OnDamage::kSkip});
+  return log.ok() && !(*log)->files().empty() && (*log)->files().back().number <= mark.last;
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,214 @@
+// Reads the data log (log_format.h): which files count, their frames with every sum checked, and
+// where the stream ends. It changes nothing.
+//
+// The files that count are one stream, from the one that the newest finished cycle names, or from
+// 1.log. Only the last file may end in the middle of a frame, after a power cut or a kill: such a
+// torn end is left out, as nobody was promised what it held. Any other part that cannot be read is
+// damage, which OnDamage decides. A later frame header that says that this part was on disk tells
+// the two apart.
+//
+// A log of format 2 may have marks. They name records of older files that count too, and of files
+// N.kept: the newest cycle has left these values where they were. next() gives those files first.
+//
+// A log that began beside data, and whose first cycle has not ended, never held everything. The log
+// before it is still there then, and counts instead.
+//
+// The folder names its newest file (log_newest.h). If that is missing or too short, it is damage.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "command_api/changes/record_content.h"
+#include "persist/aof/files/log_format.h"
+#include "persist/aof/files/log_newest.h"
+#include "persist/file_bytes.h"
+
+namespace cobnut::data_log {
+
+struct Frame {
+  uint64_t offset = 0;  // in its file
+  FrameHeader header;
+  Bytes records;
+};
+
+// The frames of one file, whose bytes stay while this object does.
+class FrameReader {
+ public:
+  FrameReader(const FileHeader& header, Bytes file) : salt_(header.salt), file_(file) {}
+
+  // False: the file ends at offset(), or problem() says why no frame can be read there.
+  bool next(Frame* frame);
+  uint64_t offset() const { return offset_; }
+  Bytes problem() const { return problem_; }
+
+  // -- at a problem
+  // Whether a later frame header says that what stands here was on disk.
+  bool was_durable() const;
+  // Goes on with the next frame that can be read. False: there is none.
+  bool skip();
+
+ private:
+  bool header_at(uint64_t offset, FrameHeader* header) const;
+
+  const uint64_t salt_;
+  const Bytes file_;
+  uint64_t offset_ = FileHeader::kBytes;
+  Bytes problem_;
+};
+
+// What the frame says if it ends a cycle, as in FileHeader; else `from` is 0.
+struct CycleEnd {
+  uint32_t from = 0;
+  uint32_t marks = 0;
+};
+CycleEnd cycle_in(const Frame& frame);
+
+// What is done about damage that is no torn end (option log-corrupt).
+enum class OnDamage : uint8_t {
+  kStop,  // it is an error, which names file, offset and choices
+  kCut,   // all that follows is left out
+  kSkip,  // only the damaged part is
+};
+struct ReadHow {
+  OnDamage on_damage = OnDamage::kStop;
+  bool cuts_torn_end = true;  // else that is an error, too (option aof-load-truncated)
+  bool may_fall_back = true;  // to the log before one that never held everything
+};
+
+struct StoredFile {
+  uint32_t number = 0;
+  uint64_t bytes = 0;
+  FileHeader header;
+  std::string problem;  // why the header cannot be used; empty: it can
+};
+
+// Which whole records of one shard in an older file count.
+struct ShardMarks {
+  MarksContent marks;   // whose bits the LogReader keeps
+  uint16_t db = 0;      // into which they are loaded
+  int64_t used_ms = 0;  // the last use of the keys that were used since the cycle before
+};
+
+// A file whose frames are all read and right.
+struct CheckedFile {
+  uint32_t number = 0;
+  FileHeader::Kind kind = FileHeader::Kind::kLog;
+  std::string path;
+  uint64_t hash_seed = 0;
+  std::unique_ptr<FileBytes> bytes;  // that the frames are views of
+  std::vector<Frame> frames;
+  bool after_gap = false;  // something before the end of this file was skipped
+  // An older file, of which only the marked records count. nullptr: a file of the stream.
+  const std::vector<ShardMarks>* marks = nullptr;
+  std::vector<size_t> gaps;  // of an older file: frames before which something was skipped
+};
+
+class LogReader {
+ public:
+  // Looks which files there are and which of them count. No folder is a log without files.
+  static Result<std::unique_ptr<LogReader>> open(const std::string& folder, const ReadHow& how);
+
+  // The next file that counts; nullptr: that was all.
+  Result<std::shared_ptr<const CheckedFile>> next();
+
+  // The files of the stream that count; none: no log does.
+  const std::vector<StoredFile>& files() const { return files_; }
+  size_t older_files() const { return older_.size(); }  // that marks name
+  uint64_t marked_records() const;                      // in these
+  uint64_t older_bytes() const;                         // of these
+  uint64_t log_id() const { return log_id_; }
+  uint32_t from() const { return from_; }    // of the newest finished cycle; 0: there is none
+  uint32_t marks() const { return marks_; }  // of this cycle, as in FileHeader
+  std::string path_of(uint32_t number) const { return folder_ + "/" + file_name(number); }
+
+  // -- after the last file
+  // Where the stream ends, in the last of files().
+  uint64_t end_offset() const { return end_offset_; }
+  // The last bookmark, if no change follows it, and nothing is missing before it.
+  std::optional<Bookmark> bookmark() const { return has_lost_ ? std::nullopt : bookmark_; }
+  // Whether the server has stopped gracefully after the last change, and nothing is missing.
+  bool ends_cleanly() const { return ends_cleanly_ && !has_lost_ && !has_damage(); }
+  // The writer goes on with this number.
+  uint32_t next_number() const { return next_number_; }
+  const NewestFile& newest() const { return newest_; }  // as the folder names it
+  // Files that hold nothing that counts: older than the cycle, or never begun.
+  const std::vector<uint32_t>& needless() const { return needless_; }
+  std::vector<std::string> needless_kept() const;  // files N.kept that no mark names: their paths
+  // Files that hold something, and are left out because of damage before them, or because their log
+  // never held everything.
+  const std::vector<uint32_t>& left_out() const { return left_out_; }
+  // Some damage was left out, as OnDamage says. The files may still have it.
+  bool has_damage() const { return cut_ || skipped_; }
+  // What was left out and why, in sentences.
+  const std::vector<std::string>& notes() const { return notes_; }
+  // Whether damage in this file is passed over, now or since an earlier start.
+  bool skips_damage_in(uint32_t number) const {
+    return how_.on_damage == OnDamage::kSkip || number < newest_.skipped_before;
+  }
+
+ private:
+  LogReader(const std::string& folder, const ReadHow& how, const NewestFile& newest)
+      : folder_(folder), how_(how), newest_(newest) {}
+
+  Status check_newest(const std::vector<StoredFile>& there);
+  Status choose(std::vector<StoredFile> there);
+  Status unreadable(uint32_t number, Bytes why) const;
+  void drop_unbegun(std::vector<StoredFile>* there);
+  void leave_out_newest_log(std::vector<StoredFile>* there);
+  Status find_newest_cycle(const std::vector<StoredFile>& there, size_t newest);
+  Status read_marks(const std::vector<StoredFile>& there);
+  void take_marks(const Frame& frame);
+  bool is_marked(uint32_t number, FileHeader::Kind kind) const;
+  Status choose_from(std::vector<StoredFile> there);
+  Status check_place(StoredFile* file);
+  Status read_frames(const StoredFile& file, bool may_be_torn, CheckedFile* checked);
+  Result<std::shared_ptr<const CheckedFile>> next_older();
+  Status read_older(CheckedFile* checked);
+  Status older_damaged(const std::string& path, uint64_t offset, Bytes what);
+  void follow_bookmarks(const CheckedFile& file);
+  uint64_t known_bytes(const StoredFile& file) const;
+  void leave_out_rest(uint32_t number);
+  Status damaged(uint32_t number, uint64_t offset, Bytes what);
+  Status newest_damaged(uint64_t offset, Bytes what);
+  Status note_torn_end(const StoredFile& file, Bytes problem);
+
+  const std::string folder_;
+  const ReadHow how_;
+  const NewestFile newest_;
+  std::vector<StoredFile> files_;
+  size_t next_ = 0;  // of files_
+  uint64_t log_id_ = 0;
+  uint32_t from_ = 0;
+  uint32_t marks_ = 0;
+  struct OlderFile {
+    uint32_t number;
+    FileHeader::Kind kind;
+    std::vector<ShardMarks> marks;
+  };
+  std::deque<OlderFile> older_;
+  std::map<FileName, OlderFile*> older_by_name_;
+  size_t next_older_ = 0;
+  std::deque<std::string> mark_bits_;
+  std::optional<Bookmark> bookmark_;
+  bool ends_cleanly_ = false;
+  bool torn_ = false;      // the end of some file
+  bool has_lost_ = false;  // a part of the stream, before its end
+  uint64_t end_offset_ = 0;
+  uint32_t next_number_ = 1;
+  bool has_cycle_ = false;  // the stream has come to the end of the newest cycle, so it is whole
+  bool cut_ = false;        // at damage: nothing counts any more
+  bool skipped_ = false;    // some damage
+  std::vector<uint32_t> needless_;
+  std::vector<uint32_t> left_out_;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace cobnut::data_log

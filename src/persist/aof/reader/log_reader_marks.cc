@@ -1,0 +1,176 @@
+// Older files of which the newest cycle has left some records where they were, and bookmarks.
+#include <sys/stat.h>
+
+#include <bit>
+#include <cerrno>
+#include <utility>
+
+#include "command_api/changes/record.h"
+#include "persist/aof/files/log_files.h"
+#include "persist/aof/reader/log_reader.h"
+
+namespace cobnut::data_log {
+namespace {
+
+FileHeader::Kind kind_of(const MarksContent& marks) {
+  return marks.kind == MarksContent::File::kLog ? FileHeader::Kind::kLog : FileHeader::Kind::kKept;
+}
+
+bool is_copy(const Frame& frame) { return (frame.header.flags & FrameHeader::kCollector) != 0; }
+
+// The bookmark at the end of these records.
+std::optional<Bookmark> last_bookmark(Bytes records) {
+  std::vector<Bytes> words;
+  Record record;
+  std::optional<Bookmark> bookmark;
+  while (!records.empty() && read_record(&records, &words, &record)) bookmark = bookmark_in(record);
+  return bookmark;
+}
+
+}  // namespace
+
+// ---- marks
+
+// They stand in frames of the cycle, between the file that its end names and that end.
+Status LogReader::read_marks(const std::vector<StoredFile>& there) {
+  if (marks_ == 0) return Ok{};
+  for (const StoredFile& file : there) {
+    if (file.number < marks_ || !file.problem.empty()) continue;
+    auto bytes = FileBytes::read(path_of(file.number));
+    if (!bytes.ok()) return Error{path_of(file.number) + ": " + bytes.error()};
+    FrameReader reader(file.header, (*bytes)->bytes());
+    do {
+      for (Frame frame; reader.next(&frame);) {
+        if (cycle_in(frame).from == from_) return Ok{};
+        if (is_copy(frame)) take_marks(frame);
+      }
+    } while (!reader.problem().empty() && reader.skip());
+  }
+  return Ok{};
+}
+
+// Marks of a cycle that did not end are not of this one.
+void LogReader::take_marks(const Frame& frame) {
+  std::vector<Bytes> words;
+  Record record;
+  for (Bytes records = frame.records; !records.empty();) {
+    if (!read_record(&records, &words, &record)) return;
+    std::optional<MarksContent> marks = marks_in(record);
+    if (!marks || marks->from != from_) continue;
+    mark_bits_.emplace_back(marks->counts);
+    marks->counts = mark_bits_.back();
+    mark_bits_.emplace_back(marks->used);
+    marks->used = mark_bits_.back();
+    OlderFile*& file = older_by_name_[{kind_of(*marks), marks->file}];
+    if (file == nullptr) file = &older_.emplace_back(OlderFile{marks->file, kind_of(*marks), {}});
+    file->marks.push_back({*marks, record.db, frame.header.now_ms});
+  }
+}
+
+bool LogReader::is_marked(uint32_t number, FileHeader::Kind kind) const {
+  return older_by_name_.contains({kind, number});
+}
+
+uint64_t LogReader::older_bytes() const {
+  uint64_t bytes = 0;
+  for (const OlderFile& older : older_) {
+    struct stat facts {};
+    if (stat((folder_ + "/" + file_name(older.number, older.kind)).c_str(), &facts) == 0)
+      bytes += static_cast<uint64_t>(facts.st_size);
+  }
+  return bytes;
+}
+
+uint64_t LogReader::marked_records() const {
+  uint64_t records = 0;
+  for (const OlderFile& older : older_) {
+    for (const ShardMarks& shard : older.marks) {
+      for (const char bits : shard.marks.counts)
+        records += static_cast<uint64_t>(std::popcount(static_cast<unsigned char>(bits)));
+    }
+  }
+  return records;
+}
+
+std::vector<std::string> LogReader::needless_kept() const {
+  std::vector<uint32_t> numbers;
+  std::vector<std::string> paths;
+  if (numbers_in(folder_, &numbers, FileHeader::Kind::kKept) != 0) return paths;
+  for (const uint32_t number : numbers) {
+    if (!is_marked(number, FileHeader::Kind::kKept))
+      paths.push_back(folder_ + "/" + file_name(number, FileHeader::Kind::kKept));
+  }
+  return paths;
+}
+
+// ---- older files
+
+// Living keys would go with all that follows, so log-corrupt = "cut" does not help.
+Status LogReader::older_damaged(const std::string& path, uint64_t offset, Bytes what) {
+  std::string text = path + " is damaged at byte " + std::to_string(offset) + ": ";
+  text += what;
+  if (how_.on_damage != OnDamage::kSkip && newest_.skipped_before == 0) {
+    return Error{
+        text +
+        ". It holds keys that have not changed for long. Put back a copy of the folder; or "
+        "start with log-corrupt = \"skip\", which leaves out the damaged part"};
+  }
+  skipped_ = true;
+  notes_.push_back(text + "; this part is left out");
+  return Ok{};
+}
+
+// nullptr: nothing of it can be read, and it is left out.
+Result<std::shared_ptr<const CheckedFile>> LogReader::next_older() {
+  const OlderFile& older = older_[next_older_++];
+  auto checked = std::make_shared<CheckedFile>();
+  checked->number = older.number;
+  checked->kind = older.kind;
+  checked->path = folder_ + "/" + file_name(older.number, older.kind);
+  checked->marks = &older.marks;
+  if (Status read = read_older(checked.get()); !read.ok()) return Error{read.error()};
+  if (checked->bytes == nullptr) return std::shared_ptr<const CheckedFile>();
+  return std::shared_ptr<const CheckedFile>(std::move(checked));
+}
+
+Status LogReader::read_older(CheckedFile* checked) {
+  auto bytes = FileBytes::read(checked->path);
+  if (!bytes.ok()) return older_damaged(checked->path, 0, bytes.error());
+  auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
+  if (!header.ok()) return older_damaged(checked->path, 0, header.error());
+  if (header->number != checked->number || header->kind != checked->kind ||
+      header->log_id != log_id_)
+    return older_damaged(checked->path, 0, "it belongs to another log");
+  checked->hash_seed = header->hash_seed;
+  checked->bytes = std::move(*bytes);
+  FrameReader reader(*header, checked->bytes->bytes());
+  for (;;) {
+    for (Frame frame; reader.next(&frame);) checked->frames.push_back(frame);
+    if (reader.problem().empty()) return Ok{};
+    Status seen = older_damaged(checked->path, reader.offset(), reader.problem());
+    if (!seen.ok()) return seen;
+    checked->gaps.push_back(checked->frames.size());
+    if (!reader.skip()) return Ok{};
+  }
+}
+
+// ---- bookmarks
+
+// What a cycle copies is no change. A frame with changes has its bookmark at its end.
+void LogReader::follow_bookmarks(const CheckedFile& file) {
+  const Frame* changes = nullptr;
+  std::optional<Bookmark> alone;  // and after them
+  for (const Frame& frame : file.frames) {
+    if (frame.records.empty()) continue;
+    if (!is_copy(frame)) {
+      changes = &frame;
+      alone.reset();
+    } else if (frame.records.size() == kBookmarkRecordBytes) {
+      if (std::optional<Bookmark> found = last_bookmark(frame.records)) alone = std::move(found);
+    }
+  }
+  if (changes != nullptr) bookmark_ = last_bookmark(changes->records);
+  if (alone) bookmark_ = std::move(alone);
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,264 @@
+#include "persist/aof/reader/log_report.h"
+
+#include <sys/stat.h>
+
+#include <cstdint>
+#include <ctime>
+#include <vector>
+
+#include "base/text.h"
+#include "command_api/changes/record.h"
+#include "command_api/changes/record_content.h"
+#include "persist/aof/files/log_files.h"
+#include "persist/aof/files/off_mark.h"
+#include "persist/aof/reader/log_reader.h"
+#include "persist/aof/reader/marked_records.h"
+
+namespace cobnut::data_log {
+namespace {
+
+using Count = unsigned long long;
+
+std::string as_date(int64_t unix_ms) {
+  const time_t seconds = unix_ms / 1000;
+  tm parts{};
+  char text[32] = "?";
+  if (gmtime_r(&seconds, &parts) != nullptr)
+    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts);
+  return text;
+}
+
+std::string in_quotes(Bytes text) {
+  std::string out;
+  append_quoted(out, text.substr(0, kShownBytes));
+  if (text.size() > kShownBytes) out += "... (" + std::to_string(text.size()) + " bytes)";
+  return out;
+}
+
+// -- one file
+
+std::string and_marks(uint32_t marks) {
+  if (marks == 0) return {};
+  return ", with the older records that marks from " + file_name(marks) + " on name";
+}
+
+// Of the kinds that concern no single key. read_record() has refused malformed ones.
+std::string other_line_of(const Record& record) {
+  if (const auto rename = rename_in(record)) {
+    return std::string(rename->command_name()) + ": the value of " + in_quotes(rename->from) +
+           " goes to " + in_quotes(rename->to) + " in database " + std::to_string(rename->to_db);
+  }
+  if (const auto bookmark = bookmark_in(record))
+    return "bookmark: offset " + std::to_string(bookmark->offset) + " of " + bookmark->id;
+  if (const auto marks = marks_in(record)) {
+    const auto kind = static_cast<FileHeader::Kind>(marks->kind);
+    return "marks: which of " + std::to_string(marks->count) + " values in " +
+           file_name(marks->file, kind) + ", shard " + std::to_string(marks->shard) + " of " +
+           std::to_string(1u << marks->shards_log2) + ", count";
+  }
+  if (const auto clear = clear_in(record)) {
+    std::string line = "no key any more that begins with " + in_quotes(clear->prefix);
+    for (const Bytes longer : clear->longer) line += ", except with " + in_quotes(longer);
+    return line;
+  }
+  const StoreContent store = *store_in(record);
+  return "store: " + std::to_string(store.what) + " " + std::to_string(store.number) + " " +
+         in_quotes(store.map) + " " + in_quotes(store.key);
+}
+
+std::string line_of(const Record& record) {
+  std::string line = record.flags & Record::kJoined ? "  + " : "  ";
+  if (record.kind == Record::Kind::kCycle)
+    return line + "cycle: the stream from " + file_name(record.from) + " on holds everything" +
+           and_marks(record.marks);
+  if (record.db != 0) line += "database " + std::to_string(record.db) + ": ";
+  if (record.flags & Record::kMade) line += "new ";
+  if (record.flags & Record::kGone) line += "gone ";
+  if (record.flags & Record::kStays) line += "spared ";
+  if (record.has_map_ttl) line += "map-ttl ";
+  if (!record.has_key() && record.kind != Record::Kind::kWords) return line + other_line_of(record);
+  if (record.kind == Record::Kind::kPart) line += "part of the ";
+  if (record.kind != Record::Kind::kWords) {
+    line += "value of " + in_quotes(record.key);
+    if (record.expiry_ms != -1) line += " until " + std::to_string(record.expiry_ms);
+    return line + ": " + in_quotes(record.value);
+  }
+  for (const Bytes word : record.words) line += in_quotes(word) + " ";
+  line.pop_back();
+  return line;
+}
+
+bool dump_records(Bytes records, FILE* out) {
+  std::vector<Bytes> words;
+  for (Record record; !records.empty();) {
+    if (!read_record(&records, &words, &record)) {
+      fprintf(out, "  a malformed record, and %zu bytes after it\n", records.size());
+      return false;
+    }
+    fprintf(out, "%s\n", line_of(record).c_str());
+  }
+  return true;
+}
+
+// -- a folder
+
+struct Counts {
+  uint64_t frames = 0, records = 0, malformed = 0;
+  int64_t last_ms = 0;
+
+  void add(const Frame& frame) {
+    frames++;
+    last_ms = frame.header.now_ms;
+    Record record;
+    for (Bytes rest = frame.records; !rest.empty();) {
+      if (!read_record(&rest, &words_, &record)) {
+        malformed++;
+        return;
+      }
+      records++;
+    }
+  }
+
+ private:
+  std::vector<Bytes> words_;
+};
+
+void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
+  if (reader.files().empty()) {
+    fprintf(out, "  no log that counts\n");
+  } else {
+    uint64_t bytes = 0;
+    for (const StoredFile& file : reader.files()) bytes += file.bytes;
+    fprintf(out, "  files %s to %s, %llu bytes, %llu frames, %llu records\n",
+            file_name(reader.files().front().number).c_str(),
+            file_name(reader.files().back().number).c_str(), static_cast<Count>(bytes),
+            static_cast<Count>(counts.frames), static_cast<Count>(counts.records));
+    if (reader.older_files() > 0) {
+      fprintf(out, "  and %zu older files with %llu records that count\n", reader.older_files(),
+              static_cast<Count>(reader.marked_records()));
+    }
+  }
+  if (counts.frames > 0) fprintf(out, "  last change: %s\n", as_date(counts.last_ms).c_str());
+  if (counts.malformed > 0)
+    fprintf(out, "  %llu frames have malformed records\n", static_cast<Count>(counts.malformed));
+  for (const std::string& note : reader.notes()) fprintf(out, "  %s\n", printable(note).c_str());
+  for (const uint32_t number : reader.left_out())
+    fprintf(out, "  %s does not count\n", file_name(number).c_str());
+}
+
+bool has_log(const std::string& folder) {
+  std::vector<uint32_t> numbers;
+  auto newest = read_newest(folder);
+  return numbers_in(folder, &numbers) != 0 || !numbers.empty() || !newest.ok() ||
+         newest->number != 0;
+}
+
+// Only its marks tell that an older file has lost whole frames at its end.
+bool fits_its_marks(const CheckedFile& file) {
+  MarkedRecords marked(*file.marks);
+  if (!marked.are_right() || !file.gaps.empty()) return marked.are_right();
+  std::vector<Bytes> words;
+  Record record;
+  bool is_used = false;
+  for (const Frame& frame : file.frames) {
+    for (Bytes rest = frame.records; !rest.empty();) {
+      if (!read_record(&rest, &words, &record)) return false;
+      if (record.is_whole()) marked.next(key_position(record.key_name()), &is_used);
+    }
+  }
+  return marked.are_all_seen();
+}
+
+// False: it cannot be read like this.
+bool check_with(const std::string& folder, const ReadHow& how, FILE* out) {
+  const auto fail = [&](const std::string& why) {
+    fprintf(out, "  no start: %s\n", printable(why).c_str());
+    return false;
+  };
+  auto reader = LogReader::open(folder, how);
+  if (!reader.ok()) return fail(reader.error());
+  Counts counts;
+  for (;;) {
+    auto file = (*reader)->next();
+    if (!file.ok()) return fail(file.error());
+    if (*file == nullptr) break;
+    if ((*file)->marks != nullptr) {
+      if (fits_its_marks(**file)) continue;
+      const std::string why = (*file)->path + ": " + MarkedRecords::kMisfit;
+      if (!(*reader)->skips_damage_in((*file)->number)) return fail(why);
+      fprintf(out, "  %s\n", printable(why).c_str());
+      continue;
+    }
+    for (const Frame& frame : (*file)->frames) counts.add(frame);
+  }
+  print_found(**reader, counts, out);
+  return counts.malformed == 0;
+}
+
+}  // namespace
+
+bool dump_log(const std::string& path, FILE* out) {
+  const auto fail = [&](const std::string& why) {
+    fprintf(out, "%s: %s\n", printable(path).c_str(), why.c_str());
+    return false;
+  };
+  auto file = FileBytes::read(path);
+  if (!file.ok()) return fail(file.error());
+  const Bytes bytes = (*file)->bytes();
+  auto header = decode_file_header(bytes.substr(0, FileHeader::kBytes));
+  if (!header.ok()) return fail(header.error());
+  fprintf(out, "%s %u of log %016llx, made %s, format %u%s%s\n",
+          header->kind == FileHeader::Kind::kKept ? "kept file" : "file", header->number,
+          static_cast<Count>(header->log_id), as_date(header->made_ms).c_str(),
+          unsigned{header->format},
+          header->flags & FileHeader::kAfterFailedSync ? ", after the disk had failed" : "",
+          header->flags & FileHeader::kBesideData ? ", of a log that began beside data" : "");
+  if (header->from != 0)
+    fprintf(out, "the stream from %s on holds everything%s\n", file_name(header->from).c_str(),
+            and_marks(header->marks).c_str());
+  FrameReader reader(*header, bytes);
+  bool whole = true;
+  do {
+    for (Frame frame; reader.next(&frame);) {
+      fprintf(out, "byte %llu: %llu bytes at %lld%s%s\n", static_cast<Count>(frame.offset),
+              static_cast<Count>(frame.header.bytes), static_cast<long long>(frame.header.now_ms),
+              frame.header.flags & FrameHeader::kCollector ? ", copied by a cycle" : "",
+              frame.header.flags & FrameHeader::kCleanEnd ? ", the server stopped here" : "");
+      whole &= dump_records(frame.records, out);
+    }
+    if (reader.problem().empty()) return whole;
+    whole = false;
+    fprintf(out, "byte %llu: %s\n", static_cast<Count>(reader.offset()),
+            std::string(reader.problem()).c_str());
+  } while (reader.skip());
+  return false;
+}
+
+bool check_log(const std::string& folder, FILE* out) {
+  struct stat facts {};
+  const std::string below = folder + "/log";
+  const std::string place =
+      stat(below.c_str(), &facts) == 0 && S_ISDIR(facts.st_mode) ? below : folder;
+  fprintf(out, "%s\n", printable(place).c_str());
+  if (stat(place.c_str(), &facts) != 0 || !S_ISDIR(facts.st_mode)) {
+    fprintf(out, "  there is no such folder\n");
+    return false;
+  }
+  if (!has_log(place)) {
+    fprintf(out, "  there is no data log in this folder\n");
+    return false;
+  }
+  if (read_off_mark(place).last != 0) {
+    fprintf(out,
+            "  CONFIG SET appendonly no has turned it off: a start reads dump.rdb instead, if that "
+            "was saved later\n");
+  }
+  if (check_with(place, {}, out)) return true;
+  fprintf(out, "with log-corrupt = \"skip\"\n");
+  check_with(place, {.on_damage = OnDamage::kSkip}, out);
+  fprintf(out, "with log-corrupt = \"cut\"\n");
+  check_with(place, {.on_damage = OnDamage::kCut}, out);
+  return false;
+}
+
+}  // namespace cobnut::data_log

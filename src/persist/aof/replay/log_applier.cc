@@ -1,0 +1,325 @@
+#include "persist/aof/replay/log_applier.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/prefetch.h"
+#include "command_api/changes/value_record.h"
+#include "command_api/key_flags.h"
+#include "executor/tier/loading.h"
+#include "executor/tier/read_ahead.h"
+#include "keyspace/scopes.h"
+#include "keyspace/upkeep.h"
+#include "persist/aof/compactor/unlogged_maps.h"
+#include "persist/aof/replay/rendezvous.h"
+
+namespace cobnut::data_log {
+namespace {
+
+// The generation of a kept file is not on disk. What survives either one goes to an old file.
+LogPlace::Area area_of(const CheckedFile& file) {
+  return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
+}
+
+// False: the marks of its older file leave the record out.
+bool is_to_apply(const CheckedFile& file, const SortedFile::Keyed& record) {
+  return file.marks == nullptr || record.marks != nullptr;
+}
+
+// The records of a shard lie all over the file.
+void prefetch_keyed(const CheckedFile& file, const SortedFile::Keyed& record) {
+  constexpr size_t kFetchedBytesMax = 512, kCacheLineBytes = 64;
+  if (!is_to_apply(file, record)) return;
+  const size_t bytes = std::min<size_t>(record.bytes, kFetchedBytesMax);
+  for (size_t at = 0; at < bytes; at += kCacheLineBytes) prefetch(record.begin + at);
+  prefetch(record.begin + bytes - 1);
+  prefetch(&file.frames[record.frame].records);
+}
+
+}  // namespace
+
+LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size_t first,
+                       size_t count, Meetings* meetings)
+    : server_(server),
+      reader_(reader),
+      skips_(skips),
+      shards_(server.shards.all().subspan(first, count)),
+      meetings_(meetings),
+      replay_(server, first, count),
+      options_(server.options.current()),
+      first_(first),
+      gives_places_(options_.appendonly && !server.data_log.on.load()),
+      whole_(reader.from() == 0) {}
+
+void LogApplier::begin() {
+  began_ms_ = moment_at(monotonic_clock_ms()).unix_ms;
+  expires_ = shards_[0]->keyspace.upkeep().active_expire();
+  for (Shard* shard : shards_) {
+    shard->advance_clock(monotonic_clock_ms());
+    shard->keyspace.upkeep().set_active_expire(false);
+  }
+}
+
+void LogApplier::drop_unfinished() {
+  for (const auto& [db, name] : parts_.unfinished()) {
+    const Key key(name);
+    Keyspace& home = *replay_.home_of(key);
+    const NothingDue still(home);
+    const Found found = db >= 0 && db < home.databases() ? home.peek(db, key) : Found();
+    if (!found) continue;
+    home.remove(db, key, found, Event::kNone);
+    const Bytes words[] = {"DEL", name};
+    append_record(removals_,
+                  {.flags = Record::kGone, .db = static_cast<uint16_t>(db), .words = words});
+  }
+  if (!removals_.empty())
+    log::warning("log",
+                 "the data log holds only a part of some large values: their keys are left out");
+}
+
+void LogApplier::end() {
+  drop_unfinished();
+  for (Shard* shard : shards_) {
+    shard->advance_clock(monotonic_clock_ms());
+    shard->keyspace.upkeep().set_active_expire(expires_);
+  }
+}
+
+Status LogApplier::apply(const SortedFile& sorted) {
+  const CheckedFile& file = sorted.file();
+  for (const SortedFile::Section& section : sorted.sections()) {
+    Status applied = apply_keyed(file, sorted.records(section, first_, shards_.size()));
+    if (applied.ok()) applied = end_section(file, section);
+    if (!applied.ok()) return applied;
+  }
+  end_file(file);
+  return Ok{};
+}
+
+Status LogApplier::apply_keyed(const CheckedFile& file,
+                               std::span<const SortedFile::Keyed> records) {
+  const Shard* fetched = nullptr;
+  for (size_t i = 0; i < records.size(); i++) {
+    if (i + kBatch < records.size()) {
+      const SortedFile::Keyed& later = records[i + kBatch];
+      const Shard* const shard = &server_.shards.of(later.position);
+      if (std::exchange(fetched, shard) != shard) shard->prefetch_fields(LockMode::kAlone);
+      prefetch_keyed(file, later);
+    }
+    take(file, records[i]);
+    if (batch_size_ < kBatch) continue;
+    if (Status applied = apply_batch(file); !applied.ok()) return applied;
+  }
+  return Ok{};
+}
+
+void LogApplier::take(const CheckedFile& file, const SortedFile::Keyed& keyed) {
+  Keyspace& home = server_.shards.of(keyed.position).keyspace;
+  if (!is_to_apply(file, keyed)) {
+    count(file, home);
+    return;
+  }
+  Item& item = add_to_batch(file.frames[keyed.frame], keyed.begin);
+  item.key = Key(item.record.key_name(), keyed.position);
+  item.home = &home;
+  if (item.record.is_whole()) item.place = count(file, home);
+  if (keyed.marks != nullptr) {
+    item.record.db = keyed.marks->db;
+    if (item.record.kind == Record::Kind::kWords) item.used_ms = item.frame->header.now_ms;
+    if (keyed.is_used) item.used_ms = keyed.marks->used_ms;
+  }
+  if (item.record.db < home.databases()) home.prefetch_root(item.record.db, keyed.position);
+}
+
+// REQUIRES: the record is well formed, and the batch has room.
+LogApplier::Item& LogApplier::add_to_batch(const Frame& frame, const char* record) {
+  Item& item = batch_[batch_size_++];
+  Bytes rest = frame.records.substr(static_cast<size_t>(record - frame.records.data()));
+  ASSERT(read_record(&rest, &item.words, &item.record));
+  item.frame = &frame;
+  item.home = nullptr;
+  item.used_ms = 0;
+  item.place = {};
+  return item;
+}
+
+Status LogApplier::end_section(const CheckedFile& file, const SortedFile::Section& section) {
+  if (section.record != nullptr) add_to_batch(*section.frame, section.record);
+  if (Status applied = apply_batch(file); !applied.ok()) return applied;
+  if (section.problem == nullptr) return Ok{};
+  return judge(file, *section.frame, Error{section.problem});
+}
+
+LogPlace LogApplier::count(const CheckedFile& file, Keyspace& home) const {
+  return gives_places_ ? home.places().count(area_of(file)) : LogPlace();
+}
+
+void LogApplier::give_place(const Item& item) {
+  if (const Found found = item.home->stored(item.record.db, item.key))
+    found.entry->set_place(place_by(item.record, *found.entry, item.place));
+}
+
+Status LogApplier::apply_batch(const CheckedFile& file) {
+  const std::span<Item> batch(batch_, std::exchange(batch_size_, 0));
+  const auto for_keys = [&](const auto& f) {
+    for (const Item& item : batch) {
+      if (item.home != nullptr && item.record.db < item.home->databases())
+        f(*item.home, item.record.db, item.key.position);
+    }
+  };
+  for_keys([](const Keyspace& home, int db, Position at) { home.prefetch_line(db, at); });
+  for_keys([](const Keyspace& home, int db, Position at) {
+    if (const Handle entry = home.likely_entry(db, at); entry != kNoHandle)
+      home.prefetch_entry(entry, true);
+  });
+  if (server_.tier != nullptr) return apply_with_tier(file, batch);
+  for (const Item& item : batch) {
+    if (Status applied = apply(file, item); !applied.ok()) return applied;
+  }
+  return Ok{};
+}
+
+// No client is served, so the thread waits for the disk with its shards held.
+Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item> batch) {
+  ReadAhead ahead;
+  for (const Item& item : batch) {
+    const Entry* const stub = ahead.is_full() ? nullptr : stub_needed_by(item);
+    if (stub != nullptr) ahead.add(*item.home, *stub);
+  }
+  ahead.load();
+  for (const Item& item : batch) {
+    if (Status applied = apply(file, item); !applied.ok()) return applied;
+    if (item.home == nullptr || item.record.db >= item.home->databases()) continue;
+    demote_if_forced(*item.home, item.record.db, item.key);
+    server_.shards.of(item.key.position).publish_memory();
+  }
+  ahead.clear();  // frees the values before the demotion waits
+  const bool has_keyless = !batch.empty() && batch.back().home == nullptr;
+  has_keyless ? demote_loaded(server_, shards_) : demote_published(server_, shards_);
+  return Ok{};
+}
+
+// nullptr: the record needs no cold value.
+const Entry* LogApplier::stub_needed_by(const Item& item) {
+  const Record& record = item.record;
+  if (item.home == nullptr || record.kind != Record::Kind::kWords || record.is_whole() ||
+      (record.flags & Record::kGone) != 0 || record.db >= item.home->databases())
+    return nullptr;
+  const Found found = item.home->stored(record.db, item.key);
+  if (!found || !found->is_cold()) return nullptr;
+  const CommandSpec* const spec = replayed_row(record.words);
+  return spec == nullptr || spec->key_flags.has(KeyFlags::kIgnoresValue) ? nullptr : found.entry;
+}
+
+Status LogApplier::apply(const CheckedFile& file, const Item& item) {
+  const Record& record = item.record;
+  if (record.kind == Record::Kind::kCycle) {
+    whole_ = whole_ || record.from == reader_.from();
+    return Ok{};
+  }
+  if (record.kind != Record::Kind::kPart) parts_.note(record);
+  const int64_t now_ms = item.frame->header.now_ms;
+  replay_.set_nothing_due((item.frame->header.flags & FrameHeader::kNothingDue) != 0);
+  // Before the value is there. The first walk of a shard would add it to the sample once more.
+  if (item.home != nullptr) server_.shards.of(item.key.position).repacker.compress_loaded();
+  const bool is_usual = record.kind == Record::Kind::kWords || record.kind == Record::Kind::kValue;
+  const Status applied = !is_usual ? apply_other(item, file.hash_seed)
+                         : item.home == nullptr
+                             ? replay_.apply(record, now_ms)
+                             : replay_.apply(record, item.key, *item.home, now_ms);
+  const bool says_more = item.used_ms != 0 || record.kind == Record::Kind::kPart ||
+                         (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
+  if (says_more && applied.ok()) note_use(item);
+  if (item.place && applied.ok()) give_place(item);
+  if (applied.ok()) return Ok{};
+  if (replay_.has_met_tier_fault())
+    return Error{file.path + ": " + applied.error() +
+                 ". The log is sound: check the disk of tier-dir"};
+  // A command may fail while the value that it has changed is still to come.
+  const bool may_fail =
+      record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);
+  if (may_fail) return Ok{};
+  // The log is sound, so `log-corrupt` does not apply here: leaving the record out would lose its
+  // key.
+  const int db = std::max(record.db, rename_in(record).value_or(RenameContent{}).to_db);
+  const Status has_database = check_database(db, shards_[0]->keyspace.databases());
+  if (!has_database.ok()) return Error{file.path + ": " + has_database.error()};
+  return judge(file, *item.frame, applied);
+}
+
+// What the record and its marks say of the key beside its value.
+void LogApplier::note_use(const Item& item) const {
+  Keyspace& home = *item.home;
+  Found found = home.stored(item.record.db, item.key);
+  if (!found) return;
+  const Record& record = item.record;
+  int64_t used_ms = item.used_ms;
+  if (used_ms == 0 && record.kind == Record::Kind::kPart) {
+    if (record.last_use_s == Record::kNoLastUse)
+      home.set_past_use(found, {.frequency = record.frequency});
+    else
+      used_ms = int64_t{record.last_use_s} * 1000;
+  }
+  if (record.kind == Record::Kind::kPart) home.set_map_ttl(record.db, item.key, record.has_map_ttl);
+  if (used_ms != 0) {
+    home.set_past_use(found, {.idle_seconds = std::max<int64_t>(began_ms_ - used_ms, 0) / 1000});
+  }
+  if ((record.flags & Record::kStays) != 0) home.set_stays(record.db, item.key, found, true);
+}
+
+// The kinds of records that the log alone has.
+Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
+  const Record& record = item.record;
+  if (record.kind == Record::Kind::kPart) {
+    const ModeScope as_recorded(Keyspace::kWithoutMapTtl, *item.home);
+    Status ready = check_database(record.db, item.home->databases());
+    if (ready.ok()) ready = replay_.promote(*item.home, record.db, item.key);
+    return ready.ok() ? parts_.apply(record, item.key, *item.home, hash_seed, options_) : ready;
+  }
+  if (record.kind == Record::Kind::kRename) return apply_rename(record);
+  if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
+  if (record.kind == Record::Kind::kStore && first_ == 0 && !std::exchange(has_store_, true)) {
+    log::warning("log",
+                 "the data log has records of a store behind the server, which this version does "
+                 "not know: they are passed over");
+  }
+  return Ok{};
+}
+
+Status LogApplier::apply_rename(const Record& record) {
+  const RenameContent rename = *rename_in(record);
+  const bool has_source = replay_.home_of(Key(rename.from)) != nullptr;
+  const bool has_target = replay_.home_of(Key(rename.to)) != nullptr;
+  if (has_source == has_target) return has_source ? replay_.rename(record) : Ok{};
+  return meetings_->meet(
+      record.value.data(), [&] { return replay_.rename(record); },
+      [this] { help_collector(server_, shards_); });
+}
+
+// What it means that a record of this frame could not be applied.
+Status LogApplier::judge(const CheckedFile& file, const Frame& frame, const Status& applied) {
+  if (applied.ok()) return Ok{};
+  if (skips_ || reader_.skips_damage_in(file.number)) {
+    failures_++;
+    return Ok{};
+  }
+  return Error{file.path + ": a record of the frame at byte " + std::to_string(frame.offset) +
+               " cannot be applied: " + applied.error() +
+               ". log-corrupt = \"skip\" leaves out such records"};
+}
+
+// Frees what was removed before more is read. So a start takes no more memory than the server had.
+void LogApplier::end_file(const CheckedFile& file) {
+  constexpr int64_t kSliceUs = 1000;
+  for (Shard* shard : shards_) {
+    if (gives_places_) shard->keyspace.places().note_file(area_of(file), file.number);
+    while (shard->keyspace.upkeep().run(kSliceUs)) {
+    }
+    shard->publish_all_memory();
+  }
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,94 @@
+// Applies files of the data log to shards that the calling thread holds, each record at the time at
+// which it was written. Nothing expires by itself between begin() and end(): a key that is due by
+// now may have a later record that prolongs its life.
+//
+// At a start it also counts the whole records of each shard, and gives the keys their places (A1).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "executor/replay.h"
+#include "persist/aof/reader/log_reader.h"
+#include "persist/aof/replay/part_merger.h"
+#include "persist/aof/replay/sorted_file.h"
+#include "server_state/server.h"
+
+namespace cobnut::data_log {
+
+class Meetings;
+
+class LogApplier {
+ public:
+  // For `count` shards of the server from `first` on; records of other keys are passed over.
+  // `skips`: records that cannot be applied are counted, instead of being an error.
+  // `meetings`: with the appliers of the other shards; nullptr: this one has all shards.
+  LogApplier(Server& server, const LogReader& reader, bool skips, size_t first, size_t count,
+             Meetings* meetings = nullptr);
+
+  std::span<Shard* const> shards() const { return shards_; }
+
+  // -- REQUIRES: the shards are held
+  void begin();
+  Status apply(const SortedFile& sorted);
+  void end();  // it is now for the shards, and what is due goes
+
+  uint64_t failures() const { return failures_; }  // that were passed over
+  // Records that delete the keys which end() has dropped, because the log has only some of their
+  // parts. The log needs them before any other change, or the next start would find those parts.
+  const std::string& removals() const { return removals_; }
+
+ private:
+  // Records whose keys are fetched into the cache together, as the executor does it with a batch.
+  static constexpr size_t kBatch = 16;
+  struct Item {
+    Record record;
+    std::vector<Bytes> words;
+    const Frame* frame = nullptr;
+    Key key{Bytes(), 0};
+    Keyspace* home = nullptr;  // nullptr: the record concerns whole databases
+    int64_t used_ms = 0;       // the last use of the key; 0: the record says it
+    LogPlace place;            // of a whole record
+  };
+
+  Status apply_keyed(const CheckedFile& file, std::span<const SortedFile::Keyed> records);
+  void take(const CheckedFile& file, const SortedFile::Keyed& keyed);
+  Item& add_to_batch(const Frame& frame, const char* record);
+  Status end_section(const CheckedFile& file, const SortedFile::Section& section);
+  void note_use(const Item& item) const;
+  LogPlace count(const CheckedFile& file, Keyspace& home) const;
+  static void give_place(const Item& item);
+  Status apply_other(const Item& item, uint64_t hash_seed);
+  Status apply_rename(const Record& record);
+  Status apply_batch(const CheckedFile& file);
+  Status apply_with_tier(const CheckedFile& file, std::span<const Item> batch);
+  const Entry* stub_needed_by(const Item& item);
+  Status apply(const CheckedFile& file, const Item& item);
+  Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
+  void drop_unfinished();
+  void end_file(const CheckedFile& file);
+
+  Server& server_;
+  const LogReader& reader_;
+  const bool skips_;
+  const std::span<Shard* const> shards_;
+  Meetings* const meetings_;
+  Replay replay_;
+  PartMerger parts_;
+  const Options& options_;
+  const size_t first_;       // the number of its first shard
+  const bool gives_places_;  // not for DEBUG LOADAOF: its files are counted already
+  bool has_store_ = false;   // it has seen a record of a store
+  bool whole_;               // all keys that the log holds are there
+  bool expires_ = true;      // what DEBUG SET-ACTIVE-EXPIRE said before
+  int64_t began_ms_ = 0;     // Unix time of begin(), at which the clocks of the shards stand still
+  uint64_t failures_ = 0;
+  std::string removals_;
+  Item batch_[kBatch];
+  size_t batch_size_ = 0;
+};
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,166 @@
+#include "persist/aof/replay/log_start.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "executor/tier/loading.h"
+#include "persist/aof/files/log_files.h"
+#include "persist/aof/files/log_newest.h"
+#include "persist/aof/replay/log_replay.h"
+
+namespace cobnut::data_log {
+namespace {
+
+Error start_error(const char* what, const std::string& path) {
+  return Error{std::string("cannot ") + what + " " + path + ": " + strerror(errno)};
+}
+
+// The folder must not name what tidy() takes away (N2 of log_newest.h).
+Status name_what_stays(const std::string& folder, const LogReader& reader) {
+  const NewestFile& named = reader.newest();
+  const uint32_t last = reader.next_number() - 1;
+  const bool is_cut = !reader.files().empty() && reader.files().back().number == named.number &&
+                      reader.end_offset() < named.bytes;
+  if (named.number <= last && !is_cut) return Ok{};
+  const std::string path = folder + "/" + kNewestName;
+  // A full disk may have no room for another name. Without any, the log is read as it stands.
+  if (write_newest(folder, {.number = last, .skipped_before = named.skipped_before}) != 0 &&
+      unlink(path.c_str()) != 0)
+    return start_error("replace", path);
+  errno = sync_folder(folder);
+  return errno == 0 ? Status(Ok{}) : start_error("sync", folder);
+}
+
+// Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
+// same end.
+Status tidy(const std::string& folder, const LogReader& reader) {
+  if (Status named = name_what_stays(folder, reader); !named.ok()) return named;
+  std::vector<uint32_t> left_out = reader.left_out();
+  std::ranges::sort(left_out, std::greater());
+  for (const uint32_t number : left_out) {
+    const std::string path = reader.path_of(number);
+    if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return start_error("rename", path);
+    log::warning("log", "%s does not count: it is now %s.dropped", path.c_str(), path.c_str());
+  }
+  if (!left_out.empty()) {
+    errno = sync_folder(folder);
+    if (errno != 0) return start_error("sync", folder);
+  }
+  if (!reader.files().empty()) {
+    const StoredFile& last = reader.files().back();
+    const std::string path = reader.path_of(last.number);
+    if (reader.end_offset() < last.bytes &&
+        truncate(path.c_str(), static_cast<off_t>(reader.end_offset())) != 0)
+      return start_error("cut", path);
+    // After a kill its end is in the system's memory alone.
+    errno = sync_file(path);
+    if (errno != 0) return start_error("sync", path);
+  }
+  for (const uint32_t number : reader.needless()) {
+    if (unlink(reader.path_of(number).c_str()) != 0 && errno != ENOENT)
+      return start_error("remove", reader.path_of(number));
+  }
+  for (const std::string& path : reader.needless_kept()) {
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) return start_error("remove", path);
+  }
+  return Ok{};
+}
+
+Begun begun_after(const LogReader& reader, const LogReplay& replay) {
+  Begun begun{.next_number = reader.next_number(),
+              .log_id = reader.log_id(),
+              .from = reader.from(),
+              .marks = reader.marks(),
+              .live_bytes = reader.older_bytes(),
+              .has_damage = reader.has_damage() || replay.failures() > 0,
+              .bookmark = std::nullopt,
+              .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0,
+              .removals = replay.removals()};
+  if (replay.failures() == 0 && begun.removals.empty()) begun.bookmark = reader.bookmark();
+  begun.has_places = !begun.has_damage;
+  for (const StoredFile& file : reader.files()) {
+    begun.live_bytes += file.bytes;
+    begun.has_places &= (file.header.flags & FileHeader::kAfterFailedSync) == 0;
+  }
+  if (!reader.files().empty())
+    begun.live_bytes -= reader.files().back().bytes - reader.end_offset();
+  return begun;
+}
+
+// The shards are as the log says, and still held by `replay`.
+Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
+  const int64_t began_ms = monotonic_clock_ms();
+  while (!replay.has_failed()) {
+    auto file = reader.next();
+    if (!file.ok()) return Error{file.error()};
+    if (*file == nullptr) break;
+    const size_t bytes = (*file)->bytes->bytes().size();
+    replay.add(std::move(*file));
+    server.saving.loaded_bytes.fetch_add(bytes);
+  }
+  if (Status applied = replay.finish(); !applied.ok()) return applied;
+  for (const std::string& note : reader.notes()) log::warning("log", "%s", note.c_str());
+  if (replay.failures() > 0) {
+    log::warning("log", "%llu records could not be applied, and are left out",
+                 static_cast<unsigned long long>(replay.failures()));
+  }
+  uint64_t keys = 0;
+  for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
+  if (!reader.files().empty()) {
+    log::info("log", "the data log is loaded files=%zu keys=%llu ms=%lld",
+              reader.files().size() + reader.older_files(), static_cast<unsigned long long>(keys),
+              static_cast<long long>(monotonic_clock_ms() - began_ms));
+  }
+  return Ok{};
+}
+
+}  // namespace
+
+std::optional<uint64_t> seed_of_log(const std::string& folder) {
+  std::vector<uint32_t> numbers;
+  if (numbers_in(folder, &numbers) != 0) return std::nullopt;
+  for (size_t i = numbers.size(); i-- > 0;) {
+    char bytes[FileHeader::kBytes];
+    const std::string path = folder + "/" + file_name(numbers[i]);
+    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (file < 0) continue;
+    const ssize_t got = read(file, bytes, sizeof bytes);
+    close(file);
+    auto header = decode_file_header({bytes, static_cast<size_t>(std::max<ssize_t>(got, 0))});
+    if (header.ok()) return header->hash_seed;
+  }
+  return std::nullopt;
+}
+
+Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow& how) {
+  auto opened = LogReader::open(folder, how.read);
+  if (!opened.ok()) return Error{opened.error()};
+  LogReader& reader = **opened;
+  uint64_t bytes = reader.older_bytes();
+  for (const StoredFile& file : reader.files()) bytes += file.bytes;
+  server.saving.loading_bytes.store(bytes);
+  server.saving.loaded_bytes.store(0);
+  server.saving.loading_began_s.store(wall_clock_ms() / 1000);
+
+  const ReadsOptions reads(server.options);  // for the threads of `replay`, too
+  LogReplay replay(server, reader, how.read.on_damage == OnDamage::kSkip);
+  if (Status done = apply_all(server, reader, replay); !done.ok()) return Error{done.error()};
+  if (Status done = tidy(folder, reader); !done.ok()) return Error{done.error()};
+  server.compression.end_loading();
+  demote_loaded(server, server.shards.all());  // each thread could only demote its own values
+  const Begun begun = begun_after(reader, replay);
+  if (Status done = how.then ? how.then(begun) : Status(Ok{}); !done.ok())
+    return Error{done.error()};
+  return begun;
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,18 @@
+// Files with keys that a start does not read, though they are newer than what it reads. They may be
+// what the user wants, so somebody has to tell.
+#pragma once
+
+#include <string>
+
+#include "config/options.h"
+#include "persist/aof/files/log_files.h"
+
+namespace cobnut::data_log {
+
+// The path of what Redis has written after the newest file of the log; empty: there is nothing.
+std::string newer_redis_file(const Options& options, const LogFolder& log);
+// The path of a data log, or of Redis's append-only files, that is newer than dump.rdb. Only a
+// start with appendonly reads them.
+std::string log_newer_than_dump(const Options& options);
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,372 @@
+// The log's thread. Each round of run() goes through these steps:
+//
+//   1  does what others have asked for: another log, the end of the log, a backup
+//   2  writes the frames that wait in the stream, and begins a new file where that says so
+//   3  ends a cycle of the collector whose copies are on disk, and deletes older files
+//   4  syncs, if the rule or somebody asks for it, and tells the loops what is durable now
+//   5  rests: for a millisecond while changes come, then until it is woken
+//
+// Step 1 is in log_writer_requests.cc, step 3 in log_writer_compactions.cc. What happens on a full
+// or broken disk is in log_writer_faults.cc.
+#include "persist/aof/writer/log_writer.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/hash.h"
+#include "base/log.h"
+#include "base/random.h"
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr int64_t kSyncEveryMs = 1000;  // appendfsync everysec
+constexpr int64_t kSlowSyncMs = 1000;   // for INFO
+constexpr int64_t kNapMs = 1;           // while changes come: nobody has to wake the thread
+constexpr int64_t kQuietMs = 50;        // then it sleeps until it is woken
+constexpr int64_t kSleepMs = 1000;      // and looks after the disk
+constexpr int64_t kRetryMs = 100;       // on a full or broken disk
+constexpr int64_t kGiveUpMs = 1000;     // at the end, on such a disk, which was tried before
+
+// As soon as the thread has the chunk. So a cycle shows its progress on a slow disk too.
+void count_bytes(Chunk chunk, AppendOnlyLogState& state) {
+  state.written.fetch_add(chunk.size);
+  for (StreamFrame frame; take_frame(&chunk, &frame);) {
+    if (frame.flags & FrameHeader::kCollector)
+      state.copied.fetch_add(FrameHeader::kBytes + frame.records.size());
+  }
+}
+
+}  // namespace
+
+// ---- from outside
+
+LogWriter::~LogWriter() { end(); }
+
+Status LogWriter::begin(std::unique_ptr<LogFolder> folder, const FileHeader& first,
+                        bool has_damage) {
+  auto files = Inventory::of(*folder);
+  if (!files.ok()) return Error{files.error()};
+  files_ = std::move(*files);
+  serial_ = stream_.end_file(first.number);
+  folder_ = std::move(folder);
+  next_ = first;
+  skipped_before_ = has_damage ? first.number : 0;
+  last_needed_ = first.number;
+  written_ = stream_.appended();  // by then others may have read the stream for long
+  server_.data_log.durable.store(written_);
+  is_whole_.store((first.flags & FileHeader::kBesideData) == 0);
+  synced_ms_ = worked_ms_ = monotonic_clock_ms();
+  int error = has_damage ? name_newest(first.number - 1, 0) : 0;
+  if (error == 0) error = make_file(0);
+  if (error == 0 && has_damage) error = folder_->sync();
+  // The keys that the log holds are served while there is no room for more.
+  if (is_full(error) && is_whole()) {
+    disk_is_full();
+  } else if (error != 0) {
+    const std::string path = folder_->path();
+    folder_.reset();  // the next try locks it again
+    return Error{path + ": cannot begin a file of the data log: " + strerror(error)};
+  }
+  Result<Thread> started = start_thread(
+      "log", [this] { run(); }, ThreadKind::kBackground);
+  if (!started.ok()) {
+    if (file_ != nullptr && !is_whole()) folder_->remove(file_->header().number);
+    file_.reset();
+    folder_.reset();
+    return Error{started.error()};
+  }
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+void LogWriter::end() {
+  if (!thread_.joinable()) return;
+  stops_.store(true);
+  wake();
+  thread_.join();
+  file_.reset();
+  folder_.reset();
+}
+
+void LogWriter::sync_soon() {
+  sync_wanted_.store(true);
+  nudge();
+}
+
+void LogWriter::retry_soon() {
+  if (!server_.data_log.failed.load()) return;
+  retry_wanted_.store(true);
+  wake();
+}
+
+// ---- the thread
+
+void LogWriter::run() {
+  int64_t stop_by_ms = INT64_MAX;
+  for (;;) {
+    deliver_all();  // before the look at the stream
+    const bool stops = stops_.load();
+    const bool sync_wanted = sync_wanted_.exchange(false) || stops;
+    if (!is_off_) begin_missing_file();
+    do_asked();
+    if (is_off_) {
+      drop_waiting();
+      leave_mark();
+      if (stops) return;
+      rest(false);
+      continue;
+    }
+    const bool worked = write_waiting();
+    finish_cycle();
+    sync_if_due(sync_wanted);
+    look_at_space();
+    end_behind();
+    if (stops) {
+      if (server_.data_log.durable.load() == stream_.appended()) break;
+      if (stop_by_ms == INT64_MAX) stop_by_ms = monotonic_clock_ms() + kGiveUpMs;
+      if (monotonic_clock_ms() >= stop_by_ms) {
+        log::warning(
+            "log", "the disk does not take the last changes: bytes=%llu are lost",
+            static_cast<unsigned long long>(stream_.appended() - server_.data_log.durable.load()));
+        return;
+      }
+    }
+    mark_silence();
+    rest(worked);
+  }
+  if (file_ != nullptr && write_mark(FrameHeader::kCleanEnd) && file_->sync() == 0)
+    name_newest(file_->header().number, file_->size());
+}
+
+// ---- writing
+
+void LogWriter::begin_missing_file() {
+  if (server_.data_log.failed.load()) {
+    recover();
+  } else if (file_ == nullptr) {
+    next_file(0);  // begin() has found no room
+  }
+}
+
+// True: something was written.
+bool LogWriter::write_waiting() {
+  for (Chunk& chunk : reader_.take()) {
+    pending_.push_back(logged_part(std::move(chunk)));
+    count_bytes(pending_.back(), server_.data_log);
+  }
+  bool worked = false;
+  while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
+    written_ = pending_.front().end;
+    if (has_changes_) last_needed_ = file_->header().number;
+    pending_.pop_front();
+    sealed_ = false;
+    reader_.release(written_);
+    worked = true;
+  }
+  if (worked) {
+    worked_ms_ = monotonic_clock_ms();
+    publish_sizes();
+  }
+  if (disk_full_ && pending_.empty() && file_ != nullptr) disk_has_room();
+  return worked;
+}
+
+// What was appended for a log that is off. Nobody waits for it any more.
+void LogWriter::drop_waiting() {
+  take_back_chunk();
+  written_ = stream_.appended();
+  if (const std::vector<Chunk> dropped = reader_.take(); !dropped.empty())
+    written_ = dropped.back().end;
+  pending_.clear();
+  reader_.release(written_);
+  server_.data_log.durable.store(written_);
+}
+
+bool LogWriter::write_chunk(const Chunk& chunk) {
+  if (!sealed_) {
+    if (chunk.serial > serial_ && chunk.size > 0) {
+      const uint32_t before = std::exchange(serial_, chunk.serial);
+      if (!next_file(0)) return serial_ = before, false;
+    }
+    seal(chunk);
+    sealed_ = true;
+    chunk_begin_ = file_->size();
+  }
+  const uint64_t before = file_->size() - chunk_begin_;  // of an attempt that found the disk full
+  const int error = file_->write({chunk.bytes + before, chunk.size - before});
+  if (error == 0) return true;
+  is_full(error) ? disk_is_full() : disk_failed("write", error);
+  return false;
+}
+
+// Completes the headers of the chunk's frames. They depend on the place that it gets in the file.
+void LogWriter::seal(const Chunk& chunk) {
+  uint64_t offset = file_->size();
+  has_changes_ = false;
+  for (size_t at = 0; at < chunk.size;) {
+    char* const place = chunk.bytes + at;
+    LogStream::Frame frame;
+    memcpy(&frame, place, sizeof frame);
+    const FrameHeader header{.bytes = frame.bytes,
+                             .records_sum = sum_of({place + sizeof frame, frame.bytes}),
+                             .now_ms = frame.now_ms,
+                             .durable = static_cast<uint32_t>(file_->synced() / kUnit),
+                             .flags = frame.flags};
+    complete(place, header, file_->header().salt, offset);
+    has_changes_ |=
+        (frame.flags & FrameHeader::kCollector) == 0 && (frame.note & LogStream::kExpiry) == 0;
+    at += sizeof frame + frame.bytes;
+    offset += sizeof frame + frame.bytes;
+  }
+}
+
+bool LogWriter::next_file(uint8_t flags) {
+  if (file_ != nullptr && !sync()) return false;
+  const int error = make_file(flags);
+  if (error != 0) is_full(error) ? disk_is_full() : disk_failed("begin a file", error);
+  return error == 0;
+}
+
+int LogWriter::make_file(uint8_t flags) {
+  FileHeader header = next_;
+  header.flags |= flags;
+  header.format = std::max(stream_.format(), header.marks != 0 ? kSecondFormat : header.format);
+  header.salt = secure_random();
+  header.hash_seed = hash_seed();
+  header.made_ms = wall_clock_ms();
+  // After a failed sync nobody knows what the file before has.
+  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
+  header.before_bytes =
+      flags & FileHeader::kAfterFailedSync ? 0 : files_.bytes_of({.number = header.number - 1});
+  std::unique_ptr<StreamFile> made;
+  if (const int error = StreamFile::create(folder_->descriptor(), header, &made); error != 0)
+    return error;
+  if (const int error = name_newest(header.number, made->synced()); error != 0) {
+    folder_->remove(header.number);
+    return error;
+  }
+  file_ = std::move(made);
+  files_.add({.number = header.number}, {file_->size(), serial_});
+  files_.log_id = header.log_id;
+  marked_ = 0;
+  next_.number++;
+  if ((header.flags & FileHeader::kBesideData) == 0) remove_off_mark(*folder_);
+  publish_files();
+  return 0;
+}
+
+// Tells the folder which file is the newest, and how much of it is on disk (log_newest.h). Where
+// the disk keeps the name from before, a start misses nothing.
+int LogWriter::name_newest(uint32_t number, uint64_t bytes) {
+  if (next_.flags & FileHeader::kBesideData) return 0;
+  return write_newest(folder_->descriptor(), {number, bytes, skipped_before_});
+}
+
+// An empty frame. Its header tells how much of the file was synced before. REQUIRES: no chunk is
+// written in part.
+bool LogWriter::write_mark(uint32_t flags) {
+  if (file_->write_frame({}, flags) != 0) return false;
+  marked_ = file_->size();
+  return true;
+}
+
+// After a silent second: so a start can tell damage from an end that was never on disk.
+void LogWriter::mark_silence() {
+  if (file_ == nullptr || !pending_.empty() || disk_full_) return;
+  const bool silent = monotonic_clock_ms() - worked_ms_ >= kSyncEveryMs;
+  if (silent && written_ == server_.data_log.durable.load() && file_->synced() > marked_)
+    write_mark(0);
+}
+
+// ---- syncing
+
+void LogWriter::sync_if_due(bool wanted) {
+  if (file_ == nullptr || written_ == server_.data_log.durable.load()) return;
+  const SyncRule rule = rule_.load();
+  const bool second_is_over = monotonic_clock_ms() - synced_ms_ >= kSyncEveryMs;
+  if (wanted || rule == SyncRule::kAlways || (rule == SyncRule::kEverySecond && second_is_over))
+    sync();
+  if (wanted && server_.data_log.durable.load() != stream_.appended() && !pending_.empty())
+    sync_wanted_.store(true);
+}
+
+bool LogWriter::sync() {
+  const int64_t began_ms = monotonic_clock_ms();
+  const int error = file_->sync();
+  synced_ms_ = monotonic_clock_ms();
+  if (synced_ms_ - began_ms >= kSlowSyncMs) server_.data_log.slow_syncs.fetch_add(1);
+  if (error != 0) {
+    disk_failed("sync", error);
+    return false;
+  }
+  publish_durable();
+  return true;
+}
+
+void LogWriter::publish_durable() {
+  if (server_.data_log.failed.load()) return;
+  server_.data_log.durable.store(written_);
+  tell_loops();
+}
+
+// ---- what others see
+
+void LogWriter::publish_sizes() {
+  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
+  server_.data_log.bytes.store(files_.bytes());
+}
+
+void LogWriter::publish_files() {
+  publish_sizes();
+  server_.data_log.files.store(files_.all().size());
+  server_.data_log.kept_files.store(files_.kept_files());
+  const MutexLock guard(mutex_);
+  has_file_ = file_ != nullptr;
+  published_ = files_;
+}
+
+// Commands that write go on, if only to be refused.
+void LogWriter::end_behind() {
+  const bool refuses = server_.write_guards.has(WriteGuard::kLog);
+  if (!server_.holds.has(reader_.hold())) return;
+  if (!reader_.has_caught_up() && !refuses) return;
+  server_.holds.end(reader_.hold());
+  server_.resume_clients();
+}
+
+// ---- resting
+
+void LogWriter::rest(bool worked) {
+  if (disk_full_ || server_.data_log.failed.load()) return sleep(kRetryMs);
+  if (stops_.load()) return;
+  const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
+  if (rule_.load() != SyncRule::kAlways && (worked || !quiet)) return sleep(kNapMs);
+  if (!prepare_sleep()) return;
+  const bool will_sync =
+      rule_.load() == SyncRule::kEverySecond && written_ != server_.data_log.durable.load();
+  const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
+  sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, kSleepMs) : kSleepMs);
+  awake();
+}
+
+void LogWriter::sleep(int64_t ms) {
+  MutexLock lock(sleep_mutex_);
+  // It may end too early, and then the thread looks for work in vain.
+  if (!woken_) sleep_end_.wait_for(lock, std::chrono::milliseconds(ms));
+  woken_ = false;
+}
+
+void LogWriter::wake() {
+  {
+    const MutexLock lock(sleep_mutex_);
+    woken_ = true;
+  }
+  sleep_end_.notify_one();
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,221 @@
+// The thread that writes the data log: it takes what waits in the stream, writes it to the newest
+// file, and syncs that as appendfsync says. It alone makes and deletes the files of the stream, and
+// tells the folder which one is the newest (log_newest.h).
+//
+//   W1  A frame lies in one file. Where the stream says so (S5), a file is synced and the next
+//       one begins. So only the newest file may be partly on disk.
+//   W2  `durable` is published when a sync has ended, never before.
+//   W3  A new file says from which file on the stream is everything. That is known before the files
+//       in front of it are deleted.
+//   W4  On a full disk nothing is lost: frames stay in memory and are written when there is room.
+//   W5  After a failed write or sync nobody knows what the old file holds, and it is not
+//       synced again. A new file begins, which says so. Until a cycle has copied all keys behind
+//       its beginning, commands that write are refused. If that fails too, the next attempt comes
+//       later each time, and first deletes the files that have nothing but copies of the last one.
+//   W6  The record that ends a cycle does not go through the stream: this thread writes it, syncs
+//       it and deletes the old files in one go. So it stands after all that the cycle has copied,
+//       and in no other log.
+//   W7  Only a failure or another log begins a file where the stream does not say so. Both raise
+//       the epoch, after which the places of keys mean nothing until a full cycle has ended.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "persist/aof/files/log_files.h"
+#include "persist/aof/files/log_inventory.h"
+#include "persist/aof/files/log_newest.h"
+#include "persist/aof/files/off_mark.h"
+#include "persist/aof/writer/log_stream.h"
+#include "server_state/server.h"
+
+namespace cobnut::data_log {
+
+enum class SyncRule : uint8_t { kAlways, kEverySecond, kNever };
+
+class LogWriter final : public LoopPort {
+ public:
+  static constexpr uint64_t kWaitingMaxInLateCycle = 8 << 20;  // compaction_pace.h
+
+  // `on_failure`: called on the writer's thread when a new file has begun because of W5.
+  LogWriter(Server& server, LogStream& stream, std::function<void()> on_failure)
+      : server_(server), stream_(stream), on_failure_(std::move(on_failure)) {}
+  ~LogWriter() override;
+
+  // Makes the first file, which `first` describes, and starts the thread. `has_damage`: the start
+  // has left out damage in the files before. The folder keeps a note of that until a cycle has
+  // ended, so that each start until then brings back the same keys.
+  Status begin(std::unique_ptr<LogFolder> folder, const FileHeader& first, bool has_damage = false);
+  // Another log begins, while the thread runs, in `folder` or else in the same. What is appended
+  // after the return belongs to it. Waits for the disk. After an error the log before goes on. A
+  // cycle that ran is worthless in both cases.
+  Status begin_anew(std::unique_ptr<LogFolder> folder, const FileHeader& first);
+  // The log ends with what was appended before, and the disk gets it. Then the folder gets the mark
+  // (off_mark.h) that dump.rdb was `dump` at this moment. Waits for the disk, but not for long.
+  // What the disk does not take is dropped. No file is made until begin_anew() begins another log.
+  void turn_off(const std::string& dump);
+  // Writes and syncs all that waits, and ends the thread.
+  void end();
+  bool runs() const { return thread_.joinable(); }
+  // What it reads the stream with. The stream has it while the log is on.
+  StreamReader& reader() { return reader_; }
+
+  // -- any thread
+  void nudge() { reader_.nudge(); }                       // there is something to do
+  uint64_t waiting() const { return reader_.waiting(); }  // bytes that are not written yet
+  void set_late_cycle(bool late) {
+    reader_.set_waiting_max(late ? kWaitingMaxInLateCycle : StreamReader::kWaitingMax);
+  }
+  void sync_soon();   // whatever the rule says
+  void retry_soon();  // after a failure (W5)
+  void set_rule(SyncRule rule) { rule_.store(rule); }
+  void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
+  std::string refusal(uint64_t flags) const;          // as AppendOnlyLog::refusal()
+  bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
+  // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
+  // until it returns. An error of the disk means that it was not called.
+  Status while_still(const std::function<Status()>& f);
+  void back_up(const std::string& name, AppendOnlyLog::Done done);  // as AppendOnlyLog::back_up()
+
+  // -- for the collector, any thread
+  struct Cycle {
+    uint32_t serial = 0;  // of the file that it begins; 0: no cycle can begin now
+    uint64_t epoch = 0;   // rises when a failure (W5) or another log makes cycles worthless
+  };
+  bool may_begin_cycle() const;
+  Cycle begin_cycle();
+  uint64_t epoch() const;
+  // The files, as of the moment when the newest one began or the last cycle ended.
+  Inventory inventory() const;
+  struct CycleResult {
+    uint32_t from = 0;                  // serial: the stream from there on is needed
+    uint32_t marks = 0;                 // serial: the marks begin there; 0: there are none
+    std::set<FileName> marked;          // the older files that are needed
+    std::map<uint32_t, uint64_t> kept;  // the kept files that it has made, and their bytes
+  };
+  // The cycle has appended all its copies and marks. When the disk has them, the files that are not
+  // needed are deleted. If it is worthless, a later cycle or a start deletes its kept files.
+  void end_cycle(const Cycle& cycle, CycleResult result);
+  enum class Ended : uint8_t { kNotYet, kYes, kWorthless };
+  Ended has_ended(const Cycle& cycle) const;
+
+ private:
+  static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
+  enum class Space : uint8_t { kEnough, kLow, kNone };
+  struct Beginning;
+  struct EndingCycle {
+    CycleResult result;
+    uint64_t position;  // after its last frame
+  };
+
+  // -- log_writer.cc
+  void wake() override;
+  void run();
+  void begin_missing_file();
+  bool write_waiting();
+  void drop_waiting();
+  bool write_chunk(const Chunk& chunk);
+  void seal(const Chunk& chunk);
+  int make_file(uint8_t flags);
+  int name_newest(uint32_t number, uint64_t bytes);
+  bool next_file(uint8_t flags);
+  bool write_mark(uint32_t flags);
+  void mark_silence();
+  void sync_if_due(bool wanted);
+  bool sync();
+  void publish_durable();
+  void end_behind();
+  void publish_sizes();
+  void publish_files();
+  void rest(bool worked);
+  void sleep(int64_t ms);
+
+  // -- log_writer_compactions.cc
+  void void_cycles();
+  void finish_cycle();
+  bool has_files(uint32_t from, const std::set<FileName>& marked) const;
+  bool write_cycle_end(uint32_t from, uint32_t marks);
+  void drop_files(uint32_t from, const std::set<FileName>& marked);
+
+  // -- log_writer_requests.cc
+  void ask(std::function<void()> work);
+  void do_asked();
+  int begin_log(Beginning& beginning);
+  void end_log(const std::string& dump);
+  int leave_mark();
+  Status settle();
+  Status link_all(const std::string& name);
+
+  // -- log_writer_faults.cc
+  void disk_failed(const char* what, int error);
+  void disk_is_full();
+  void disk_has_room();
+  void take_back_chunk();
+  void unseal(const Chunk& chunk) const;
+  void recover();
+  void drop_copies();
+  void forget_needs();
+  void look_at_space();
+  void tell_loops();
+
+  Server& server_;
+  LogStream& stream_;
+  const std::function<void()> on_failure_;
+  Thread thread_;
+
+  // any thread
+  StreamReader reader_{stream_, *this, Hold::kLogBehind};
+  std::atomic<bool> stops_{false};
+  std::atomic<bool> sync_wanted_{false};
+  std::atomic<bool> retry_wanted_{false};
+  std::atomic<bool> is_whole_{true};
+  std::atomic<SyncRule> rule_{SyncRule::kEverySecond};
+  std::atomic<uint64_t> free_least_{0};
+  std::atomic<Space> space_{Space::kEnough};
+  mutable Mutex mutex_;
+  bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
+  Inventory published_ GUARDED_BY(mutex_);
+  uint64_t epoch_ GUARDED_BY(mutex_) = 0;
+  std::string reason_ GUARDED_BY(mutex_);  // of the last failure
+  std::optional<EndingCycle> ending_ GUARDED_BY(mutex_);
+  std::vector<std::function<void()>> asked_ GUARDED_BY(mutex_);  // at most one for each client
+  Mutex sleep_mutex_;
+  std::condition_variable_any sleep_end_;
+  bool woken_ GUARDED_BY(sleep_mutex_) = false;
+
+  // the writer's thread; times are monotonic
+  std::unique_ptr<LogFolder> folder_;
+  std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
+  FileHeader next_;                   // what the next file says, except salt and time
+  Inventory files_;
+  uint32_t serial_ = 0;  // of the newest file
+  std::deque<Chunk> pending_;
+  bool sealed_ = false;          // the first pending chunk has the headers of its frames
+  bool has_changes_ = false;     // that chunk, and not only copies and expiry
+  uint32_t skipped_before_ = 0;  // for the name of the newest file
+  uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a cycle
+  uint64_t chunk_begin_ = 0;     // where it begins in the file
+  uint64_t written_ = 0;         // position
+  uint64_t marked_ = 0;          // bytes of the file whose sync a frame has told
+  bool is_off_ = false;          // since turn_off()
+  OffMark mark_;                 // that the folder has to get
+  bool disk_full_ = false;
+  int64_t synced_ms_ = 0;
+  int64_t worked_ms_ = 0;
+  int64_t space_looked_ms_ = 0;
+  int64_t failed_ms_ = 0;
+  int64_t retry_after_ms_ = kRetryLeastMs;  // failed_ms_
+};
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,156 @@
+// The log's thread on a disk that is full or broken.
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "executor/locks/shard_guard.h"
+#include "persist/aof/writer/log_writer.h"
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr int64_t kLookEveryMs = 100;  // at the free space
+constexpr uint64_t kNoneBelow = 4;     // all writes are refused below this part of min-free-disk
+
+}  // namespace
+
+// ---- a full disk
+
+void LogWriter::disk_is_full() {
+  server_.data_log.write_ok.store(false);
+  if (disk_full_) return;
+  disk_full_ = true;
+  log::warning("log",
+               "the disk is full: the last changes wait in memory, and commands that write are "
+               "refused until there is room folder=%s",
+               folder_->path().c_str());
+}
+
+// Nothing waits any more. The next write tells whether that is so.
+void LogWriter::disk_has_room() {
+  disk_full_ = false;
+  server_.data_log.write_ok.store(!server_.data_log.failed.load());
+  log::info("log", "the disk has room again: the data log is written on");
+}
+
+void LogWriter::look_at_space() {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms - space_looked_ms_ < kLookEveryMs || !server_.data_log.on.load()) return;
+  space_looked_ms_ = now_ms;
+  const uint64_t least = free_least_.load();
+  const uint64_t free = least == 0 ? UINT64_MAX : folder_->free_bytes();
+  const Space space = disk_full_ || free < least / kNoneBelow ? Space::kNone
+                      : free < least                          ? Space::kLow
+                                                              : Space::kEnough;
+  if (space != space_.exchange(space) && !server_.data_log.failed.load()) {
+    const char* const what = space == Space::kEnough ? "commands that write are served again"
+                             : space == Space::kLow  ? "commands that need space are refused"
+                                                     : "all commands that write are refused";
+    log::warning("log", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
+                 folder_->path().c_str(),
+                 static_cast<unsigned long long>(folder_->free_bytes() >> 20),
+                 static_cast<unsigned long long>(least >> 20), what);
+  }
+  server_.write_guards.set(WriteGuard::kLog,
+                           space != Space::kEnough || server_.data_log.failed.load());
+}
+
+std::string LogWriter::refusal(uint64_t flags) const {
+  if (server_.data_log.failed.load()) {
+    const MutexLock guard(mutex_);
+    return "MISCONF Errors writing to the data log: " + reason_ +
+           ". Commands that write are refused until all keys are on disk again.";
+  }
+  const Space space = space_.load();
+  if (space == Space::kNone || (space == Space::kLow && (flags & kDenyOom))) {
+    return "MISCONF The disk of the data log is full. Commands that write are refused until it has "
+           "as much room as min-free-disk says.";
+  }
+  return {};
+}
+
+// ---- a broken disk (W5)
+
+void LogWriter::disk_failed(const char* what, int error) {
+  log::warning("log",
+               "cannot %s: %s; commands that write are refused until all keys are written to a new "
+               "file folder=%s",
+               what, strerror(error), folder_->path().c_str());
+  {
+    const MutexLock guard(mutex_);
+    reason_ = strerror(error);
+  }
+  server_.data_log.failed.store(true);
+  server_.data_log.write_ok.store(false);
+  server_.write_guards.set(WriteGuard::kLog, true);
+  void_cycles();
+  failed_ms_ = monotonic_clock_ms();
+  if (file_ != nullptr) {
+    take_back_chunk();
+    files_.set_bytes(file_->header().number, file_->size());
+    file_.reset();
+  }
+  forget_needs();
+  tell_loops();  // clients whose replies wait get an error
+}
+
+// The next file gets all of a chunk of which this one may have a part.
+void LogWriter::take_back_chunk() {
+  if (!std::exchange(sealed_, false)) return;
+  file_->cut(chunk_begin_);
+  unseal(pending_.front());
+}
+
+// Makes the frames ready for another seal(): they get their notes back.
+void LogWriter::unseal(const Chunk& chunk) const {
+  const uint32_t note = has_changes_ ? 0 : uint32_t{LogStream::kExpiry};
+  for (size_t at = 0; at < chunk.size;) {
+    LogStream::Frame frame;
+    memcpy(&frame, chunk.bytes + at, sizeof frame);
+    memcpy(chunk.bytes + at + FrameHeader::kDurableAt, &note, sizeof note);
+    at += sizeof frame + frame.bytes;
+  }
+}
+
+void LogWriter::recover() {
+  forget_needs();
+  const int64_t now_ms = monotonic_clock_ms();
+  if (file_ != nullptr) return;
+  if (!retry_wanted_.exchange(false) && now_ms - failed_ms_ < retry_after_ms_) return;
+  failed_ms_ = now_ms;
+  retry_after_ms_ = std::min(2 * retry_after_ms_, kRetryMostMs);
+  drop_copies();
+  if (next_file(FileHeader::kAfterFailedSync)) on_failure_();
+}
+
+// Deletes the copies that the last attempt has left at the end of the log: their keys are in the
+// files before them. Numbers may not have gaps, so the newest file goes first, and the folder is
+// synced before each deletion.
+void LogWriter::drop_copies() {
+  if (files_.newest() <= last_needed_ || name_newest(last_needed_, 0) != 0) return;
+  for (uint32_t number = 0; (number = files_.newest()) > last_needed_;) {
+    if (folder_->sync() != 0 || folder_->remove(number) != 0) return;
+    files_.erase({.number = number});
+    next_.number = number;
+  }
+}
+
+// Reads go on: they don't wait for changes that the disk may never have. Clients whose own changes
+// these were have got an error. It never waits for a shard, since CONFIG SET, which holds them all,
+// may wait for this thread.
+void LogWriter::forget_needs() {
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    const HeldShards held(server_, server_.shards.all().subspan(i, 1), nullptr);
+    if (held.entered()) server_.shards[i]->log_needs = {};  // else the next time
+  }
+}
+
+void LogWriter::tell_loops() {
+  server_.positions_moved();
+  Replication* const replication = server_.replication.replication;
+  if (replication != nullptr) replication->disk_moved();
+}
+
+}  // namespace cobnut::data_log

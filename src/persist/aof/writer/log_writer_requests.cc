@@ -1,0 +1,224 @@
+// What other threads ask the log's thread to do between two writes, since it alone makes, changes
+// and deletes files: to begin another log, to leave the files as they are for a while, a backup.
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <future>
+#include <memory>
+#include <utility>
+
+#include "base/log.h"
+#include "persist/aof/files/log_backup.h"
+#include "persist/aof/writer/log_writer.h"
+
+namespace cobnut::data_log {
+namespace {
+
+constexpr std::chrono::seconds kDiskMost{10};  // that somebody waits who holds all shards
+constexpr std::chrono::seconds kMarkMost{1};   // the same, for the end of a log
+constexpr char kTooSlow[] = "the disk of the data log takes too long";
+
+}  // namespace
+
+// Wakes the log's thread at once, though the caller may hold shards.
+void LogWriter::ask(std::function<void()> work) {
+  {
+    const MutexLock guard(mutex_);
+    asked_.push_back(std::move(work));
+  }
+  wake();
+}
+
+void LogWriter::do_asked() {
+  std::vector<std::function<void()>> asked;
+  {
+    const MutexLock guard(mutex_);
+    asked.swap(asked_);
+  }
+  for (const std::function<void()>& work : asked) work();
+}
+
+// ---- another log
+
+struct LogWriter::Beginning {
+  std::unique_ptr<LogFolder> folder;  // nullptr: the same
+  Inventory files;
+  FileHeader first;
+  std::promise<int> error;        // 0 or errno
+  std::atomic<bool> over{false};  // it counts, or nobody waits for it any more
+};
+
+Status LogWriter::begin_anew(std::unique_ptr<LogFolder> folder, const FileHeader& first) {
+  const auto beginning = std::make_shared<Beginning>();
+  beginning->first = first;
+  if (folder != nullptr) {
+    auto number = folder->next_number();
+    auto files = Inventory::of(*folder);
+    if (!number.ok() || !files.ok()) return Error{number.ok() ? files.error() : number.error()};
+    beginning->first.number = *number;
+    beginning->files = std::move(*files);
+    beginning->folder = std::move(folder);
+  }
+  std::future<int> error = beginning->error.get_future();
+  ask([this, beginning] {
+    const int code = begin_log(*beginning);
+    beginning->folder.reset();  // whoever gets the answer may open it
+    beginning->error.set_value(code);
+  });
+  const bool in_time = error.wait_for(kDiskMost) == std::future_status::ready;
+  if (!in_time && !beginning->over.exchange(true)) return Error{kTooSlow};
+  if (const int code = error.get(); code != 0)
+    return Error{std::string("cannot begin a file of the data log: ") + strerror(code)};
+  return Ok{};
+}
+
+// After an error the log before goes on.
+int LogWriter::begin_log(Beginning& beginning) {
+  if (beginning.over.load()) return ETIMEDOUT;
+  if (is_off_) {
+    drop_waiting();
+    leave_mark();
+  } else {
+    write_waiting();  // the rest of the log before
+  }
+  if (file_ != nullptr && !sync()) return EIO;
+  take_back_chunk();
+  std::unique_ptr<StreamFile> file = std::move(file_);
+  if (file != nullptr) files_.set_bytes(file->header().number, file->size());
+  const FileHeader next = std::exchange(next_, beginning.first);
+  Inventory files = files_;
+  const bool moves = beginning.folder != nullptr;
+  if (moves) {
+    folder_.swap(beginning.folder);
+    files_ = std::move(beginning.files);
+  } else {
+    next_.number = next.number;
+  }
+  void_cycles();
+  int error = make_file(0);
+  if (beginning.over.exchange(true) && error == 0) {
+    folder_->remove(file_->header().number);
+    error = ETIMEDOUT;
+  }
+  if (error == 0) {
+    is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
+    is_off_ = false;
+    mark_ = {};
+    last_needed_ = file_->header().number;
+    retry_after_ms_ = kRetryLeastMs;
+    server_.data_log.write_ok.store(!disk_full_);  // the file was made, whatever happened before
+    return 0;
+  }
+
+  if (moves) folder_.swap(beginning.folder);
+  file_ = std::move(file);
+  next_ = next;
+  files_ = std::move(files);
+  void_cycles();
+  publish_files();
+  return error;
+}
+
+// ---- no log
+
+void LogWriter::turn_off(const std::string& dump) {
+  const auto over = std::make_shared<std::promise<void>>();
+  ask([this, dump, over] {
+    end_log(dump);
+    over->set_value();
+  });
+  over->get_future().wait_for(kMarkMost);
+}
+
+void LogWriter::end_log(const std::string& dump) {
+  write_waiting();
+  if (file_ != nullptr) sync();
+  void_cycles();
+  is_off_ = true;
+  drop_waiting();
+  disk_full_ = false;
+  server_.data_log.failed.store(false);
+  server_.write_guards.set(WriteGuard::kLog, false);
+  // A log that never held everything does not count. So a mark that is there speaks of the log
+  // before it, and stays.
+  if (is_whole()) mark_ = {.last = next_.number - 1, .dump = dump};
+  if (const int error = leave_mark(); error != 0) {
+    log::warning("log",
+                 "cannot write into %s: %s; until that succeeds, a start with appendonly yes reads "
+                 "this log, even if dump.rdb is newer",
+                 folder_->path().c_str(), strerror(error));
+  }
+}
+
+// Is tried again each second, and before another log begins.
+int LogWriter::leave_mark() {
+  if (mark_.last == 0) return 0;
+  const int error = write_off_mark(*folder_, mark_);
+  if (error != 0 && error != ENOENT) return error;  // ENOENT: somebody has deleted the folder
+  mark_ = {};
+  return 0;
+}
+
+// ---- files that stand still
+
+// Brings to disk what was appended.
+Status LogWriter::settle() {
+  if (is_off_) return Ok{};
+  write_waiting();
+  const bool written = file_ != nullptr && pending_.empty() && !server_.data_log.failed.load();
+  if (written && sync()) return Ok{};
+  return Error{"the disk does not take the last changes of the data log"};
+}
+
+Status LogWriter::while_still(const std::function<Status()>& f) {
+  struct Stillness {
+    std::promise<Status> begun;
+    std::promise<void> over;
+  };
+  const auto stillness = std::make_shared<Stillness>();
+  std::future<Status> begun = stillness->begun.get_future();
+  ask([this, stillness] {
+    stillness->begun.set_value(settle());
+    stillness->over.get_future().wait();
+  });
+  const bool in_time = begun.wait_for(kDiskMost) == std::future_status::ready;
+  Status status = in_time ? begun.get() : Error{kTooSlow};
+  if (status.ok()) status = f();
+  stillness->over.set_value();
+  return status;
+}
+
+// ---- backups
+
+void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
+  ask([this, name, done = std::move(done)] { done(link_all(name)); });
+}
+
+// Begins a new file first. The backup shares the files that it links, so they may not grow any
+// more.
+Status LogWriter::link_all(const std::string& name) {
+  if (!server_.data_log.on.load()) return Error{"the data log was turned off"};
+  if ((next_.flags & FileHeader::kBesideData) != 0 || !server_.maps.table()->refilled().empty()) {
+    return Error{
+        "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
+  }
+  if (Status settled = settle(); !settled.ok()) return settled;
+  stream_.begin_file();
+  if (!settle().ok()) {
+    return Error{std::string("cannot begin a file of the data log: ") +
+                 strerror(disk_full_ ? ENOSPC : EIO)};
+  }
+  const uint32_t last = file_->header().number - 1;
+  std::vector<FileName> names;
+  for (const auto& [file, facts] : files_.all()) {
+    if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
+  }
+  const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
+                         server_.cluster.enabled();
+  return link_backup(*folder_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
+                     name, is_marked);
+}
+
+}  // namespace cobnut::data_log

@@ -1,0 +1,59 @@
+// Writes cold keys to a dump, in batches of one ReadAhead. A second thread reads the next batch
+// while the owner encodes, compresses and writes this one. Neither needs a shard for that.
+//
+// Memory: the values of two batches. The thread begins with the first batch.
+// Owner: the thread that writes the file. It calls nothing between two slices of a large value.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/result.h"
+#include "base/thread.h"
+#include "executor/tier/read_ahead.h"
+#include "persist/snapshot/cold_key.h"
+#include "rdb/file_writer.h"
+
+namespace cobnut {
+
+class ColdKeyWriter {
+ public:
+  // Is asked about a value that cannot be read. Ok: the key is left out.
+  using OnFault = std::function<Status(const ColdKey&, tier::Fault)>;
+
+  ColdKeyWriter(rdb::FileWriter& file, const rdb::FileForm& form, OnFault on_fault)
+      : file_(file), records_(form), on_fault_(std::move(on_fault)) {}
+  ~ColdKeyWriter();
+  ColdKeyWriter(const ColdKeyWriter&) = delete;
+  ColdKeyWriter& operator=(const ColdKeyWriter&) = delete;
+
+  Status take_some(ColdKeys& keys);  // at most one batch, from the front
+  Status flush();                    // the file then has all keys that were taken
+
+ private:
+  struct Batch {
+    ColdKeys keys;
+    ReadAhead ahead;
+  };
+
+  Status advance();
+  Batch exchange_loading(Batch next);
+  void load_batches();
+  Status write(const ColdKeys& keys);
+
+  rdb::FileWriter& file_;
+  rdb::KeyRecords records_;
+  const OnFault on_fault_;
+  Batch gathered_;
+  Batch loading_;  // the second thread has it while `is_loading_`
+  Thread thread_;
+
+  Mutex mutex_;
+  std::condition_variable_any changed_;
+  bool is_loading_ GUARDED_BY(mutex_) = false;
+  bool stops_ GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,262 @@
+#include "persist/snapshot/dump_file.h"
+
+#include "base/log.h"
+#include "command_api/changes/record_content.h"
+#include "executor/replay.h"
+#include "executor/tier/loading.h"
+#include "keyspace/scopes.h"
+#include "keyspace/table/scan.h"
+#include "keyspace/values/collection.h"
+#include "memory/large.h"
+#include "persist/cold_faults.h"
+#include "persist/file_bytes.h"
+#include "persist/log_reserve.h"
+#include "persist/snapshot/cold_key_writer.h"
+#include "rdb/codec.h"
+#include "rdb/file_reader.h"
+#include "rdb/file_writer.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kRecordsBytes = 1 << 20;  // written at once
+constexpr size_t kKeysOfScan = 256;
+
+// Cold keys are written between two scans, since a damaged one may be evicted.
+Status write_table(const Keyspace& keyspace, int db, rdb::FileWriter& file,
+                   rdb::KeyRecords& records, ColdKeyWriter& cold_writer) {
+  Status done = Ok{};
+  ColdKeys cold;
+  const auto save = [&](Bytes key, const Entry& entry) {
+    if (entry.is_cold()) {
+      cold.emplace_back(keyspace, db, entry);
+    } else {
+      records.add(key, entry, keyspace, keyspace.now_ms());
+    }
+    if (records.size() < kRecordsBytes || !done.ok()) return;
+    done = file.add(db, records);
+    records.clear();
+  };
+  const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
+  uint64_t cursor = scan_cursor_at(keyspace.first_slot());
+  do {
+    cursor = keyspace.reader(db).scan(cursor, kKeysOfScan, save);
+    while (done.ok() && !cold.empty()) done = cold_writer.take_some(cold);
+  } while (done.ok() && cursor != end);
+  return done;
+}
+
+Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& file,
+                      rdb::KeyRecords& records, ColdKeyWriter& cold) {
+  for (Shard* shard : server.shards) {
+    Keyspace& keyspace = shard->keyspace;
+    const NothingDue still(keyspace, with_due || keyspace.is_in_import_mode());
+    if (Status done = write_table(keyspace, db, file, records, cold); !done.ok()) return done;
+  }
+  if (Status done = file.add(db, records); !done.ok()) return done;
+  records.clear();
+  return cold.flush();
+}
+
+// Collections without elements, which bugs of old servers have left in files. Redis and Valkey
+// leave them out too.
+struct Empties {
+  uint64_t count = 0;
+  void note(Bytes key) {
+    constexpr uint64_t kNamed = 10;
+    if (++count <= kNamed) {
+      log::warning("save", "a key whose value has no elements is left out: %s",
+                   log::user_data(key, 128).c_str());
+    } else if (count == kNamed + 1) {
+      log::warning("save", "there are more such keys");
+    }
+  }
+};
+
+// What a load has seen of the keys so far.
+struct Tally {
+  Empties empties;
+  uint64_t expired = 0;
+  bool keeps_all = true;  // nothing can have been left out as due
+};
+
+// False: the value is malformed, there is no memory, or the key is there already.
+bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader& in,
+                      const LoadHow& how, Tally* tally) {
+  const Key key(file_key.name);
+  Keyspace& keyspace = server.shards.of(key.position).keyspace;
+  const bool is_replica = server.replication.is_replica.load();
+  const bool keeps_due = is_replica || (how.origin != nullptr && file_key.has_origin);
+  const bool is_due = file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms();
+  tally->expired += is_due && !is_replica && !keyspace.is_in_import_mode();
+  tally->keeps_all &= keeps_due;
+  if (keeps_due) keyspace.hold_expiry(true);
+  const NothingDue still(keyspace, keeps_due || keyspace.is_in_import_mode());
+  const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
+  server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
+  rdb::Loaded loaded(keyspace);
+  if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
+    if (loaded.empty) tally->empties.note(file_key.name);
+    return loaded.empty;
+  }
+  if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
+  const Found old = keyspace.peek(file_key.db, key);
+  if (old && !how.replaces) return false;
+  if (is_module_type(loaded.value.type)) server.module_keys.note_key();
+  if (loaded.is_extended_stream) server.extended_streams.note_one();
+  const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
+  if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) != Written::kOk)
+    return false;
+  loaded.stored();
+  keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
+  if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
+  if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
+  // DEBUG RELOAD may have a recorder, which needs all values when the command ends.
+  if (server.tier == nullptr || keyspace.has_recorder()) return true;
+  demote_if_forced(keyspace, file_key.db, key);
+  server.shards.of(key.position).publish_memory();
+  demote_published(server, server.shards.all());
+  return true;
+}
+
+}  // namespace
+
+// Redis writes how keys are used for these policies only.
+rdb::FileForm dump_form(const Options& options) {
+  const std::string& policy = options.maxmemory_policy;
+  return {.compressed = options.rdbcompression,
+          .summed = options.rdbchecksum,
+          .uses = policy.ends_with("lru") || policy.ends_with("lfu")};
+}
+
+std::string dump_path(const Options& options) {
+  return options.dbfilename.empty() ? std::string() : options.dir + "/" + options.dbfilename;
+}
+
+std::vector<std::string> libraries_now(const Server& server) {
+  return server.saving.libraries ? server.saving.libraries() : std::vector<std::string>();
+}
+
+void drop_everything(Server& server) {
+  for (const std::unique_ptr<SideData>& kind : server.side_data) kind->clear(nullptr);
+  for (Shard* shard : server.shards) shard->keyspace.flush_all();
+  server.search->follow();
+}
+
+rdb::Origin origin_now(const Server& server) {
+  const Replication* const replication = server.replication.replication;
+  const auto bookmark = replication == nullptr ? std::nullopt : replication->bookmark_of_keys();
+  return bookmark ? rdb::Origin{bookmark->id, bookmark->offset, bookmark->db} : rdb::Origin();
+}
+
+void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
+  if (!origin.is_whole()) return;
+  for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
+}
+
+namespace {
+
+Status write_dump_at(Server& server, const std::string& path, const rdb::Origin& origin) {
+  const rdb::FileForm form = dump_form(server.options.current());
+  auto file = rdb::FileWriter::create(path, form);
+  if (!file.ok()) return Error{file.error()};
+  // At a shutdown the log is complete, and needs no more room.
+  if (server.lifecycle.phase() != Phase::kLastSave)
+    (*file)->keep_free(log_reserve(server.options.current()));
+  const bool with_due = origin.is_whole();
+  write_origin(**file, origin);
+  SideDataCopy(server.side_data, server.shards.size()).save(**file);
+  rdb::KeyRecords records(form);
+  bool lacks_keys = false;
+  ColdKeyWriter cold(**file, form, [&](const ColdKey& key, tier::Fault fault) {
+    lacks_keys = true;
+    return evict_unreadable(server, key.db, key.stub.entry(), fault);
+  });
+  for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
+    Status written = write_database(server, db, with_due, **file, records, cold);
+    if (!written.ok()) return written;
+  }
+  // The origin precedes the evictions, and after the last save no replica may hear of them.
+  if (lacks_keys && origin.is_whole()) return file->reset(), write_dump_at(server, path, {});
+  const Status finished = (*file)->finish();
+  return finished.ok() ? (*file)->replace() : finished;
+}
+
+Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const LoadHow& how,
+                                  rdb::Follows follows) {
+  Status has_database = Ok{};
+  Tally tally;
+  for (Shard* shard : server.shards) shard->publish_memory();  // a flush may have come before
+  const auto key = [&](const rdb::FileKey& file_key, rdb::Reader& in) {
+    delay_load(server, how.goes_on);
+    if (how.goes_on && !how.goes_on()) return false;
+    has_database = check_database(file_key.db, server.shards[0]->keyspace.databases());
+    return has_database.ok() && store_loaded_key(server, file_key, in, how, &tally);
+  };
+  const auto progress = [&](const rdb::FileFacts& so_far) {
+    server.saving.loading_used_memory.store(so_far.used_memory);
+    if (how.progress) how.progress(so_far.bytes);
+  };
+  auto facts = rdb::read_file(file, key, progress, follows);
+  if (!has_database.ok()) return Error{has_database.error()};
+  if (!facts.ok()) return facts;
+  for (const std::string& module : facts->skipped_modules) {
+    log::warning("save",
+                 "the auxiliary data of the module type %s are left out, because this "
+                 "server lacks the module",
+                 module.c_str());
+  }
+  server.compression.end_loading();
+  server.saving.keys_expired.store(tally.expired);
+  server.saving.keys_loaded.store(facts->keys - tally.expired);
+  if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
+  for (const std::unique_ptr<SideData>& kind : server.side_data) {
+    if (Status loaded = kind->load(*facts, how.replaces); !loaded.ok())
+      return Error{loaded.error()};
+  }
+  return facts;
+}
+
+}  // namespace
+
+Status write_dump(Server& server, const std::string& path) {
+  return write_dump_at(server, path, origin_now(server));
+}
+
+Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHow& how) {
+  auto file = FileBytes::open(path);
+  if (!file.ok()) return Error{path + ": " + file.error()};
+  auto keys = load_dump(server, **file, how);
+  if (!keys.ok()) return Error{path + ": " + keys.error()};
+  return keys;
+}
+
+Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const LoadHow& how) {
+  server.saving.loading_bytes.store(file.all().size());
+  auto facts = load_bytes(server, file, how, rdb::Follows::kNothing);
+  if (!facts.ok()) return Error{facts.error()};
+  return facts->keys;
+}
+
+// Each value is made in a keyspace of its own, and dropped.
+Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on) {
+  const int databases = server.shards[0]->keyspace.databases();
+  Keyspace scratch(0, kSlots, 1, server.pages, large_allocator(AllocatorKind::kPooled), 0);
+  Status has_database = Ok{};
+  const auto key = [&](const rdb::FileKey& file_key, rdb::Reader& in) {
+    if (!goes_on()) return false;
+    has_database = check_database(file_key.db, databases);
+    rdb::Loaded loaded(scratch);
+    return has_database.ok() &&
+           (rdb::load(in, file_key.type, server.options.current(), loaded) || loaded.empty);
+  };
+  auto facts = rdb::read_file(file, key);
+  if (!has_database.ok()) return has_database;
+  return facts.ok() ? check_database(facts->origin.db, databases) : Error{facts.error()};
+}
+
+Result<rdb::FileFacts> load_dump_part(Server& server, rdb::FileInput& file) {
+  return load_bytes(server, file, {}, rdb::Follows::kOtherData);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,357 @@
+#include "persist/snapshot/dump_saver.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/machine_memory.h"
+#include "base/numbers.h"
+#include "config/option_table.h"
+#include "executor/locks/shard_guard.h"
+#include "executor/stores/outbox_records.h"
+#include "persist/log_reserve.h"
+#include "persist/plain_bytes.h"
+#include "persist/snapshot/dump_file.h"
+#include "persist/snapshot/staged_dump.h"
+
+namespace cobnut {
+namespace {
+
+// The pauses after a failure.
+constexpr int64_t kSavePauseMsMin = 5000, kSnapshotPauseMsMin = 1000, kDumpPauseMsMax = 60'000;
+
+constexpr int64_t kSnapshotFirstMs = 1000;  // that BGSAVE waits for one that was refused
+
+int64_t now_s() { return wall_clock_ms() / 1000; }
+
+}  // namespace
+
+DumpSaver::DumpSaver(Server& server) : server_(server), walk_(server) {
+  server.saving.saver = this;
+  server.saving.last_save_s.store(now_s());
+}
+
+DumpSaver::~DumpSaver() { end(); }
+
+void DumpSaver::end() {
+  ends_.store(true);
+  cancelled_.store(true);
+  if (thread_.joinable()) thread_.join();
+}
+
+uint64_t DumpSaver::changes() const { return server_.sums.sizes().changes; }
+
+// ---- SAVE, the start and the end
+
+void DumpSaver::saved(uint64_t changes_before) {
+  Saving& saving = server_.saving;
+  saving.changes_saved.store(changes_before);
+  saving.last_save_s.store(now_s());
+  set_last_ok(true);
+  saving.saves.fetch_add(1);
+}
+
+// A BGSAVE that runs has older data than the file that is about to become dump.rdb.
+void DumpSaver::discard_bgsave() {
+  const MutexLock lock(replacing_);
+  cancelled_.store(true);
+}
+
+Status DumpSaver::adopt(StagedDump& dump) {
+  discard_bgsave();
+  Status replaced = dump.replace();
+  if (replaced.ok()) server_.saving.changes_saved.store(changes());
+  return replaced;
+}
+
+Status DumpSaver::save() {
+  const Lifecycle::LongStep step(server_.lifecycle);
+  discard_bgsave();
+  const std::string path = dump_path(server_.options.current());
+  const uint64_t before = changes();
+  const int64_t began_ms = monotonic_clock_ms();
+  Status written = write_dump(server_, path);
+  if (!written.ok()) {
+    log::warning("save", "saving failed: %s", written.error().c_str());
+    return written;
+  }
+  saved(before);
+  log::info("save", "%s is written ms=%lld", path.c_str(),
+            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  return written;
+}
+
+Status DumpSaver::reload(const Reload& how) {
+  const Lifecycle::LongStep step(server_.lifecycle);
+  if (how.flush) drop_everything(server_);
+  auto loaded = load_dump(server_, dump_path(server_.options.current()), {.replaces = how.merge});
+  if (!loaded.ok()) {
+    log::warning("save", "DEBUG RELOAD: %s", loaded.error().c_str());
+    return Error{"Error trying to load the RDB dump, check server logs."};
+  }
+  server_.saving.changes_saved.store(changes());
+  return Ok{};
+}
+
+Status DumpSaver::load_at_start(std::optional<Bookmark>* bookmark) {
+  const ReadsOptions reads(server_.options);
+  const std::string path = dump_path(server_.options.current());
+  if (access(path.c_str(), F_OK) != 0) {
+    if (errno == ENOENT) return Ok{};
+    return Error{"cannot look for " + path + ": " + strerror(errno)};
+  }
+  Saving& saving = server_.saving;
+  const int64_t began_ms = monotonic_clock_ms();
+  saving.loading_began_s.store(now_s());
+  enter_shards(server_, server_.shards.all());
+  const auto progress = [&](size_t bytes) {
+    saving.loaded_bytes.store(bytes);
+    if (server_.compression.needs_squeezing()) return;  // a loop would evict
+    leave_shards(server_, server_.shards.all());        // loops free what they replace
+    enter_shards(server_, server_.shards.all());
+  };
+  rdb::Origin origin;
+  auto loaded = load_dump(server_, path, {.progress = progress, .origin = &origin});
+  set_aside_at_start(server_, true);
+  leave_shards(server_, server_.shards.all());
+  if (!loaded.ok()) {
+    return Error{loaded.error() +
+                 "; to start without it, move the file away, or name another dbfilename"};
+  }
+  if (origin.is_whole()) *bookmark = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
+  log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
+            static_cast<unsigned long long>(*loaded),
+            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  return Ok{};
+}
+
+void DumpSaver::end_loading() { server_.saving.changes_saved.store(changes()); }
+
+// ---- BGSAVE
+
+// The thread is made while all shards are held, which I2 forbids: who asked for the save is to hear
+// whether there is one. It comes to the shards when the caller has left them.
+Saver::Begun DumpSaver::begin(bool schedule) {
+  Saving& saving = server_.saving;
+  if (saving.running.load()) {
+    if (schedule) again_.store(true);
+    return schedule ? Begun::kScheduled : Begun::kBusy;
+  }
+  if (saving.snapshot_runs.load()) {
+    again_.store(true);
+    return Begun::kScheduled;
+  }
+  path_ = dump_path(server_.options.current());
+  form_ = dump_form(server_.options.current());
+  origin_ = origin_now(server_);
+  reserve_ = log_reserve(server_.options.current());
+  changes_before_ = changes();
+  saving.began_s.store(now_s());
+  cancelled_.store(false);
+  Result<Thread> started = start_thread(
+      "bgsave", [this] { run(); }, ThreadKind::kSave);
+  if (!started.ok()) {
+    failed(started.error());
+    return Begun::kFailed;
+  }
+  thread_ = std::move(*started);
+  walk_.begin(form_);
+  saving.running.store(true);
+  return Begun::kBegun;
+}
+
+bool DumpSaver::cancel() {
+  const bool waits = again_.exchange(false);
+  if (!server_.saving.running.load()) return waits;
+  const MutexLock lock(replacing_);
+  cancelled_.store(true);
+  return true;
+}
+
+void DumpSaver::begin_soon() {
+  if (beginning_.exchange(true)) return;
+  run_with_all_shards(server_, [this] {
+    begin(false);
+    beginning_.store(false);
+  });
+}
+
+Status DumpSaver::write_moment(bool* has_met_reserve) {
+  auto file = rdb::FileWriter::create(path_, form_, "bgsave-");
+  if (!file.ok()) return Error{file.error()};
+  (*file)->keep_free(reserve_);
+  const auto goes_on = [this]() -> Status {
+    return cancelled_.load() ? Error{"cancelled"} : Status(Ok{});
+  };
+  write_origin(**file, origin_);
+  walk_.write_side_data(**file);
+  Status written = walk_.write_keys(**file, goes_on);
+  if (written.ok()) written = (*file)->finish();
+  *has_met_reserve = (*file)->has_met_reserve();
+  if (!written.ok()) return written;
+  const MutexLock lock(replacing_);
+  if (cancelled_.load()) return Error{"cancelled"};
+  return (*file)->replace();
+}
+
+// Writes may be refused until the next attempt. So the pause grows only with what an attempt costs.
+void DumpSaver::failed(const std::string& why, int64_t took_ms, bool has_met_reserve) {
+  log::warning("save", "BGSAVE failed: %s", why.c_str());
+  has_met_reserve_.store(has_met_reserve);
+  save_retry_ms_.store(monotonic_clock_ms() +
+                       std::clamp(10 * took_ms, kSavePauseMsMin, kDumpPauseMsMax));
+  set_last_ok(false);
+}
+
+void DumpSaver::run() {
+  Saving& saving = server_.saving;
+  const int64_t began_ms = monotonic_clock_ms();
+  bool has_met_reserve = false;
+  const Status written = write_moment(&has_met_reserve);
+  const int64_t took_ms = monotonic_clock_ms() - began_ms;
+  walk_.end();
+  saving.last_took_s.store(took_ms / 1000);
+  if (written.ok()) {
+    saved(changes_before_);
+    log::info("save", "BGSAVE: %s is written ms=%lld", path_.c_str(),
+              static_cast<long long>(took_ms));
+  } else if (cancelled_.load()) {
+    log::info("save", "BGSAVE was cancelled");
+  } else {
+    failed(written.error(), took_ms, has_met_reserve);
+  }
+  finished_.store(true);
+}
+
+// ---- snapshots for replicas
+
+bool DumpSaver::has_turn_for_snapshot() {
+  if (monotonic_clock_ms() < snapshot_retry_ms_.load()) return false;
+  if (server_.saving.running.load()) snapshot_refused_ms_.store(monotonic_clock_ms());
+  return !writes() && !ends_.load();
+}
+
+std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order) {
+  if (!has_turn_for_snapshot()) return nullptr;
+  const Options& options = server_.options.current();
+  rdb::FileForm form = dump_form(options);
+  form.deadlines = order.deadlines;
+  form.header = order.header;
+  reserve_ = log_reserve(options);
+  auto snapshot = std::make_shared<Snapshot>(order.on_change);
+  Result<Thread> started = start_thread(
+      "snapshot",
+      [this, order, form, folder = options.dir, weak = std::weak_ptr(snapshot)] {
+        const Status written = write_snapshot(weak, order, folder, form);
+        walk_.end();
+        if (const auto there = weak.lock()) {
+          note_snapshot(written.ok());
+          there->end(written);
+        }
+        finished_.store(true);
+      },
+      ThreadKind::kSave);
+  if (!started.ok()) {
+    log::warning("replication", "no thread for a full sync: %s", started.error().c_str());
+    return nullptr;
+  }
+  thread_ = std::move(*started);
+  walk_.begin(form);
+  server_.saving.began_s.store(now_s());
+  server_.saving.snapshot_runs.store(true);
+  snapshot_refused_ms_.store(0);
+  return snapshot;
+}
+
+// Replicas ask again at once, whatever has failed. So each failure in a row doubles the pause.
+void DumpSaver::note_snapshot(bool is_whole) {
+  snapshot_pause_ms_ =
+      is_whole ? 0 : std::clamp(2 * snapshot_pause_ms_, kSnapshotPauseMsMin, kDumpPauseMsMax);
+  if (is_whole || ends_.load()) return;
+  snapshot_retry_ms_.store(monotonic_clock_ms() + snapshot_pause_ms_);
+  log::warning("replication", "a snapshot has failed, so the next full sync waits seconds=%lld",
+               static_cast<long long>(snapshot_pause_ms_ / 1000));
+}
+
+// In memory it needs about as much room as the keys would without compression and the tier.
+bool DumpSaver::has_room_in_memory() const {
+  return 2 * (server_.budget.used() + bytes_spared(server_)) < available_memory();
+}
+
+// It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try
+// again.
+Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
+                                 const Snapshot::Order& order, const std::string& folder,
+                                 const rdb::FileForm& form) {
+  auto file = rdb::FileWriter::create_unnamed(folder, form);
+  if (file.ok()) (*file)->keep_free(reserve_);
+  if (!file.ok() && has_room_in_memory()) file = rdb::FileWriter::create_unnamed("", form);
+  if (!file.ok()) return Error{file.error()};
+  rdb::FileWriter& writer = **file;
+  const auto grow = [&]() -> Status {
+    if (ends_.load()) return Error{"the server stops"};
+    const auto there = snapshot.lock();
+    if (there == nullptr) return Error{"no replica needs it any more"};
+    return there->grow(writer.file(), writer.written());
+  };
+  if (order.with_functions) walk_.write_side_data(writer);
+  Status written = order.with_keys ? walk_.write_keys(writer, grow) : Ok{};
+  if (!written.ok()) return written;
+  walk_.end();  // last_facts may wait, and nobody would write what is put aside meanwhile
+  if (order.last_facts) {
+    for (const auto& [name, text] : order.last_facts()) writer.add_fact(name, text);
+  }
+  written = writer.finish();
+  return written.ok() ? grow() : std::move(written);
+}
+
+// ---- ten times a second
+
+bool DumpSaver::save_point_reached() const {
+  const std::vector<std::string> words = split_words(server_.options.current().save);
+  const int64_t elapsed_s = now_s() - server_.saving.last_save_s.load();
+  for (size_t i = 0; i + 1 < words.size(); i += 2) {
+    const int64_t seconds = parse_int(words[i]).value_or(INT64_MAX);
+    const auto least = static_cast<uint64_t>(parse_int(words[i + 1]).value_or(INT64_MAX));
+    if (elapsed_s < seconds) continue;
+    if (changes() - server_.saving.changes_saved.load() >= std::max<uint64_t>(least, 1))
+      return true;
+  }
+  return false;
+}
+
+void DumpSaver::tick() {
+  if (finished_.exchange(false)) {
+    thread_.join();
+    server_.saving.running.store(false);
+    server_.saving.snapshot_runs.store(false);
+  }
+  const ReadsOptions reads(server_.options);
+  if (writes()) return walk_.set_delay(server_.options.current().rdb_key_save_delay);
+  if (monotonic_clock_ms() - snapshot_refused_ms_.load() < kSnapshotFirstMs) return;
+  if (again_.exchange(false)) return begin_soon();
+  const bool waits = !server_.saving.last_ok.load() && monotonic_clock_ms() < save_retry_ms_.load();
+  if (!waits && save_point_reached()) begin_soon();
+}
+
+// ---- before a command writes
+
+// A save that has stopped at the reserve did so to let writes go on, and the log keeps them.
+bool DumpSaver::refuses_writes() const {
+  const Options& options = server_.options.current();
+  if (has_met_reserve_.load() && options.appendonly) return false;
+  return !server_.saving.last_ok.load() && options.stop_writes_on_bgsave_error &&
+         !options.save.empty();
+}
+
+void DumpSaver::set_last_ok(bool is_ok) {
+  server_.saving.last_ok.store(is_ok);
+  server_.write_guards.set(WriteGuard::kSaver, !is_ok);
+}
+
+}  // namespace cobnut

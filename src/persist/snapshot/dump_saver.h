@@ -1,0 +1,104 @@
+// Keeps all keys in dump.rdb: SAVE, BGSAVE, save points, at the end of the process, and back from
+// it at the start. Writes them for replicas too.
+//
+// BGSAVE has a thread of its own (snapshot_writer.h), and so has a snapshot for replicas. Only one
+// of them can run at a time, so each waits for the other.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "command_api/changes/record_content.h"
+#include "persist/snapshot/snapshot_writer.h"
+#include "persist/snapshot/sync_snapshot.h"
+#include "rdb/file_writer.h"
+#include "rdb/origin.h"
+#include "server_state/saver.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+
+class StagedDump;
+
+class DumpSaver final : public Saver {
+ public:
+  explicit DumpSaver(Server& server);
+  ~DumpSaver() override;
+  DumpSaver(const DumpSaver&) = delete;
+  DumpSaver& operator=(const DumpSaver&) = delete;
+
+  // The main thread, while the loops answer -LOADING. No file is fine. `bookmark` gets the place
+  // from which replication can go on, if the file names one. Expiry may be held afterwards.
+  Status load_at_start(std::optional<Bookmark>* bookmark);
+  // Ends BGSAVE, whose file is dropped. The loops still run, since its thread enters shards.
+  void end();
+  void end_loading();  // clients are served from now on
+  // The main thread, ten times a second: joins the thread of BGSAVE, and looks whether a save point
+  // is reached.
+  void tick();
+
+  // Whether a snapshot for replicas can begin now. If BGSAVE runs, the next one waits until the
+  // snapshot had its chance. After a failed snapshot there is a pause. Any thread.
+  bool has_turn_for_snapshot();
+  // All keys as they are now, for replicas. nullptr: it is not their turn, or there is no thread.
+  // REQUIRES: all shards are held.
+  std::shared_ptr<Snapshot> begin_snapshot(const Snapshot::Order& order);
+  // The dump has all keys as they are now, and becomes dump.rdb. REQUIRES: all shards are held.
+  Status adopt(StagedDump& dump);
+  // BGSAVE or a snapshot runs. Any thread.
+  bool writes() const {
+    return server_.saving.running.load() || server_.saving.snapshot_runs.load();
+  }
+
+  Status save() override;
+  Begun begin(bool schedule) override;
+  bool cancel() override;
+  Status reload(const Reload& how) override;
+  bool refuses_writes() const override;
+
+ private:
+  uint64_t changes() const;  // since the start
+  bool save_point_reached() const;
+  void set_last_ok(bool is_ok);
+  void failed(const std::string& why, int64_t took_ms = 0, bool has_met_reserve = false);
+  void saved(uint64_t changes_before);
+  void discard_bgsave();
+  void begin_soon();
+  void run();
+  Status write_moment(bool* has_met_reserve);
+  void note_snapshot(bool is_whole);
+  bool has_room_in_memory() const;
+  Status write_snapshot(const std::weak_ptr<Snapshot>& snapshot, const Snapshot::Order& order,
+                        const std::string& folder, const rdb::FileForm& form);
+
+  Server& server_;
+  MomentWalk walk_;
+
+  // Made by begin() and begin_snapshot(), joined by the main thread before Saving::running or
+  // Saving::snapshot_runs ends.
+  Thread thread_;
+  std::atomic<bool> cancelled_{false};  // BGSAVE is to end
+  std::atomic<bool> ends_{false};       // the process is about to end
+  std::atomic<bool> again_{false};      // and a new moment is to be noted after it
+  std::atomic<bool> finished_{false};   // the thread is to be joined
+  std::atomic<bool> beginning_{false};  // begin() is about to be called
+  uint64_t changes_before_ = 0;         // at the moment, as the next four
+  std::string path_;
+  rdb::FileForm form_;
+  rdb::Origin origin_;
+  DiskReserve reserve_;
+  std::atomic<bool> has_met_reserve_{false};  // that is why the last BGSAVE has failed
+  int64_t snapshot_pause_ms_ = 0;             // after the last one; 0: it has not failed
+  // Monotonic times.
+  std::atomic<int64_t> save_retry_ms_{0}, snapshot_retry_ms_{0};
+  std::atomic<int64_t> snapshot_refused_ms_{0};  // because of a BGSAVE
+  // Held while BGSAVE gives its file the name that counts. So a thread that has cancelled the save
+  // knows that dump.rdb stays as it is.
+  Mutex replacing_;
+};
+
+}  // namespace cobnut

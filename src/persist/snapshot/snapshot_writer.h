@@ -1,0 +1,60 @@
+// Writes all keys as they were at one moment, while clients go on. A thread walks over the shards
+// in slices (shard_snapshot.h), and writes to the file while it holds none.
+//
+// Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
+// for the disk, writers wait too (Hold::kSaverBehind). The slices of a large value follow each
+// other in the file, so all else waits for the last of them. The thread never waits for a writer.
+//
+// The keyspace can hold one moment at a time.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <vector>
+
+#include "base/result.h"
+#include "persist/snapshot/shard_snapshot.h"
+#include "rdb/file_writer.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+
+class MomentWalk {
+ public:
+  explicit MomentWalk(Server& server) : server_(server), moments_(server.shards.size()) {}
+
+  // Notes the moment. REQUIRES: all shards are held, and the walk before it has ended.
+  void begin(const rdb::FileForm& form);
+
+  // rdb-key-save-delay, which also applies to a walk that runs. Any thread.
+  void set_delay(int64_t delay) { delay_.store(delay); }
+
+  // -- one thread, which holds no shard
+  void write_side_data(rdb::FileWriter& file);  // before all keys
+  // Writes all keys. After each step it asks `goes_on`, whose error ends it.
+  Status write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on);
+  void end();  // REQUIRES: at least once after begin(), also after an error
+
+ private:
+  struct Target;
+
+  Status write_shard(size_t index, Target& to);
+  Status write_put_aside(Target& to);
+  Status write_records(size_t index, int db, rdb::KeyRecords& records, Target& to);
+  Status write_cold(ColdKeys& keys, Target& to);
+  Status write_kept_stubs(Target& to);
+  Status leave_out(const ColdKey& key, tier::Fault fault);
+  Status delay(uint64_t keys_before, Target& to);
+  void hold_writers();
+  void resume_writers();
+  void end_shard(size_t index);
+
+  Server& server_;
+  std::vector<MomentOfShard> moments_;  // by shard
+  rdb::FileForm form_;
+  SideDataCopy side_data_;
+  std::atomic<int64_t> delay_{0};
+  size_t next_put_aside_ = 0;  // the shard whose turn it is in write_put_aside()
+};
+
+}  // namespace cobnut

@@ -1,0 +1,43 @@
+#include "persist/snapshot/sync_snapshot.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+namespace cobnut {
+
+Snapshot::~Snapshot() {
+  if (file_ >= 0) close(file_);
+}
+
+Result<size_t> Snapshot::read(uint64_t at, char* to, size_t size) const {
+  ASSERT_OP(at, <, bytes());
+  size = std::min<uint64_t>(size, bytes() - at);
+  ssize_t got;
+  do {
+    got = pread(file_, to, size, static_cast<off_t>(at));
+  } while (got < 0 && errno == EINTR);
+  if (got > 0) return static_cast<size_t>(got);
+  return Error{std::string("cannot read the file for replicas: ") +
+               (got == 0 ? "it became shorter" : strerror(errno))};
+}
+
+Status Snapshot::grow(int file, uint64_t bytes) {
+  if (bytes == bytes_.load()) return Ok{};
+  if (file_ < 0) file_ = fcntl(file, F_DUPFD_CLOEXEC, 0);
+  if (file_ < 0) return Error{std::string("cannot read its own file: ") + strerror(errno)};
+  bytes_.store(bytes);
+  if (on_change_) on_change_();
+  return Ok{};
+}
+
+void Snapshot::end(const Status& written) {
+  if (!written.ok()) problem_ = written.error();
+  state_.store(written.ok() ? State::kWhole : State::kFailed);
+  if (on_change_) on_change_();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,48 @@
+#include "replication/failover_state.h"
+
+#include <doctest/doctest.h>
+
+namespace cobnut::replication {
+namespace {
+
+ReplicaStats replica(const char* address, int64_t offset) {
+  return {.address = address, .port = 7001, .state = ReplicaState::kOnline, .offset = offset};
+}
+
+TEST_CASE("the first replica that has everything takes over") {
+  Handover handover;
+  handover.begin({}, 0);
+  const std::vector<ReplicaStats> behind = {replica("a", 5), replica("b", 7)};
+  CHECK(!handover.choose(behind, 9, 1));
+  CHECK(!handover.is_late(1'000'000));
+  CHECK(handover.choose(behind, 7, 1)->address == "b");
+  CHECK(handover.state() == Handover::State::kHandsOver);
+  CHECK(!handover.choose(behind, 7, 2));
+}
+
+TEST_CASE("one that is named, and only by force before it has everything") {
+  const std::vector<ReplicaStats> both = {replica("a", 7), replica("b", 5)};
+  Handover handover;
+  FailoverOrder order{.host = "b", .port = 7001, .timeout_ms = 100};
+  handover.begin(order, 0);
+  CHECK(!handover.choose(both, 7, 100));
+  CHECK(handover.is_late(100));
+  order.force = true;
+  handover.begin(order, 0);
+  CHECK(!handover.choose(both, 7, 99));
+  CHECK(handover.choose(both, 7, 100)->address == "b");
+}
+
+TEST_CASE("what can't begin") {
+  std::vector<ReplicaStats> replicas;
+  CHECK(Handover::refusal({}, replicas) == err::kFailoverNoReplicas);
+  replicas = {replica("a", 1)};
+  CHECK(Handover::refusal({}, replicas).empty());
+  CHECK(Handover::refusal({.force = true}, replicas) == err::kFailoverForce);
+  CHECK(Handover::refusal({.host = "b", .port = 7001}, replicas) == err::kFailoverNoSuchReplica);
+  replicas[0].state = ReplicaState::kWaits;
+  CHECK(Handover::refusal({.host = "a", .port = 7001}, replicas) == err::kFailoverNotOnline);
+}
+
+}  // namespace
+}  // namespace cobnut::replication

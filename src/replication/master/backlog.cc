@@ -1,0 +1,194 @@
+#include "replication/master/backlog.h"
+
+#include <cstring>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "config/options.h"
+#include "persist/log_reserve.h"
+
+namespace cobnut::replication {
+
+Backlog::Limits Backlog::Limits::of(const Options& options) {
+  const OutputLimit& limit = options.output_limit_replica;
+  return {.size = options.repl_backlog_size,
+          .memory_max = limit.hard == 0 ? kMemoryMax : static_cast<uint64_t>(limit.hard),
+          .memory_soft_max = limit.soft == 0 ? UINT64_MAX : static_cast<uint64_t>(limit.soft),
+          .soft_ms = std::min(limit.soft_seconds, INT64_MAX / 1000) * 1000,
+          .file_max = options.repl_backlog_disk_limit,
+          .reserve = log_reserve(options)};
+}
+
+Backlog::~Backlog() { ASSERT(readers_.empty()); }
+
+void Backlog::append(Bytes bytes) {
+  while (!bytes.empty()) {
+    if (room() == 0) begin_block();
+    const uint64_t at = (end_ - start_) % kBlockBytes;
+    const size_t piece = std::min<uint64_t>(bytes.size(), kBlockBytes - at);
+    memcpy(blocks_.back().bytes.get() + at, bytes.data(), piece);
+    end_ += piece;
+    bytes.remove_prefix(piece);
+  }
+}
+
+void Backlog::begin_block() {
+  drop_unneeded();
+  const auto lacks_room = [this](uint64_t limit) {
+    return memory() > 0 && memory() + kBlockBytes > limit;
+  };
+  const uint64_t usual = std::min({kMemoryBytes, limits_.memory_max, limits_.memory_soft_max});
+  while (lacks_room(usual) && move_to_file()) {
+  }
+  while (lacks_room(limits_.memory_max) && give_up_slowest()) {
+  }
+  blocks_.push_back({std::make_unique_for_overwrite<char[]>(kBlockBytes)});
+}
+
+// False: the file does not take the oldest block of memory.
+bool Backlog::move_to_file() {
+  if (!has_file_ || limits_.file_max == 0) return false;
+  if (file_.bytes() + kBlockBytes > std::max(limits_.file_max, limits_.size)) return false;
+  Block& block = blocks_[on_file_];
+  Result<uint32_t> place = file_.store(block.bytes.get(), limits_.reserve);
+  if (!place.ok()) {
+    if (!std::exchange(file_failed_, true))
+      log::warning("replication", "%s: what slow replicas need stays in memory",
+                   place.error().c_str());
+    return false;
+  }
+  file_failed_ = false;
+  block = {nullptr, *place};
+  on_file_++;
+  return true;
+}
+
+// False: no reader needs more than the backlog keeps anyway.
+bool Backlog::give_up_slowest() {
+  Reader* const last = slowest();
+  if (last == nullptr || last->behind() <= limits_.size) return false;
+  log::warning("replication",
+               "a replica that is %llu MB behind is given up, because of "
+               "client-output-buffer-limit and repl-backlog-disk-limit memory_mb=%llu file_mb=%llu",
+               static_cast<unsigned long long>(last->behind() >> 20),
+               static_cast<unsigned long long>(memory() >> 20),
+               static_cast<unsigned long long>(file_.bytes() >> 20));
+  last->is_lost_ = true;
+  drop_unneeded();
+  return true;
+}
+
+void Backlog::set_limits(const Limits& limits) {
+  limits_ = limits;
+  drop_unneeded();
+}
+
+// The block that is being filled cannot go to the file, so it alone is never too much.
+void Backlog::tick(int64_t now_ms) {
+  const auto is_above = [this] {
+    return memory() > std::max(limits_.memory_soft_max, kBlockBytes);
+  };
+  while (is_above() && move_to_file()) {
+  }
+  if (!is_above()) return above_soft_ms_.reset();
+  if (!above_soft_ms_) above_soft_ms_ = now_ms;
+  if (now_ms - *above_soft_ms_ > limits_.soft_ms) give_up_slowest();
+}
+
+void Backlog::restart(uint64_t offset) {
+  for (Reader* reader : readers_) reader->is_lost_ = true;
+  for (; on_file_ > 0; blocks_.pop_front(), on_file_--) file_.drop(blocks_.front().place);
+  blocks_.clear();
+  start_ = end_ = offset;
+}
+
+uint64_t Backlog::begin() const {
+  const uint64_t begin = end_ - std::min(end_, limits_.size);
+  const Reader* const last = slowest();
+  return std::max(start_, last == nullptr ? begin : std::min(begin, last->at_));
+}
+
+void Backlog::drop_unneeded() {
+  const uint64_t needed = begin();
+  for (; !blocks_.empty() && start_ + kBlockBytes <= needed; start_ += kBlockBytes) {
+    if (on_file_ > 0) {
+      file_.drop(blocks_.front().place);
+      on_file_--;
+    }
+    blocks_.pop_front();
+  }
+}
+
+// nullptr: there is none.
+Backlog::Reader* Backlog::slowest() const {
+  Reader* last = nullptr;
+  for (Reader* reader : readers_) {
+    if (!reader->is_lost_ && (last == nullptr || reader->at_ < last->at_)) last = reader;
+  }
+  return last;
+}
+
+void Backlog::spare_disk(uint64_t least) {
+  if (on_file_ == 0 || file_.free_disk() >= least) return;
+  Reader* const last = slowest();
+  if (last == nullptr || block_of(last->at_) >= on_file_) return;
+  log::warning("replication",
+               "the disk is nearly full: a replica that needs %llu MB there is given up",
+               static_cast<unsigned long long>(file_.bytes() >> 20));
+  last->is_lost_ = true;
+  drop_unneeded();
+}
+
+// -- readers
+
+Backlog::Reader::Reader(Backlog& backlog, uint64_t at) : backlog_(backlog), at_(at) {
+  ASSERT(backlog.start_ <= at && at <= backlog.end_);
+  backlog.readers_.push_back(this);
+}
+
+Backlog::Reader::~Reader() { std::erase(backlog_.readers_, this); }
+
+// A block that is in the file. nullptr: it can't be read.
+const char* Backlog::Reader::load(uint64_t block) {
+  const uint64_t offset = backlog_.start_ + block * kBlockBytes;
+  if (loaded_ != nullptr && loaded_at_ == offset) return loaded_.get();
+  if (loaded_ == nullptr) loaded_ = std::make_unique_for_overwrite<char[]>(kBlockBytes);
+  loaded_at_ = offset;
+  const Status loaded = backlog_.file_.load(backlog_.blocks_[block].place, loaded_.get());
+  if (loaded.ok()) return loaded_.get();
+  log::warning("replication", "%s", loaded.error().c_str());
+  loaded_.reset();
+  return nullptr;
+}
+
+size_t Backlog::Reader::next(std::span<iovec> pieces) {
+  ASSERT(!is_lost_);
+  size_t count = 0;
+  const uint64_t end = at_ + left();
+  for (uint64_t at = at_; at < end && count < pieces.size();) {
+    const uint64_t block = backlog_.block_of(at), used = (at - backlog_.start_) % kBlockBytes;
+    const char* bytes = backlog_.blocks_[block].bytes.get();
+    if (bytes == nullptr) {
+      if (count > 0) break;  // there is room for one at a time
+      bytes = load(block);
+      is_lost_ = bytes == nullptr;
+      if (is_lost_) return 0;
+    }
+    const size_t size = std::min(kBlockBytes - used, end - at);
+    pieces[count++] = {const_cast<char*>(bytes) + used, size};
+    at += size;
+  }
+  return count;
+}
+
+void Backlog::Reader::advance(uint64_t bytes) {
+  ASSERT_OP(bytes, <=, left());
+  const uint64_t block = backlog_.block_of(at_);
+  at_ += bytes;
+  if (backlog_.block_of(at_) == block) return;
+  if (backlog_.block_of(at_) >= backlog_.on_file_) loaded_.reset();
+  backlog_.drop_unneeded();
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,426 @@
+#include "replication/master/change_sender.h"
+
+#include <algorithm>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "command_api/table.h"
+#include "config/option_table.h"
+#include "executor/locks/shard_guard.h"
+#include "persist/aof/files/log_format.h"
+#include "rdb/origin.h"
+
+namespace cobnut::replication {
+namespace {
+
+constexpr size_t kMarksMax = 4096;
+// What a borrower takes on. Each replica costs it a system call of about 10 us.
+constexpr size_t kLightReplicasMax = 3;
+// Commands are at most so many times as long as their records. They must fit into the last block of
+// the backlog.
+constexpr uint64_t kGrowthMax = 8;
+
+uint64_t epoch_of(const Server& server) { return server.replication.epoch.load(); }
+
+}  // namespace
+
+// What a snapshot says at its end: to which history and offset it belongs. The thread that writes
+// it waits until that is known.
+struct ChangeSender::LastFacts {
+  using Facts = std::vector<std::pair<std::string, std::string>>;
+  void set(Facts known) {
+    const std::unique_lock lock(mutex);
+    if (!facts) facts = std::move(known);
+    changed.notify_all();
+  }
+  Facts wait() {
+    std::unique_lock lock(mutex);
+    changed.wait(lock, [this] { return facts.has_value(); });
+    return *facts;
+  }
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::optional<Facts> facts;
+};
+
+ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
+    : parts_(parts),
+      on_news_(std::move(on_news)),
+      reader_(parts.feed.stream(), parts.short_way, Hold::kReplicasBehind),
+      backlog_(Backlog::Limits(), 0, "."),
+      converter_(backlog_, Renames::of(command_table()), &parts_.server.side_data),
+      replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
+
+void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+                         const std::vector<std::string>& request) {
+  {
+    const ReadsOptions reads(parts_.server.options, PublishedOptions::Other::kReplication);
+    replicas_.set_field_ttl_patterns(
+        split_words(parts_.server.options.current().repl_field_ttl_replicas));
+    replicas_.set_xnack_patterns(split_words(parts_.server.options.current().repl_xnack_replicas));
+  }
+  replicas_.adopt(socket, peer, request);
+}
+
+// ---- the stream of a master
+
+void ChangeSender::turn_on() {
+  if (is_on_.load()) return;
+  began_at_.store(parts_.feed.appended());
+  parts_.feed.add_reader(reader_);
+  is_on_.store(true);
+}
+
+void ChangeSender::keep_on() {
+  turn_on();
+  stays_on_.store(true);
+}
+
+// The stream may still be on from before, and has what this server has done as a replica.
+void ChangeSender::begin_leading() {
+  stays_on_.store(false);
+  turn_on();
+  began_at_.store(parts_.feed.appended());
+}
+
+void ChangeSender::read_changes() {
+  if (!converts_) return;
+  const uint64_t before = backlog_.end(), memory_before = backlog_.memory();
+  const uint64_t position_before = position_;
+  const std::vector<data_log::Chunk> chunks = reader_.take();
+  close_killed();  // they get no change that was made after CLIENT KILL
+  convert_all(chunks);
+  if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
+  const bool owes_send = std::exchange(owes_send_, false);
+  if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
+  if (!chunks.empty()) {
+    const int64_t now_us = monotonic_clock_us();
+    traffic_.note_send(position_ - position_before, now_us, now_us);  // no loop has lost time
+    acks_.note_send();
+  }
+  if (backlog_.memory() != memory_before) on_news_();
+}
+
+bool ChangeSender::may_lend() const {
+  return converts_ && counts_ && !syncing_ && !asks_ &&
+         replicas_.links().size() <= kLightReplicasMax && replicas_.are_level();
+}
+
+bool ChangeSender::is_traffic_light() const {
+  const uint64_t bytes = reader_.waiting();
+  return traffic_.is_light(bytes, monotonic_clock_us()) && backlog_.room() >= kGrowthMax * bytes;
+}
+
+bool ChangeSender::try_read_changes() {
+  const uint64_t position_before = position_;
+  const int64_t began_us = monotonic_clock_us();
+  convert_all(reader_.take());
+  show_durable();
+  const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
+  owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
+  traffic_.note_send(position_ - position_before, began_us, monotonic_clock_us());
+  return acks_.note_send() && !owes_send_;
+}
+
+void ChangeSender::convert_all(const std::vector<data_log::Chunk>& chunks) {
+  if (is_on_.load()) position_ = std::max(position_, began_at_.load());
+  for (const data_log::Chunk& chunk : chunks) convert(chunk);
+  if (is_begun_at(position_)) begin_sync();
+  if (chunks.empty()) return;
+  reader_.release(chunks.back().end);
+  parts_.feed.end_pause(reader_);
+  note_mark();
+}
+
+// If there are too many marks, every other one goes. So the old ones are still there for a replica
+// that is behind, only farther apart.
+void ChangeSender::note_mark() {
+  if (marks_.size() == kMarksMax) {
+    size_t kept = 0;
+    for (size_t i = 1; i < marks_.size(); i += 2) marks_[kept++] = marks_[i];
+    marks_.resize(kept);
+  }
+  marks_.push_back({position_, backlog_.end()});
+}
+
+// With appendfsync always, replicas get only what is on disk here. So none of them has a change
+// that this server loses in a crash. Returns whether they may read more than before.
+bool ChangeSender::show_durable() {
+  const AppendOnlyLogState& data_log = parts_.server.data_log;
+  uint64_t until = UINT64_MAX;
+  if (converts_ && data_log.must_wait(position_)) {
+    const auto after =
+        std::ranges::upper_bound(marks_, data_log.durable.load(), {}, &Mark::position);
+    until = after == marks_.begin() ? 0 : std::prev(after)->offset;
+  }
+  backlog_.show_until(until);
+  return until > std::exchange(shown_, until);
+}
+
+void ChangeSender::convert(data_log::Chunk chunk) {
+  data_log::StreamFrame frame;
+  while (take_frame(&chunk, &frame)) {
+    if (frame.end <= began_at_.load()) continue;
+    if (is_begun_at(position_)) begin_sync();
+    const bool has_changes = !(frame.flags & data_log::FrameHeader::kCollector);
+    if (counts_ && has_changes) converter_.convert(frame.records);
+    position_ = frame.end;
+  }
+}
+
+void ChangeSender::send(std::span<const Bytes> words) {
+  if (!converts_ || !counts_) return;
+  read_changes();
+  converter_.add(words);
+  replicas_.send();
+}
+
+// Replicas have everything up to the last mark that they have acknowledged.
+int64_t ChangeSender::position_of(uint64_t offset) const {
+  const auto after =
+      std::ranges::upper_bound(marks_, offset, {}, [](const Mark& mark) { return mark.offset; });
+  return after == marks_.begin() ? -1 : static_cast<int64_t>(std::prev(after)->position);
+}
+
+// ---- snapshots
+
+void ChangeSender::order_snapshot(const Snapshot::Order& order) {
+  if (stops_ || !parts_.saver.has_turn_for_snapshot()) return replicas_.begin_sync(nullptr);
+  syncing_ = true;
+  last_facts_ = std::make_shared<LastFacts>();
+  Snapshot::Order whole = order;
+  if (order.with_keys && order.with_functions)  // nobody can go on from a part of the data
+    whole.last_facts = [facts = last_facts_] { return facts->wait(); };
+  whole.on_change = [this] {
+    if (is_nudged_.exchange(true)) return;
+    parts_.port.post_call([this] {
+      is_nudged_.store(false);
+      replicas_.send();
+    });
+  };
+  run_with_all_shards(parts_.server, [this, whole, epoch = epoch_of(parts_.server)] {
+    begin_snapshot(whole, epoch);
+  });
+}
+
+void ChangeSender::stop_syncs() {
+  stops_ = true;
+  if (last_facts_ != nullptr) last_facts_->set({});
+  drop_begun();
+}
+
+// On a loop that holds all shards. What is appended to the stream later comes after the snapshot.
+void ChangeSender::begin_snapshot(const Snapshot::Order& order, uint64_t epoch) {
+  const bool is_replica = parts_.server.replication.is_replica.load();
+  const bool holds = epoch == epoch_of(parts_.server) && !parts_.server.lifecycle.is_replacing();
+  if (holds && !is_replica) turn_on();
+  begun_ = {holds ? parts_.saver.begin_snapshot(order) : nullptr,
+            is_replica ? static_cast<uint64_t>(parts_.applier.offset()) : parts_.feed.appended(),
+            epoch, is_replica ? parts_.applier.database() : 0};
+  is_begun_.store(true);
+  parts_.port.post_call([this] {
+    if (!converts_ && is_begun_at(backlog_.end())) begin_sync();
+  });
+}
+
+// The role may have changed meanwhile: then no position is right, and the replicas ask again.
+bool ChangeSender::is_begun_at(uint64_t position) const {
+  if (!is_begun_.load()) return false;
+  return begun_.snapshot == nullptr || begun_.epoch != epoch_of(parts_.server) ||
+         begun_.position == position;
+}
+
+void ChangeSender::begin_sync() {
+  is_begun_.store(false);
+  syncing_ = false;
+  Begun begun = std::exchange(begun_, {});
+  const bool fits = begun.epoch == epoch_of(parts_.server);
+  if (!fits) begun.snapshot = nullptr;
+  if (begun.snapshot != nullptr) counts_ = true;
+  note_mark();
+  converter_.forget_database();
+  last_facts_->set(rdb::Origin{replicas_.history().id, offset(), begun.db}.facts());
+  replicas_.begin_sync(std::move(begun.snapshot));
+}
+
+// ---- roles
+
+void ChangeSender::lead(bool counted) {
+  converts_ = true;
+  counts_ = counted;
+  if (!counted && is_on_.load()) end_stream();
+  converter_.forget_database();
+  marks_.clear();
+  read_changes();
+  note_mark();
+}
+
+void ChangeSender::follow() {
+  read_changes();
+  converts_ = false;
+  show_durable();  // a replica holds nothing back
+  drop_begun();
+  if (is_on_.load()) end_stream();
+}
+
+void ChangeSender::drop_begun() {
+  if (!is_begun_.load()) return;
+  begun_.snapshot = nullptr;
+  begin_sync();
+}
+
+void ChangeSender::restart(int64_t offset) {
+  replicas_.close_all("this server has got other keys");
+  drop_begun();  // a snapshot of the old ones
+  backlog_.restart(static_cast<uint64_t>(offset));
+  counts_ = true;
+}
+
+void ChangeSender::pass_on(Bytes bytes, int64_t end) {
+  const auto begins_at = static_cast<uint64_t>(end) - bytes.size();
+  if (begins_at != backlog_.end()) return;  // of a history that has ended
+  if (is_begun_.load() && begun_.position > begins_at &&
+      begun_.position < static_cast<uint64_t>(end)) {
+    const size_t before = begun_.position - begins_at;
+    backlog_.append(bytes.substr(0, before));
+    bytes.remove_prefix(before);
+    begin_sync();
+  }
+  backlog_.append(bytes);
+  if (is_begun_at(backlog_.end())) begin_sync();
+  replicas_.send();
+}
+
+// ---- CLIENT LIST and CLIENT KILL
+
+void ChangeSender::on_replicas_changed() {
+  parts_.server.module_keys.set_older_replica(std::ranges::any_of(
+      replicas_.links(), [](const auto& link) { return link->peer().is_older_cobnut(); }));
+  list_replicas();
+  on_news_();
+}
+
+void ChangeSender::list_replicas() {
+  std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed;
+  for (const auto& link : replicas_.links()) {
+    std::unique_ptr<ListedPeer>& entry = listed[link.get()];
+    entry = std::move(listed_[link.get()]);
+    if (entry != nullptr) continue;
+    entry = std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kReplica,
+                                         link->name());
+    entry->belongs_to(parts_.server.users, link->peer().user);
+  }
+  listed_ = std::move(listed);
+}
+
+void ChangeSender::close_killed() {
+  for (const auto& link : replicas_.links()) {
+    if (!link->is_closing() && listed_.at(link.get())->is_killed()) link->close("CLIENT KILL");
+  }
+}
+
+// ---- ten times a second
+
+void ChangeSender::tick(const Options& options, int64_t now_ms) {
+  set_limits(options);
+  backlog_.tick(now_ms);
+  if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
+  // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
+  const bool rests = parts_.server.holds.has(Hold::kFailover) ||
+                     parts_.server.lifecycle.phase() == Phase::kLastSave;
+  if (converts_ && !rests && !replicas_.is_empty() &&
+      now_ms - pinged_ms_ >= options.repl_ping_replica_period * 1000) {
+    pinged_ms_ = now_ms;
+    if (!parts_.server.holds.has(Hold::kClusterFailover)) converter_.add_of_link({"PING"});
+    replicas_.send();
+  }
+  close_killed();
+  // Below this the data log soon has too little room.
+  replicas_.tick(options.repl_timeout * 1000, 2 * options.min_free_disk);
+  end_if_unused(options, now_ms);
+}
+
+void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
+  if (!replicas_.is_empty() || syncing_ || used_ms_ == 0) used_ms_ = now_ms;
+  const bool is_over =
+      options.repl_backlog_ttl > 0 && now_ms - used_ms_ >= options.repl_backlog_ttl * 1000;
+  if (!converts_ || !counts_ || !is_over || stays_on_.load()) return;
+  log::info("replication",
+            "Replication backlog freed after %lld seconds without connected replicas.",
+            static_cast<long long>(options.repl_backlog_ttl));
+  counts_ = false;
+  backlog_.restart(backlog_.end());
+  end_stream();
+}
+
+// A replica that comes meanwhile asks for all shards after this job, and turns the stream on again.
+void ChangeSender::end_stream() {
+  run_with_all_shards(parts_.server, [this, epoch = epoch_of(parts_.server)] {
+    if (epoch != epoch_of(parts_.server)) return;  // the server may be a master once more
+    if (!parts_.server.replication.is_replica.load() && stays_on_.load()) return;
+    if (is_on_.exchange(false)) parts_.feed.remove_reader(reader_);
+  });
+}
+
+void ChangeSender::tell(ReplicationStats& facts) const {
+  facts.replicas.clear();
+  for (const auto& link : replicas_.links()) {
+    using State = ReplicaLink::State;
+    const std::optional<uint64_t> acknowledged = link->acknowledged();
+    facts.replicas.push_back(
+        {.address = link->address(),
+         .port = link->peer().port,
+         .state = link->awaits_keys()                 ? ReplicaState::kWaits
+                  : link->state() == State::kReceives ? ReplicaState::kReceives
+                                                      : ReplicaState::kOnline,
+         .offset = acknowledged ? static_cast<int64_t>(*acknowledged) : -1,
+         .silent_ms = link->silent_ms(),
+         .position = acknowledged ? position_of(*acknowledged) : -1,
+         .position_on_disk = link->on_disk() == 0 ? -1 : position_of(link->on_disk()),
+         .client = listed_.at(link.get())->info(),
+         .is_cobnut = link->peer().kind == ReplicaPeer::Kind::kCobnut,
+         .node_id = link->peer().node_id});
+  }
+  facts.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
+  facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
+  facts.backlog_memory = backlog_.memory();
+  facts.backlog_disk_bytes = backlog_.file().bytes();
+  facts.has_backlog = counts_;
+}
+
+void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
+  copies.clear();
+  for (const auto& link : replicas_.links()) {
+    const CopyReport& report = link->report();
+    const std::optional<uint64_t> acknowledged = link->acknowledged();
+    if (report.node.empty() || !acknowledged || link->is_closing()) continue;
+    const uint64_t has = report.kept < 0 ? *acknowledged : static_cast<uint64_t>(report.kept);
+    copies.push_back({.report = &report,
+                      .applied = position_of(*acknowledged),
+                      .kept = report.kept < 0 ? -1 : position_of(has),
+                      .behind_bytes = backlog_.end() - std::min(has, backlog_.end()),
+                      .heard_ms = link->heard_ms()});
+  }
+}
+
+Bookmark ChangeSender::bookmark() const {
+  return {replicas_.history().id, offset(), static_cast<uint16_t>(converter_.database())};
+}
+
+void ChangeSender::publish_counts() {
+  const Replicas::Counts now = replicas_.counts(), before = std::exchange(published_, now);
+  const auto add = [](std::atomic<uint64_t>& count, uint64_t more) {
+    if (more != 0) count.fetch_add(more);
+  };
+  ReplicationCounts& counts = parts_.server.replication.counts;
+  add(counts.syncs_full, now.full - before.full);
+  add(counts.syncs_partial, now.partial - before.partial);
+  add(counts.syncs_refused, now.partial_refused - before.partial_refused);
+  add(counts.replicas_over_limit, now.too_slow - before.too_slow);
+  add(counts.output_bytes, now.sent_bytes - before.sent_bytes);
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,158 @@
+#include "replication/master/replicas.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut::replication {
+
+Replicas::~Replicas() { ASSERT(links_.empty()); }
+
+Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
+  return {peer.kind, !peer.filters, peer.wants_functions};
+}
+
+// -- a new one
+
+// Redis 7.4 says no more about itself than Redis 7.0 does, so only the operator can tell them
+// apart. The same holds for Redis 8.8 and Redis 8.0.
+void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
+  const ReplicaPeer& peer = link.peer();
+  if (peer.kind == ReplicaPeer::Kind::kCobnut) {
+    if (!peer.knows_stream_mark) link.translate_for({.name = link.name(), .is_cobnut = true});
+    return;
+  }
+  const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
+  if (peer.is_unknown() && std::ranges::any_of(field_ttl_patterns_, names_link))
+    link.assume_kind(ReplicaPeer::Kind::kRedis);
+  if (!peer.says_version && std::ranges::any_of(xnack_patterns_, names_link))
+    link.assume_kind(ReplicaPeer::Kind::kRedis88);
+  link.translate_for({.name = link.name(),
+                      .knows_field_ttls = peer.knows_field_deadlines(),
+                      .knows_extended_streams = peer.kind == ReplicaPeer::Kind::kRedis88,
+                      .counts_offsets = !by_sync,
+                      .renames = renames_});
+}
+
+void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
+                     const std::vector<std::string>& request) {
+  const bool by_sync = !equal_ignore_case(request[0], "psync");
+  ReplicaLink::Owner& owner = *this;
+  links_.push_back(std::make_unique<ReplicaLink>(owner, peer, by_sync));
+  ReplicaLink& link = *links_.back();
+  if (!link.open(loop_, socket)) return links_.pop_back();
+  log::info("replication", "Replica %s asks for synchronization", link.name().c_str());
+  choose_dialect(link, by_sync);
+  host_.on_replicas_changed();
+  // It names the first byte that it lacks, and counts from 1.
+  const std::optional<uint64_t> first = request.size() >= 3 ? parse_uint(request[2]) : std::nullopt;
+  if (!by_sync && first.value_or(0) > 0 && go_on(link, request[1], *first - 1)) return;
+  waiting_.push_back(&link);
+  drop_useless_sync();
+  give_snapshots();
+}
+
+// Whether the rest of the backlog is enough.
+bool Replicas::go_on(ReplicaLink& link, const std::string& id, uint64_t offset) {
+  const char* const name = link.name().c_str();
+  const auto shown = static_cast<unsigned long long>(offset);
+  if (!history_.begins_with(id, offset)) {
+    log::info("replication",
+              "Partial resynchronization not accepted: Replication ID mismatch (Replica %s asked "
+              "for '%s' at %llu, my replication IDs are '%s' and '%s')",
+              name, printable(id, 64).c_str(), shown, history_.id.c_str(),
+              history_.second_id.c_str());
+  } else if (!backlog_.has(offset)) {
+    log::info("replication",
+              "Unable to partial resync with replica %s for lack of backlog (Replica request was: "
+              "%llu)",
+              name, shown);
+  } else {
+    log::info("replication",
+              "Partial resynchronization request from %s accepted. Sending %llu bytes of backlog "
+              "starting from offset %llu.",
+              name, static_cast<unsigned long long>(backlog_.end() - offset), shown);
+    counts_.partial++;
+    link.go_on(history_.id, backlog_, offset);
+    return true;
+  }
+  counts_.partial_refused++;
+  return false;
+}
+
+// -- snapshots
+
+void Replicas::give_snapshots() {
+  if (sync_) {
+    std::erase_if(waiting_, [&](ReplicaLink* link) {
+      if (form_of(link->peer()) != sync_->form || sync_->reader.is_lost()) return false;
+      counts_.full++;
+      link->begin(history_.id, backlog_, sync_->reader.at(), sync_->snapshot);
+      return true;
+    });
+    if (sync_->snapshot->state() != Snapshot::State::kGrows) sync_.reset();
+  }
+  if (sync_ || ordered_ || waiting_.empty()) return;
+  const ReplicaPeer& first = waiting_.front()->peer();
+  ordered_ = form_of(first);
+  host_.order_snapshot({.deadlines = first.deadlines(),
+                        .header = first.header(),
+                        .with_keys = ordered_->with_keys,
+                        .with_functions = ordered_->with_functions});
+}
+
+// One that has failed, or that nobody reads any more: then it need not be written to its end.
+void Replicas::drop_useless_sync() {
+  if (!sync_) return;
+  const bool failed = sync_->snapshot->state() == Snapshot::State::kFailed;
+  if (failed || sync_->snapshot.use_count() == 1) sync_.reset();
+}
+
+void Replicas::begin_sync(std::shared_ptr<Snapshot> snapshot) {
+  ASSERT(ordered_ && !sync_);
+  const Form form = *std::exchange(ordered_, std::nullopt);
+  if (snapshot == nullptr) return;  // tick() asks again
+  sync_.emplace(form, std::move(snapshot), backlog_);
+  give_snapshots();
+}
+
+// -- all of them
+
+void Replicas::send() {
+  for (const auto& link : links_) link->send();
+}
+
+bool Replicas::are_level() const {
+  return std::ranges::all_of(links_, [](const auto& link) { return link->is_level(); });
+}
+
+bool Replicas::try_send() {
+  return std::ranges::all_of(links_, [](const auto& link) { return link->try_send(); });
+}
+
+void Replicas::tick(int64_t timeout_ms, uint64_t free_disk_least) {
+  constexpr int64_t kSecondMs = 1000;
+  drop_useless_sync();
+  give_snapshots();
+  if (loop_.now_ms() - second_ms_ < kSecondMs) return;
+  second_ms_ = loop_.now_ms();
+  backlog_.spare_disk(free_disk_least);
+  for (const auto& link : links_) link->tick(timeout_ms);
+}
+
+void Replicas::close_all(const char* why) {
+  sync_.reset();
+  for (const auto& link : links_) link->close(why);
+}
+
+void Replicas::on_closed(ReplicaLink& link) {
+  if (link.was_too_slow()) counts_.too_slow++;
+  std::erase(waiting_, &link);
+  std::erase_if(links_, [&](const auto& each) { return each.get() == &link; });
+  host_.on_replicas_changed();
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,77 @@
+// Rewrites the stream of commands for one replica that is not Cobnut, or is one before 0.4.0.
+//
+// The backlog holds one stream for all replicas, in the form that Cobnut reads (converter.h). These
+// things differ for other servers:
+//
+//   field TTLs        HPEXPIREAT and HPERSIST come out of their ECHO, if the replica knows them
+//   extended streams  their commands come out if the replica knows them, and else their fallbacks
+//   rename-command    a command gets its new name
+//
+// A rewritten command ends at the same offset as the original. So offsets mean the same on all
+// servers, and a partial resync works between any two of them. A command that gets shorter has
+// empty lines before it, which every replica skips. A command that gets longer takes the place of
+// empty lines that the converter has left there. Without that room it keeps its original name.
+//
+// Only the head of each command is read. Owner: the replication thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "replication/master/backlog.h"
+#include "replication/master/renames.h"
+
+namespace cobnut::replication {
+
+class Translator {
+ public:
+  struct Target {
+    std::string name;  // for the log
+    bool knows_field_ttls = false;
+    bool knows_extended_streams = false;
+    bool is_cobnut = false;      // it reads hidden field TTLs
+    bool counts_offsets = true;  // false: it has sent SYNC, and gets no empty lines
+    Renames renames;
+  };
+  explicit Translator(Target target) : target_(std::move(target)) {}
+
+  // Logs once that the replica gets only the fallback of extended streams, if that is so.
+  void warn_of_fallback();
+
+  // Appends the translation of the next bytes of the stream, which may end anywhere. The first
+  // bytes begin with a command. If they do not, the rest of the stream is only copied.
+  void translate(Bytes bytes, std::string& out);
+  // Translates from the backlog until `out` has something, or nothing is left. REQUIRES:
+  // !reader.is_lost()
+  void translate(Backlog::Reader& reader, std::string& out);
+
+ private:
+  // "*3\r\n$3\r\nSET\r\n"
+  struct Head {
+    uint64_t words;
+    Bytes name;
+  };
+  class Scanner;
+
+  // Each takes something from `bytes`. False: it needs more of them.
+  bool take_word(Bytes& bytes, std::string& out);
+  bool take_command(Bytes& bytes, std::string& out);
+  bool give_up(const Scanner& scanner, std::string& out);
+
+  void write_head(const Head& head, size_t room, std::string& out);
+  bool unwraps(Bytes mark, Bytes command);
+  void warn_of_lost_ttls();
+
+  const Target target_;
+  std::string held_;         // an incomplete head or length
+  size_t empty_lines_ = 0;   // bytes, before the next command
+  uint64_t to_copy_ = 0;     // bytes
+  size_t to_drop_ = 0;       // bytes, after those
+  uint64_t words_left_ = 0;  // of the command, after those
+  bool has_warned_ = false, has_warned_of_fallback_ = false;
+};
+
+}  // namespace cobnut::replication

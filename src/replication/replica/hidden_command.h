@@ -1,0 +1,25 @@
+// Unwraps a command that only Cobnut knows from its ECHO (replication/master/converter.h). Pure.
+#pragma once
+
+#include <span>
+
+#include "base/arena.h"
+#include "replication/master/converter.h"
+#include "resp/parser.h"
+
+namespace cobnut::replication {
+
+// Calls f(std::span<const Bytes>) with the command, if this ECHO hides one that a replica runs.
+template <typename F>
+void with_hidden_command(std::span<const Bytes> echo, F f) {
+  if (echo.size() != 2 ||
+      !(echo[1].starts_with(Converter::kHiddenMark) || echo[1].starts_with(Converter::kStreamMark)))
+    return;
+  RequestParser parser;
+  Arena arena;
+  const RequestParser::Outcome read = parser.next(echo[1].substr(Converter::kHiddenMark.size()),
+                                                  {.bulk_bytes_max = UINT32_MAX}, arena);
+  if (read == RequestParser::Outcome::kRequest && !parser.words().empty()) f(parser.words());
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,81 @@
+#include "replication/replica/incoming_snapshot.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/files.h"
+#include "base/log.h"
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut::replication {
+namespace {
+
+constexpr Bytes kMarkPrefix = "$EOF:";
+
+}  // namespace
+
+IncomingSnapshot::~IncomingSnapshot() {
+  if (file_ >= 0) close(file_);
+}
+
+Status IncomingSnapshot::begin(Bytes line, const std::string& folder, uint64_t memory_max) {
+  if (line.starts_with(kMarkPrefix)) {
+    mark_ = line.substr(kMarkPrefix.size());
+    if (mark_.size() != kMarkBytes)
+      return Error{"the mark at the end of its keys has a wrong size"};
+  } else {
+    const auto size = line.starts_with('$') ? parse_int(line.substr(1)) : std::nullopt;
+    if (!size || *size < 0)
+      return Error{"it was to send its keys, and sent " + printable(line, 128)};
+    size_ = *size;
+    whole_ = size_ == 0;
+  }
+  file_ = open_unnamed_file(folder);
+  if (file_ >= 0) return Ok{};
+  log::warning("replication",
+               "cannot make a file in %s: %s; the master's snapshot is kept in memory",
+               folder.c_str(), strerror(errno));
+  file_ = memfd_create("snapshot", MFD_CLOEXEC);
+  bytes_max_ = memory_max;
+  reserve_ = {};
+  if (file_ < 0) return Error{std::string("cannot make a file for its keys: ") + strerror(errno)};
+  return Ok{};
+}
+
+Result<size_t> IncomingSnapshot::add(Bytes bytes) {
+  if (mark_.empty()) bytes = bytes.substr(0, static_cast<size_t>(size_ - received_));
+  if (static_cast<uint64_t>(received_) + bytes.size() > bytes_max_) {
+    return Error{"its snapshot needs more than " + to_text(bytes_max_ >> 20) +
+                 " MB of memory: make `dir` writable"};
+  }
+  if (Status written = write(bytes); !written.ok()) return Error{written.error()};
+  received_ += static_cast<int64_t>(bytes.size());
+  if (mark_.empty()) {
+    whole_ = received_ == size_;
+    return bytes.size();
+  }
+  end_.append(bytes.substr(bytes.size() - std::min(bytes.size(), kMarkBytes)));
+  if (end_.size() > kMarkBytes) end_.erase(0, end_.size() - kMarkBytes);
+  if (end_ != mark_) return bytes.size();
+  whole_ = true;
+  received_ -= kMarkBytes;
+  if (ftruncate(file_, received_) != 0)
+    return Error{std::string("cannot cut the file with its keys: ") + strerror(errno)};
+  return bytes.size();
+}
+
+Status IncomingSnapshot::write(Bytes bytes) {
+  const Status room = reserve_.admit(file_, static_cast<uint64_t>(received_), bytes.size());
+  if (room.ok() && write_all(file_, bytes)) return Ok{};
+  return Error{"cannot write its keys to a file: " + (room.ok() ? strerror(errno) : room.error())};
+}
+
+int IncomingSnapshot::release_file() { return std::exchange(file_, -1); }
+
+}  // namespace cobnut::replication

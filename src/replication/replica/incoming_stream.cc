@@ -1,0 +1,103 @@
+#include "replication/replica/incoming_stream.h"
+
+#include <utility>
+
+#include "base/text.h"
+
+namespace cobnut::replication {
+namespace {
+
+// SHUTDOWN FAILOVER of Valkey 9 sends CLUSTER FAILOVER FORCE REPLICAID id to all replicas.
+bool names_successor(std::span<const Bytes> words) {
+  return words.size() == 5 && equal_ignore_case(words[0], "cluster") &&
+         equal_ignore_case(words[1], "failover") && equal_ignore_case(words[2], "force") &&
+         equal_ignore_case(words[3], "replicaid");
+}
+
+}  // namespace
+
+void IncomingStream::begin(int64_t offset) {
+  bytes_.clear();
+  problem_.clear();
+  asked_at_ = -1;
+  successor_.clear();
+  begin_ = offset;
+  read_anew();
+}
+
+void IncomingStream::read_anew() {
+  words_.clear();
+  requests_.clear();
+  parser_.reset();
+  parsed_ = whole_ = {};
+  in_transaction_ = false;
+}
+
+void IncomingStream::add(Bytes bytes) {
+  bytes_.append(bytes);
+  parse();
+}
+
+// Stops after a question of the master, which is to be answered before what follows it.
+void IncomingStream::parse() {
+  const ParserLimits limits{.bulk_bytes_max =
+                                UINT32_MAX};  // its master took them, so this one does
+  while (problem_.empty() && asked_at_ < 0 && parsed_.bytes < bytes_.size()) {
+    const Bytes rest = Bytes(bytes_).substr(parsed_.bytes);
+    const RequestParser::Outcome outcome = parser_.next(rest, limits, arena_);
+    if (outcome == RequestParser::Outcome::kIncomplete) return;
+    if (outcome == RequestParser::Outcome::kError) {
+      problem_ = parser_.error();
+    } else if (!note(parser_.words())) {
+      problem_ = "a request that is no array of bulk strings";
+    }
+    arena_.reset();
+  }
+}
+
+// False: its words are not in the stream as they are, so it was a line that a person has typed.
+bool IncomingStream::note(std::span<const Bytes> words) {
+  const size_t first = words_.size();
+  for (const Bytes word : words) {
+    const auto at = static_cast<size_t>(word.data() - bytes_.data());
+    if (at > bytes_.size() || word.size() > bytes_.size() - at) return false;
+    words_.push_back({at, word.size()});
+  }
+  const int64_t before = begin_ + static_cast<int64_t>(parsed_.bytes);
+  parsed_.bytes += parser_.consumed();
+  if (!words.empty()) {
+    requests_.push_back({first, words.size(), begin_ + static_cast<int64_t>(parsed_.bytes)});
+    if (equal_ignore_case(words[0], "multi")) in_transaction_ = true;
+    if (equal_ignore_case(words[0], "exec")) in_transaction_ = false;
+    const bool asks = words.size() > 1 && equal_ignore_case(words[0], "replconf") &&
+                      equal_ignore_case(words[1], "getack");
+    if (asks && !in_transaction_) asked_at_ = before;
+    if (!in_transaction_ && names_successor(words)) successor_ = words.back();
+  }
+  parsed_.words = words_.size();
+  parsed_.requests = requests_.size();
+  if (!in_transaction_) whole_ = parsed_;
+  return true;
+}
+
+std::optional<StreamPart> IncomingStream::take() {
+  if (whole_.bytes == 0) return std::nullopt;
+  StreamPart part;
+  std::string taken = std::exchange(bytes_, bytes_.substr(whole_.bytes));
+  taken.resize(whole_.bytes);  // replicas get these bytes, and no more
+  part.bytes = std::make_unique<const std::string>(std::move(taken));
+  part.words.reserve(whole_.words);
+  for (size_t i = 0; i < whole_.words; i++)
+    part.words.push_back(Bytes(*part.bytes).substr(words_[i].at, words_[i].size));
+  requests_.resize(whole_.requests);
+  part.requests = std::move(requests_);
+  part.end = begin_ += static_cast<int64_t>(whole_.bytes);
+  part.asked_at = std::exchange(asked_at_, -1);
+  part.successor = std::exchange(successor_, "");
+  // What is left is read once more, since its place has changed.
+  read_anew();
+  parse();
+  return part;
+}
+
+}  // namespace cobnut::replication

@@ -1,0 +1,520 @@
+#include "replication/replica/master_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/machine_memory.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "config/option_table.h"
+#include "io/sockets.h"
+#include "io/tls.h"
+#include "persist/log_reserve.h"
+#include "rdb/origin.h"
+#include "replication/master/replica_peer.h"
+#include "resp/request_encoder.h"
+
+namespace cobnut::replication {
+namespace {
+
+constexpr int64_t kTellEveryMs = 1000;
+constexpr int64_t kRetryLeastMs = 1000;
+// After keys that this server can't take: the master would write them all for nothing each time.
+constexpr int64_t kRetryMostMs = 60'000;
+// The bus has not heard the master for so long: packets may have been dropped. A link that works
+// catches up within the same time, since a master in a full sync sends something every second.
+constexpr int64_t kOutageMs = 2000;
+constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
+// A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
+constexpr uint64_t kSnapshotShare = 2;
+
+}  // namespace
+
+MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
+    : home_(home), master_(std::move(master)), options_(home.options()), broke_ms_(broke_ms) {
+  if (master_.host.empty())
+    log::info("replication", "the address of master %s is not known: this replica waits for it",
+              master_.id.c_str());
+}
+
+MasterLink::~MasterLink() {
+  if (socket_ != nullptr) socket_->close();
+}
+
+LinkState MasterLink::state() const {
+  if (stage_ == Stage::kWaits) return LinkState::kConnect;
+  if (stage_ == Stage::kConnecting) return LinkState::kConnecting;
+  if (stage_ == Stage::kStream) return LinkState::kConnected;
+  return stage_ < Stage::kSync ? LinkState::kHandshake : LinkState::kSync;
+}
+
+void MasterLink::tell(ReplicationStats& facts, int64_t now_ms) const {
+  facts.link = state();
+  facts.master_host = master_.host;
+  facts.master_port = master_.port;
+  facts.awaits_bus = stage_ == Stage::kAwaitsBus;
+  facts.read_offset = follows_ ? stream_.received() : facts.offset;
+  const bool is_up = stage_ == Stage::kStream;
+  facts.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
+  facts.down_s = is_up || broke_ms_ == 0 ? -1 : (now_ms - broke_ms_) / 1000;
+  if (snapshot_ != nullptr) {
+    facts.sync_bytes = snapshot_->size();
+    facts.sync_read_bytes = snapshot_->received();
+    facts.sync_silent_s = (now_ms - heard_sync_ms_) / 1000;
+  }
+  facts.link_errors = errors_;
+}
+
+// ---- time
+
+void MasterLink::tick(int64_t now_ms) {
+  options_ = home_.options();
+  watch_log();
+  if (stage_ == Stage::kWaits) {
+    is_held_ |= home_.copy_keeper() != nullptr && !home_.copy_keeper()->may_follow();
+    const bool may_connect = !is_held_ && !master_.host.empty() && now_ms >= retry_ms_;
+    if (may_connect && is_drained() && !home_.is_log_full()) connect();
+    return apply_more();
+  }
+  if (stream_.is_full()) heard(now_ms);  // this replica does not listen
+  if (due_ms_ != 0 && now_ms >= due_ms_ && stage_ != Stage::kLoading) {
+    fail("it answers on the cluster bus again, but not on this connection");
+    retry_ms_ = now_ms;
+    return;
+  }
+  if (stage_ == Stage::kConnecting) return;
+  if (listed_->is_killed()) return fail("CLIENT KILL");
+  // While all keys are loaded, the master may have nothing to say.
+  if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
+    return fail("it was silent for longer than repl-timeout");
+  if (now_ms - told_ms_ < kTellEveryMs) return apply_more();
+  told_ms_ = now_ms;
+  if (stage_ == Stage::kLoading) return socket_->send("\n");
+  if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
+  apply_more();
+}
+
+void MasterLink::watch_log() {
+  const bool waits = home_.is_log_full() && !home_.data_log().write_ok.load();
+  if (std::exchange(waits_for_disk_, waits) || !waits) return;
+  log::warning("replication",
+               "the data log cannot be written, so this replica takes no changes from its master "
+               "until the disk works again");
+}
+
+bool MasterLink::obey_keeper() {
+  CopyKeeper& keeper = *home_.copy_keeper();
+  const bool was_held = std::exchange(is_held_, !keeper.may_follow());
+  if (is_held_ && stage_ != Stage::kWaits) {
+    log::info("replication", "the link to master %s:%lld is closed until an election has ended",
+              master_.host.c_str(), static_cast<long long>(master_.port));
+    disconnect();
+  } else if (was_held && !is_held_) {
+    retry_ms_ = 0;
+    tick(monotonic_clock_ms());
+  } else if (stage_ == Stage::kStream && keeper.report() != reported_) {
+    send_ack(home_.applier().offset());
+  }
+  return home_.applier().is_idle() && !home_.loader().runs();
+}
+
+void MasterLink::heard(int64_t now_ms) {
+  heard_ms_ = now_ms;
+  due_ms_ = 0;
+}
+
+// TCP doubles its pause after each lost packet. So after an outage an old connection may stay
+// silent for as long again, while a new one works at once.
+void MasterLink::master_answered(const MasterAnswer& answer) {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (due_ms_ == 0 && std::min(answer.waited_ms, now_ms - heard_ms_) >= kOutageMs)
+    due_ms_ = now_ms + kOutageMs;
+  if (stage_ != Stage::kAwaitsBus) return;
+  if (const auto id = id_by_bus({master_.host, master_.port, refused_ms_}, answer)) check_id(*id);
+}
+
+// ---- connecting
+
+// Whether all that had arrived is applied, so that PSYNC can name what is missing.
+bool MasterLink::is_drained() {
+  apply_more();
+  return home_.applier().is_idle() && !home_.loader().runs();
+}
+
+void MasterLink::connect() {
+  follows_ = false;
+  stream_.begin(0);
+  stage_ = Stage::kConnecting;
+  heard(monotonic_clock_ms());
+  log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
+            static_cast<long long>(master_.port));
+  connecting_ =
+      Connecting::begin({.host = master_.host,
+                         .port = master_.port,
+                         .from = options_.bind_source_addr,
+                         .timeout_ms = options_.repl_timeout * 1000},
+                        home_.port(), [this](Result<int> socket) { connected(std::move(socket)); });
+  home_.link_changed();
+}
+
+void MasterLink::connected(Result<int> socket) {
+  connecting_.reset();
+  if (!socket.ok()) return fail(socket.error());
+  tune_tcp(*socket, options_.tcp_keepalive);
+  socket_ = PeerSocket::open(home_.loop(), with_tls_to(master_.host, *socket, home_.tls()), *this);
+  if (socket_ == nullptr) return fail("its socket cannot be polled");
+  listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster,
+                                         master_.host + ":" + std::to_string(master_.port));
+  told_ms_ = monotonic_clock_ms();
+  heard(told_ms_);
+  line_.clear();
+  ask(Stage::kPing);
+  home_.link_changed();
+}
+
+void MasterLink::on_lost(const std::string& why) {
+  socket_ = nullptr;
+  fail(why);
+}
+
+void MasterLink::fail(const std::string& why) {
+  errors_++;
+  log::warning("replication", "Connection with master lost: %s:%lld: %s", master_.host.c_str(),
+               static_cast<long long>(master_.port), printable(why, 512).c_str());
+  disconnect();
+}
+
+void MasterLink::disconnect() {
+  connecting_.reset();
+  if (socket_ != nullptr) std::exchange(socket_, nullptr)->close();
+  listed_.reset();
+  const int64_t now_ms = monotonic_clock_ms();
+  const bool was_up = stage_ == Stage::kStream;
+  if (was_up) broke_ms_ = now_ms;
+  const bool at_once = was_up && wait_ms_ == 0;
+  retry_ms_ = at_once ? now_ms : now_ms + std::max(wait_ms_, kRetryLeastMs);
+  stage_ = Stage::kWaits;
+  snapshot_.reset();
+  asked_at_ = -1;
+  home_.link_changed();
+  if (std::exchange(master_.takes_over, false)) home_.handed_over(false);
+}
+
+void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs); }
+
+// ---- the handshake
+
+void MasterLink::send(std::initializer_list<Bytes> words) {
+  socket_->send(encode_request({words.begin(), words.size()}));
+}
+
+// Sends this request, or the next one that is needed.
+void MasterLink::ask(Stage stage) {
+  stage_ = stage;
+  switch (stage) {
+    case Stage::kPing:
+      return send({"PING"});
+    case Stage::kAuth:
+      if (options_.masterauth.empty()) return ask(Stage::kPort);
+      if (options_.masteruser.empty()) return send({"AUTH", options_.masterauth});
+      return send({"AUTH", options_.masteruser, options_.masterauth});
+    case Stage::kPort: {
+      const bool names_tls = options_.tls_replication && options_.tls_port != 0;
+      const int64_t own_port = names_tls ? options_.tls_port : options_.port;
+      const int64_t port =
+          options_.replica_announce_port != 0 ? options_.replica_announce_port : own_port;
+      return send({"REPLCONF", "listening-port", std::to_string(port)});
+    }
+    case Stage::kAddress:
+      if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
+      return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
+    case Stage::kCapabilities:
+      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
+                   kModulesCapability, "capa", kStreamsCapability});
+    case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
+      return send({"REPLCONF", "version", "9.1.0"});
+    case Stage::kNodeId:
+      if (master_.id.empty()) return ask(Stage::kPsync);
+      return send({"REPLCONF", kNodeIdQuestion, "?"});
+    case Stage::kMyId:
+      return send({"CLUSTER", "MYID"});
+    case Stage::kOwnId:  // Valkey 9 needs it to name its successor
+      return send({"REPLCONF", "set-cluster-node-id", home_.node_id()});
+    case Stage::kPsync:
+      return send_psync();
+    case Stage::kSync:
+      return socket_->send("SYNC\r\n");
+    default:
+      ASSERT_EQ(static_cast<int>(stage), -1);
+  }
+}
+
+void MasterLink::send_psync() {
+  const std::string id = needs_full_sync_ ? "" : home_.history();
+  const int64_t offset = home_.applier().offset();
+  if (id.empty()) return send({"PSYNC", "?", "-1"});
+  log::info("replication", "Trying a partial resynchronization (request %s:%lld).", id.c_str(),
+            static_cast<long long>(offset) + 1);
+  const std::string next = std::to_string(offset + 1);
+  master_.takes_over ? send({"PSYNC", id, next, "FAILOVER"}) : send({"PSYNC", id, next});
+}
+
+// An error ends the link only where going on would be of no use.
+void MasterLink::answered(const std::string& line) {
+  const auto is = [&](Bytes begin) { return Bytes(line).starts_with(begin); };
+  switch (stage_) {
+    case Stage::kPing:
+      if (is("+") || is("-NOAUTH") || is("-NOPERM") || is("-ERR operation not permitted"))
+        return ask(Stage::kAuth);
+      return fail("it answered PING by " + line);
+    case Stage::kAuth:
+      if (is("+")) return ask(Stage::kPort);
+      return fail("Unable to AUTH to MASTER: " + line);
+    case Stage::kVersion:
+      takes_version_ = is("+");
+      return ask(Stage::kNodeId);
+    case Stage::kPort:
+    case Stage::kAddress:
+    case Stage::kCapabilities:
+    case Stage::kOwnId:
+      return ask(static_cast<Stage>(static_cast<uint8_t>(stage_) + 1));
+    case Stage::kNodeId:
+    case Stage::kMyId:
+      return id_answered(line);
+    case Stage::kAwaitsBus:
+      return fail("it sent " + line + " without a request");
+    case Stage::kPsync:
+      return psync_answered(line);
+    case Stage::kSync:
+      return begin_snapshot(line);
+    default:
+      ASSERT_EQ(static_cast<int>(stage_), -1);
+  }
+}
+
+void MasterLink::id_answered(const std::string& line) {
+  if (stage_ == Stage::kNodeId) {
+    const bool is_id = line.starts_with('+') && rdb::Origin::is_id(Bytes(line).substr(1));
+    return is_id ? check_id(Bytes(line).substr(1)) : ask(Stage::kMyId);
+  }
+  if (line.starts_with('$')) return;  // the id is in the next line
+  if (!line.starts_with('-')) return check_id(line);
+  log::info("replication",
+            "%s:%lld does not tell its node id, so the sync waits until node %s answers there on "
+            "the cluster bus: %s",
+            master_.host.c_str(), static_cast<long long>(master_.port), master_.id.c_str(),
+            printable(line, 128).c_str());
+  stage_ = Stage::kAwaitsBus;
+  refused_ms_ = monotonic_clock_ms();
+  home_.link_changed();
+}
+
+void MasterLink::check_id(Bytes reached_id) {
+  const bool is_cobnut = stage_ == Stage::kNodeId;
+  if (may_sync_from(master_.id, reached_id)) return ask(is_cobnut ? Stage::kPsync : Stage::kOwnId);
+  fail("node " + std::string(reached_id) + " listens there, but this replica follows node " +
+       master_.id + " and keeps its keys");
+}
+
+void MasterLink::psync_answered(const std::string& line) {
+  std::vector<std::string> words = split_words(line);
+  if (words.empty()) return fail("it answered PSYNC by blanks");
+  if (line.starts_with('+')) {
+    const bool names_make = words.back() == kRedisMake || words.back() == kValkeyMake;
+    home_.applier().set_speaks_valkey(names_make ? words.back() == kValkeyMake : takes_version_);
+    if (names_make) words.pop_back();
+  }
+  if (master_.takes_over && !line.starts_with('+'))
+    return fail("Failover target rejected psync request: " + line);
+  if (words[0] == "+FULLRESYNC" && words.size() == 3) {
+    const auto offset = parse_int(words[2]);
+    if (!rdb::Origin::is_id(words[1]) || !offset || *offset < 0) return fail("it answered " + line);
+    log::info("replication", "Full resync from master: %s:%s", words[1].c_str(), words[2].c_str());
+    sync_id_ = words[1];
+    sync_offset_ = *offset;
+    stage_ = Stage::kSync;
+    // After FORCE it may have taken over without the last changes.
+    if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
+  } else if (words[0] == "+CONTINUE") {
+    log::info("replication", "Successful partial resynchronization with master.");
+    if (words.size() > 1 && rdb::Origin::is_id(words[1])) home_.rename_history(words[1]);
+    if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
+    begin_stream(home_.applier().offset());
+  } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
+    fail("it can't sync now: " + line);
+  } else if (line.starts_with('-')) {
+    sync_id_.clear();
+    sync_offset_ = 0;
+    ask(Stage::kSync);
+  } else {
+    fail("it answered PSYNC by " + line);
+  }
+}
+
+// ---- what arrives
+
+void MasterLink::on_bytes(Bytes bytes) {
+  heard(monotonic_clock_ms());
+  home_.counts().input_bytes.fetch_add(bytes.size());
+  if (stage_ < Stage::kSnapshot) bytes = read_lines(bytes);
+  if (stage_ == Stage::kSnapshot && !bytes.empty()) bytes = read_snapshot(bytes);
+  if (stage_ != Stage::kLoading && stage_ != Stage::kStream) return;
+  stream_.add(bytes);
+  apply_more();
+}
+
+// The answers of the handshake. A master that needs time sends empty lines. Returns what follows
+// the last answer.
+Bytes MasterLink::read_lines(Bytes bytes) {
+  while (!bytes.empty() && socket_ != nullptr && stage_ < Stage::kSnapshot) {
+    const size_t end = bytes.find('\n');
+    line_.append(bytes.substr(0, end));
+    bytes.remove_prefix(end == Bytes::npos ? bytes.size() : end + 1);
+    if (line_.size() > kLineMax) {
+      fail("it sent a line that is too long");
+    } else if (end != Bytes::npos) {
+      std::string line = std::exchange(line_, "");
+      if (line.ends_with('\r')) line.pop_back();
+      if (!line.empty()) answered(line);
+    }
+  }
+  return bytes;
+}
+
+void MasterLink::begin_snapshot(const std::string& line) {
+  if (line.starts_with('-')) return fail("it can't send its keys: " + line);
+  snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
+  const Status begun = snapshot_->begin(line, options_.dir, available_memory() / kSnapshotShare);
+  if (!begun.ok()) return fail(begun.error());
+  heard_sync_ms_ = monotonic_clock_ms();
+  stage_ = Stage::kSnapshot;
+}
+
+Bytes MasterLink::read_snapshot(Bytes bytes) {
+  heard_sync_ms_ = heard_ms_;
+  auto taken = snapshot_->add(bytes);
+  if (!taken.ok()) {
+    wait_longer();
+    fail(taken.error());
+    return {};
+  }
+  if (snapshot_->is_whole()) begin_loading();
+  return bytes.substr(*taken);
+}
+
+// ---- all keys
+
+void MasterLink::begin_loading() {
+  stage_ = Stage::kLoading;
+  stream_.begin(sync_offset_);
+  log::info("replication", "the keys of the master have arrived bytes=%lld",
+            static_cast<long long>(snapshot_->received()));
+  const int file = snapshot_->release_file();
+  snapshot_.reset();
+  const Status begun = home_.loader().begin(file, sync_id_, sync_offset_, master_.epoch);
+  if (!begun.ok()) fail(begun.error());
+}
+
+void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
+  if (outcome != SnapshotLoader::Outcome::kLoaded) {
+    wait_longer();
+    return fail("its keys can't be loaded: " + why);
+  }
+  wait_ms_ = 0;
+  follows_ = true;
+  needs_full_sync_ = false;
+  log_marks_.clear();
+  on_disk_ = 0;
+  note_log();
+  begin_reports();
+  if (stage_ != Stage::kLoading) return;  // the link broke meanwhile
+  stage_ = Stage::kStream;
+  log::info("replication", "MASTER <-> REPLICA sync: Finished with success");
+  home_.link_changed();  // ROLE says so before the master hears of it
+  send_ack(sync_offset_);
+  apply_more();
+}
+
+// ---- the stream of changes
+
+void MasterLink::begin_stream(int64_t offset) {
+  stage_ = Stage::kStream;
+  follows_ = true;
+  wait_ms_ = 0;
+  stream_.begin(offset);
+  begin_reports();
+  home_.link_changed();
+  send_ack(offset);
+}
+
+void MasterLink::send_ack(int64_t offset) {
+  if (socket_ == nullptr) return;
+  if (CopyKeeper* const keeper = home_.copy_keeper()) reported_ = keeper->report();
+  const int64_t on_disk = offset_on_disk();
+  const std::string applied = to_text(offset), stored = to_text(on_disk);
+  const std::string kept = to_text(reported_.kept);
+  std::vector<Bytes> words = {"REPLCONF", "ACK", applied};
+  if (on_disk != 0) words.insert(words.end(), {"FACK", stored});
+  if (!reported_.node.empty()) words.insert(words.end(), {"NODE", reported_.node});
+  if (reported_.kept >= 0) words.insert(words.end(), {"KEPT", kept});
+  if (!reported_.token.empty()) words.insert(words.end(), {"TOKEN", reported_.token});
+  socket_->send(encode_request(words));
+}
+
+void MasterLink::begin_reports() {
+  CopyKeeper* const keeper = home_.copy_keeper();
+  if (keeper == nullptr) return;
+  keeper->begin_stream();
+  keeper->applied(home_.applier().offset());
+}
+
+void MasterLink::note_log() {
+  const AppendOnlyLogState& data_log = home_.data_log();
+  if (!data_log.on.load()) return log_marks_.clear();
+  if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();  // one that comes later has it, too
+  log_marks_.push_back({data_log.log->appended(), home_.applier().offset()});
+}
+
+// A log that began beside the keys of a full sync does not count before its first cycle has ended.
+int64_t MasterLink::offset_on_disk() {
+  const AppendOnlyLogState& data_log = home_.data_log();
+  if (!data_log.on.load() || !data_log.log->is_whole()) return 0;
+  while (!log_marks_.empty() && log_marks_.front().position <= data_log.durable.load()) {
+    on_disk_ = log_marks_.front().offset;
+    log_marks_.pop_front();
+  }
+  return on_disk_;
+}
+
+void MasterLink::apply_more() {
+  if (socket_ != nullptr) socket_->rest(stream_.is_full());
+  if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
+  if (auto part = stream_.take()) {
+    asked_at_ = part->asked_at;
+    successor_ = part->successor;
+    home_.applier().apply(std::move(*part), master_.epoch);
+  } else if (!stream_.problem().empty() && stage_ == Stage::kStream) {
+    fail("its changes can't be read: " + stream_.problem());
+  }
+}
+
+void MasterLink::applied() {
+  if (const std::optional<Applier::Problem>& problem = home_.applier().problem()) {
+    using enum Applier::Problem::Cure;
+    follows_ = false;
+    needs_full_sync_ |= problem->cure == kFullSync;
+    wait_ms_ = problem->cure == kOperator ? kRetryMostMs : kRetryLeastMs;
+    return fail("its changes can't be applied: " + problem->text);
+  }
+  note_log();
+  if (CopyKeeper* const keeper = home_.copy_keeper()) keeper->applied(home_.applier().offset());
+  if (stage_ == Stage::kStream && asked_at_ >= 0) send_ack(std::exchange(asked_at_, -1));
+  if (!successor_.empty() && !master_.id.empty() &&
+      std::exchange(successor_, "") == home_.node_id())
+    home_.take_over();
+  apply_more();
+}
+
+}  // namespace cobnut::replication

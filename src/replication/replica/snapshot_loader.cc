@@ -1,0 +1,174 @@
+#include "replication/replica/snapshot_loader.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "command_api/changes/effects.h"
+#include "executor/locks/all_shards_lock.h"
+#include "executor/locks/shard_guard.h"
+#include "keyspace/upkeep.h"
+#include "persist/file_bytes.h"
+#include "persist/snapshot/dump_file.h"
+#include "persist/snapshot/staged_dump.h"
+
+namespace cobnut::replication {
+namespace {
+
+constexpr std::chrono::milliseconds kLoaderPoll{5};
+
+// Clients get -LOADING while it lives. If all keys are gone, that stays so until the next sync.
+class Refusing {
+ public:
+  explicit Refusing(Server& server) : server_(server) {
+    server_.lifecycle.set_replacing(true);
+    server_.holds.begin(Hold::kReplacingKeys);
+    server_.refuse_queued();
+  }
+  ~Refusing() {
+    if (stays_) return;
+    server_.lifecycle.set_replacing(false);
+    server_.holds.end(Hold::kReplacingKeys);
+  }
+  Refusing(const Refusing&) = delete;
+  Refusing& operator=(const Refusing&) = delete;
+  void stay() { stays_ = true; }
+
+ private:
+  Server& server_;
+  bool stays_ = false;
+};
+
+void warn_of_old_dump(const std::string& why) {
+  log::warning("replication", "%s; a restart before the next save will lack the keys of this sync",
+               why.c_str());
+}
+
+}  // namespace
+
+Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t epoch) {
+  bookmark_ = {id, offset, 0};
+  stops_.store(false);
+  auto started = start_thread("sync-load", [this, file, epoch] { run(file, epoch); });
+  if (!started.ok()) {
+    close(file);
+    return Error{started.error()};
+  }
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+void SnapshotLoader::end() {
+  stop();
+  if (thread_.joinable()) thread_.join();
+}
+
+// ---- on the thread
+
+void SnapshotLoader::run(int file, uint64_t epoch) {
+  End ended;
+  {
+    const ReadsOptions reads(server_.options, PublishedOptions::Other::kSync);
+    ended = load(file, epoch);
+  }
+  close(file);
+  home_.post_call([this, epoch, ended = std::move(ended)] {
+    if (thread_.joinable()) thread_.join();
+    done_(epoch, ended.outcome, ended.why);
+  });
+}
+
+SnapshotLoader::End SnapshotLoader::load(int file, uint64_t epoch) {
+  const auto goes_on = [&] { return !stops_.load() && server_.replication.epoch.load() == epoch; };
+  const Status good = check(file, goes_on);
+  if (!goes_on()) return {Outcome::kAbandoned, ""};
+  if (!good.ok()) return {Outcome::kRefused, good.error()};
+  const std::unique_ptr<StagedDump> dump = stage_dump(file);
+  auto* const hold = new ShardsHold(server_);
+  server_.loops[0]->post(hold);
+  while (!hold->wait(kLoaderPoll) && goes_on()) {
+  }
+  // Only who holds all shards may change the epoch, so it stays from here on.
+  const bool is_held = hold->wait(std::chrono::milliseconds(0));
+  End ended = is_held && goes_on() ? replace_all(file, dump.get()) : End{Outcome::kAbandoned, ""};
+  hold->let_go();
+  return ended;
+}
+
+// Each pass over the file has an object of its own, which forgets what it has read.
+Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
+  auto bytes = FileBytes::take(dup(file));
+  return bytes.ok() ? check_dump(server_, **bytes, goes_on) : Error{bytes.error()};
+}
+
+// nullptr: there are no save points, or the disk does not take the file.
+std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
+  const Options& options = server_.options.current();
+  if (options.save.empty() || options.dbfilename.empty()) return nullptr;
+  auto staged = StagedDump::of(file, options);
+  if (staged.ok()) return std::move(*staged);
+  warn_of_old_dump(staged.error());
+  return nullptr;
+}
+
+// REQUIRES: all shards are held, as for all that follows.
+SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
+  Refusing refusing(server_);
+  log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
+  server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
+  server_.saving.loaded_bytes.store(0);
+  for (Shard* shard : server_.shards) shard->keyspace.set_time({monotonic_clock_ms(), kNothingDue});
+  drop_all();
+  Status loaded = load_keys(file);
+  if (loaded.ok() && server_.data_log.log != nullptr) loaded = server_.data_log.log->begin_anew();
+  if (!loaded.ok()) {
+    drop_all();
+    refusing.stay();
+  } else if (dump != nullptr) {
+    if (const Status adopted = saver_.adopt(*dump); !adopted.ok())
+      warn_of_old_dump(adopted.error());
+  }
+  replaced_(loaded.ok() ? bookmark_ : Bookmark());
+  advance_clocks(server_.shards.all());
+  for (Shard* shard : server_.shards) shard->publish_all_memory();
+  Effects effects;
+  effects.begin(server_.change_listeners, server_.shards.all());
+  if (effects.if_begun() != nullptr) effects.reloaded();
+  effects.finish();
+  server_.search->follow();
+  return {loaded.ok() ? Outcome::kLoaded : Outcome::kHalf, loaded.ok() ? "" : loaded.error()};
+}
+
+// The memory of the old keys is free before the new ones need it.
+void SnapshotLoader::drop_all() {
+  drop_everything(server_);
+  for (Shard* shard : server_.shards) {
+    while (shard->keyspace.upkeep().free_piece()) {
+    }
+    shard->publish_all_memory();
+  }
+}
+
+Status SnapshotLoader::load_keys(int file) {
+  const int64_t began_ms = monotonic_clock_ms();
+  auto bytes = FileBytes::take(dup(file));
+  if (!bytes.ok()) return Error{bytes.error()};
+  rdb::Origin origin;
+  auto keys = load_dump(server_, **bytes,
+                        {.progress = [&](size_t read) { server_.saving.loaded_bytes.store(read); },
+                         .goes_on = [&] { return !stops_.load(); },
+                         .origin = &origin});
+  if (!keys.ok()) return Error{keys.error()};
+  // A master that is a replica itself goes on without a SELECT.
+  bookmark_.db = static_cast<uint16_t>(std::max(origin.db, 0));
+  log::info("replication", "the keys of the master are loaded keys=%llu ms=%lld",
+            static_cast<unsigned long long>(*keys),
+            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  return Ok{};
+}
+
+}  // namespace cobnut::replication

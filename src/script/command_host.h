@@ -1,0 +1,65 @@
+// The side of a running script that faces the server: commands that it calls, and whether it was
+// killed. Lives for one run.
+#pragma once
+
+#include <atomic>
+#include <vector>
+
+#include "command_api/command.h"
+#include "executor/admission/admission.h"
+#include "script/host.h"
+#include "script/script_running.h"
+
+namespace cobnut {
+
+class CommandShards;
+
+// Those of the script that runs for `cx`, if it has the token. Else nullptr.
+CommandShards* shards_with_token(const Context& cx);
+
+class CommandHost final : public ScriptHost, private ScriptYield {
+ public:
+  // DEBUG SET-DISABLE-DENY-SCRIPTS
+  static inline std::atomic<bool> allow_all{false};
+
+  CommandHost(Context& cx, const ScriptRights& rights, RunningScript& running);
+  ~CommandHost() override;  // a SELECT of the script is over
+  CommandHost(const CommandHost&) = delete;
+  CommandHost& operator=(const CommandHost&) = delete;
+
+  Bytes call(std::span<const Bytes> words, int resp) override;
+  int may_run(std::span<const Bytes> words) override;
+  // Also lets the loop serve others, if the script runs for long.
+  bool is_killed() override;
+
+ private:
+  void yield_in(const CommandSpec& command) override;
+  bool is_ended_by_stop() const;
+  bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
+  void let_messages_leave() const;
+  void call_into(Output& output, std::span<const Bytes> words, int resp);
+  bool enter_shards(const Request& request);
+  Args args_of(const CommandSpec* spec, std::span<const Bytes> words);
+  Position position_of(Bytes key);
+
+  Context& cx_;
+  Session& session_;
+  const ScriptRights rights_;
+  RunningScript& running_;
+  CommandShards* const shards_ = shards_with_token(cx_);
+  bool is_stopped_ = false;  // it was killed while it waited for a shard or for the tier
+  const int db_;             // of the client
+  // Read once: the options may change while the script rests.
+  const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
+  int64_t served_ms_;                // monotonic: when the loop last served others
+  bool is_slow_ = false;             // it has run for busy-reply-threshold, or 5 s if that is 0
+  bool is_busy_ = false;             // it is slow, and other clients get -BUSY
+  std::vector<Position> positions_;  // of the keys of the command that it calls
+  Position only_position_ = 0;  // instead, if that has one key: most scripts then allocate nothing
+  char last_key_[64];           // of the commands that it has called, and its position
+  size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet
+  Position last_position_ = 0;
+  Output nested_reply_;  // if another script has called this one
+};
+
+}  // namespace cobnut

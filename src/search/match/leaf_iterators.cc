@@ -1,0 +1,208 @@
+#include "search/match/leaf_iterators.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "search/segment/doc_id_set.h"
+#include "search/segment/points.h"
+
+namespace cobnut::search {
+namespace {
+
+class AllWalker final : public Walker {
+ public:
+  explicit AllWalker(const WalkContext& context) : context_(context) {
+    estimate = context.segment.size();
+  }
+
+  Ordinal seek(Ordinal target) override { return target < estimate ? target : kNoOrdinal; }
+  bool contains(Ordinal) override { return true; }
+
+ private:
+  double unweighted_score(Ordinal ordinal) override {
+    return context_.scoring.of_term(1, 1, context_.segment.norms_of(ordinal));
+  }
+
+  const WalkContext& context_;
+};
+
+class PostingsWalker final : public Walker {
+ public:
+  PostingsWalker(const Clause& clause, const Clause::List& list, const WalkContext& context)
+      : context_(context),
+        clause_(clause),
+        postings_(list.postings, clause.has_words()),
+        idf_(clause.idfs.empty() ? 1 : clause.idfs[list.term]),
+        takes_any_field_(!clause.has_words() ||
+                         clause.node->fields.size() == context.segment.layout.texts.size()) {
+    estimate = postings_.count();
+  }
+
+  Ordinal seek(Ordinal target) override {
+    context_.budget.step(postings_.seek(target) / 2);
+    while (!postings_.ended() && !is_in_fields()) postings_.next();
+    return postings_.ordinal();
+  }
+
+  bool contains(Ordinal ordinal) override {
+    context_.budget.step(postings_.seek(ordinal) / 2);
+    return postings_.ordinal() == ordinal && is_in_fields();
+  }
+
+  void add_positions(Positions& positions) override {
+    for_each_occurrence([&](const Field& field, uint32_t position) {
+      if (takes(field)) positions.add(position);
+    });
+  }
+
+ private:
+  // As in Redis, the frequency counts all fields, also those that the query does not name.
+  double unweighted_score(Ordinal ordinal) override {
+    if (!clause_.has_words()) return context_.scoring.of_filter();
+    double frequency = 0;
+    for_each_occurrence([&](const Field& field, uint32_t) { frequency += field.weight; });
+    return context_.scoring.of_term(idf_, frequency, context_.segment.norms_of(ordinal));
+  }
+
+  bool takes(const Field& field) const {
+    return takes_any_field_ || clause_.node->fields.contains(field.number);
+  }
+
+  bool is_in_fields() const {
+    if (takes_any_field_) return true;
+    bool found = false;
+    for_each_occurrence([&](const Field& field, uint32_t) { found = found || takes(field); });
+    return found;
+  }
+
+  template <typename Visit>
+  void for_each_occurrence(Visit visit) const {
+    if (!context_.budget.ok()) return;
+    context_.segment.layout.for_each_occurrence(postings_.occurrences(),
+                                                [&](const Field& field, uint32_t position) {
+                                                  if (context_.budget.step())
+                                                    visit(field, position);
+                                                });
+  }
+
+  const WalkContext& context_;
+  const Clause& clause_;
+  PostingsReader postings_;
+  double idf_;
+  bool takes_any_field_;
+};
+
+// To lead, it collects the documents of its runs of sorted values. A probe reads the column.
+class NumbersWalker final : public Walker {
+ public:
+  NumbersWalker(const Node& node, const WalkContext& context)
+      : context_(context),
+        node_(node),
+        column_(context.segment.numbers_of(node.field)),
+        memory_(context.budget) {
+    if (node.kind == Node::Kind::kNumbers) {
+      add_run(node.numbers.min, node.numbers.max);
+      return;
+    }
+    for (const geo::ScoreRange cell : cells_around(center(), node.circle.radius_meters)) {
+      add_run(cell.first, cell.end - 1);
+    }
+  }
+
+  Ordinal seek(Ordinal target) override {
+    if (!members_ && !collect()) return kNoOrdinal;
+    return members_->seek(target);
+  }
+
+  bool contains(Ordinal ordinal) override {
+    const std::span<const double> values = column_.of(ordinal);
+    return std::any_of(values.begin(), values.end(), [this](double value) { return takes(value); });
+  }
+
+ private:
+  static constexpr size_t kStepsPerRun = 50, kStepsPerDistance = 8;
+
+  double unweighted_score(Ordinal) override { return context_.scoring.of_filter(); }
+  geo::Position center() const { return {node_.circle.longitude, node_.circle.latitude}; }
+
+  void add_run(double min, double max) {
+    runs_.push_back(column_.between(min, max));
+    estimate += runs_.back().size();
+    context_.budget.step(kStepsPerRun);
+  }
+
+  bool takes(double value) const {
+    if (node_.kind == Node::Kind::kNumbers) {
+      return context_.budget.step() && node_.numbers.contains(value);
+    }
+    return context_.budget.step(kStepsPerDistance) &&
+           geo::distance_m(center(), geo::position_of(value)) <= node_.circle.radius_meters;
+  }
+
+  bool collect() {
+    const Ordinal size = context_.segment.size();
+    if (!memory_.take(size / 8) || !context_.budget.step(size / 512)) return false;
+    members_.emplace(size);
+    for (const std::span<const uint32_t> run : runs_) {
+      for (const uint32_t index : run) {
+        if (takes(column_.value_at(index))) members_->add(column_.owner_at(index));
+      }
+    }
+    return true;
+  }
+
+  const WalkContext& context_;
+  const Node& node_;
+  const NumberColumn& column_;
+  std::vector<std::span<const uint32_t>> runs_;
+  std::optional<OrdinalSet> members_;
+  Reservation memory_;
+};
+
+class NeighboursWalker final : public Walker {
+ public:
+  NeighboursWalker(std::span<const Neighbour> neighbours, const WalkContext& context)
+      : context_(context), rest_(neighbours) {
+    estimate = neighbours.size();
+  }
+
+  Ordinal seek(Ordinal target) override {
+    for (; !rest_.empty() && context_.budget.step(); rest_ = rest_.subspan(1)) {
+      if (rest_.front().match.ordinal >= target) return rest_.front().match.ordinal;
+    }
+    return kNoOrdinal;
+  }
+  bool contains(Ordinal ordinal) override { return seek(ordinal) == ordinal; }
+
+ private:
+  double unweighted_score(Ordinal) override { return context_.scoring.of_filter(); }
+
+  const WalkContext& context_;
+  std::span<const Neighbour> rest_;
+};
+
+}  // namespace
+
+WalkerPtr walk_all(const WalkContext& context) { return std::make_unique<AllWalker>(context); }
+
+WalkerPtr walk_postings(const Clause& clause, const Clause::List& list,
+                        const WalkContext& context) {
+  return std::make_unique<PostingsWalker>(clause, list, context);
+}
+
+WalkerPtr walk_numbers(const Node& node, const WalkContext& context) {
+  return std::make_unique<NumbersWalker>(node, context);
+}
+
+WalkerPtr walk_neighbours(std::span<const Neighbour> by_serial, const WalkContext& context) {
+  const Serial first_serial = context.segment.records.front().serial;
+  const auto first = std::partition_point(by_serial.begin(), by_serial.end(), [&](auto& neighbour) {
+    return neighbour.match.serial() < first_serial;
+  });
+  const auto end = std::partition_point(first, by_serial.end(), [&](auto& neighbour) {
+    return neighbour.match.segment == &context.segment;
+  });
+  return std::make_unique<NeighboursWalker>(std::span(first, end), context);
+}
+
+}  // namespace cobnut::search

@@ -1,0 +1,22 @@
+// Runs FT.AGGREGATE over the reach of a command, and turns results into cursors and pages.
+// An aggregation only looks at its input. A key counts as used when a client gets its row (X7).
+// Owner: the task. Every failure is the task's.
+#pragma once
+
+#include "search_service/coordinator.h"
+#include "search_service/cursors.h"
+
+namespace cobnut::indexing {
+
+// For a cursor whose rows are too large, it finds only their names.
+Cursors::Contents aggregate(Task& task, Reach& reach, const IndexPointer& index,
+                            const search::AggregateRequest& request);
+
+// Makes a page ready for its reply. It reads the rows again if their cursor has kept only names.
+void complete_page(Task& task, Reach& reach, const IndexPointer& index, Cursors::Page& page);
+
+// Counts the keys of these rows as used.
+void note_rows(Task& task, Reach& reach, const search::Table& table, size_t first = 0,
+               size_t count = SIZE_MAX);
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,263 @@
+// The reach of a command in a cluster. The node that got it asks all masters, and merges their
+// answers. It asks again while slots move or catalogs differ, and in the end fails with TRYAGAIN.
+//
+// A change of the catalog is acknowledged when all owners of slots have it. Other nodes may be
+// behind, and so may an owner after a start, a failover or a migration. These pull the catalog
+// before they look up a name. Beside that, each question compares digests.
+#include <algorithm>
+#include <iterator>
+
+#include "base/clock.h"
+#include "search/aggregate/aggregate_plan.h"
+#include "search/run/prepared_query.h"
+#include "search_service/cluster/masters.h"
+#include "search_service/cluster/own_answer.h"
+#include "search_service/coordinator.h"
+#include "server_state/cluster.h"
+
+namespace cobnut::indexing {
+namespace {
+
+constexpr char kCatalogsDiffer[] = "the nodes do not have the same indexes yet";
+constexpr char kDropped[] = "TRYAGAIN the index was dropped or changed meanwhile";
+
+class ClusterReach final : public Reach {
+ public:
+  using Reach::Reach;
+
+  void pull_catalog() override;
+  bool may_be_behind() const override;
+  void spread_catalog() override {
+    retry([&] { return level_catalogs(Question::Kind::kMergeChange); });
+  }
+  search::Rows find(const IndexPointer& index, const search::Selection& selection,
+                    Access access) override;
+  void feed(const IndexPointer& index, const search::AggregateRequest& request,
+            search::aggregation::PipelineRun& run) override;
+  void note_uses(const std::vector<std::string>& keys) override;
+  std::vector<std::string> tag_values(const IndexPointer& index,
+                                      search::FieldNumber field) override;
+  Report report(const IndexPointer& index) override;
+  void remove_documents(const search::Definition& definition) override;
+
+ private:
+  using Answers = Masters::Answers;
+
+  void retry(const std::function<Status()>& attempt);
+  Result<Answers> ask_whole(Question& question);
+  Answers ask_about(const IndexPointer& index, Question question);
+  Status level_catalogs(Question::Kind merge_kind);
+  bool merge_parts(const IndexPointer& index, const search::AggregateRequest& request,
+                   search::aggregation::PipelineRun& run);
+
+  Masters masters_{task_};
+  bool tells_uses_ = true;
+};
+
+// The pauses double, and take about two seconds together.
+void ClusterReach::retry(const std::function<Status()>& attempt) {
+  constexpr int kAttemptsMax = 24;
+  constexpr int64_t kPauseMsMax = 128;
+  const size_t bytes_before = task_.bytes();
+  for (int attempts = 1; task_.ok(); attempts++) {
+    const Status outcome = attempt();
+    if (outcome.ok()) return;
+    if (attempts == kAttemptsMax || !task_.may_rest())
+      return task_.fail("TRYAGAIN " + outcome.error());
+    task_.give_back(task_.bytes() - bytes_before);
+    Signal never;
+    task_.await(never, monotonic_clock_ms() + std::min((int64_t{1} << attempts) / 4, kPauseMsMax));
+  }
+}
+
+Result<Masters::Answers> ClusterReach::ask_whole(Question& question) {
+  Result<Answers> answers = masters_.ask(question);
+  if (!answers.ok()) return answers;
+  const auto differs = [&](const Answer& answer) { return answer.digest != question.digest; };
+  if (question.is_about_index() && std::ranges::any_of(*answers, differs)) {
+    const Status leveled = level_catalogs(Question::Kind::kMerge);
+    return Error{leveled.ok() ? kCatalogsDiffer : leveled.error()};
+  }
+  if (const Status covered = masters_.check_coverage(*answers); !covered.ok())
+    return Error{covered.error()};
+  return answers;
+}
+
+// ---- the catalog
+
+void ClusterReach::pull_catalog() {
+  const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
+  retry([&] { return level_catalogs(Question::Kind::kMerge); });
+  const bool stays_level = task_.ok() && !view->myself().slots.empty();
+  task_.indexes.pulled_epoch.store(stays_level ? view->current_epoch : UINT64_MAX);
+}
+
+bool ClusterReach::may_be_behind() const {
+  const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
+  return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
+}
+
+// Each master gets the entries that some other node has. A replica has to wait for its master's.
+Status ClusterReach::level_catalogs(Question::Kind merge_kind) {
+  const EntriesByHash own = own_entries(task_.server);
+  Question compare{.kind = Question::Kind::kCompare};
+  for (const auto& [hash, entry] : own) compare.hashes.push_back(hash);
+  Result<Answers> answers = ask_whole(compare);
+  if (!answers.ok()) return Error{answers.error()};
+
+  EntriesByHash all = own;
+  for (Answer& answer : *answers) {
+    for (EncodedEntry& entry : answer.entries) std::swap(all[hash_of(entry)], entry);
+  }
+  Question to_masters{.kind = merge_kind}, to_myself{.kind = Question::Kind::kMerge};
+  for (const auto& each : all) {
+    const auto has_it = [&](const Answer& answer) {
+      return std::ranges::binary_search(answer.hashes, each.first);
+    };
+    if (!std::ranges::all_of(*answers, has_it)) to_masters.entries.push_back(each.second);
+    if (!own.contains(each.first)) to_myself.entries.push_back(each.second);
+  }
+  if (!to_masters.entries.empty()) answers = ask_whole(to_masters);
+  if (!answers.ok()) return Error{answers.error()};
+  if (to_myself.entries.empty() || merge_entries(task_, to_myself)) return Ok{};
+  return Error{kCatalogsDiffer};
+}
+
+// ---- indexes
+
+bool is_dropped(IndexPointer index) {
+  while (index->life() == LiveIndex::Life::kSuperseded) index = index->successor();
+  return index->life() == LiveIndex::Life::kDropped;
+}
+
+// The index is looked at after the digest. So a node with that digest means the same index by this
+// name: the one whose prefixes the user may read.
+// There are no answers if a master is too old for the question.
+Masters::Answers ClusterReach::ask_about(const IndexPointer& index, Question question) {
+  question.index = index->definition().name;
+  question.field_count = index->definition().fields.size();
+  Result<Answers> answers = Answers();
+  retry([&]() -> Status {
+    question.digest = task_.indexes.listing()->digest;
+    if (is_dropped(index)) task_.fail(kDropped);
+    const bool is_known = !question.is_recent() || !masters_.has_old_master();
+    answers = is_known ? ask_whole(question) : Answers();
+    return answers.ok() ? Status(Ok{}) : Error{answers.error()};
+  });
+  return task_.admit() ? std::move(*answers) : Answers();
+}
+
+search::Rows ClusterReach::find(const IndexPointer& index, const search::Selection& selection,
+                                Access access) {
+  Question question{.kind = Question::Kind::kFind, .selection = selection};
+  if (access == Access::kLook) question.kind = Question::Kind::kLook;
+  if (access == Access::kRetest) question.kind = Question::Kind::kRetest;
+  question.selection.is_part = true;
+  std::vector<search::Rows> parts;
+  for (Answer& answer : ask_about(index, std::move(question)))
+    parts.push_back(std::move(answer.rows));
+  if (access != Access::kReturn && masters_.has_old_master())
+    return find(index, selection, Access::kReturn);
+  return search::merge_rows(selection, std::move(parts), task_);
+}
+
+void ClusterReach::feed(const IndexPointer& index, const search::AggregateRequest& request,
+                        search::aggregation::PipelineRun& run) {
+  if (!merge_parts(index, request, run))
+    run.add(find(index, request.plan->selection, Access::kLook));
+}
+
+// Each master runs the first steps over its own keys. False: this node needs the rows themselves.
+bool ClusterReach::merge_parts(const IndexPointer& index, const search::AggregateRequest& request,
+                               search::aggregation::PipelineRun& run) {
+  const search::Selection& selection = request.plan->selection;
+  if (selection.limit != search::Selection::kAll) return false;
+  const auto query = task_.check(search::prepare_query(selection, index->definition(), task_));
+  if (!query || query->knn) return false;
+  const size_t bytes_before = task_.bytes();
+  Question question{.kind = Question::Kind::kAggregate, .recipe = request.recipe};
+  question.selection.options = request.recipe.defaults;
+  Answers answers = ask_about(index, std::move(question));
+  const auto lacks_part = [](const Answer& answer) { return !answer.part; };
+  if (answers.empty() || std::ranges::any_of(answers, lacks_part)) {
+    task_.give_back(task_.bytes() - bytes_before);
+    return false;
+  }
+  run.add({0, {}, {}, query->distance_names});
+  for (Answer& answer : answers) run.merge(std::move(*answer.part));
+  return true;
+}
+
+// A master that is away misses the uses, and the client still gets its rows.
+void ClusterReach::note_uses(const std::vector<std::string>& keys) {
+  Reach::note_uses(keys);
+  if (!tells_uses_ || masters_.has_old_master()) return;
+  Question question{.kind = Question::Kind::kNoteUses};
+  question.selection.in_keys = keys;
+  tells_uses_ = masters_.tell(question);
+}
+
+std::vector<std::string> ClusterReach::tag_values(const IndexPointer& index,
+                                                  search::FieldNumber field) {
+  const auto is_less = [&](Bytes a, Bytes b) { return task_.step(2), a < b; };
+  std::vector<std::string> all;
+  for (Answer& answer : ask_about(index, {.kind = Question::Kind::kListTags, .tag_field = field})) {
+    std::vector<std::string> before = std::exchange(all, {});
+    all.reserve(before.size() + answer.tags.size());
+    std::set_union(std::move_iterator(before.begin()), std::move_iterator(before.end()),
+                   std::move_iterator(answer.tags.begin()), std::move_iterator(answer.tags.end()),
+                   std::back_inserter(all), is_less);
+  }
+  return all;
+}
+
+void add_stats(search::IndexStats& sum, const search::IndexStats& part) {
+  using Stats = search::IndexStats;
+  for (const auto count :
+       {&Stats::documents, &Stats::last_serial, &Stats::terms, &Stats::records, &Stats::segments,
+        &Stats::tail_vectors, &Stats::bytes, &Stats::dead_bytes, &Stats::term_bytes,
+        &Stats::column_bytes, &Stats::document_bytes, &Stats::key_bytes, &Stats::vector_bytes})
+    sum.*count += part.*count;
+}
+
+// Every master counts each query as a use.
+void add_state(search::IndexState& sum, const search::IndexState& part) {
+  using State = search::IndexState;
+  for (const auto count :
+       {&State::cursors, &State::cursors_max, &State::all_cursors, &State::failures})
+    sum.*count += part.*count;
+  sum.backfilling |= part.backfilling;
+  sum.backfill_progress = std::min(sum.backfill_progress, part.backfill_progress);
+  sum.out_of_memory |= part.out_of_memory;
+  sum.indexing_ms += part.indexing_ms;
+  sum.uses = std::max(sum.uses, part.uses);
+  for (size_t i = 0; i < sum.dialects_used.size(); i++)
+    sum.dialects_used[i] |= part.dialects_used[i];
+  if (part.last_error.empty()) return;
+  sum.last_error = part.last_error;
+  sum.last_error_key = part.last_error_key;
+}
+
+Reach::Report ClusterReach::report(const IndexPointer& index) {
+  Report sum;
+  for (const Answer& answer : ask_about(index, {.kind = Question::Kind::kReport})) {
+    add_stats(sum.stats, answer.stats);
+    add_state(sum.state, answer.state);
+  }
+  return sum;
+}
+
+void ClusterReach::remove_documents(const search::Definition& definition) {
+  const IndexPointer index = index_for(task_.indexes, definition.name);
+  if (index == nullptr || index->definition() != definition) return task_.fail(kDropped);
+  ask_about(index, {.kind = Question::Kind::kRemoveDocuments});
+}
+
+}  // namespace
+
+std::unique_ptr<Reach> reach_of(Task& task) {
+  if (!task.server.cluster.enabled() || task.client.replays) return std::make_unique<Reach>(task);
+  return std::make_unique<ClusterReach>(task);
+}
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,109 @@
+// The thread that carries the requests of queries to other nodes. It starts with the first request,
+// and keeps its links for the next ones. It enters no shard.
+//
+// A node gets at most kLinksMax links, and further requests wait for one of them. A request has
+// no time limit here: its query ends it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "memory/query_budget.h"
+#include "search_service/cluster/link.h"
+#include "shard/mailbox.h"
+#include "shard/signal.h"
+
+namespace cobnut::indexing {
+
+// One request to some nodes, and their responses. A query and the thread of Links share it.
+class Exchange {
+ public:
+  // A response may be one of these errors.
+  static constexpr char kTooLarge[] =
+      "ERR the answers of the masters need more than 256 MiB of memory";
+  static constexpr char kNoRoom[] = "more than the memory of queries has room for";
+
+  // What it receives counts in the budget. A link cannot wait for memory, since other queries wait
+  // for the link. So a large answer gives kNoRoom while running queries have more than `limit`.
+  Exchange(std::string request, size_t nodes, QueryBudget& budget, size_t limit)
+      : request_(std::move(request)), nodes_(nodes), budget_(budget), limit_(limit) {}
+
+  Signal done;  // all nodes have replied with a string, or one has not
+  // Returns the responses so far. The links that still wait are closed, which ends the work of
+  // their nodes.
+  using Responses = std::map<std::string, Response>;  // by the id of the node
+  Responses end();
+
+ private:
+  friend class Links;
+  void add(const std::string& node, Response response);
+  void count_received(const std::string& node, size_t bytes);
+  bool is_over() const { return has_ended_.load() || done.has_fired(); }
+
+  const std::string request_;
+  const size_t nodes_;
+  QueryBudget& budget_;
+  const size_t limit_;
+  size_t received_bytes_ = 0;  // of the thread of Links, as the next
+  QueryBudget::Charge memory_{budget_, QueryBudget::Kind::kCommand};
+  std::atomic<bool> has_ended_{false};
+  Mutex mutex_;
+  Responses responses_ GUARDED_BY(mutex_);
+};
+
+class Links final : private LoopPort, private Loop::Hooks {
+ public:
+  Links() = default;
+  ~Links() override;
+
+  // Any thread that holds no shard. Each route gives the exchange one response.
+  Status send(std::shared_ptr<Exchange> exchange, std::vector<Route> routes);
+  void stop();  // no exchange is answered afterwards
+
+ private:
+  static constexpr size_t kLinksMax = 32;
+  static constexpr int64_t kIdleMs = 60'000;  // after which a link is closed
+  static constexpr int64_t kTickMs = 100;     // how often links that nobody needs are looked for
+
+  struct Line {
+    Link::Pointer link;
+    std::shared_ptr<Exchange> exchange;  // nullptr: the link is idle
+    int64_t used_ms = 0;
+  };
+  struct Peer {
+    Route route;
+    std::vector<Line> lines = {};
+    std::deque<std::shared_ptr<Exchange>> waiting = {};
+  };
+
+  Status start() NEEDS(start_mutex_);
+  void wake() override { loop_->wake(); }
+
+  // -- its thread
+  bool before_poll() override;
+  void after_poll() override;
+  void on_timer() override {}
+  void on_alarm() override {}
+  Peer& peer_of(const Route& route);
+  void collect(Peer& peer);
+  void dispatch(Peer& peer);
+
+  Mutex start_mutex_;
+  bool has_stopped_ GUARDED_BY(start_mutex_) = false;
+  std::unique_ptr<Loop> loop_;
+  Thread thread_;
+
+  // -- its thread
+  std::list<Peer> peers_;
+  bool ends_ = false;
+};
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,179 @@
+#include "search_service/cluster/masters.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "cluster/key_migration/key_migrator.h"
+#include "resp/request_encoder.h"
+#include "search_service/cluster/own_answer.h"
+#include "search_service/task.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_errors.h"
+
+namespace cobnut::indexing {
+namespace {
+
+std::string describe(const NodeView& node) {
+  return "the master " + node.ip + ":" + std::to_string(node.port_for(false));
+}
+
+bool is_unreachable(const NodeView* node) {
+  using namespace node_flag;
+  return node == nullptr || node->has(kSuspected | kFailed | kNoAddress);
+}
+
+Error silence_of(const NodeView& node) { return {describe(node) + " does not answer"}; }
+
+bool starts_with_any(Bytes text, std::initializer_list<Bytes> prefixes) {
+  return std::ranges::any_of(prefixes, [&](Bytes prefix) { return text.starts_with(prefix); });
+}
+
+}  // namespace
+
+Result<Masters::Answers> Masters::ask(Question& question) {
+  constexpr int64_t kCatalogMs = 30'000;  // a command that changes the catalog has no timeout
+  if (Status chosen = choose_nodes(); !chosen.ok()) return Error{chosen.error()};
+  const int64_t now_ms = monotonic_clock_ms();
+  if (task_.deadline_ms() != INT64_MAX)
+    question.timeout_ms = static_cast<uint64_t>(std::max<int64_t>(task_.deadline_ms() - now_ms, 1));
+
+  const std::shared_ptr<Exchange> exchange = send(question);
+  Answers answers(asked_.size());
+  const auto myself = std::ranges::find(asked_, &view_->myself());
+  if (myself != asked_.end()) answers[myself - asked_.begin()] = own_answer(task_, question);
+  if (exchange == nullptr) return answers;
+
+  const Status came = await(*exchange, question.is_about_index() ? INT64_MAX : now_ms + kCatalogMs);
+  Exchange::Responses responses = exchange->end();
+  if (!came.ok()) return Error{came.error()};
+  for (size_t i = 0; i < asked_.size(); i++) {
+    const auto taken = responses.extract(asked_[i]->id);
+    if (taken.empty()) continue;  // it is this node, or another one has failed first
+    const Response& response = taken.mapped();
+    if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], question, response);
+    answers[i] = decode_answer(response.text, task_);
+  }
+  return answers;
+}
+
+bool Masters::tell(const Question& question) {
+  constexpr int64_t kWaitMs = 500;
+  view_ = task_.server.cluster.cluster->view();
+  asked_.clear();
+  for (const NodeView& node : view_->nodes) {
+    if (!node.slots.empty() && !is_unreachable(&node)) asked_.push_back(&node);
+  }
+  const std::shared_ptr<Exchange> exchange = task_.may_rest() ? send(question) : nullptr;
+  if (exchange == nullptr) return false;
+  const int64_t now_ms = monotonic_clock_ms();
+  const bool is_done =
+      task_.await(exchange->done, now_ms + std::min(kWaitMs, (task_.deadline_ms() - now_ms) / 2));
+  exchange->end();
+  return is_done;
+}
+
+Status Masters::choose_nodes() {
+  view_ = task_.server.cluster.cluster->view();
+  asked_.clear();
+  if (task_.may_rest() && task_.server.cluster.is_down.load())
+    task_.fail(std::string(err::kClusterDown));
+  for (const NodeView& node : view_->nodes) {
+    if (node.slots.empty() && !targets_.contains(node.id)) continue;
+    if (is_unreachable(&node)) return silence_of(node);
+    asked_.push_back(&node);
+  }
+  std::ranges::sort(asked_, {}, &NodeView::id);
+  return Ok{};
+}
+
+// nullptr: no other node is asked, or the task has failed.
+std::shared_ptr<Exchange> Masters::send(const Question& question) {
+  const Options& options = task_.server.options.current();
+  const std::shared_ptr<const TlsContext> tls = task_.server.tls.get().cluster;
+  std::vector<Route> routes;
+  for (const NodeView* node : asked_) {
+    if (node == &view_->myself()) continue;
+    routes.push_back({node->id, node->ip, options.bind_source_addr, node->port_for(tls != nullptr),
+                      tls, login_of_node(options)});
+  }
+  if (routes.empty()) return nullptr;
+  if (!task_.may_rest())
+    task_.fail("ERR FT commands in a transaction or a script are not supported across masters");
+  const std::string message = encode(question, task_);
+  if (!task_.ok()) return nullptr;
+  const Bytes words[] = {"FT._NODE", question.writes() ? "WRITE" : "READ", message};
+  const size_t limit = is_exempt_ ? SIZE_MAX : task_.server.query_memory_limit();
+  auto exchange = std::make_shared<Exchange>(encode_request(words), routes.size(),
+                                             task_.server.query_budget, limit);
+  if (const Status sent = task_.indexes.links.send(exchange, std::move(routes)); !sent.ok())
+    task_.fail("TRYAGAIN the other masters cannot be asked: " + sent.error());
+  return exchange;
+}
+
+// A master that stands still keeps its connections. The wait ends when the cluster gives it up.
+Status Masters::await(Exchange& exchange, int64_t until_ms) {
+  constexpr int64_t kLookMs = 100;
+  while (task_.ok() && !task_.await(exchange.done, monotonic_clock_ms() + kLookMs)) {
+    const std::shared_ptr<const ClusterView> now = task_.server.cluster.cluster->view();
+    for (const NodeView* node : asked_) {
+      const NodeView* const same = now->find(node->id);
+      if (is_unreachable(same) || (same->slots.empty() && !node->slots.empty()))
+        return silence_of(*node);
+    }
+    if (monotonic_clock_ms() >= until_ms) task_.fail("TRYAGAIN a master does not answer");
+  }
+  return Ok{};
+}
+
+// An error about the query itself reaches the client as it is.
+Error Masters::refusal_of(const NodeView& node, const Question& question,
+                          const Response& response) {
+  const std::string& text = response.text;
+  if (response.kind == Response::Kind::kLost) return {silence_of(node).message + ": " + text};
+  std::string refusal = describe(node) + " has replied " + printable(text);
+  if (text == kMalformedMessage && question.is_recent()) {
+    has_old_master_ = true;
+  } else if (text == Exchange::kNoRoom) {
+    task_.await_exemption();
+    is_exempt_ = true;
+  } else if (text.starts_with("ERR unknown command")) {
+    task_.fail("ERR " + describe(node) + " cannot search: it does not know FT._NODE");
+  } else if (starts_with_any(text, {"NOAUTH", "NOPERM", "WRONGPASS", "ERR AUTH", "DENIED"})) {
+    task_.fail("ERR " + refusal);
+  } else if (!starts_with_any(text, {"TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
+                                     "INDETERMINATE", "BUSY", "ERR max number of clients"})) {
+    task_.fail(text);
+  }
+  return {std::move(refusal)};
+}
+
+Status Masters::check_coverage(const Answers& answers) {
+  const auto has_answered = [&](const NodeView* target) {  // after a failover, its successor has
+    return target != nullptr && std::ranges::any_of(asked_, [&](const NodeView* node) {
+             return node == target || node->group_id == target->group_id;
+           });
+  };
+  std::vector<SlotRange> ranges;
+  bool lacks_target = false;
+  for (const Answer& answer : answers) {
+    ranges.insert(ranges.end(), answer.slots.begin(), answer.slots.end());
+    for (const std::string& target : answer.targets) {
+      if (has_answered(view_->find(target))) continue;
+      targets_.insert(target);
+      lacks_target = true;
+    }
+  }
+  if (lacks_target) return Error{"the target of a slot migration has not answered"};
+
+  std::ranges::sort(ranges, {}, &SlotRange::first);
+  uint32_t next = 0;
+  for (const SlotRange& range : ranges) {
+    if (range.first < next) return Error{"two masters serve slot " + std::to_string(range.first)};
+    if (range.first == next) next = range.last + 1;
+  }
+  if (next < kSlots) return Error{"no master has answered for slot " + std::to_string(next)};
+  return Ok{};
+}
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,90 @@
+// What nodes ask each other with FT._NODE, and how it is written: the version of the format, then
+// the members in their order. Integers are varints, and a length precedes each string and list.
+// A recipe and a part are written only where they are needed, since 0.4.0 does not know them.
+// Any thread, no state. Time and memory are linear in the bytes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "search/aggregate/aggregate.h"
+#include "search/aggregate/partial_result.h"
+#include "search/index/stats.h"
+#include "search/info.h"
+#include "search/run/selection.h"
+#include "server_state/cluster_view.h"
+
+namespace cobnut::indexing {
+
+// A node also replies this to a kind of question that it does not know.
+constexpr char kMalformedMessage[] = "ERR a message of FT._NODE is malformed";
+
+using EncodedEntry = std::pair<std::string, std::string>;  // a name, and its CatalogEntry
+
+struct Question {
+  enum class Kind : uint8_t {
+    // -- about an index. A node with another digest does nothing
+    kFind,
+    kListTags,
+    kReport,
+    kRemoveDocuments,
+    // -- about the catalog
+    kCompare,
+    kMerge,
+    kMergeChange,  // a command has just made the entries, so SKIPINITIALSCAN holds
+    // -- 0.4.0 lacks these. All but the last are about an index
+    kLook,  // kFind with another Access, as the next
+    kRetest,
+    kAggregate,  // A change to the columns of partial frames needs a new kind.
+    kNoteUses,   // of `selection.in_keys`
+  };
+
+  Kind kind = Kind::kFind;
+  uint64_t timeout_ms = 0;  // 0: none
+  uint64_t digest = 0;      // of the asker's catalog
+  std::string index = {};
+  uint64_t field_count = 0;  // during FT.ALTER, the previous index may have enough fields
+
+  search::Selection selection = {};        // kFind
+  search::FieldNumber tag_field = 0;       // kListTags
+  std::vector<uint64_t> hashes = {};       // kCompare: of the asker's entries
+  std::vector<EncodedEntry> entries = {};  // both merges
+  search::Recipe recipe = {};              // kAggregate. Its defaults travel as `selection.options`
+
+  bool is_recent() const { return kind >= Kind::kLook; }
+  bool is_query() const {
+    return kind <= Kind::kListTags || (is_recent() && kind != Kind::kNoteUses);
+  }
+  bool is_about_index() const { return kind < Kind::kCompare || is_query(); }
+  bool writes() const {
+    return kind == Kind::kRemoveDocuments || kind == Kind::kMerge || kind == Kind::kMergeChange;
+  }
+};
+
+struct Answer {
+  uint64_t digest = 0;
+  std::vector<SlotRange> slots = {};      // that the answer stands for
+  std::vector<std::string> targets = {};  // the nodes to which MIGRATE takes keys of these
+
+  search::Rows rows = {};              // kFind
+  std::vector<std::string> tags = {};  // kListTags
+  search::IndexStats stats = {};       // kReport, as the next
+  search::IndexState state = {};
+  std::vector<uint64_t> hashes = {};       // kCompare: of the node's entries
+  std::vector<EncodedEntry> entries = {};  // kCompare: those that the asker lacks
+  // kAggregate. A target of MIGRATE gives none, since the source may count the same keys.
+  std::optional<search::aggregation::Part> part = {};
+};
+
+std::string encode(const Question& question, search::Budget& budget);
+std::string encode(const Answer& answer, search::Budget& budget);
+
+// They take the memory of the result from the budget. Malformed bytes fail it.
+Question decode_question(Bytes bytes, search::Budget& budget);
+Answer decode_answer(Bytes bytes, search::Budget& budget);
+
+}  // namespace cobnut::indexing

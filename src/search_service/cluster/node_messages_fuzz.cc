@@ -1,0 +1,70 @@
+// A message of FT._NODE is refused, or it is the same after it was written and read again. A
+// response is the same however its bytes are cut.
+#include "base/assert.h"
+#include "search_service/cluster/messages.h"
+#include "search_service/cluster/response.h"
+
+namespace cobnut::indexing {
+namespace {
+
+// Random bytes rarely get far. So they also say which bytes of a good message to replace.
+std::string damaged(std::string message, Bytes input) {
+  for (size_t i = 0; i + 1 < input.size() && i < 6; i += 2)
+    message[static_cast<uint8_t>(input[i]) % message.size()] = input[i + 1];
+  return message;
+}
+
+template <typename Message>
+void check_message(const Message& sample, Message (*decode)(Bytes, search::Budget&), Bytes input) {
+  search::Budget sound;
+  const auto check_round_trip = [&](const Message& message) {
+    std::string bytes = encode(message, sound);
+    ASSERT(encode(decode(bytes, sound), sound) == bytes && sound.ok());
+    return bytes;
+  };
+  for (const std::string& bytes : {std::string(input), damaged(check_round_trip(sample), input)}) {
+    search::Budget budget;
+    const Message message = decode(bytes, budget);
+    if (budget.ok()) check_round_trip(message);
+  }
+}
+
+void check_response(Bytes input) {
+  for (std::string bytes : {std::string(input), damaged("$3\r\nabc\r\n", input)})
+    read_response(bytes);
+  const std::string bulk =
+      "$" + std::to_string(input.size()) + "\r\n" + std::string(input) + "\r\n";
+  const size_t cut = input.empty() ? 0 : static_cast<uint8_t>(input[0]) % bulk.size();
+  std::string received = bulk.substr(0, cut);
+  ASSERT(!read_response(received));
+  const std::optional<Response> response = read_response(received.append(bulk, cut));
+  ASSERT(response && response->kind == Response::Kind::kString && response->text == input);
+}
+
+void check_all(Bytes input) {
+  Question question{.index = "i", .hashes = {UINT64_MAX}, .entries = {{"i", "entry"}}};
+  question.selection.options.parameters = {{"name", "value"}};
+  question.selection.options.language = search::Language::kEnglish;
+  question.selection.in_keys = {"key"};
+  question.selection.filters = {{1, {-0.1, 7}}};
+  question.selection.loads = {{"$.n", "n"}};
+  check_message(question, decode_question, input);
+  question.kind = Question::Kind::kAggregate;
+  question.recipe.words = {"*", "GROUPBY", "0"};
+  check_message(question, decode_question, input);
+
+  Answer answer{.slots = {{0, 5460}}, .targets = {"node"}, .tags = {"red", ""}};
+  answer.rows = {1, {{.key = "key", .score = 0.5, .values = {{"n", {.text = "1"}}}}}, 3, {"far"}};
+  check_message(answer, decode_answer, input);
+  answer.part = {7, {"batch"}};
+  check_message(answer, decode_answer, input);
+  check_response(input);
+}
+
+}  // namespace
+}  // namespace cobnut::indexing
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  cobnut::indexing::check_all({reinterpret_cast<const char*>(data), size});
+  return 0;
+}

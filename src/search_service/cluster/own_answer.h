@@ -1,0 +1,30 @@
+// This node's answer to a question, whether another node asks it or this one.
+//
+// An answer has the keys of the slots that the node owns, and names these slots. It also has the
+// keys that MIGRATE has brought so far. If a slot with keys leaves meanwhile, it names no slot.
+// Owner: the task. Every failure is the task's.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "search_service/cluster/messages.h"
+
+namespace cobnut {
+struct Server;
+}
+
+namespace cobnut::indexing {
+
+class Task;
+
+Answer own_answer(Task& task, const Question& question);
+
+using EntriesByHash = std::map<uint64_t, EncodedEntry>;
+EntriesByHash own_entries(Server& server);
+uint64_t hash_of(const EncodedEntry& entry);  // the same on all nodes
+
+// Takes the entries of a merge that are newer than its own. False: it may not write now.
+bool merge_entries(Task& task, const Question& merge);
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,97 @@
+#include "search_service/coordinator.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "executor/remove_key.h"
+#include "search/aggregate/aggregate_plan.h"
+
+namespace cobnut::indexing {
+namespace {
+
+// A bare word searches every TEXT field. A query may spell a name with backslashes, except for its
+// first run of letters and digits.
+bool may_mean(std::span<const Bytes> query, const search::Field& field) {
+  const auto is_plain = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
+  const Bytes head = Bytes(field.name).substr(0, 16);
+  const Bytes stem(head.begin(), std::ranges::find_if_not(head, is_plain));
+  const auto names_it = [&](Bytes word) {
+    for (size_t at = word.find(stem); at != Bytes::npos; at = word.find(stem, at + 1)) {
+      if (at == 0 || !is_plain(word[at - 1])) return true;
+    }
+    return false;
+  };
+  return field.type == search::FieldType::kText || std::ranges::any_of(query, names_it);
+}
+
+}  // namespace
+
+IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query) {
+  const std::optional<Listing::Named> named = indexes.find(name);
+  if (!named) return nullptr;
+  if (query.empty() || named->previous == nullptr || !named->index->is_backfilling())
+    return named->index;
+  const auto added = std::span(named->index->definition().fields)
+                         .subspan(named->previous->definition().fields.size());
+  const auto is_meant = [&](const search::Field& field) { return may_mean(query, field); };
+  return std::ranges::any_of(added, is_meant) ? named->index : named->previous;
+}
+
+search::Rows Reach::find(const IndexPointer& index, const search::Selection& selection,
+                         Access access) {
+  return IndexView(task_, index).find(selection, nullptr, access);
+}
+
+void Reach::feed(const IndexPointer& index, const search::AggregateRequest& request,
+                 search::aggregation::PipelineRun& run) {
+  const auto add = [&](search::Rows rows) { run.add(std::move(rows)); };
+  IndexView(task_, index).stream(request.plan->selection, nullptr, add);
+}
+
+std::vector<std::string> Reach::tag_values(const IndexPointer& index, search::FieldNumber field) {
+  return IndexView(task_, index).tag_values(field, nullptr);
+}
+
+// The state comes first. If it says that the backfill has ended, the counts have all its keys.
+Reach::Report Reach::report(const IndexPointer& index) {
+  search::IndexState state = index->state();
+  catch_up(task_, *index);
+  state.out_of_memory = state.backfilling && task_.indexes.workers.is_out_of_memory();
+  state.cursors = task_.indexes.cursors.count_of(index->definition().name);
+  state.cursors_max = Cursors::kOfIndexMax;
+  state.all_cursors = task_.indexes.cursors.count();
+  return {index->index.stats(), std::move(state)};
+}
+
+// It tests the keys themselves, so it needs no finished backfill and works at maxmemory.
+void Reach::remove_documents(const search::Definition& definition) {
+  Server& server = task_.server;
+  const auto extractor = task_.check(search::Extractor::make(definition));
+  const IndexPointer index = index_for(task_.indexes, definition.name);
+  const bool lacks_keys = index != nullptr && index->start == LiveIndex::Start::kSkipKeys;
+  if (lacks_keys) catch_up(task_, *index);
+  const auto is_document = [&](const search::StoredKey& key) {
+    if (server.cluster.enabled() &&
+        server.cluster.slots.state(slot_of(key.key.position)) == SlotState::kElsewhere)
+      return false;
+    const search::Document document = extractor->extract(key);
+    return document.kind == search::Document::Kind::kIndexed &&
+           (!lacks_keys || index->index.contains(document.id));
+  };
+  task_.depend_on(index);
+  const auto reads =
+      task_.may_rest() ? CoveredWalk::ColdReads::kAhead : CoveredWalk::ColdReads::kInPlace;
+  for (CoveredWalk walk(definition, reads); walk.shard() < server.shards.size() && task_.ok();) {
+    const auto shard = server.shards.all().subspan(walk.shard(), 1);
+    task_.hold(shard, [&](Effects* effects) {
+      task_.check(walk.run_slice(*shard[0], [&](const search::StoredKey& key) {
+        if (is_document(key)) remove_key(server, 0, key.key, effects, Notifies::kYes);
+        return true;
+      }));
+    });
+    task_.load(walk.take_reads());
+  }
+  task_.depend_on(nullptr);
+}
+
+}  // namespace cobnut::indexing

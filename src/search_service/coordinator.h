@@ -1,0 +1,54 @@
+// How far a command reaches. This class answers from this node, and search_service/cluster has one
+// that asks all masters. So the commands themselves know nothing of clusters.
+// Owner: the task. Every failure is the task's.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "search/aggregate/pipeline_run.h"
+#include "search/run/selection.h"
+#include "search_service/index_view.h"
+#include "search_service/task.h"
+
+namespace cobnut::indexing {
+
+class Reach {
+ public:
+  explicit Reach(Task& task) : task_(task) {}
+  virtual ~Reach() = default;
+
+  // Before a command changes or lists the catalog, and when it does not find an index there.
+  virtual void pull_catalog() {}
+  virtual bool may_be_behind() const { return false; }  // a query then pulls it too
+  virtual void spread_catalog() {}                      // after a command has changed it
+
+  virtual search::Rows find(const IndexPointer& index, const search::Selection& selection,
+                            Access access);
+  // Gives the run all its input. No key counts as used.
+  virtual void feed(const IndexPointer& index, const search::AggregateRequest& request,
+                    search::aggregation::PipelineRun& run);
+  virtual void note_uses(const std::vector<std::string>& keys) { touch_keys(task_, keys); }
+  virtual std::vector<std::string> tag_values(const IndexPointer& index, search::FieldNumber field);
+
+  struct Report {
+    search::IndexStats stats;
+    search::IndexState state;
+  };
+  virtual Report report(const IndexPointer& index);
+
+  // Removes the keys that the index has, as MAP.CLEAR does: a DEL would delete rows of a store.
+  virtual void remove_documents(const search::Definition& definition);
+
+ protected:
+  Task& task_;
+};
+
+std::unique_ptr<Reach> reach_of(Task& task);
+
+// The index with this name or alias. During the backfill of FT.ALTER it is the previous one, if
+// these words of a query cannot mean a new field. nullptr: there is none.
+IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query = {});
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,26 @@
+// The stores whose keys an index may cover. The index has only those of their rows that are in
+// memory. Any thread.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "search/schema/definition.h"
+#include "server_state/server.h"
+
+namespace cobnut::indexing {
+
+inline std::vector<StorePointer> covered_stores(const Server& server,
+                                                const search::Definition& definition) {
+  if (!server.write_guards.has(WriteGuard::kStores)) return {};
+  std::vector<StorePointer> stores = server.stores.all();
+  std::erase_if(stores, [&](const StorePointer& store) {
+    const Bytes map = prefix_of_map(store->name);
+    return std::ranges::none_of(definition.prefixes, [&](Bytes prefix) {
+      return prefix.starts_with(map) || map.starts_with(prefix);
+    });
+  });
+  return stores;
+}
+
+}  // namespace cobnut::indexing

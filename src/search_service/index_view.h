@@ -1,0 +1,83 @@
+// What one query sees of an index of this node: a snapshot with every write that was acknowledged
+// before, and the keys behind it (X4). Owner: the task. Every failure is the task's.
+#pragma once
+
+#include <vector>
+
+#include "executor/waits/request_wait.h"
+#include "keyspace/read_context.h"
+#include "search/run/local_finder.h"
+#include "search_service/task.h"
+
+namespace cobnut::indexing {
+
+// What becomes of the rows that a query finds (X7).
+enum class Access : uint8_t {
+  kReturn,  // The client gets them, so their keys count as used.
+  kLook,    // They are the input of further work.
+  kRetest,  // As kLook, by LocalFinder::retest().
+};
+
+class IndexView final : private search::Keys {
+ public:
+  // It waits for the stores of the covered maps, for the backfill, and for the queue.
+  IndexView(Task& task, IndexPointer index);
+
+  // `slots`: only keys of these count; nullptr: all.
+  search::Rows find(const search::Selection& selection, const search::Slots* slots, Access access);
+  void stream(const search::Selection& selection, const search::Slots* slots,
+              const search::LocalFinder::Consume& consume);  // as Access::kLook
+  std::vector<std::string> tag_values(search::FieldNumber field, const search::Slots* slots);
+
+ private:
+  struct Reads {
+    std::span<const search::KeyId> ids;
+    std::span<const size_t> left;  // places in `ids`, by position
+    Purpose purpose;
+    const Visit& visit;
+    bool are_loaded = false;           // these keys were put off, and their use is noted
+    std::vector<size_t> put_off = {};  // places of cold keys, whose loads are in `ahead`
+    ReadAhead ahead = {};
+    std::vector<std::string> damaged = {};  // keys of the current shards
+
+    const search::KeyId& next() const { return ids[left[0]]; }
+  };
+
+  void pass_gate(Store& store);
+  bool follow_alter();
+  void await_backfill();
+  void take_snapshot();
+  void take_private_snapshot();
+  void index_all_keys();
+
+  search::LocalFinder finder(const search::Slots* slots);
+  void end_query(const search::Selection& selection);
+
+  void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;
+  void read_next_shards(Reads& reads);
+  void read_put_off(Reads& reads);
+  void prefetch_rows(const Reads& reads, const Shard& last) const;
+  void read_in(std::span<Shard* const> entered, LockMode mode, Reads& reads);
+  void read_key(Shard& shard, Reads& reads, const search::StoredKey& key, bool may_differ);
+  void evict_damaged(Keyspace& keyspace, const Key& key);
+  void take_ticket(Shard& shard, const Key& key);
+  void await_tickets();
+
+  Task& task_;
+  IndexPointer index_;
+  search::Snapshot snapshot_;
+  uint64_t batch_ = 0;           // the snapshot has the queue up to here, at least
+  bool writes_through_ = false;  // a covered map does
+  bool touches_ = false;         // a row counts as a use of its key
+  StoreWait store_wait_;
+  Reading reading_{task_.server.counters[0]};  // it counts nothing there
+};
+
+// Returns when the index has all that is in its queue now, or has ended, or the task has failed. A
+// task that runs in place does not wait for what other threads are building.
+void catch_up(Task& task, LiveIndex& index);
+
+// Counts those of the keys that this node has as used. It reads no value.
+void touch_keys(Task& task, std::span<const std::string> names);
+
+}  // namespace cobnut::indexing

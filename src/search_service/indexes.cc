@@ -1,0 +1,300 @@
+#include "search_service/indexes.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/text.h"
+#include "executor/eviction/demotion_round.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/locks/shard_guard.h"
+#include "search/run/candidates.h"
+#include "search/text/stemmer.h"
+#include "search_service/install.h"
+
+namespace cobnut::indexing {
+namespace {
+
+size_t search_threads(const Server& server) {
+  const auto asked = static_cast<size_t>(server.options.current().search_threads);
+  return asked > 0 ? asked : std::max<size_t>(server.counters.size() / 2, 1);
+}
+
+// The definition stays as it is, so replicas and later builds that have the stemmer use it.
+void warn_of_missing_stemmer(const search::Definition& definition) {
+  const auto has_stems = [](const search::Field& field) {
+    return field.type == search::FieldType::kText && !field.no_stem;
+  };
+  if (has_stemmer(definition.language) || std::ranges::none_of(definition.fields, has_stems))
+    return;
+  log::warning("search",
+               "this server was built without libstemmer for %s, so a search for words in the "
+               "index '%s' needs VERBATIM",
+               name_of(definition.language), printable(definition.name, 128).c_str());
+}
+
+bool only_adds_fields(const search::Definition& before, search::Definition after) {
+  after.fields.resize(std::min(after.fields.size(), before.fields.size()));
+  return after == before;
+}
+
+// MAP.FCALL cannot rest here. After about a millisecond it walks all keys instead.
+class ShortBudget final : public search::Budget {
+  void checkpoint() override {
+    if (--checkpoints_left_ == 0) fail("there are too many candidates");
+  }
+  int checkpoints_left_ = 50;
+};
+
+// A key in the queue may have any value.
+std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint16_t field,
+                                                   Bytes value) {
+  std::vector<Position> positions;
+  index.queue.for_each_unpublished(
+      [&](const search::Document& document) { positions.push_back(document.id.position); });
+  ShortBudget budget;
+  for (const search::KeyId& id : search::equality_candidates(
+           index.definition(), index.index.snapshot(), field, value, kNothingDue, budget))
+    positions.push_back(id.position);
+  if (!budget.ok()) return std::nullopt;
+  std::ranges::sort(positions);
+  positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
+  return positions;
+}
+
+}  // namespace
+
+void install(Server& server) { server.search = std::make_unique<Indexes>(server); }
+
+const Listing::Named* Listing::find(Bytes name) const {
+  auto found = by_name.find(name);
+  if (found != by_name.end()) return &found->second;
+  const std::string* const owner = aliases.find(name);
+  return owner == nullptr ? nullptr : find(*owner);
+}
+
+Indexes::Indexes(Server& server)
+    : server_(server),
+      has_started_(server.lifecycle.phase() != Phase::kReading),
+      schedulers(server.counters.size()),
+      workers(server, backpressure_, search_threads(server)) {}
+
+std::shared_ptr<const Listing> Indexes::listing() const {
+  const MutexLock lock(mutex_);
+  if (copy_ == nullptr) copy_ = std::make_shared<const Listing>(current_);
+  return copy_;
+}
+
+std::optional<Listing::Named> Indexes::find(Bytes name) const {
+  const MutexLock lock(mutex_);
+  const Listing::Named* const named = current_.find(name);
+  return named == nullptr ? std::nullopt : std::optional(*named);
+}
+
+// ---- changes of keys
+
+void Indexes::hear(const Effects& effects) {
+  private_snapshots.forget();
+  if (replaces_all_keys(effects.changes())) return begin_again();
+  std::map<LiveIndex*, ChangedKeys> covered;
+  for (const Effects::Change& change : effects.changes()) {
+    if (!concerns_indexes(change)) continue;
+    prefixes_.for_each_covering(change.key.bytes,
+                                [&](LiveIndex& index) { covered[&index].emplace_back(change); });
+  }
+  for (auto& [index, changes] : covered) index->hear(std::move(changes));
+}
+
+void Indexes::begin_again() {
+  std::vector<Replacement> drops;
+  Catalog::Names names;
+  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
+    drops.push_back({name, named, {}});
+    names.insert(name);
+  }
+  put_in_force(drops, 0);
+  reconcile(Cause::kRecords, std::move(names));
+}
+
+void Indexes::note_flush(Flusher flusher, Effects* effects) {
+  catalog_.refresh(effects);
+  for (const auto& [name, entry] : Catalog::Entries(catalog_.entries())) {
+    const bool goes = flusher == Flusher::kClient || entry.version == CatalogEntry::kFromRedis;
+    if (goes && !entry.is_tombstone()) catalog_.drop(name);
+  }
+  follow();
+}
+
+// ---- changes of the catalog
+
+Catalog& Indexes::catalog(Effects* effects) {
+  catalog_.refresh(effects);
+  return catalog_;
+}
+
+// It looks only at these names, and at those whose entries have changed.
+void Indexes::reconcile(Cause cause, Catalog::Names names) {
+  if (!has_started_) return;
+  names.merge(catalog(nullptr).take_changed());
+  if (names.empty()) return;
+  std::vector<Replacement> replacements;
+  replacements.reserve(names.size());
+  for (const std::string& name : names) replacements.push_back(replacement_for(name, cause));
+  put_in_force(replacements, server_.cluster.enabled() ? catalog_.digest() : 0);
+}
+
+Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cause) {
+  Listing::Named before;
+  if (const auto old = find(name); old && old->index->definition().name == name) before = *old;
+  const auto found = catalog_.entries().find(name);
+  if (found == catalog_.entries().end() || found->second.is_tombstone()) return {name, before, {}};
+  const CatalogEntry& entry = found->second;
+  const bool stays = before.index != nullptr && before.entry->words == entry.words;
+  Result<Listing::Named> after = stays ? before : begin(entry, before, cause);
+  if (!after.ok()) {
+    log::warning("search", "the index '%s' is left out: %s", printable(name, 128).c_str(),
+                 printable(after.error()).c_str());
+    return {name, before, {}};
+  }
+  after->entry = std::make_shared<const CatalogEntry>(entry);
+  if (!after->index->is_backfilling()) after->previous = nullptr;
+  return {name, before, *after};
+}
+
+Result<Listing::Named> Indexes::begin(const CatalogEntry& entry, const Listing::Named& before,
+                                      Cause cause) {
+  Result<search::Definition> definition = entry.definition();
+  if (!definition.ok()) return Error{definition.error()};
+  Result<search::Extractor> extractor = search::Extractor::make(*definition);
+  if (!extractor.ok()) return Error{extractor.error()};
+  warn_of_missing_stemmer(*definition);
+
+  Listing::Named named;
+  const bool is_altered =
+      before.index != nullptr && only_adds_fields(before.index->definition(), *definition);
+  if (is_altered) named.previous = before.index->is_backfilling() ? before.previous : before.index;
+  const auto is_empty = [](const Shard* shard) { return shard->keyspace.size(0) == 0; };
+  auto start = LiveIndex::Start::kBackfill;
+  if (cause == Cause::kCommand && std::ranges::all_of(server_.shards, is_empty)) {
+    start = LiveIndex::Start::kNoKeys;
+  } else if (cause == Cause::kCommand && definition->skip_initial_scan && !is_altered) {
+    start = LiveIndex::Start::kSkipKeys;
+  }
+  named.index = std::make_shared<LiveIndex>(server_, backpressure_, std::move(*definition),
+                                            std::move(*extractor), start);
+  return named;
+}
+
+// Queries see all replacements at once, so an alias that moves is never missing.
+void Indexes::put_in_force(std::span<const Replacement> replacements, uint64_t digest) {
+  private_snapshots.forget();
+  Workers::List ended, begun;
+  for (const auto& [name, before, after] : replacements) {
+    for (const IndexPointer& index : {before.index, before.previous}) {
+      if (index != nullptr && !after.has(index)) end(*ended.emplace_back(index), after.index);
+    }
+    if (after.index != nullptr && after.index != before.index) begun.push_back(after.index);
+  }
+  if (workers.replace(ended, begun) && !server_.loops.empty()) {
+    server_.loops[0]->post_call([this] {
+      follow_options();
+      workers.wake();
+    });
+  }
+  const MutexLock lock(mutex_);
+  for (const IndexPointer& index : ended) prefixes_.remove(*index);
+  for (const IndexPointer& index : begun) prefixes_.add(*index);
+  for (const Replacement& replacement : replacements) relist(replacement);
+  current_.digest = digest;
+  copy_ = nullptr;
+  server_.change_listeners.set_indexer(current_.by_name.empty() ? nullptr : this);
+}
+
+void Indexes::end(LiveIndex& index, const IndexPointer& heir) {
+  const bool is_altered =
+      heir != nullptr && only_adds_fields(index.definition(), heir->definition());
+  index.end(is_altered ? heir : nullptr);
+  if (!is_altered) cursors.close_all(index.definition().name);
+}
+
+void Indexes::relist(const Replacement& replacement) {
+  const auto& [name, before, after] = replacement;
+  if (current_.by_name.erase(name) > 0) current_.aliases.remove(*before.entry);
+  if (after.index == nullptr) return;
+  current_.by_name.emplace(name, after);
+  current_.aliases.add(*after.entry);
+}
+
+// ---- questions
+
+bool Indexes::keeps_up_with(Bytes key) const {
+  bool lags = false;
+  const MutexLock lock(mutex_);
+  prefixes_.for_each_covering(key,
+                              [&](const LiveIndex& index) { lags |= index.queue.is_behind(); });
+  return !lags;
+}
+
+std::vector<IndexFacts> Indexes::facts() const {
+  std::vector<IndexFacts> all;
+  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
+    all.push_back(named.index->facts());
+    if (named.previous != nullptr) all.back().bytes += named.previous->queue.counted_bytes();
+  }
+  return all;
+}
+
+std::optional<std::vector<Position>> Indexes::candidates(const Equality& equality) const {
+  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
+    const LiveIndex& index = *named.index;
+    const bool has_all = !index.is_backfilling() && index.definition().covers(equality.key_prefix);
+    if (!has_all || index.queue.bytes() > ChangeQueue::kChunkBytes) continue;
+    if (const auto field =
+            search::field_for_equality(index.definition(), equality.field, equality.value))
+      return candidates_in(index, *field, equality.value);
+  }
+  return std::nullopt;
+}
+
+// ---- the main thread
+
+void Indexes::start() {
+  run_with_all_shards(server_, [this] {
+    has_started_ = true;
+    follow();
+  }).wait();
+}
+
+// A queue counts under maxmemory, so a long one would evict the keys of a small server.
+void Indexes::follow_options() {
+  const MutexLock lock(mutex_);  // so that no thread stores older limits last
+  const size_t limit = own_limit(server_);
+  constexpr size_t kMost = Backpressure::kQueueBytesMax;
+  backpressure_.queue_bytes_max.store(
+      limit == 0 ? kMost : std::clamp(limit / 32, ChangeQueue::kChunkBytes, kMost));
+  const bool is_soft = limit == 0 || has_evictable_keys(server_) || has_values_to_demote(server_);
+  workers.memory_limit.store(limit);
+  workers.is_limit_hard.store(!is_soft);
+}
+
+void Indexes::tend() {
+  cursors.tend(monotonic_clock_ms());
+  const std::shared_ptr<const Listing> now = listing();
+  if (now->by_name.empty()) return;
+  {
+    const ReadsOptions reads(server_.options);
+    follow_options();
+    refiner_.tend(*workers.indexes(), workers.is_over_hard_limit());
+  }
+  workers.wake();          // a thread may have failed to start
+  Catalog::Names altered;  // and no longer in need of their previous indexes
+  for (const auto& [name, named] : now->by_name) {
+    if (named.previous != nullptr && !named.index->is_backfilling()) altered.insert(name);
+  }
+  const bool is_retiring =
+      retiring_.valid() && retiring_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  if (!is_retiring && !altered.empty())
+    retiring_ =
+        run_with_all_shards(server_, [this, altered] { reconcile(Cause::kRecords, altered); });
+}
+
+}  // namespace cobnut::indexing

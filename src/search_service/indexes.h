@@ -1,0 +1,111 @@
+// All indexes of a server. They follow the catalog (X1), and hear every change of a key (X2).
+// The set changes only while all shards are held, so a writer reads it without a lock.
+#pragma once
+
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "command_api/changes/change_listeners.h"
+#include "search_service/cluster/links.h"
+#include "search_service/cursors.h"
+#include "search_service/index_catalog.h"
+#include "search_service/live_index.h"
+#include "search_service/prefix_table.h"
+#include "search_service/private_snapshots.h"
+#include "search_service/scheduler.h"
+#include "search_service/vector_refiner.h"
+#include "search_service/workers.h"
+
+namespace cobnut::indexing {
+
+// The indexes of one moment.
+struct Listing {
+  struct Named {
+    std::shared_ptr<const CatalogEntry> entry = nullptr;
+    IndexPointer index = nullptr;
+    IndexPointer previous = nullptr;  // from before FT.ALTER. It serves during the backfill
+
+    bool has(const IndexPointer& one) const { return one == index || one == previous; }
+  };
+  std::map<std::string, Named, std::less<>> by_name;
+  Aliases aliases;
+  uint64_t digest = 0;  // Catalog::digest(), in a cluster
+
+  const Named* find(Bytes name) const;  // also by an alias. nullptr: there is none
+};
+
+class Indexes final : public SearchIndexes, private ChangeListener {
+ public:
+  explicit Indexes(Server& server);
+  static Indexes& of(const Server& server) { return static_cast<Indexes&>(*server.search); }
+
+  // -- any thread
+  std::shared_ptr<const Listing> listing() const;  // The first call after a change makes a copy.
+  std::optional<Listing::Named> find(Bytes name) const;  // also by an alias
+
+  Catalog& catalog(Effects* effects);  // for changes. REQUIRES: all shards are held
+
+  // As follow(), for a caller that changes no key before it leaves the shards. So a new index hears
+  // all later writes, and may do without a backfill.
+  void follow_command() { reconcile(Cause::kCommand); }
+  void follow_options();  // REQUIRES: the thread may read them
+
+  // -- SearchIndexes
+  void follow() override { reconcile(Cause::kRecords); }
+  void note_flush(Flusher flusher, Effects* effects) override;
+  bool keeps_up_with(Bytes key) const override;
+  std::vector<IndexFacts> facts() const override;
+  std::optional<std::vector<Position>> candidates(const Equality& equality) const override;
+  void start() override;
+  void tend() override;
+  void stop() override {
+    workers.stop();
+    links.stop();
+  }
+
+ private:
+  enum class Cause : uint8_t { kCommand, kRecords };
+  struct Replacement {
+    std::string name;
+    Listing::Named before, after;  // either may be empty
+  };
+
+  void hear(const Effects& effects) override;
+  bool wants_records() const override { return false; }
+
+  void begin_again();
+  void reconcile(Cause cause, Catalog::Names names = {});
+  Replacement replacement_for(const std::string& name, Cause cause);
+  Result<Listing::Named> begin(const CatalogEntry& entry, const Listing::Named& before,
+                               Cause cause);
+  void put_in_force(std::span<const Replacement> replacements, uint64_t digest);
+  void end(LiveIndex& index, const IndexPointer& heir);
+  void relist(const Replacement& replacement) NEEDS(mutex_);
+
+  Server& server_;
+  Backpressure backpressure_{server_};
+  Refiner refiner_{server_};
+  // These change while all shards are held.
+  bool has_started_;
+  Catalog catalog_{server_};
+  PrefixTable prefixes_;  // It changes under mutex_ too, for readers without a shard.
+
+  mutable Mutex mutex_;
+  Listing current_ GUARDED_BY(mutex_);
+  mutable std::shared_ptr<const Listing> copy_ GUARDED_BY(mutex_);  // of current_, or null
+  std::future<void> retiring_;                                      // of the main thread
+
+ public:
+  Cursors cursors{server_.query_budget};
+  Links links;
+  PrivateSnapshots private_snapshots{server_};
+  std::atomic<uint64_t> pulled_epoch{UINT64_MAX};  // in which this master last pulled the catalog
+  std::vector<Scheduler> schedulers;               // by loop
+  Workers workers;                                 // last, since its threads use the others
+};
+
+}  // namespace cobnut::indexing

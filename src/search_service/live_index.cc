@@ -1,0 +1,277 @@
+#include "search_service/live_index.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "executor/locks/shard_guard.h"
+#include "keyspace/cold/materialized_entry.h"
+#include "keyspace/cold/unreadable_value.h"
+#include "search/document/key_content.h"
+
+namespace cobnut::indexing {
+
+using search::Document;
+
+namespace {
+
+constexpr int64_t kWalkRetryMs = 1000;
+
+// Leaves the last change of each key, in the order of the writes.
+void keep_last_changes(ChangedKeys& covered) {
+  if (covered.size() < 2) return;
+  const auto key_of = [](const ChangedKey& at) {
+    return std::pair(at.last->key.position, at.last->key.bytes);
+  };
+  std::ranges::sort(covered, std::greater(),
+                    [&](auto& at) { return std::pair(key_of(at), at.last); });
+  auto kept = covered.begin();
+  for (const ChangedKey& each : std::span(covered).subspan(1)) {
+    if (key_of(each) != key_of(*kept)) *++kept = each;
+    kept->keeps_value &= each.keeps_value;
+  }
+  covered.erase(kept + 1, covered.end());
+  std::ranges::sort(covered, {}, &ChangedKey::last);
+}
+
+}  // namespace
+
+ChangedKey::ChangedKey(const Effects::Change& change)
+    : last(&change),
+      keeps_value(change.kind == Mutation::Kind::kExpiry || change.event == Event::kBless ||
+                  change.event == Event::kUnbless) {}
+
+LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
+                     search::Extractor its_extractor, Start its_start)
+    : server_(server),
+      definition_(std::make_shared<const search::Definition>(std::move(definition))),
+      extractor(std::move(its_extractor)),
+      start(its_start),
+      queue(index, server.budget, backpressure),
+      backfilled_shards_(start == Start::kBackfill ? 0 : server.shards.size()) {}
+
+void LiveIndex::end(IndexPointer successor) {
+  successor_ = std::move(successor);
+  life_.store(successor_ != nullptr ? Life::kSuperseded : Life::kDropped);
+  queue.close();
+}
+
+// ---- writes
+
+bool replaces_all_keys(std::span<const Effects::Change> changes) {
+  return std::ranges::any_of(changes, [](const Effects::Change& change) {
+    const bool is_swap = change.whole == Effects::Change::Whole::kSwapped;
+    return change.is_whole() && (change.db == 0 || (is_swap && change.other_db == 0));
+  });
+}
+
+// A new TTL needs no cold value, unless it brings a key into an index that has skipped it.
+Result<Document> LiveIndex::document_of(const ChangedKey& changed) const {
+  const Key& key = changed.last->key;
+  const Keyspace& keyspace = server_.shards.of(key.position).keyspace;
+  const Entry* const entry = keyspace.reader(0).with_expired().find(key);
+  if (entry == nullptr || !search::has_type({key, *entry, keyspace.now_ms()}, definition_->on))
+    return Document{.id = search::id_of(key)};
+  if (entry->is_cold() && changed.keeps_value &&
+      (start != Start::kSkipKeys || index.contains(search::id_of(key)))) {
+    return Document{.id = search::id_of(key),
+                    .kind = Document::Kind::kRenewed,
+                    .expiry_ms = entry->has_expiry() ? entry->expiry_ms() : Document::kNoExpiry};
+  }
+  const WholeEntry whole(keyspace, *entry);
+  if (!whole) return Error{UnreadValue(key.bytes, whole.fault()).error()};
+  return extractor.extract({key, *whole, keyspace.now_ms()});
+}
+
+Status LiveIndex::add_documents(std::span<const Effects::Change> changes,
+                                ChangeQueue::Documents& to) const {
+  ChangedKeys covered;
+  for (const Effects::Change& change : changes) {
+    if (concerns_indexes(change) && definition_->covers(change.key.bytes))
+      covered.emplace_back(change);
+  }
+  keep_last_changes(covered);
+  for (const ChangedKey& changed : covered) {
+    Result<Document> document = document_of(changed);
+    if (!document.ok()) return Error{document.error()};
+    to.push_back(std::move(*document));
+  }
+  return Ok{};
+}
+
+void LiveIndex::hear(ChangedKeys changes) {
+  keep_last_changes(changes);
+  ChangeQueue::Documents batch;
+  batch.reserve(changes.size());
+  size_t evicted = 0;
+  for (const ChangedKey& changed : changes) {
+    const Key& key = changed.last->key;
+    if (Result<Document> document = document_of(changed); document.ok()) {
+      note_failure(key.bytes, batch.emplace_back(std::move(*document)));
+    } else {
+      has_missed_write_.store(true);
+      // Queries that are under way still find the old document, and test its row again (X4).
+      batch.push_back({.id = search::id_of(key), .kind = Document::Kind::kRenewed});
+    }
+    evicted += changed.last->event == Event::kEvicted;
+  }
+  const uint64_t number = queue.append(std::move(batch), evicted);
+  for (const ChangedKey& changed : changes) {
+    const size_t shard = server_.shards.index_of(changed.last->key.position);
+    std::atomic<uint64_t>& last = last_batches_[shard % kShardStripes];
+    for (uint64_t seen = last.load(); seen < number && !last.compare_exchange_weak(seen, number);)
+      continue;
+  }
+}
+
+void LiveIndex::note_failure(Bytes key, const Document& document) {
+  constexpr size_t kKeyBytesKept = 1024;
+  if (document.kind != Document::Kind::kFailed) return;
+  const MutexLock lock(mutex_);
+  failures_++;
+  last_error_ = document.error;
+  last_error_key_ = key.substr(0, kKeyBytesKept);
+}
+
+// ---- the backfill
+
+// A shard whose queue never ends is never free. So the holder of a busy shard runs the slice.
+class LiveIndex::QueuedSlice final : public Job {
+ public:
+  QueuedSlice(IndexPointer index, Shard& shard, LoopPort& loop)
+      : index_(std::move(index)), shard_(&shard), loop_(loop) {}
+
+  void deliver() override { shard_->lock.push(this, loop_); }
+  void run_held(ShardLock&, LoopPort&) override {
+    advance_clocks({&shard_, 1});
+    Effects effects;
+    effects.begin(index_->server_.change_listeners, {&shard_, 1});
+    index_->backfill_slice(*shard_);
+    effects.finish();
+    shard_->publish_memory();
+    index_->is_walking_.store(false);
+    delete this;
+  }
+
+ private:
+  const IndexPointer index_;
+  Shard* const shard_;
+  LoopPort& loop_;
+};
+
+bool LiveIndex::backfill(size_t queue_bytes_max) {
+  constexpr int64_t kTurnUs = 4 * kSliceUs;
+  const auto may_go_on = [&] {
+    const bool is_queue_full = queue.is_half_full() || queue.bytes() > queue_bytes_max;
+    return has_keys_to_read() && is_live() && !(is_backfilling() && is_queue_full) &&
+           monotonic_clock_ms() >= retry_at_ms_.load();
+  };
+  if (!may_go_on() || server_.lifecycle.phase() > Phase::kServing || is_walking_.exchange(true))
+    return false;
+  const int64_t deadline_us = monotonic_clock_us() + kTurnUs;
+  while (may_go_on() && monotonic_clock_us() < deadline_us) {
+    prepare_slice();
+    const std::span<Shard* const> shard = server_.shards.all().subspan(walk_.shard(), 1);
+    const HeldShards held(server_, shard, nullptr);
+    if (!held.entered()) {
+      LoopPort& loop = *server_.loops[walk_.shard() % server_.loops.size()];
+      loop.post(new QueuedSlice(shared_from_this(), *shard[0], loop));
+      return false;
+    }
+    backfill_slice(*shard[0]);
+  }
+  is_walking_.store(false);
+  return true;
+}
+
+// is_backfilling() stays true throughout, by the order of the stores.
+void LiveIndex::prepare_slice() {
+  if (has_missed_write_.load()) {
+    walk_.restart();
+    backfilled_shards_.store(0);
+    has_missed_write_.store(false);
+    is_refining_.store(false);
+  } else if (backfilled_shards_.load() == server_.shards.size()) {
+    if (!is_refining_.exchange(true)) walk_.restart();
+    queue.recount();
+  }
+  walk_.take_reads().load();
+}
+
+void LiveIndex::backfill_slice(Shard& shard) {
+  if (!is_live()) return;
+  if (is_refining_.load()) return refine_slice(shard);
+  ChangeQueue::Documents batch;
+  size_t bytes = 0;
+  const Status read = walk_.run_slice(shard, [&](const search::StoredKey& key) {
+    batch.push_back(extractor.extract(key));
+    note_failure(key.key.bytes, batch.back());
+    bytes += batch.back().bytes();
+    return bytes < ChangeQueue::kChunkBytes / 4;
+  });
+  if (!batch.empty()) queue.append(std::move(batch));
+  backfilled_shards_.store(walk_.shard());
+  if (!read.ok()) stall(read.error());
+  if (!read.ok() || !is_backfilling()) queue.note_progress();
+}
+
+// Vectors that are still missing at the end belong to keys that have changed, or to a field that
+// has begun later. The pause lets the former leave the index before another walk begins.
+void LiveIndex::refine_slice(Shard& shard) {
+  const Status read = walk_.run_slice(shard, [this](const search::StoredKey& key) {
+    index.refine(extractor.extract(key));
+    return true;
+  });
+  if (!read.ok()) return stall(read.error());
+  if (walk_.shard() < server_.shards.size()) return;
+  retry_at_ms_.store(monotonic_clock_ms() + kWalkRetryMs);
+  is_refining_.store(false);
+}
+
+void LiveIndex::stall(const std::string& error) {
+  retry_at_ms_.store(monotonic_clock_ms() + kWalkRetryMs);
+  const MutexLock lock(mutex_);
+  stalls_ = {stalls_.count + 1, error};
+  last_error_ = error;
+  last_error_key_.clear();
+}
+
+LiveIndex::Stalls LiveIndex::stalls() const {
+  const MutexLock lock(mutex_);
+  return stalls_;
+}
+
+// ---- reports
+
+void LiveIndex::count_use(int dialect) {
+  uses_[static_cast<size_t>(dialect - 1)].fetch_add(1, std::memory_order_relaxed);
+}
+
+search::IndexState LiveIndex::state() const {
+  search::IndexState state;
+  const size_t done = has_missed_write_.load() ? 0 : backfilled_shards_.load();
+  state.backfill_progress = static_cast<double>(done) / static_cast<double>(server_.shards.size());
+  state.backfilling = state.backfill_progress < 1;
+  state.indexing_ms = static_cast<double>(indexing_us_.load()) / 1000;
+  for (size_t i = 0; i < uses_.size(); i++) {
+    state.uses += uses_[i].load();
+    state.dialects_used[i] = uses_[i].load() > 0;
+  }
+  const MutexLock lock(mutex_);
+  state.failures = failures_;
+  state.last_error = last_error_;
+  state.last_error_key = last_error_key_;
+  return state;
+}
+
+IndexFacts LiveIndex::facts() const {
+  const search::IndexStats stats = index.stats();
+  return {.name = definition_->name,
+          .documents = stats.documents,
+          .bytes = queue.counted_bytes(),
+          .failures = state().failures,
+          .queue_bytes = queue.bytes(),
+          .tail_vectors = stats.tail_vectors,
+          .backfilling = is_backfilling()};
+}
+
+}  // namespace cobnut::indexing

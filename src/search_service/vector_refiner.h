@@ -1,0 +1,30 @@
+// Decides when a vector field whose bytes are too coarse gets floats. They need more memory, and
+// must not cost a server its writes. Owner: the main thread.
+#pragma once
+
+#include <cstddef>
+#include <span>
+
+#include "search_service/live_index.h"
+
+namespace cobnut::indexing {
+
+class Refiner {
+ public:
+  explicit Refiner(Server& server) : server_(server) {}
+
+  // REQUIRES: the thread may read the options.
+  void tend(std::span<const IndexPointer> indexes, bool is_out_of_memory);
+
+ private:
+  void begin(std::span<const IndexPointer> indexes, const LiveIndex& index,
+             search::VectorStore& store);
+  void confirm_if_fitting(LiveIndex& index, search::VectorStore& store);
+  bool has_room(std::span<const IndexPointer> indexes, size_t bytes) const;
+
+  Server& server_;
+  bool has_run_out_ = false;  // eviction or demotion has once failed to make the room
+  bool has_warned_ = false;
+};
+
+}  // namespace cobnut::indexing

@@ -1,0 +1,82 @@
+// Which replies may leave on a master with backups (I28), and what INFO tells of the backups.
+// cluster/runtime/local_copy.h changes it. Any thread.
+//
+// A position is one of the stream of changes, as in append_only_log.h. So a reply has one position
+// to wait for, on the disk and on the backups.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "server_state/append_only_log.h"
+
+namespace cobnut {
+
+struct BackupStats {
+  struct Copy {
+    std::string id;
+    uint64_t behind_bytes = 0;
+    bool operator==(const Copy&) const = default;
+  };
+  std::vector<Copy> copies;            // on a master: its replicas that are Cobnut nodes
+  uint64_t backups_missing = 0;        // on a master: copies that the options want, and it lacks
+  uint64_t other_backup_counts = 0;    // nodes whose backup-count differs from this one's
+  std::string roster;                  // ids between commas; lists between semicolons
+  bool is_settled = false;             // one list, which its copies and most witnesses have
+  bool is_whole = true;                // this node has all that it has ever acknowledged
+  std::vector<std::string> waits_for;  // the nodes without which this node's election cannot end
+  bool operator==(const BackupStats&) const = default;
+};
+
+class BackupState {
+ public:
+  explicit BackupState(const AppendOnlyLogState& data_log) : data_log_(data_log) {}
+
+  enum class Fate : uint8_t {
+    kLeaves,
+    kWaits,
+    kInDoubt,   // the backups may never get it: the client is told so
+    kUnbacked,  // the same, but it leaves: fail-on-indeterminate no
+  };
+  // Of a reply that shows the changes up to this position.
+  Fate fate_of(uint64_t position) const {
+    const bool waits = holds.load();  // first: it ends after the doubt has begun
+    if (position > doubt_after.load() && position <= doubt_until.load()) return Fate::kInDoubt;
+    return waits && position > answered.load() ? unanswered.load() : Fate::kLeaves;
+  }
+  // Whether the backups have it and, with appendfsync always, the disk.
+  bool is_answered(uint64_t position) const {
+    return fate_of(position) == Fate::kLeaves && !data_log_.must_wait(position);
+  }
+  // Whether replies wait for anything. Then each shard knows the position of its last change.
+  bool replies_wait() const { return holds.load() || data_log_.holds.load(); }
+
+  BackupStats facts() const {
+    const MutexLock lock(mutex_);
+    return facts_;
+  }
+  void set_facts(const BackupStats& facts) {
+    const MutexLock lock(mutex_);
+    facts_ = facts;
+  }
+
+  std::atomic<bool> holds{false};              // replies wait for backups
+  std::atomic<uint64_t> answered{0};           // the position up to which enough copies have all
+  std::atomic<Fate> unanswered{Fate::kWaits};  // the fate of what comes after it
+  // The positions that were not answered when this node stopped being a master.
+  std::atomic<uint64_t> doubt_after{0}, doubt_until{0};
+  std::atomic<uint64_t> replies_without_backup{0};
+  // Monotonic. From then on the stores get changes that the backups lack, because the server stops
+  // without a log (O5).
+  std::atomic<int64_t> stores_wait_until_ms{INT64_MAX};
+
+ private:
+  const AppendOnlyLogState& data_log_;
+  mutable Mutex mutex_;
+  BackupStats facts_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut

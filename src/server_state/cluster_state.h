@@ -1,0 +1,43 @@
+// What the way of a command looks at in cluster mode. The bus thread changes it through
+// slot_control.h.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <vector>
+
+#include "server_state/node_readiness.h"
+#include "shard/slot_states.h"
+
+namespace cobnut {
+
+class Cluster;
+class Migrator;
+
+// What the commands of one slot have used (CLUSTER SLOT-STATS).
+struct SlotUse {
+  std::atomic<uint64_t> cpu_ns{0}, bytes_in{0}, bytes_out{0};
+};
+
+struct ClusterState {
+  // -- fixed before the loops start
+  Cluster* cluster = nullptr;    // nullptr: cluster-enabled no
+  Migrator* migrator = nullptr;  // also outside of cluster mode
+  bool enabled() const { return cluster != nullptr; }
+
+  // -- any thread
+  std::atomic<bool> is_down{true};
+  std::atomic<NodeStanding> standing{NodeStanding::kJoining};
+  // The lease: until this time no other node can have taken over this master's slots (I24).
+  std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
+  // How often a slot was lost, or the cluster went down, after the lease had run out.
+  std::atomic<uint32_t> lease_losses{0};
+  std::atomic<uint32_t> key_losses{0};  // how often a slot has left while it had keys here
+  SlotStates slots;
+  std::vector<SlotUse> use;  // by slot
+
+  // -- by shard, for the thread that holds it: lost slots whose keys are still to be dropped
+  std::vector<std::vector<uint16_t>> lost;
+};
+
+}  // namespace cobnut

@@ -1,0 +1,55 @@
+// What compression needs of the whole process: the thread that trains, the rules of maxmemory for
+// the walk, and its figures. compression/README.md describes the whole.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/thread.h"
+#include "keyspace/compression/repacker.h"
+#include "metrics/compression_stats.h"
+
+namespace cobnut {
+
+struct Server;
+struct Shard;
+
+class Compression {
+ public:
+  explicit Compression(Server& server) : server_(server) {}
+  ~Compression();
+  Compression(const Compression&) = delete;
+  Compression& operator=(const Compression&) = delete;
+
+  // The main thread calls it ten times a second. It starts a thread for the samples that are full,
+  // and counts dictionaries, contexts and samples towards maxmemory.
+  void tend();
+
+  // This shard's share of a loop's background work. True: more is due. REQUIRES: it is held.
+  bool repack_slice(Shard& shard);
+
+  // -- for loaders. REQUIRES: all shards are held
+  // Whether the data are above maxmemory or a map's limit, but by so little that they may yet fit.
+  bool needs_squeezing();
+  // Compresses what is still plain. Then it compresses values harder while they need squeezing.
+  void end_loading();
+
+  // -- any thread
+  CompressionFacts facts(std::optional<MapNumber> map = std::nullopt) const;  // nothing: of all
+  uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tend()
+
+ private:
+  void publish_overhead();
+  Repacker::Room room_of(const Keyspace& keyspace, MapNumber map) const;
+  MapSet maps_to_squeeze() const;
+  void squeeze(int level);
+
+  Server& server_;
+  std::atomic<size_t> published_bytes_{0};
+  Thread trainer_;                   // main thread
+  std::atomic<int64_t> next_ms_{0};  // monotonic: the earliest next training; INT64_MAX during one
+};
+
+}  // namespace cobnut

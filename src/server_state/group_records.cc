@@ -1,0 +1,84 @@
+#include "server_state/group_records.h"
+
+#include "base/assert.h"
+#include "rdb/file_reader.h"
+#include "rdb/file_writer.h"
+#include "rdb/format.h"
+
+namespace cobnut {
+
+std::string GroupRecords::get(Bytes name) const {
+  const MutexLock lock(mutex_);
+  const auto found = records_.find(name);
+  return found == records_.end() ? std::string() : found->second;
+}
+
+GroupRecords::All GroupRecords::all(Bytes prefix) const {
+  const MutexLock lock(mutex_);
+  All found;
+  for (auto at = records_.lower_bound(prefix); at != records_.end(); ++at) {
+    if (!at->first.starts_with(prefix)) break;
+    found.insert(*at);
+  }
+  return found;
+}
+
+bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
+  const MutexLock lock(mutex_);
+  records_.erase(std::string(name));
+  if (records_.size() >= kRecordsMax) return value.empty();
+  if (!value.empty()) records_.emplace(name, value);
+  changes_.fetch_add(1);
+  const Bytes words[] = {kCommand, name, value};
+  write(effects, words);
+  return true;
+}
+
+SideData::Next GroupRecords::records(size_t, const std::string&, std::string& to) const {
+  for (const auto& [name, value] : all()) {
+    const Bytes words[] = {kCommand, name, value};
+    append(to, words);
+  }
+  return std::nullopt;
+}
+
+Status GroupRecords::apply(std::span<const Bytes> words, Effects* effects) {
+  if (words.size() != 3) return Error{"a group record is malformed"};
+  if (!set(effects, words[1], words[2])) return Error{"there are too many group records"};
+  return Ok{};
+}
+
+void GroupRecords::clear(Effects* effects) {
+  const MutexLock lock(mutex_);
+  for (const auto& [name, value] : records_) {
+    const Bytes words[] = {kCommand, name, {}};
+    write(effects, words);
+  }
+  records_.clear();
+  clears_.fetch_add(1);
+  changes_.fetch_add(1);
+}
+
+bool GroupRecords::empty() const {
+  const MutexLock lock(mutex_);
+  return records_.empty();
+}
+
+void GroupRecords::save(Bytes records, rdb::FileWriter& file) const {
+  const Status saved = for_each_record(records, [&](std::span<const Bytes> words) {
+    file.add_fact(std::string(rdb::kSideFactPrefix).append(traits.name).append(words[1]), words[2]);
+    return Ok{};
+  });
+  ASSERT(saved.ok());
+}
+
+Status GroupRecords::load(const rdb::FileFacts& file, bool) {
+  for (const auto& [fact, value] : file.side_facts) {
+    if (!fact.starts_with(traits.name)) continue;
+    const Bytes words[] = {kCommand, Bytes(fact).substr(traits.name.size()), value};
+    if (Status applied = apply(words, nullptr); !applied.ok()) return applied;
+  }
+  return Ok{};
+}
+
+}  // namespace cobnut

@@ -1,0 +1,52 @@
+#include "server_state/key_distribution.h"
+
+#include <numeric>
+
+#include "base/random.h"
+#include "server_state/server.h"
+#include "shard/shard_sum.h"
+
+namespace cobnut {
+
+uint64_t KeySpread::keys_of(size_t shard) const {
+  return server_.shards[shard]->keyspace.stats().databases[static_cast<size_t>(db_)].keys.get();
+}
+
+const std::vector<uint64_t>& KeySpread::by_group() {
+  if (by_group_.empty()) by_group_ = server_.sums.keys_by_group(db_);
+  return by_group_;
+}
+
+uint64_t KeySpread::total() { return std::reduce(by_group().begin(), by_group().end()); }
+
+// On a busy server the sums cost a look at every shard. So only a long gap asks for them.
+size_t KeySpread::next_with_keys(size_t shard) {
+  constexpr size_t kGroup = ShardVersions::kGroupShards, kLongGap = 4 * kGroup;
+  for (const size_t first = shard; shard < server_.shards.size();) {
+    const bool uses_sums = !by_group_.empty() || shard - first >= kLongGap;
+    if (uses_sums && by_group()[shard / kGroup] == 0) {
+      shard += kGroup - shard % kGroup;
+    } else if (keys_of(shard) == 0) {
+      shard++;
+    } else {
+      return shard;
+    }
+  }
+  return server_.shards.size();
+}
+
+std::optional<size_t> KeySpread::draw() {
+  uint64_t nth = fast_random() % total();
+  size_t group = 0;
+  while (nth >= by_group_[group]) nth -= by_group_[group++];
+  const size_t first = group * ShardVersions::kGroupShards;
+  const size_t end = first + server_.sums.versions().shards(group).size();
+  for (size_t shard = first; shard < end; shard++) {
+    const uint64_t keys = keys_of(shard);
+    if (nth < keys) return shard;
+    nth -= keys;
+  }
+  return std::nullopt;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,63 @@
+#include "server_state/side_data.h"
+
+#include <algorithm>
+
+#include "command_api/changes/effects.h"
+#include "command_api/changes/record.h"
+#include "rdb/file_reader.h"
+#include "rdb/file_writer.h"
+#include "rdb/format.h"
+
+namespace cobnut {
+
+void SideData::save(Bytes records, rdb::FileWriter& file) const {
+  file.add_fact(std::string(rdb::kSideFactPrefix).append(traits.name), records);
+}
+
+Status SideData::load(const rdb::FileFacts& file, bool) {
+  const auto found = file.side_facts.find(traits.name);
+  if (found == file.side_facts.end()) return Ok{};
+  return for_each_record(found->second, [this](std::span<const Bytes> words) {
+    return words[0] == traits.command ? apply(words, nullptr)
+                                      : Error{"a record stands among those of another kind"};
+  });
+}
+
+void SideData::write(Effects* effects, std::span<const Bytes> words) const {
+  if (effects != nullptr) effects->write_without_key(words, traits.log_format);
+}
+
+void SideData::append(std::string& to, std::span<const Bytes> words) {
+  append_record(to, {.key_word = 0, .words = words});
+}
+
+Status SideData::for_each_record(Bytes records,
+                                 const std::function<Status(std::span<const Bytes>)>& take) {
+  std::vector<Bytes> words;
+  for (Record record; !records.empty();) {
+    if (!read_record(&records, &words, &record) || record.kind != Record::Kind::kWords)
+      return Error{"a record beside the keys is malformed"};
+    if (Status taken = take(record.words); !taken.ok()) return taken;
+  }
+  return Ok{};
+}
+
+bool SideDataList::empty() const {
+  return std::ranges::all_of(kinds_, [](const auto& kind) { return kind->empty(); });
+}
+
+SideDataCopy::SideDataCopy(const SideDataList& list, size_t shards) {
+  for (const std::unique_ptr<SideData>& kind : list) {
+    std::string records;
+    for (size_t shard = 0; shard < (kind->traits.has_keys ? shards : 1); shard++) {
+      for (SideData::Next from = ""; from;) from = kind->records(shard, *from, records);
+    }
+    if (!records.empty()) records_.emplace_back(kind.get(), std::move(records));
+  }
+}
+
+void SideDataCopy::save(rdb::FileWriter& file) const {
+  for (const auto& [kind, records] : records_) kind->save(records, file);
+}
+
+}  // namespace cobnut

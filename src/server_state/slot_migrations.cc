@@ -1,0 +1,37 @@
+#include "server_state/slot_migrations.h"
+
+#include <algorithm>
+
+#include "server_state/cluster.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+
+HiddenSlots::HiddenSlots(const Server& server) {
+  const SlotMigrations* mover =
+      server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
+  if (mover != nullptr) slots_ = mover->hidden_slots();
+}
+
+size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {
+  size_t keys = keyspace.size(db);
+  for (uint32_t i = 0; slots_ && i < keyspace.slot_count(); i++) {
+    const uint32_t slot = keyspace.first_slot() + i;
+    if ((*slots_)[slot]) keys -= keyspace.reader(db).keys_in_slot(slot);
+  }
+  return keys;
+}
+
+std::string HiddenSlots::shown_key_near(Keyspace& keyspace, int db, size_t n) const {
+  std::string key;
+  for (uint32_t i = 0; i < keyspace.slot_count() && key.empty(); i++) {
+    const uint32_t slot = keyspace.first_slot() + i;
+    const size_t keys = (*slots_)[slot] ? 0 : keyspace.reader(db).keys_in_slot(slot);
+    if (n < keys)
+      keyspace.reader(db).for_each_in_slot(slot, 1, [&](Bytes name, auto&) { key = name; });
+    n -= std::min(n, keys);
+  }
+  return key;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,286 @@
+#include "server_state/stores.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/table_catalog.h"
+#include "base/text.h"
+#include "config/map_fields.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+namespace {
+
+bool is_store_of(const Store& store, const MapDefinition* map) {
+  return map != nullptr && store.name == map->name && store.source == map->store;
+}
+
+void tune(Store& store, const StoreTuning& tuning, const Options& options) {
+  constexpr uint64_t kQueueBytes = 256 << 20;  // without a maxmemory
+  store.timeout_ms.store(tuning.timeout_ms);
+  store.absent_ttl_ms.store(tuning.absent_ttl_ms);
+  store.write_delay_ms.store(tuning.write_delay_ms);
+  store.queue_keys.store(tuning.queue_keys);
+  store.queue_bytes.store(
+      static_cast<int64_t>(options.maxmemory > 0 ? options.maxmemory / 10 : kQueueBytes));
+  store.freshness.max_stale_ms.store(tuning.max_stale_ms);
+  store.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
+}
+
+}  // namespace
+
+std::shared_ptr<const TableCatalog> Store::catalog() const {
+  const MutexLock lock(mutex_);
+  return catalog_;
+}
+
+void Store::set_catalog(TableCatalog catalog) {
+  has_checks.store(catalog.has_checks);
+  const MutexLock lock(mutex_);
+  catalog_ = std::make_shared<const TableCatalog>(std::move(catalog));
+}
+
+SignalPointer Store::next_change() {
+  const MutexLock lock(mutex_);
+  if (next_change_ == nullptr) next_change_ = std::make_shared<Signal>();
+  return next_change_;
+}
+
+void Store::note_change() {
+  MutexLock lock(mutex_);
+  const SignalPointer change = std::exchange(next_change_, nullptr);
+  lock.unlock();
+  if (change != nullptr) change->fire();
+}
+
+Status Stores::prepare(const Options& options, const MapTable& after) {
+  const MapTable& before = server_.maps.in_force();
+  for (MapNumber map = 1; map < kMapNumbers; map++) {
+    const Store* const store = of(map);
+    if (store == nullptr || outboxes_.loads[map].keys.load() == 0) continue;
+    if (is_store_of(*store, find_map(options, store->name)) &&
+        after.stronger_prefixes(after.find(store->name)) == before.stronger_prefixes(map))
+      continue;
+    return Error{"the store of map '" + printable(store->name) +
+                 "' still lacks some writes, so neither it nor its keys can change: see MAP.STORE"};
+  }
+  std::vector<StorePointer> opened;
+  Status status = Ok{};
+  for (const MapDefinition& map : options.maps) {
+    const StorePointer known = find(map.name);
+    if (map.store.kind.empty() || (known != nullptr && is_store_of(*known, &map))) continue;
+    Result<StorePointer> store = open(map);
+    if (store.ok()) {
+      opened.push_back(std::move(*store));
+    } else {
+      status =
+          Error{"the store of map '" + printable(map.name) + "' cannot start: " + store.error()};
+    }
+  }
+  const MutexLock lock(mutex_);
+  std::ranges::move(opened, std::back_inserter(status.ok() ? prepared_ : retired_));
+  return status;
+}
+
+void Stores::follow(const Options& options) {
+  const MapTable& maps = server_.maps.in_force();
+  std::vector<StorePointer> candidates = all(), kept, gone;
+  std::ranges::move(std::exchange(prepared_, {}), std::back_inserter(candidates));
+  in_force_ = {};
+  for (const StorePointer& store : candidates) {
+    const MapDefinition* const map = find_map(options, store->name);
+    const bool stays = is_store_of(*store, map);
+    (stays ? kept : gone).push_back(store);
+    if (!stays) continue;
+    tune(*store, map->store_tuning, options);
+    in_force_[maps.find(store->name)] = store;
+  }
+  assign_entries();
+  server_.write_guards.set(WriteGuard::kStores, !kept.empty());
+  follow_some_ =
+      std::ranges::any_of(kept, [](const StorePointer& each) { return each->source.follows; });
+  // The outbox is made from the changes that Effects collects.
+  const bool listens = std::ranges::any_of(kept, &Store::writes);
+  if (std::exchange(listens_, listens) != listens)
+    listens ? server_.change_listeners.listen() : server_.change_listeners.stop_listening();
+  MutexLock lock(mutex_);
+  all_ = std::move(kept);
+  std::ranges::move(gone, std::back_inserter(retired_));
+  lock.unlock();
+  resume_waiting();  // a queue may have grown, or its store may have gone
+}
+
+// A new store takes the entries that a start has found without one.
+void Stores::assign_entries() {
+  static_assert(FilledOutboxes::kShards == ShardMap::kCountMax);
+  const MapTable& maps = server_.maps.in_force();
+  for (Shard* shard : server_.shards) {
+    shard->outbox.count_in(outboxes_, shard->lock.id());
+    if (outboxes_.loads[kNoMap].keys.load() == 0) continue;
+    for (const auto& [name, entry] : shard->outbox.entries()) {
+      const MapNumber map = maps.match(0, name);
+      if (entry.map == kNoMap && of(map) != nullptr && of(map)->writes())
+        shard->outbox.edit({name, entry.position}, [map](OutboxEntry& own) { own.map = map; });
+    }
+  }
+}
+
+Store* Stores::of_key(int db, Bytes key) const {
+  return db == 0 ? of(server_.maps.in_force().match(0, key)) : nullptr;
+}
+
+bool Stores::is_followed(int db, Bytes key) const {
+  const Store* const store = follow_some_ ? of_key(db, key) : nullptr;
+  return store != nullptr && store->source.follows;
+}
+
+// ---- any thread
+
+StorePointer Stores::find(Bytes map_name) const {
+  const MutexLock lock(mutex_);
+  const auto found = std::ranges::find(all_, map_name, &Store::name);
+  return found == all_.end() ? nullptr : *found;
+}
+
+std::vector<StorePointer> Stores::all() const {
+  const MutexLock lock(mutex_);
+  return all_;
+}
+
+int64_t Stores::outbox_keys() const {
+  int64_t keys = 0;
+  for (const OutboxLoad& load : outboxes_.loads) keys += load.keys.load();
+  return keys;
+}
+
+int64_t Stores::unsent_keys() const {
+  int64_t keys = 0;
+  for (const OutboxLoad& load : std::span(outboxes_.loads).subspan(1))
+    keys += load.keys.load() - load.set_aside.load();
+  return keys;
+}
+
+StoreFacts Stores::facts(const Store& store, MapNumber map) const {
+  const auto count = [](const std::atomic<int64_t>& sum) {
+    return static_cast<uint64_t>(std::max<int64_t>(sum.load(), 0));
+  };
+  StoreFacts facts = store.facts();
+  facts.outbox_keys = count(outboxes_.loads[map].keys);
+  facts.outbox_bytes = count(outboxes_.loads[map].bytes);
+  facts.set_aside = count(outboxes_.loads[map].set_aside);
+  return facts;
+}
+
+void Stores::wake_all() const {
+  const MutexLock lock(mutex_);
+  for (const StorePointer& store : all_) store->wake();
+}
+
+void Stores::resume_waiting() const {
+  for (const StorePointer& store : with_retired()) store->note_change();
+}
+
+void Stores::guard_near_caches(int64_t now_ms) {
+  if (!server_.write_guards.has(WriteGuard::kStores) || now_ms <= guarded_ms_.load()) return;
+  const MutexLock lock(mutex_);
+  for (const StorePointer& store : all_) {
+    if (store->freshness.has_just_lapsed(now_ms)) server_.tracking.invalidate_all();
+  }
+  guarded_ms_.store(now_ms);
+}
+
+void Stores::note_promotion(Succession succession) {
+  if (!server_.replication.is_replica.load()) return;
+  const MutexLock lock(mutex_);
+  promotion_ = {server_.replication.epoch.load() + 1, succession};
+}
+
+Succession Stores::succession_in(uint64_t role) const {
+  const MutexLock lock(mutex_);
+  return promotion_.first == role ? promotion_.second : Succession::kSome;
+}
+
+bool Stores::awaits_fence() const {
+  const uint64_t role = server_.replication.epoch.load();
+  const MutexLock lock(mutex_);
+  return role != first_role && std::ranges::any_of(all_, [role](const StorePointer& store) {
+           return store->writes() && store->fenced_role.load() != role;
+         });
+}
+
+void Stores::note_number(uint64_t number) {
+  uint64_t last = last_number_.load();
+  while (last < number && !last_number_.compare_exchange_weak(last, number)) {
+  }
+}
+
+void Stores::note_filled_by(uint64_t script, const Store& store) {
+  constexpr size_t kScriptsMax = 1000;
+  const MutexLock lock(mutex_);
+  if (filling_scripts_.size() == kScriptsMax) filling_scripts_.erase(filling_scripts_.begin());
+  filling_scripts_.emplace(script, store.name);
+  has_filling_scripts_.store(true);
+}
+
+std::vector<StorePointer> Stores::filled_by(uint64_t script) const {
+  std::vector<StorePointer> stores;
+  if (!has_filling_scripts_.load()) return stores;
+  const MutexLock lock(mutex_);
+  for (const StorePointer& store : all_) {
+    if (filling_scripts_.contains({script, store->name})) stores.push_back(store);
+  }
+  return stores;
+}
+
+void Stores::begin_drain(const std::bitset<kSlots>& slots) {
+  const MutexLock lock(mutex_);
+  drained_.push_back(slots);
+  drains_.fetch_add(1);
+}
+
+void Stores::end_drain(const std::bitset<kSlots>& slots) {
+  {
+    const MutexLock lock(mutex_);
+    drained_.erase(std::ranges::find(drained_, slots));
+    drains_.fetch_sub(1);
+  }
+  resume_waiting();
+}
+
+bool Stores::drains(uint32_t slot) const {
+  if (!drains()) return false;
+  const MutexLock lock(mutex_);
+  return std::ranges::any_of(drained_, [slot](const auto& slots) { return slots[slot]; });
+}
+
+// ---- the main thread
+
+// A retired store is destroyed here, when its threads have ended and nobody has it from find().
+void Stores::tend() {
+  wake_all();
+  std::vector<StorePointer> closed;  // it outlives the lock
+  const MutexLock lock(mutex_);
+  for (StorePointer& store : retired_) {
+    store->stop();
+    if (store->has_stopped() && store.use_count() == 1) closed.push_back(std::move(store));
+  }
+  std::erase(retired_, nullptr);
+}
+
+std::vector<StorePointer> Stores::with_retired() const {
+  const MutexLock lock(mutex_);
+  std::vector<StorePointer> every = all_;
+  every.insert(every.end(), retired_.begin(), retired_.end());
+  return every;
+}
+
+void Stores::stop() {
+  for (const StorePointer& store : with_retired()) store->stop();
+}
+
+void Stores::await_stop() {
+  for (const StorePointer& store : with_retired()) store->await_stop();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,212 @@
+// What commands need of the stores behind maps. store/ implements Store, and src/store/README.md
+// has the rules.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <bitset>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/result.h"
+#include "config/options.h"
+#include "keyspace/maps/map_table.h"
+#include "keyspace/values/value_types.h"
+#include "metrics/store_stats.h"
+#include "server_state/freshness.h"
+#include "shard/fetches.h"
+#include "shard/outbox.h"
+
+namespace cobnut {
+
+struct Server;
+struct TableCatalog;
+
+// Any thread. Only await_stop() waits. A thread that holds a shard does not call wake() (I2).
+class Store {
+ public:
+  Store(std::string map_name, StoreSource its_source)
+      : name(std::move(map_name)), source(std::move(its_source)) {}
+  virtual ~Store() = default;  // waits for its threads. REQUIRES: the thread holds no shard
+
+  const std::string name;
+  const StoreSource source;
+  bool writes() const { return source.write != StoreWrite::kNone; }
+  const bool has_hashes = source.has_hashes(), has_expiry = source.has_expiry();
+  const Type type = has_hashes                                   ? Type::kHash
+                    : source.value_type == StoreValueType::kJson ? Type::kJson
+                                                                 : Type::kString;
+  const bool takes_parts = source.is_sql() && source.save_sql.empty();  // of a row (O8)
+  const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
+  bool takes_over(uint64_t role) const { return writes() && taken_over.load() != role; }
+  // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).
+  bool is_open(uint64_t role, int64_t now_ms) const {
+    return !takes_over(role) && (!source.follows || freshness.holds(role, now_ms));
+  }
+
+  // StoreTuning, which may change at any time
+  std::atomic<int64_t> timeout_ms{0}, absent_ttl_ms{0}, write_delay_ms{0};
+  std::atomic<int64_t> queue_keys{0}, queue_bytes{0};
+  std::atomic<bool> misses_on_error{false};
+  // What one write of the last batch has taken. Until one has passed, the store counts as slow.
+  std::atomic<int64_t> write_us{INT32_MAX};
+  Freshness freshness;
+  // The ReplicationState::epoch for which rule O6 has been carried out. Until then the keys of a
+  // store that writes may be older than its rows.
+  std::atomic<uint64_t> taken_over{UINT64_MAX};
+  // The one in which the writer has fenced. No load may come before that (O7).
+  std::atomic<uint64_t> fenced_role{UINT64_MAX};
+  // The writer has tried all changes up to this number at least once.
+  std::atomic<uint64_t> tried_number{0};
+  // The first change that it has put off: a delete that waits (O15), or a slow write.
+  std::atomic<uint64_t> first_put_off{UINT64_MAX};
+  // A delete is in a hurry for writes of this map, so the next sweep ignores write-delay.
+  std::atomic<bool> is_awaited{false};
+
+  // What the writer has last read about its table; nullptr: nothing.
+  std::shared_ptr<const TableCatalog> catalog() const;
+  void set_catalog(TableCatalog catalog);
+  std::atomic<bool> has_checks{true};  // as the catalog says
+
+  bool is_full(const OutboxLoad& load) const {
+    return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
+  }
+  // Fires when a reason to wait may have ended: the outbox has shrunk, a drain, a takeover or a
+  // reset has ended, or the columns are known.
+  SignalPointer next_change();
+  void note_change();
+
+  // Queues a load, which is asked after the next wake(). False: too many are queued.
+  virtual bool submit(FetchPointer fetch) = 0;
+  virtual void wake() = 0;
+  // The last error, while the store has failed so often that nobody should wait for it; else empty.
+  virtual std::string load_outage() const = 0;
+  virtual std::string write_outage() const = 0;
+  virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
+  virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
+  virtual bool has_answered_columns(uint64_t question) const = 0;  // or has failed to
+  virtual bool begin_fill() = 0;  // MAP.LOAD. False: it runs already
+  virtual void retry() = 0;       // at once, also after it was fenced
+  // The columns that a key with this RowOrigin::loaded_ms may lack. Nothing: it may lack any.
+  virtual std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const = 0;
+  virtual size_t column_count() const = 0;  // 0: it is not known
+  // The follower takes this for a report of the key (F6). REQUIRES: it follows.
+  virtual void note_outdated(Bytes key) = 0;
+  // MAP.SYNC. It fires when memory shows all commits from before this call. REQUIRES: it follows.
+  virtual SignalPointer sync() = 0;
+  // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
+  virtual void note_filled(Bytes key) = 0;
+  virtual StoreFacts facts() const = 0;  // except those of the outbox
+  virtual void stop() = 0;
+  virtual bool has_stopped() const = 0;
+  virtual void await_stop() = 0;  // the main thread, after stop()
+
+ private:
+  mutable Mutex mutex_;
+  SignalPointer next_change_ GUARDED_BY(mutex_);
+  std::shared_ptr<const TableCatalog> catalog_ GUARDED_BY(mutex_);
+};
+using StorePointer = std::shared_ptr<Store>;
+
+// Which changes of its predecessor a new master is sure to have.
+enum class Succession : uint8_t {
+  kSome,
+  kBacked,  // all that waited for backups
+  kAll,     // the predecessor has paused, and handed over
+};
+
+class Stores {
+ public:
+  explicit Stores(Server& server) : server_(server) {}
+
+  // Fixed before the first map is put into force. nullptr: tests without stores.
+  std::function<Result<StorePointer>(const MapDefinition&)> open;
+  // These keep store/tenure.h up to date: before a new replica gets any data, and now and then.
+  std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
+  // The start has read the log of a graceful stop. Fixed before clients are served.
+  bool has_all_changes = false;
+  uint64_t first_role = 0;  // ReplicationState::epoch of that time
+  // How many writes have passed after they had failed. Each may have been what another one lacks.
+  std::atomic<uint64_t> mended{0};
+
+  // -- REQUIRES: all shards are held, or no loop runs
+  // Opens the stores that these options add. An error: one cannot be opened, or a store with
+  // entries in the outbox would change. Then nothing has changed.
+  Status prepare(const Options& options, const MapTable& after);
+  // Puts them into force, after the maps. Stores that have gone are closed by tend().
+  void follow(const Options& options);
+  // Before a replica becomes a master, if it has more than an asynchronous copy (O9).
+  void note_promotion(Succession succession);
+
+  // -- REQUIRES: a shard is held
+  Store* of(MapNumber map) const { return in_force_[map].get(); }  // nullptr: it has none
+  Store* of_key(int db, Bytes key) const;
+  bool follow_some() const { return follow_some_; }
+  bool is_followed(int db, Bytes key) const;
+
+  // -- any thread
+  StorePointer find(Bytes map_name) const;
+  std::vector<StorePointer> all() const;
+  const OutboxLoad& outbox_of(MapNumber map) const { return outboxes_.loads[map]; }
+  const FilledOutboxes& filled_outboxes() const { return outboxes_.filled; }
+  int64_t outbox_keys() const;  // of all maps, and of none
+  int64_t unsent_keys() const;  // those that are not set aside, and have a store
+  void wake_all() const;
+  void resume_waiting() const;  // Store::note_change() of all
+  // Empties near caches when the bound of a followed map passes (F4). A loop calls it before it
+  // delivers its messages, so it answers no PING first, however late the follower is.
+  void guard_near_caches(int64_t now_ms);
+  Succession succession_in(uint64_t role) const;
+  // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
+  bool awaits_fence() const;
+  StoreFacts facts(const Store& store, MapNumber map) const;
+
+  // The numbers of changes, which give the order of sending.
+  uint64_t next_number() { return last_number_.fetch_add(1) + 1; }
+  uint64_t last_number() const { return last_number_.load(); }
+  void note_number(uint64_t number);  // that a record has
+
+  // Scripts, by a hash of their name or text, that have filled an outbox with undeclared keys.
+  void note_filled_by(uint64_t script, const Store& store);
+  std::vector<StorePointer> filled_by(uint64_t script) const;
+
+  // While slots are drained, entries are sent without delay. Writes that would add one for these
+  // slots wait. Each begin_drain() needs an end_drain() with the same slots.
+  void begin_drain(const std::bitset<kSlots>& slots);
+  void end_drain(const std::bitset<kSlots>& slots);
+  bool drains() const { return drains_.load() > 0; }
+  bool drains(uint32_t slot) const;
+
+  // -- the main thread
+  void tend();
+  void stop();
+  void await_stop();  // REQUIRES: the loops still run, and the shards are free
+
+ private:
+  void assign_entries();
+  std::vector<StorePointer> with_retired() const;
+
+  Server& server_;
+  std::array<StorePointer, kMapNumbers> in_force_;
+  std::vector<StorePointer> prepared_;
+  bool listens_ = false, follow_some_ = false;
+  AllOutboxes outboxes_;
+  alignas(64) std::atomic<uint64_t> last_number_{0};
+  alignas(64) std::atomic<bool> has_filling_scripts_{false};
+  std::atomic<int> drains_{0};
+  std::atomic<int64_t> guarded_ms_{0};  // the last time for which near caches were told
+  mutable Mutex mutex_;
+  std::vector<StorePointer> all_ GUARDED_BY(mutex_), retired_ GUARDED_BY(mutex_);
+  std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);
+  std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // and their maps
+  std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};                 // by its role
+};
+
+}  // namespace cobnut

@@ -1,0 +1,13 @@
+// The modes --check and --report. They change nothing, and write to stderr.
+#pragma once
+
+#include "store_drivers/settings.h"
+
+namespace cobnut::store_program {
+
+constexpr int kExitWrong = 1, kExitAway = 2;
+
+// Returns the exit status. A report has the lines of base/store_report.h.
+int check_store(const Settings& settings, bool is_report);
+
+}  // namespace cobnut::store_program

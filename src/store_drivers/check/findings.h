@@ -1,0 +1,23 @@
+// What a check learns about a map's database, beside whether the map works.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "store_drivers/driver.h"
+
+namespace cobnut::store_program {
+
+// base/store_report.h describes the texts.
+struct Findings {
+  std::string server, place;
+  std::vector<std::string> limits;
+  std::vector<std::string> grants;  // statements of one line each
+  std::vector<std::string> warnings;
+};
+
+// `of_map` is why the map does not work. After a failure, the findings are incomplete.
+MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& of_map, Findings& found);
+MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& of_map, Findings& found);
+
+}  // namespace cobnut::store_program

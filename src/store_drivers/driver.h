@@ -1,0 +1,131 @@
+// What a session needs from a database or a service. Each client has a driver of its own, which
+// only that client's thread uses. A driver connects when it is needed, and again after a failure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/table_catalog.h"
+#include "base/text.h"
+#include "store_drivers/settings.h"
+
+namespace cobnut::store_program {
+
+constexpr size_t kValueBytesMax = 512 << 20;  // as the server's proto-max-bulk-len
+
+struct Failure {
+  enum Cause : uint8_t {
+    kAway,           // may pass by itself
+    kMisconfigured,  // needs the operator; only --check tells it from kAway
+    kFenced,
+    // The store has answered these, and the session goes on.
+    kRefused,   // lies in a key or a value
+    kFailed,    // may lie in a key or a value, or in the store
+    kLater,     // is in the way of some keys for a while: a locked row, a request that was not sent
+    kSlowDown,  // the store asks for fewer requests
+  };
+  Cause cause;
+  std::string text;
+  int64_t wait_ms = 0;  // kSlowDown; 0: the store has not said how long
+
+  bool ends_session() const { return cause < kRefused; }
+};
+using MaybeFailure = std::optional<Failure>;
+
+inline Failure away(std::string text) { return {Failure::kAway, std::move(text)}; }
+inline Failure misconfigured(std::string text) {
+  return {Failure::kMisconfigured, std::move(text)};
+}
+inline Failure refused(std::string text) { return {Failure::kRefused, std::move(text)}; }
+inline std::string in_quotes(Bytes name) { return "'" + printable(name, 100) + "'"; }
+inline Failure unknown_command(Bytes name) { return refused("unknown command " + in_quotes(name)); }
+
+struct Row {
+  std::string value;                          // of a string
+  std::map<std::string, std::string> fields;  // of a hash
+  std::optional<int64_t> expires_ms;          // Unix time
+  MaybeFailure failure;  // of a load that has failed for this key alone; all else is then empty
+};
+
+using Rows = std::map<std::string, std::optional<Row>>;  // by key
+
+struct Write {
+  enum Action : uint8_t { kSave, kDelete, kExpire };
+  Action action;
+  std::string key;
+  Row row;
+
+  // kSave: what becomes of the fields that neither `row` nor `removed` names.
+  enum Scope : uint8_t {
+    kWhole,    // they become NULL
+    kPatch,    // they stay
+    kUpdate,   // they stay, and the write is refused if there is no row
+    kCreate,   // they stay, but those of an expired row get their defaults
+    kReplace,  // they get their defaults
+  };
+  Scope scope = kWhole;
+  std::vector<std::string> removed;  // fields that become NULL
+  bool has_value = true;             // of a string. False: the value stays
+  bool keeps_expiry = false;         // the expiry column stays
+
+  // The driver sets these.
+  bool found = false;         // the write has changed a row
+  bool has_defaults = false;  // the database has filled fields that the write did not name
+  MaybeFailure failure;       // of this write alone, if the store has no transactions
+};
+
+// Who has had a name since its owner last had it.
+enum class Claim : uint8_t {
+  kKept,  // nobody else
+  kFree,  // that cannot be known
+  kUsed,  // another owner
+};
+
+struct Page {
+  std::vector<std::string> keys;
+  std::optional<std::string> last;  // the next page begins after this row; nullopt: there is none
+};
+
+class Driver {
+ public:
+  virtual ~Driver() = default;
+
+  virtual MaybeFailure ping() = 0;
+  // Fills in the rows that exist and have not expired.
+  virtual MaybeFailure load(Rows& rows) = 0;
+  virtual MaybeFailure write(std::span<Write> writes) = 0;
+
+  // False if the last call has not failed as a whole, but has not shown that the store works.
+  virtual bool has_worked() const { return true; }
+
+  // REQUIRES: rows are hashes.
+  virtual MaybeFailure fields(std::vector<std::string>& /*names*/) {
+    return unknown_command("COLUMNS");
+  }
+  virtual MaybeFailure catalog(TableCatalog&) { return unknown_command("CATALOG"); }
+  // Takes the name from whoever holds it. `owner` may be empty.
+  virtual MaybeFailure fence(Bytes /*name*/, Bytes /*owner*/) { return unknown_command("FENCE"); }
+  // The same, but it fails with kFenced while another owner holds the name.
+  virtual MaybeFailure claim(Bytes /*name*/, Bytes /*owner*/, Claim&) {
+    return unknown_command("CLAIM");
+  }
+  // Shares the name with the owner's session that holds it.
+  virtual MaybeFailure join(Bytes /*name*/, Bytes /*owner*/) { return unknown_command("JOIN"); }
+  virtual MaybeFailure scan(const std::optional<std::string>& /*after*/, size_t /*count*/, Page&) {
+    return unknown_command("SCAN");
+  }
+};
+
+// The settings outlive the driver. Their `timeout_ms` may change between any two calls.
+std::unique_ptr<Driver> make_postgres_driver(const Settings& settings);
+std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings);
+std::unique_ptr<Driver> make_mysql_driver(const Settings& settings);
+std::unique_ptr<Driver> make_http_driver(const Settings& settings);
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,64 @@
+// What passes between a shared stream and the thread of one subscriber. The stream never waits for
+// that thread: keys beyond the limits become a report of all keys (P7).
+#pragma once
+
+#include <atomic>
+
+#include "base/mutex.h"
+#include "store_drivers/driver.h"
+#include "store_drivers/follow/changes.h"
+
+namespace cobnut::store_program {
+
+class Feed {
+ public:
+  // The subscriber gets these in this order.
+  struct News {
+    bool is_accepted = false;
+    Changes changes;
+    bool has_pong = false;
+    MaybeFailure end;
+    bool has_stream_ended = false;  // so the cause is not this subscriber's own
+  };
+
+  // The subscriber must be accepted by `deadline_ms`.
+  Feed(Settings settings, int64_t deadline_ms);
+  ~Feed();
+  Feed(const Feed&) = delete;
+  Feed& operator=(const Feed&) = delete;
+
+  const Settings& settings() const { return settings_; }
+  int64_t deadline_ms() const { return deadline_ms_; }
+
+  // ---- The subscriber's thread
+
+  int bell() const { return bell_; }  // is readable when there is news; -1 if it could not be made
+  News take_news();
+  void ping() { has_ping_ = true; }  // REQUIRES: the last one has its answer
+  void leave() { has_left_ = true; }
+
+  // ---- The stream's thread
+
+  bool take_ping() { return has_ping_.exchange(false); }
+  bool has_left() const { return has_left_; }
+
+  // The subscriber wakes for these at the next flush().
+  void accept();
+  void report(const Changes& changes);
+  void pong();
+  void flush();
+
+  void end(const Failure& cause, bool has_stream_ended);
+
+ private:
+  const Settings settings_;
+  const int64_t deadline_ms_;
+  const int bell_;
+  std::atomic<bool> has_ping_ = false, has_left_ = false;
+  bool must_ring_ = false;  // only the stream's thread uses it
+
+  Mutex mutex_;
+  News news_ GUARDED_BY(mutex_);
+};
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,31 @@
+// What a stream needs from PostgreSQL. Each check changes nothing, and appends the statements that
+// would provide what is missing, as one line each. It fails for what no statement can mend
+// without a risk for the application, now or after its next migration.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "store_drivers/follow/table_list.h"
+#include "store_drivers/sql/postgres_connection.h"
+
+namespace cobnut::store_program {
+
+// The server's settings, the role and the publication.
+MaybeFailure check_server(PostgresConnection& connection, int64_t deadline_ms,
+                          std::vector<std::string>& missing_sql);
+
+// The tables, with their partitions and heirs.
+MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
+                          std::span<const TableAndKey> tables,
+                          std::vector<std::string>& missing_sql);
+
+// Tells the operator which later migrations would break the UPDATEs of these tables.
+MaybeFailure warn_of_tables(PostgresConnection& connection, int64_t deadline_ms,
+                            std::span<const TableAndKey> tables);
+
+// Escapes the control characters in its quoted names.
+std::string statement_as_line(Bytes statement);
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,13 @@
+// Asks a database what a write to the map's table sets off. It reads no body of a trigger or a
+// view, and no SQL of the user's own: these may reach any table.
+#pragma once
+
+#include "base/table_catalog.h"
+#include "store_drivers/sql/database.h"
+
+namespace cobnut::store_program {
+
+// What it cannot find out keeps its default in `catalog`, also after a failure.
+MaybeFailure query_catalog(const Settings& settings, Database& database, TableCatalog& catalog);
+
+}  // namespace cobnut::store_program

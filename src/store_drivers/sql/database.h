@@ -1,0 +1,165 @@
+// What the SQL driver needs from a database: one session, which runs statements in
+// transactions. One thread. The comments of this folder cite these rules:
+//
+//   Q1  Each transaction first checks that the session still holds its name, if it has taken one.
+//   Q2  Each transaction checks that the columns are those that describe() has seen. Otherwise it
+//       fails, and is_outdated() is true until the next describe().
+//   Q3  After a failure no transaction is open, or the failure ends the session. Then the caller
+//       closes it.
+//   Q4  A failure is kFailed only if the same statement works when it touches no row.
+//   Q5  Among several hosts, each transaction checks that the primary still accepts writes.
+//       Otherwise the session ends, and its rows are not used.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "store_drivers/driver.h"
+#include "store_drivers/sql/hosts.h"
+#include "store_drivers/sql/table.h"
+
+namespace cobnut::store_program {
+
+constexpr size_t kKeptStatementsMax = 256;  // that a session keeps prepared
+
+// One run of a statement.
+struct Call {
+  const Sql* sql;
+  Parameters parameters;
+
+  std::vector<Cells> rows;
+  bool has_changed = false;  // the database counts at least one changed row
+
+  size_t keys() const { return parameters.size() / sql->parameters.size(); }  // if it takes keys
+};
+
+// What a client asks for with FENCE, CLAIM or JOIN.
+struct Bid {
+  std::string name;
+  std::string owner;  // may be empty
+  bool is_forced = false;
+  bool joins = false;
+};
+
+// FNV-1a. All versions of the program must find the same lock for a name.
+inline uint64_t lock_of(Bytes name) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const char c : name) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3;
+  return hash;
+}
+
+inline Failure held_by_another() { return {Failure::kFenced, "another owner holds the name"}; }
+
+inline Failure nobody_to_join() { return away("no session of this owner can share the name"); }
+
+// For the failure of something that involves no key or value of a client.
+inline Failure of_whole_store(Failure failure) {
+  if (failure.ends_session()) return failure;
+  failure.cause = failure.cause == Failure::kLater ? Failure::kAway : Failure::kMisconfigured;
+  return failure;
+}
+
+// The part of a connection that passes from one client to another (session_pool.h).
+struct DatabaseSession {
+  virtual ~DatabaseSession() = default;
+};
+
+// nullptr stands for a closed session.
+template <typename Session>
+void swap_sessions(Session& own, std::unique_ptr<DatabaseSession>& other) {
+  if (!other) other = std::make_unique<Session>();
+  std::swap(own, static_cast<Session&>(*other));
+}
+
+class Database {
+ public:
+  explicit Database(const Settings& settings) : settings_(settings) {}
+  virtual ~Database() = default;
+
+  virtual MaybeFailure open() = 0;
+  virtual bool is_open() = 0;  // as far as can be seen without waiting
+  virtual void close() = 0;
+  virtual const Place* place() const { return nullptr; }  // a file has none
+  // REQUIRES: it has a place, and neither session holds a name or is in a transaction.
+  virtual void swap_session(std::unique_ptr<DatabaseSession>& /*other*/) {}
+
+  // All that follows must end within the timeout, counted from now.
+  void start_clock() { deadline_ms_ = monotonic_clock_ms() + settings_.timeout_ms; }
+  int64_t time_left_ms() const { return deadline_ms_ - monotonic_clock_ms(); }
+
+  virtual MaybeFailure describe(std::vector<Column>& columns) = 0;  // of all_columns_sql()
+  bool is_outdated() const { return is_outdated_; }
+  // A row for each column of each unique index that covers all rows: the index, and the column's
+  // name or NULL. REQUIRES: the setting `table`.
+  virtual MaybeFailure list_unique_indexes(std::vector<Cells>& rows) = 0;
+  // Finds what is wrong with the statement, and touches no row.
+  virtual MaybeFailure check(const Sql& sql) = 0;
+
+  // A transaction of its own.
+  virtual MaybeFailure read(Call& call) = 0;
+  // Runs the calls in their order. It begins a transaction that may write, unless one is open.
+  virtual MaybeFailure change(std::span<Call> calls) = 0;
+  // Finds out whether a call of change() without `has_changed` changes rows through a trigger.
+  virtual MaybeFailure find_uncounted_change(Call& /*call*/) { return {}; }
+  // Whether the last change() may have failed because another session has just inserted a row.
+  virtual bool has_met_duplicate() const { return false; }
+  // Whether ON CONFLICT has failed on the table, as it does with a DEFERRABLE key.
+  virtual bool refuses_upserts() const { return false; }
+  virtual MaybeFailure commit() = 0;
+  virtual MaybeFailure roll_back() = 0;
+
+  // Makes this session the holder of the name. The previous holder commits nothing afterwards.
+  virtual MaybeFailure take_name(const Bid& bid, Claim& claim) = 0;
+  // Whether another session has taken the name that an earlier session of this object held.
+  virtual bool has_successor() = 0;
+
+ protected:
+  Failure outdated() {
+    is_outdated_ = true;
+    return {Failure::kLater, "the columns of the table keep changing"};
+  }
+  Failure out_of_time() const {
+    return {Failure::kLater,
+            "the database needs more than " + to_text(settings_.timeout_ms) + " ms"};
+  }
+  MaybeFailure read_catalog(const char* query, const std::string& table, std::vector<Cells>& rows) {
+    const Sql sql{.text = query, .parameters = {Column::kText}};
+    Call call{&sql, {&table}};
+    MaybeFailure failure = read(call);
+    rows = std::move(call.rows);
+    return failure;
+  }
+  // The database's own timeouts should end all work before this time.
+  int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
+  static Failure read_only() {
+    return misconfigured(
+        "the database is read-only, as a standby is; a map that writes needs the primary");
+  }
+  static Failure name_is_lost() {
+    return away(
+        "the session no longer holds its name; a pooler or a trigger may have released the lock");
+  }
+  static MaybeFailure check_parameters(const Sql& sql, size_t count) {
+    if (count == sql.parameters.size()) return {};
+    return misconfigured("the statement has " + to_text(count) + " parameters, and must have " +
+                         to_text(sql.parameters.size()));
+  }
+
+  static constexpr int kGraceMs = 500;  // lets the database's own timeout come first
+
+  const Settings& settings_;
+  int64_t deadline_ms_ = 0;
+  bool is_outdated_ = true;
+};
+
+// The settings outlive the driver.
+std::unique_ptr<Driver> make_sql_driver(const Settings& settings,
+                                        std::unique_ptr<Database> database);
+
+}  // namespace cobnut::store_program

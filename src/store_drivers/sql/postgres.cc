@@ -1,0 +1,478 @@
+// PostgreSQL as a Database. A read takes one round trip, and so does each change() and the commit.
+// The statements that begin a transaction travel in the same pipeline as its first calls.
+#ifdef COBNUT_HAS_POSTGRES
+
+#include <algorithm>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "store_drivers/sql/database.h"
+#include "store_drivers/sql/postgres_connection.h"
+#include "store_drivers/sql/postgres_fence.h"
+#include "store_drivers/sql/postgres_slots.h"
+
+namespace cobnut::store_program {
+namespace {
+
+constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
+constexpr size_t kClockReadsMax = 32;  // in one pipeline
+// A plan that reads a small table from end to end must not last while that table grows.
+constexpr size_t kCallsOfPlansMax = 20'000;
+
+// They last for one transaction.
+constexpr char kSetUpSql[] =
+    "SELECT current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),"
+    " set_config('idle_in_transaction_session_timeout', $2, true)";
+// Only our queries get these formats. Defaults and triggers see those of any other client.
+constexpr char kOurFormatsSql[] =
+    ", set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),"
+    " set_config('extra_float_digits', '3', true)";
+constexpr char kDefaultFormatsSql[] =
+    ", set_config('bytea_output', NULL, true), set_config('DateStyle', NULL, true),"
+    " set_config('extra_float_digits', NULL, true)";
+// $2 and $3 are the limits of Waits. No statement may use more than what is left of
+// the $1 ms that the transaction had at its beginning.
+constexpr char kLimitWaitsSql[] =
+    "SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', greatest(1,"
+    " least(nullif($3::integer, 0), $1::integer -"
+    " (1000 * date_part('epoch', clock_timestamp() - now()))::integer))::text, true)";
+// A description does not show these.
+constexpr char kGeneratedSql[] =
+    "SELECT array_agg(attnum ORDER BY attnum) FROM pg_attribute"
+    " WHERE attrelid = ANY($1) AND (attgenerated <> '' OR attidentity = 'a')";
+// A domain may bring a default. So may a view, which has no system columns.
+constexpr char kTraitsSql[] =
+    "SELECT format_type(t.oid, -1), typname = 'citext', collisdeterministic IS FALSE,"
+    " attgenerated <> '' OR attidentity = 'a', format_type(t.oid, $4),"
+    " NOT atthasdef AND attidentity = '' AND atttypid = t.oid"
+    "  AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = $1 AND attnum < 0)"
+    " FROM pg_type t LEFT JOIN pg_attribute ON attrelid = $1 AND attnum = $2"
+    " LEFT JOIN pg_collation c ON c.oid = attcollation WHERE t.oid = $3";
+constexpr char kKeyRankSql[] =
+    "SELECT max(array_position(conkey, $2::smallint)) FROM pg_constraint"
+    " WHERE conrelid = $1 AND contype = 'p'";
+constexpr char kPostgresIndexesSql[] =
+    "SELECT indexrelid, attname FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n"
+    " LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n]"
+    " WHERE indrelid = $1::regclass AND indisunique AND indpred IS NULL";
+constexpr char kChangedRowsSql[] =
+    "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del), current_setting('track_counts')"
+    " FROM pg_stat_xact_user_tables";
+// A COMMIT waits for the synchronous standbys only if its transaction has written to the WAL. One
+// that changes nothing may repeat an earlier one, which the standbys still lack.
+constexpr char kAwaitStandbysSql[] =
+    "SELECT pg_logical_emit_message(true, 'cobnut-commit', ''::text)"
+    " WHERE current_setting('synchronous_standby_names') <> ''"
+    " AND txid_current_if_assigned() IS NULL";
+// PostgreSQL 17 has added a parameter. Some databases hide pg_proc.
+constexpr char kMayAwaitStandbysSql[] =
+    "SELECT WHERE has_function_privilege(coalesce("
+    " to_regprocedure('pg_logical_emit_message(boolean, text, text)'),"
+    " to_regprocedure('pg_logical_emit_message(boolean, text, text, boolean)')), 'EXECUTE')";
+
+Column column_of_result(const PGresult* result, int index) {
+  const std::string name = PQfname(result, index);
+  const int modifier = PQfmod(result, index);
+  const Oid type = PQftype(result, index);
+  switch (type) {
+    case kSmallintOid:
+      return {name, Column::kInteger, INT16_MAX};
+    case kIntegerOid:
+      return {name, Column::kInteger, INT32_MAX};
+    case kBigintOid:
+      return {name, Column::kInteger};
+    case kTextOid:
+    case kCharOid:
+    case kVarcharOid:
+      return {name, Column::kText, modifier < 0 ? INT64_MAX : modifier - kLengthHeaderBytes,
+              type == kCharOid};
+    case kByteaOid:
+      return {name, Column::kBytes};
+    case kUuidOid:
+      return {name, Column::kUuid};
+    case kTimestampOid:
+    case kTimestamptzOid:
+      return {name, Column::kTimestamp};
+    default:
+      return {name, Column::kOther};
+  }
+}
+
+// The modifier of a time is its scale. That of numeric has the scale in 11 bits, with a sign.
+KeyForm key_form_of_type(Oid type, int modifier) {
+  constexpr Oid kDateOid = 1082, kTimeOid = 1083, kNumericOid = 1700;
+  const size_t of_time = modifier < 0 ? 6 : modifier;
+  if (type == kDateOid) return {KeyForm::kDate};
+  if (type == kTimeOid) return {KeyForm::kTime, of_time};
+  if (type == kTimestampOid) return {KeyForm::kDateTime, of_time};
+  if (type == kTimestamptzOid) return {KeyForm::kZonedDateTime, of_time};
+  if (type != kNumericOid) return {};
+  if (modifier < 0) return {KeyForm::kDecimal};
+  const size_t scale = (modifier - kLengthHeaderBytes) & 0x7ff;
+  return scale < 0x400 ? KeyForm{KeyForm::kDecimal, scale} : KeyForm{};
+}
+
+std::string fingerprint_of(const PGresult* description) {
+  std::string text;
+  for (int i = 0; i < PQnfields(description); i++) {
+    const int64_t numbers[] = {PQftable(description, i), PQftablecol(description, i),
+                               PQftype(description, i), PQfmod(description, i)};
+    text.append(PQfname(description, i)).push_back('\0');
+    for (const int64_t number : numbers) text.append(to_text(number)).push_back(' ');
+  }
+  return text;
+}
+
+class Postgres final : public Database {
+ public:
+  explicit Postgres(const Settings& settings)
+      : Database(settings),
+        all_columns_sql_(all_columns_sql(settings)),
+        connection_(settings),
+        fence_(settings, connection_) {}
+
+  MaybeFailure open() override { return connection_.open(); }
+  bool is_open() override { return connection_.is_open(); }
+  const Place* place() const override { return &connection_.place(); }
+  void swap_session(std::unique_ptr<DatabaseSession>& other) override {
+    connection_.swap_session(other);
+  }
+  void close() override {
+    connection_.close();
+    holds_name_ = is_changing_ = refuses_upserts_ = false;
+    is_outdated_ = true;
+    opening_.reset();
+  }
+
+  // The description locks the table, so the later queries see the same columns.
+  MaybeFailure describe(std::vector<Column>& columns) override {
+    is_outdated_ = true;
+    const Opening opening = begin(Access::kRead);
+    if (auto failure = finish()) return failure;
+    if (settings_.is_check && !settings_.is_read_only && connection_.cell(opening.set_up) == "on") {
+      return read_only();
+    }
+    const PGresult* description = connection_.reply(opening.description);
+    fingerprint_ = fingerprint_of(description);
+    std::vector<size_t> traits, ranks;
+    tables_ = "{0";
+    for (int i = 0; i < PQnfields(description); i++) {
+      columns.push_back(column_of_result(description, i));
+      columns.back().form = key_form_of_type(PQftype(description, i), PQfmod(description, i));
+      const std::string table = to_text(PQftable(description, i));
+      if (!tables_.ends_with("," + table)) tables_ += "," + table;
+      const std::string number = to_text(PQftablecol(description, i));
+      if (settings_.columns.key.empty())
+        ranks.push_back(connection_.send_once(kKeyRankSql, {table, number}));
+      traits.push_back(connection_.send_once(
+          kTraitsSql,
+          {table, number, to_text(PQftype(description, i)), to_text(PQfmod(description, i))}));
+    }
+    tables_ += "}";
+    const size_t generated = connection_.send_once(kGeneratedSql, {tables_});
+    const size_t may_await = connection_.send_once(kMayAwaitStandbysSql);
+    connection_.send_commit();
+    if (auto failure = finish()) return failure;
+    generated_ = connection_.cell(generated);
+    may_await_standbys_ = connection_.rows(may_await) > 0;
+    for (size_t i = 0; i < columns.size(); i++) add_traits(traits[i], columns[i]);
+    for (size_t i = 0; i < ranks.size(); i++)
+      columns[i].key_rank = parse_uint(connection_.text(ranks[i])).value_or(0);
+    is_outdated_ = counts_no_rows_ = false;
+    return {};
+  }
+
+  MaybeFailure list_unique_indexes(std::vector<Cells>& rows) override {
+    return read_catalog(kPostgresIndexesSql, table_name(settings_), rows);
+  }
+
+  MaybeFailure check(const Sql& sql) override {
+    MaybeFailure failure = check_signature(sql);
+    if (failure) return failure;
+    failure = plan({&sql, Parameters(sql.parameters.size())});
+    if (!failure || failure->cause == Failure::kRefused) return {};  // a domain may refuse NULL
+    if (failure->cause != Failure::kFailed) return failure;
+    // Loads go on while the right to write is revoked.
+    if (sqlstate_ == "42501" && !settings_.is_check) return {};
+    return misconfigured((sqlstate_ == "42P10" ? "no unique key: " : "") + failure->text);
+  }
+
+  MaybeFailure read(Call& call) override {
+    if (time_left_ms() <= 0) return out_of_time();
+    if (auto failure = check_slots(settings_, connection_, give_up_ms())) return failure;
+    begin(Access::kRead);
+    const size_t reply = connection_.send(call);
+    connection_.send_commit();
+    const MaybeFailure failure = finish();
+    if (!failure) take_result(reply, call);
+    // The database's encoding lacks a character of the key, which is therefore absent.
+    const bool is_unknown_key = sqlstate_ == "22P05" && call.sql->takes_keys && call.keys() == 1;
+    return !failure || is_unknown_key ? MaybeFailure() : blame(*failure, call);
+  }
+
+  MaybeFailure change(std::span<Call> calls) override {
+    if (time_left_ms() <= 0) return roll_back().value_or(out_of_time());
+    if (!is_changing_) begin(Access::kWrite);
+    std::vector<size_t> replies(calls.size());
+    for (size_t i = 0; i < calls.size(); i++) {
+      const bool is_query = calls[i].sql->takes_keys;
+      if (i % (1 + calls.size() / kClockReadsMax) == 0 || is_query != has_our_formats_)
+        send_limits(is_query);
+      replies[i] = connection_.send(calls[i]);
+    }
+    calls_of_plans_ += calls.size();
+    if (auto failure = finish()) {
+      const size_t failed = std::ranges::lower_bound(replies, failed_reply_) - replies.begin();
+      if (failed == calls.size()) return failure;
+      // Only running ON CONFLICT shows a DEFERRABLE key, which may also be behind a view.
+      if (sqlstate_ == "55000" && failure->cause == Failure::kFailed &&
+          !calls[failed].sql->is_own && !std::exchange(refuses_upserts_, true))
+        return outdated();
+      return blame(*failure, calls[failed]);
+    }
+    for (size_t i = 0; i < calls.size(); i++) take_result(replies[i], calls[i]);
+    return {};
+  }
+
+  bool refuses_upserts() const override { return refuses_upserts_; }
+  bool has_met_duplicate() const override { return refuses_upserts_ && sqlstate_ == "23505"; }
+
+  // A trigger that returns NULL hides its work from the count. A rehearsal's statistics show it.
+  MaybeFailure find_uncounted_change(Call& call) override {
+    if (!counts_no_rows_) {
+      send_limits(false);
+      connection_.send_once("SAVEPOINT rehearsal");
+      const size_t before = connection_.send_once(kChangedRowsSql);
+      const size_t again = connection_.send(call);
+      const size_t after = connection_.send_once(kChangedRowsSql);
+      connection_.send_once("ROLLBACK TO rehearsal");
+      connection_.send_once("RELEASE rehearsal");
+      if (auto failure = finish()) return failure;
+      // If it counts a row now, another session has made the difference.
+      counts_no_rows_ =
+          !has_counted_row(again) && (connection_.cell(before) != connection_.cell(after) ||
+                                      connection_.cell(after, 0, 1) != "on");
+    }
+    call.has_changed = counts_no_rows_;
+    return {};
+  }
+
+  // COMMIT has a pipeline of its own. Otherwise a batch that we have given up could commit later.
+  MaybeFailure commit() override {
+    if (has_our_formats_) send_limits(false);  // for deferred triggers
+    if (may_await_standbys_) connection_.send(kAwaitStandbysSql);
+    // A COMMIT that fails would give a pinned session back to the pooler.
+    if (connection_.is_pinned()) connection_.send_once("SET CONSTRAINTS ALL IMMEDIATE");
+    const size_t committed = connection_.send_commit();
+    is_changing_ = false;
+    const MaybeFailure failure = finish();
+    // A foreign table's server may have committed before its connection broke.
+    const bool is_unknown = sqlstate_.starts_with("08") || sqlstate_.starts_with("57P") ||
+                            sqlstate_ == "40003" || failed_reply_ > committed;
+    return failure && is_unknown ? away(failure->text) : failure;
+  }
+
+  MaybeFailure roll_back() override {
+    is_changing_ = false;
+    connection_.send_rollback();
+    const MaybeFailure failure = connection_.finish(give_up_ms());
+    return failure ? away(failure->text) : failure;
+  }
+
+  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
+    send_set_up(Access::kRead);
+    if (auto failure = fence_.take(bid, claim, give_up_ms())) return failure;
+    holds_name_ = true;
+    connection_.send_commit();
+    return finish();
+  }
+
+  bool has_successor() override { return fence_.has_successor(); }
+
+ private:
+  enum class Access : uint8_t { kRead, kWrite };
+  // The replies to the statements that begin a transaction.
+  struct Opening {
+    size_t fence = 0;  // 0: the session holds no name
+    size_t set_up = 0, description = 0;
+    size_t last = 0;  // about generated columns, unless it is the description
+  };
+
+  // A read needs a snapshot from after its wait for the table, which may have been rewritten.
+  Opening send_set_up(Access access) {
+    connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
+                                                   : "BEGIN");
+    Opening opening{.fence = holds_name_ ? fence_.send_check() : 0};
+    if (is_outdated_ || calls_of_plans_ > kCallsOfPlansMax) {
+      connection_.forget_plans();
+      calls_of_plans_ = 0;
+    }
+    if (!is_outdated_) connection_.keep_plans_for(all_columns_sql_, fingerprint_);
+    time_at_begin_ms_ = to_text(std::max<int64_t>(time_left_ms(), 1));
+    has_our_formats_ = access == Access::kRead;
+    opening.set_up =
+        connection_.send(std::string(kSetUpSql) + (has_our_formats_ ? kOurFormatsSql : ""),
+                         {time_at_begin_ms_, to_text(settings_.timeout_ms + kGraceMs)});
+    return opening;
+  }
+
+  void send_limits(bool with_our_formats) {
+    std::string sql = kLimitWaitsSql;
+    if (std::exchange(has_our_formats_, with_our_formats) != with_our_formats)
+      sql += with_our_formats ? kOurFormatsSql : kDefaultFormatsSql;
+    connection_.send(sql, {time_at_begin_ms_, to_text(settings_.waits.lock_ms),
+                           to_text(settings_.waits.statement_ms)});
+  }
+
+  Opening begin(Access access) {
+    Opening opening = send_set_up(access);
+    is_changing_ = access == Access::kWrite;
+    // Parsing takes the table's lock for writes. So the short lock timeout is left to the rows.
+    if (is_changing_ && settings_.delete_sql.empty()) {
+      connection_.send_description("DELETE FROM " + table_name(settings_));
+    }
+    opening.last = opening.description = connection_.send_description(all_columns_sql_);
+    if (!is_outdated_ && settings_.has_hashes() && !settings_.is_read_only) {
+      opening.last = connection_.send(kGeneratedSql, {tables_});
+    }
+    opening_ = opening;
+    return opening;
+  }
+
+  // Waits for all that has been sent, and keeps Q1 to Q3.
+  MaybeFailure finish() {
+    MaybeFailure failure = connection_.finish(give_up_ms());
+    sqlstate_ = connection_.sqlstate();
+    failed_reply_ = connection_.failed_reply();
+    const std::optional<Opening> opening = std::exchange(opening_, std::nullopt);
+    if (failure && failure->ends_session()) return failure;
+    if (opening) failure = judge(*opening, failure);
+    if (!failure || failure->ends_session()) return failure;
+    return roll_back().value_or(*failure);
+  }
+
+  MaybeFailure judge(const Opening& opening, MaybeFailure failure) {
+    if (failure && failed_reply_ <= opening.fence && opening.fence > 0) {
+      return name_is_lost();
+    }
+    if (failure && failed_reply_ <= opening.last) {
+      return sqlstate_.starts_with("40") ? *failure : of_whole_store(*failure);
+    }
+    const bool is_read_only = connection_.cell(opening.set_up) == "on";
+    if (auto moved = connection_.check_host(is_read_only)) return moved;
+    if (is_changing_ && is_read_only) return read_only();
+    if (is_outdated_) return failure;  // describe() asks
+    const bool is_same =
+        fingerprint_of(connection_.reply(opening.description)) == fingerprint_ &&
+        (opening.last == opening.description || connection_.cell(opening.last) == generated_);
+    if (is_same) return failure;
+    sqlstate_.clear();
+    return outdated();
+  }
+
+  // Q4. NULLs keep the values out of it. If a domain refuses them, only the values are left.
+  MaybeFailure blame(const Failure& failure, const Call& call) {
+    if (failure.cause != Failure::kFailed) return failure;
+    MaybeFailure general = plan({call.sql, Parameters(call.parameters.size())});
+    if (general && general->cause == Failure::kRefused) general = plan(call);
+    if (!general || general->cause == Failure::kRefused) return failure;
+    return general->cause == Failure::kFailed ? misconfigured(general->text) : general;
+  }
+
+  // Planning finds a missing unique key or grant, and runs nothing. CALL has no plan.
+  MaybeFailure plan(const Call& call) {
+    begin(Access::kRead);
+    const size_t parsed = connection_.send_description(call.sql->text);
+    connection_.send_once("EXPLAIN (COSTS OFF) " + call.sql->text, call);
+    connection_.send_commit();
+    const MaybeFailure failure = finish();
+    const bool has_no_plan =
+        failure && !failure->ends_session() && sqlstate_ == "42601" && failed_reply_ > parsed;
+    return has_no_plan ? MaybeFailure() : failure;
+  }
+
+  MaybeFailure check_signature(const Sql& sql) {
+    if (!sql.is_own) return {};
+    begin(Access::kRead);
+    const size_t parsed = connection_.send_description(sql.text);
+    connection_.send_commit();
+    if (auto failure = finish())
+      return failure->cause == Failure::kLater ? *failure : of_whole_store(*failure);
+    if (auto failure = check_parameters(sql, PQnparams(connection_.reply(parsed)))) return failure;
+    // A statement may also take the array as text, and take it apart.
+    if (!sql.takes_keys || sql.text.find('[') != Bytes::npos ||
+        to_lower(sql.text).find("array") != Bytes::npos) {
+      return {};
+    }
+    std::vector<size_t> categories(sql.parameters.size());
+    begin(Access::kRead);
+    for (size_t i = 0; i < categories.size(); i++) {
+      categories[i] = connection_.send_once("SELECT typcategory FROM pg_type WHERE oid = $1",
+                                            {to_text(PQparamtype(connection_.reply(parsed), i))});
+    }
+    connection_.send_commit();
+    if (auto failure = finish()) return failure;
+    const auto is_array = [&](size_t reply) { return connection_.cell(reply) == "A"; };
+    if (std::ranges::all_of(categories, is_array)) return {};
+    return misconfigured(categories.size() == 1
+                             ? "$1 is an array of keys, so write '= ANY($1)' in place of '= $1'"
+                             : "each parameter is an array, so write '(a, b) IN (SELECT * FROM "
+                               "unnest($1::text[], $2::bigint[]))' with your columns and types");
+  }
+
+  void add_traits(size_t reply, Column& column) const {
+    const auto has = [&](int trait) { return connection_.cell(reply, 0, trait) == "t"; };
+    column.type_sql = connection_.cell(reply).value_or("text");
+    column.is_loose = has(1);
+    if (column.is_loose) column.type = Column::kText;
+    if (has(2)) column.type = Column::kOther;
+    column.is_generated = has(3);
+    column.sized_type_sql = connection_.text(reply, 0, 4);
+    column.lacks_default = has(5);
+  }
+
+  bool has_counted_row(size_t reply) const {
+    return Bytes(PQcmdTuples(connection_.reply(reply))) != "0";
+  }
+
+  void take_result(size_t reply, Call& call) const {
+    const PGresult* result = connection_.reply(reply);
+    call.has_changed = has_counted_row(reply);
+    for (int row = 0; row < PQntuples(result); row++) {
+      Cells& cells = call.rows.emplace_back(PQnfields(result));
+      for (size_t i = 0; i < cells.size(); i++) cells[i] = connection_.cell(reply, row, i);
+    }
+  }
+
+  const std::string all_columns_sql_;
+  PostgresConnection connection_;
+  PostgresFence fence_;
+  bool holds_name_ = false;
+  bool refuses_upserts_ = false;
+  size_t calls_of_plans_ = 0;
+
+  // What describe() has seen.
+  std::string fingerprint_;
+  std::string tables_;  // an array of the tables from which the columns come
+  std::optional<std::string> generated_;
+  bool may_await_standbys_ = false;
+  bool counts_no_rows_ = false;  // the user's `save` has changed rows without counting them
+
+  // The current transaction.
+  bool is_changing_ = false;
+  bool has_our_formats_ = false;
+  std::string time_at_begin_ms_;
+  std::optional<Opening> opening_;  // until its replies are judged
+  std::string sqlstate_;            // these two outlast the rollback after a failure
+  size_t failed_reply_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
+  return make_sql_driver(settings, std::make_unique<Postgres>(settings));
+}
+
+}  // namespace cobnut::store_program
+
+#endif  // COBNUT_HAS_POSTGRES

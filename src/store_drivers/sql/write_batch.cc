@@ -1,0 +1,431 @@
+#include "store_drivers/sql/write_batch.h"
+
+#include <poll.h>
+
+#include <algorithm>
+#include <iterator>
+#include <unordered_set>
+
+#include "base/missing_row.h"
+
+namespace cobnut::store_program {
+namespace {
+
+// With 1,600 columns, a statement stays below PostgreSQL's 65,535 parameters.
+constexpr size_t kRowsOfGroup = 25;
+
+constexpr int kRowLockPauseMs = 5;
+
+}  // namespace
+
+MaybeFailure Batch::run(std::span<Write> writes) {
+  for (Write& write : writes) {
+    write.found = write.has_defaults = false;
+    MaybeFailure refusal = check(write);
+    if (!refusal) continue;
+    // It holds only if the columns are still the same (Q2).
+    if (auto failure = database_.change({})) return failure;
+    return refuse(refusal->text);
+  }
+  // What a write finds depends on earlier writes of its key, so a repeated key begins a new part.
+  Steps steps;
+  std::unordered_set<Bytes> keys(writes.size());
+  for (Write& write : writes) {
+    if (!keys.insert(write.key).second) {
+      if (auto failure = apply(steps)) return failure;
+      steps.clear();
+      keys = {write.key};
+    }
+    steps.push_back({&write});
+  }
+  if (auto failure = apply(steps)) return failure;
+  return database_.commit();
+}
+
+MaybeFailure Batch::check(const Write& write) const {
+  if (!table_.key.fits(write.key)) {
+    return refused("the key " + in_quotes(write.key) + " does not fit the " + table_.key.name() +
+                   ", which takes " + table_.key.fitting_keys());
+  }
+  if (write.action == Write::kExpire && table_.expiry && settings_.table.empty()) {
+    return refused("PEXPIREAT alone needs the setting table");
+  }
+  if (write.action != Write::kSave) return {};
+  size_t known = 0;
+  for (const Column& column : table_.values) {
+    const std::string* value = given_value(write, column).value_or(nullptr);
+    known += value != nullptr;
+    if (value && !column.takes(*value)) {
+      return refused("the column " + in_quotes(column.name) +
+                     " holds only UTF-8 text without zero bytes");
+    }
+  }
+  if (known >= write.row.fields.size()) return {};
+  for (const auto& field : write.row.fields) {
+    if (table_.key.has(field.first)) {
+      const std::string part = table_.key.fields_of(write.key)[field.first];
+      if (field.second == part) continue;
+      return refused("the column " + in_quotes(field.first) +
+                     " is part of the key, so it can only be set to " + in_quotes(part));
+    }
+    if (std::ranges::count(table_.values, field.first, &Column::name) == 0) {
+      return refused("there is no field " + in_quotes(field.first));
+    }
+  }
+  return {};
+}
+
+// Rows are locked only where that matters, because a lock costs nearly as much as an update.
+MaybeFailure Batch::apply(Steps& steps) {
+  const auto resets_expired_row = [](const Step& step) {
+    return step.state == State::kExpired && step.write->scope >= Write::kCreate;
+  };
+  const bool locks_first = dialect_.traits.locks_rows_first;
+  MaybeFailure failure = locks_first ? lock_rows(steps) : find_rows(steps, Table::kFind);
+  if (!failure && !locks_first && has_round_trips() &&
+      std::ranges::any_of(steps, resets_expired_row)) {
+    failure = find_rows(steps, Table::kLock);  // another session may renew such a row
+  }
+  Steps missed, none;
+  if (!failure) failure = send(steps, missed);
+  if (failure || missed.empty()) return failure;
+  // Another session has deleted these rows, or a policy hides them from UPDATE. If an UPDATE misses
+  // a locked row too, a trigger has skipped it.
+  for (Step& step : missed) step.is_repeated = true;
+  failure = find_rows(missed, Table::kLock);
+  return failure ? failure : send(missed, none);
+}
+
+MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
+  const auto needs_state = [&](const Write& write) {
+    if (write.action != Write::kSave || is_own_save(write)) return false;
+    return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
+  };
+  const std::string name = settings_.table.empty() ? "" : table_name(settings_);
+  Call calls[] = {{&table_.statements[statement]}, {&table_.statements[Table::kMayGroup], {&name}}};
+  auto& [find, plain] = calls;
+  for (const Step& step : steps) {
+    if (needs_state(*step.write)) add_key(*step.write, find);
+  }
+  if (find.parameters.empty()) return {};
+  const bool has_group =
+      !plain.sql->text.empty() && !table_.key.is_loose() && find.keys() >= kRowsOfGroup;
+  if (auto failure = database_.change({calls, has_group ? 2U : 1U})) return failure;
+  if (!plain.sql->text.empty()) may_group_ = !plain.rows.empty();
+  const RowsByKey rows = by_key(find.rows);
+  for (Step& step : steps) {
+    if (needs_state(*step.write)) step.state = state_of(*step.write, rows);
+  }
+  return {};
+}
+
+// A row that kFind returns, and kLock has skipped, is locked by another session.
+MaybeFailure Batch::lock_rows(Steps& steps) {
+  std::vector<Step*> wanted;
+  for (Step& step : steps) {
+    if (!is_own(*step.write) && !settings_.table.empty()) wanted.push_back(&step);
+  }
+  // Sets the states of the wanted rows, and keeps only the absent ones, or only the others.
+  const auto sift = [&](Table::Statement statement, bool keeps_absent) -> MaybeFailure {
+    Call call{&table_.statements[statement]};
+    for (const Step* step : wanted) add_key(*step->write, call);
+    if (auto failure = database_.change({&call, 1})) return failure;
+    const RowsByKey rows = by_key(call.rows);
+    for (Step* step : wanted) step->state = state_of(*step->write, rows);
+    std::erase_if(
+        wanted, [&](const Step* step) { return (step->state == State::kAbsent) != keeps_absent; });
+    return {};
+  };
+  const int64_t end_ms = monotonic_clock_ms() + settings_.waits.lock_ms - kRowLockPauseMs;
+  for (bool is_first = true; !wanted.empty(); is_first = false) {
+    if (!is_first && monotonic_clock_ms() >= end_ms) {
+      return database_.roll_back().value_or(
+          Failure{Failure::kLater, "another session has locked the row"});
+    }
+    if (!is_first) poll(nullptr, 0, kRowLockPauseMs);
+    if (auto failure = sift(Table::kLock, true)) return failure;
+    if (auto failure = sift(Table::kFind, false)) return failure;
+  }
+  return {};
+}
+
+Batch::State Batch::state_of(const Write& write, const RowsByKey& rows) {
+  const auto row = rows.find(write.key);
+  if (row == rows.end()) return State::kAbsent;
+  return has_passed(expiry_of((*row->second)[1])) ? State::kExpired : State::kLive;
+}
+
+MaybeFailure Batch::send(Steps& steps, Steps& missed) {
+  std::vector<Call> calls;
+  Steps sent;
+  for (Step& step : steps) {
+    std::optional<Call> call = call_of(step);
+    if (auto failure = has_round_trips() ? MaybeFailure() : run_at_once(step, call)) return failure;
+    if (step.state == State::kAbsent && step.write->scope == Write::kUpdate)
+      return refuse(kMissingRowHead + in_quotes(step.write->key) + kMissingRowTail);
+    if (!call) continue;
+    calls.push_back(std::move(*call));
+    sent.push_back(step);
+  }
+  if (auto failure = has_round_trips() ? run_remotely(calls, sent) : database_.change({}))
+    return failure;
+  if (auto failure = judge_counts(calls, sent, missed)) return failure;
+  return find_defaults(sent);
+}
+
+// Nothing can skip a row of a group. So a group has changed all its rows, or has failed.
+MaybeFailure Batch::run_remotely(std::span<Call> calls, Steps& steps) {
+  // These statements do not depend on their rows, so the query for those can travel with them.
+  const auto lacks_state = [&](const Write& write) {
+    return !dialect_.traits.locks_rows_first && write.action != Write::kSave && !is_own(write);
+  };
+  Call find{&table_.statements[Table::kFind]};
+  for (const Step& step : steps) {
+    if (lacks_state(*step.write)) add_key(*step.write, find);
+  }
+  const bool finds = !find.parameters.empty();
+  std::vector<Call> groups;
+  if (finds) groups.push_back(std::move(find));
+  std::vector<size_t> group_of;
+  for (size_t i = 0; i < calls.size(); i = group_of.size()) {
+    const auto is_alike = [&](const Step& step) { return step.shape == steps[i].shape; };
+    const bool is_group = may_group_ && steps[i].inserts && i + kRowsOfGroup <= steps.size() &&
+                          std::ranges::all_of(std::span(steps).subspan(i, kRowsOfGroup), is_alike);
+    const size_t rows = is_group ? kRowsOfGroup : 1;
+    group_of.resize(i + rows, groups.size());
+    Call& group = groups.emplace_back(Call{calls[i].sql});
+    if (is_group)
+      group.sql = &statement_of({true, steps[i].shape->cells, rows, shape_.may_upsert}).second;
+    for (const Call& call : calls.subspan(i, rows))
+      std::ranges::copy(call.parameters, std::back_inserter(group.parameters));
+  }
+  if (auto failure = database_.change(groups)) return failure;
+  const RowsByKey found = finds ? by_key(groups[0].rows) : RowsByKey();
+  for (size_t i = 0; i < calls.size(); i++) {
+    calls[i].has_changed = groups[group_of[i]].has_changed;
+    if (lacks_state(*steps[i].write)) steps[i].state = state_of(*steps[i].write, found);
+  }
+  return {};
+}
+
+// The statement itself finds out whether the row exists. A query follows only if no INSERT does.
+MaybeFailure Batch::run_at_once(Step& step, std::optional<Call>& call) {
+  if (!call) return {};
+  if (auto failure = database_.change({&*call, 1})) return failure;
+  const Write& write = *step.write;
+  if (call->has_changed || step.inserts || is_own(write)) return {};
+  Step as_new{step.write, State::kAbsent};
+  if (std::optional<Call> insert = call_of(as_new); insert && as_new.inserts) {
+    step = as_new;
+    call = std::move(insert);
+    return database_.change({&*call, 1});
+  }
+  Call find{&table_.statements[Table::kFind]};
+  add_key(write, find);
+  if (auto failure = database_.change({&find, 1})) return failure;
+  step.state = state_of(write, by_key(find.rows));
+  return {};
+}
+
+MaybeFailure Batch::judge_counts(std::span<Call> calls, const Steps& steps, Steps& missed) {
+  std::vector<std::pair<const Write*, Call*>> own_saves;
+  std::vector<std::pair<const Step*, Call*>> saves;
+  Steps deletes;
+  for (size_t i = 0; i < steps.size(); i++) {
+    const Step& step = steps[i];
+    Write& write = *step.write;
+    write.found = calls[i].has_changed;
+    if (write.found || (step.state == State::kAbsent && !step.inserts)) continue;
+    if (is_own_save(write)) {
+      own_saves.emplace_back(&write, &calls[i]);
+    } else if (write.action == Write::kDelete) {
+      if (!is_own(write)) deletes.push_back(step);
+    } else if (step.inserts || step.is_repeated) {
+      saves.emplace_back(&step, &calls[i]);
+    } else {
+      missed.push_back(step);
+    }
+  }
+  if (auto failure = judge_uncounted(own_saves)) return failure;
+  if (auto failure = judge_skipped_saves(saves)) return failure;
+  return judge_skipped_deletes(deletes, missed);
+}
+
+// A trigger may skip an UPDATE that changes nothing, or put a new row into a child table.
+MaybeFailure Batch::judge_skipped_saves(std::span<const std::pair<const Step*, Call*>> saves) {
+  if (saves.empty()) return {};
+  std::map<Shape, Sql> queries;
+  std::vector<Call> calls;
+  for (const auto& [step, call] : saves) {
+    // A row that was surely absent only has to exist now, since a trigger may change its values.
+    const bool is_new_row = step->inserts && has_round_trips();
+    const auto [query, is_first] = queries.try_emplace(is_new_row ? Shape() : *step->shape);
+    if (is_first) query->second = has_cells_sql(settings_, table_, query->first);
+    calls.push_back({&query->second, call->parameters});
+    calls.back().parameters.resize(query->second.parameters.size());
+  }
+  if (auto failure = database_.change(calls)) return failure;
+  for (size_t i = 0; i < calls.size(); i++) {
+    if (calls[i].rows.empty()) return refuse_skipped(*saves[i].first);
+    saves[i].first->write->found = true;
+  }
+  return {};
+}
+
+// A trigger may mark a row, so that loads no longer find it. A row that they do find may be a new
+// one of another session, so its DELETE is repeated once.
+MaybeFailure Batch::judge_skipped_deletes(const Steps& deletes, Steps& missed) {
+  if (deletes.empty()) return {};
+  Call load{&table_.statements[Table::kLoad]};
+  for (const Step& step : deletes) add_key(*step.write, load);
+  if (auto failure = database_.change({&load, 1})) return failure;
+  const RowsByKey rows = by_key(load.rows);
+  for (const Step& step : deletes) {
+    if (state_of(*step.write, rows) != State::kLive) continue;
+    if (!settings_.has_hashes() && !(*rows.at(step.write->key))[2]) continue;
+    if (step.is_repeated) return refuse_skipped(step);
+    missed.push_back(step);
+  }
+  return {};
+}
+
+// nullopt: the write changes nothing.
+std::optional<Call> Batch::call_of(Step& step) {
+  const Write& write = *step.write;
+  Call call{&table_.statements[write.action == Write::kDelete ? Table::kDelete : Table::kSave]};
+  add_key(write, call);
+  if (write.action == Write::kDelete) return call;
+  const bool is_save = write.action == Write::kSave;
+  const bool sets_value =
+      is_save && (settings_.has_hashes() ? write.scope == Write::kWhole || !write.row.fields.empty()
+                                         : write.has_value);
+  shape_.inserts = step.inserts = step.state == State::kAbsent;
+  if (step.inserts && (!sets_value || write.scope == Write::kUpdate)) return std::nullopt;
+
+  const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && sets_value;
+  const bool resets = settings_.has_hashes() && (renews || write.scope == Write::kReplace);
+  const auto add = [&](std::optional<const std::string*> given, bool gets_default) {
+    shape_.cells.push_back(given ? Shape::kGiven : gets_default ? Shape::kDefault : Shape::kStays);
+    if (given) call.parameters.push_back(*given);
+  };
+  shape_.may_upsert = !database_.refuses_upserts();
+  shape_.cells.clear();
+  for (const Column& column : table_.values) {
+    add(is_save ? given_value(write, column) : std::nullopt, resets);
+  }
+  if (table_.expiry)
+    add(write.keeps_expiry ? std::nullopt : std::optional(given_expiry(write)), renews);
+  if (is_own_save(write)) return call;
+  if (!sets_value && std::ranges::count(shape_.cells, Shape::kStays) == std::ssize(shape_.cells))
+    return std::nullopt;
+
+  const auto& [shape, sql] = statement_of(shape_);
+  step.shape = &shape;
+  call.sql = &sql;
+  return call;
+}
+
+const std::pair<const Shape, Sql>& Batch::statement_of(const Shape& shape) {
+  const auto [entry, is_new] = statements_.try_emplace(shape);
+  if (is_new) entry->second = write_sql(settings_, table_, shape);
+  return *entry;
+}
+
+// nullopt: the write does not name the column. nullptr: it sets NULL.
+std::optional<const std::string*> Batch::given_value(const Write& write,
+                                                     const Column& column) const {
+  if (!settings_.has_hashes())
+    return write.has_value ? std::optional(&write.row.value) : std::nullopt;
+  const auto field = write.row.fields.find(column.name);
+  if (field != write.row.fields.end()) return &field->second;
+  if (write.scope == Write::kWhole || std::ranges::count(write.removed, column.name) > 0)
+    return nullptr;
+  return std::nullopt;
+}
+
+const std::string* Batch::given_expiry(const Write& write) {
+  if (!write.row.expires_ms) return nullptr;
+  return &texts_.emplace_back(dialect_.time_text(*table_.expiry, *write.row.expires_ms));
+}
+
+// The user's `save` has counted no row for these. That is right if the batch is sent for the second
+// time, and if a trigger does the work.
+MaybeFailure Batch::judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves) {
+  if (saves.empty()) return {};
+  Call load{&table_.statements[Table::kLoad]};
+  for (const auto& save : saves) add_key(*save.first, load);
+  if (auto failure = database_.change({&load, 1})) return failure;
+  const RowsByKey rows = by_key(load.rows);
+  for (const auto& [write, call] : saves) {
+    const auto row = rows.find(write->key);
+    if (row != rows.end() && is_stored(*write, *row->second)) continue;
+    if (auto failure = database_.find_uncounted_change(*call)) return failure;
+    if (!call->has_changed)
+      return refuse("save has changed no row for the key " + in_quotes(write->key));
+  }
+  return {};
+}
+
+bool Batch::is_stored(const Write& write, const Cells& row) const {
+  for (size_t i = 0; i < table_.values.size(); i++) {
+    const std::string* value = given_value(write, table_.values[i]).value_or(nullptr);
+    if (value ? row[2 + i] != *value : row[2 + i].has_value()) return false;
+  }
+  return !table_.expiry || expiry_of(row[1]) == write.row.expires_ms;
+}
+
+// It reads the rows again, because a trigger may fill them after the statement.
+MaybeFailure Batch::find_defaults(Steps& steps) {
+  std::erase_if(steps, [&](const Step& step) {
+    const Write& write = *step.write;
+    return !settings_.has_hashes() || !write.found || write.scope == Write::kWhole ||
+           (write.scope < Write::kCreate && !step.inserts) ||
+           std::ranges::all_of(table_.values, [&](const Column& column) {
+             return write.row.fields.contains(column.name);
+           });
+  });
+  if (steps.empty()) return {};
+  Call filled{&table_.statements[Table::kFilled]};
+  for (const Step& step : steps) add_key(*step.write, filled);
+  if (auto failure = database_.change({&filled, 1})) return failure;
+  const RowsByKey rows = by_key(filled.rows);
+  for (const Step& step : steps) {
+    const auto row = rows.find(step.write->key);
+    for (size_t i = 0; row != rows.end() && i < table_.values.size(); i++) {
+      step.write->has_defaults |=
+          (*row->second)[1 + i] == "1" && !step.write->row.fields.contains(table_.values[i].name);
+    }
+  }
+  return {};
+}
+
+// Afterwards the first cell of each row is its whole key.
+Batch::RowsByKey Batch::by_key(std::vector<Cells>& rows) const {
+  table_.key.join(rows);
+  RowsByKey index(rows.size());
+  for (const Cells& row : rows) {
+    if (row[0]) index.emplace(*row[0], &row);
+  }
+  return index;
+}
+
+bool Batch::is_own_save(const Write& write) const {
+  return write.action == Write::kSave && !settings_.save_sql.empty();
+}
+
+bool Batch::is_own(const Write& write) const {
+  return write.action == Write::kDelete ? !settings_.delete_sql.empty() : is_own_save(write);
+}
+
+MaybeFailure Batch::refuse_skipped(const Step& step) {
+  const std::string key = in_quotes(step.write->key);
+  if (step.inserts && table_.key.is_loose())
+    return refuse("the table takes the key " + key + " for another one, or has skipped its row");
+  return refuse("a trigger, a rule or a policy has skipped the row of the key " + key);
+}
+
+MaybeFailure Batch::refuse(std::string cause) {
+  return database_.roll_back().value_or(refused(std::move(cause)));
+}
+
+}  // namespace cobnut::store_program

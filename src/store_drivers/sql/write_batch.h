@@ -1,0 +1,83 @@
+// Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
+//
+// A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
+// NULL column that the write does not name, and would run the INSERT triggers. For a remote
+// database one query finds the rows first, so that all statements are known before the first is
+// sent. PostgreSQL then gets them in one pipeline.
+// Consecutive INSERTs share a statement there, if the dialect allows it for the table.
+//
+// A trigger, a rule or a policy may skip a row without an error. So a statement that counts no row
+// is refused, unless the table then has what the write asked for.
+#pragma once
+
+#include <map>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "store_drivers/sql/database.h"
+#include "store_drivers/sql/dialect.h"
+
+namespace cobnut::store_program {
+
+class Batch {
+ public:
+  Batch(const Settings& settings, const Table& table, Database& database)
+      : settings_(settings), dialect_(Dialect::of(settings)), table_(table), database_(database) {}
+
+  MaybeFailure run(std::span<Write> writes);
+
+ private:
+  enum class State : uint8_t { kAbsent, kLive, kExpired };
+  struct Step {
+    Write* write;
+    State state = State::kLive;  // of its row
+    bool inserts = false;
+    bool is_repeated = false;      // its first statement has missed the row
+    const Shape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
+  };
+  using Steps = std::vector<Step>;  // each key occurs once
+  using RowsByKey = std::unordered_map<Bytes, const Cells*>;
+
+  MaybeFailure check(const Write& write) const;
+  MaybeFailure apply(Steps& steps);
+  MaybeFailure find_rows(Steps& steps, Table::Statement statement);
+  MaybeFailure lock_rows(Steps& steps);
+  static State state_of(const Write& write, const RowsByKey& rows);
+  MaybeFailure send(Steps& steps, Steps& missed);
+  MaybeFailure run_remotely(std::span<Call> calls, Steps& steps);
+  MaybeFailure judge_counts(std::span<Call> calls, const Steps& steps, Steps& missed);
+  MaybeFailure judge_skipped_saves(std::span<const std::pair<const Step*, Call*>> saves);
+  MaybeFailure judge_skipped_deletes(const Steps& deletes, Steps& missed);
+  MaybeFailure run_at_once(Step& step, std::optional<Call>& call);
+  std::optional<Call> call_of(Step& step);
+  const std::pair<const Shape, Sql>& statement_of(const Shape& shape);
+  std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
+  const std::string* given_expiry(const Write& write);
+  MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves);
+  bool is_stored(const Write& write, const Cells& row) const;
+  MaybeFailure find_defaults(Steps& steps);
+  void add_key(const Write& write, Call& call) {
+    table_.key.bind(write.key, call.parameters, texts_);
+  }
+  RowsByKey by_key(std::vector<Cells>& rows) const;
+  bool has_round_trips() const { return dialect_.traits.is_remote; }
+  bool is_own_save(const Write& write) const;
+  bool is_own(const Write& write) const;
+  MaybeFailure refuse_skipped(const Step& step);
+  MaybeFailure refuse(std::string cause);
+
+  const Settings& settings_;
+  const Dialect& dialect_;
+  const Table& table_;
+  Database& database_;
+  std::map<Shape, Sql> statements_;
+  // INSERTs may share statements.
+  bool may_group_ = has_round_trips() && table_.statements[Table::kMayGroup].text.empty();
+  Shape shape_;           // of the last write; kept for its memory
+  ParameterTexts texts_;  // expiries, and parts of keys
+};
+
+}  // namespace cobnut::store_program
