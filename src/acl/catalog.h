@@ -1,4 +1,4 @@
-// The names that rules may use. This folder knows no command: its caller fills a Catalog in.
+// The names that rules may use. This directory knows no command: its caller fills a Catalog in.
 #pragma once
 
 #include <bitset>

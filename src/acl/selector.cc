@@ -153,7 +153,7 @@ bool Selector::allows_first_argument(size_t number, Bytes argument) const {
 
 bool Selector::allows_prefix(Bytes prefix, KeyNeeds needs) const {
   return all_keys_ || std::ranges::any_of(keys_, [&](const KeyRule& rule) {
-           const GlobBeginning beginning = glob_beginning(rule.pattern.text());
+           const GlobPrefix beginning = glob_prefix(rule.pattern.text());
            return (rule.grants & needs) == needs && beginning.rest == "*" &&
                   prefix.starts_with(beginning.literal);
          });

@@ -6,13 +6,13 @@
 namespace cobnut {
 namespace {
 
-// In a container the path may be that of the host, which is not there. The folders up to the one
-// that is mounted include the container's own all the same.
+// In a container the path may be that of the host, which is not there. The directories up to the
+// one that is mounted include the container's own all the same.
 void add_with_parents(const std::string& mount, std::string group,
-                      std::vector<std::string>& folders) {
+                      std::vector<std::string>& directories) {
   for (;;) {
     while (group.ends_with('/')) group.pop_back();
-    folders.push_back(mount + group);
+    directories.push_back(mount + group);
     if (group.empty()) return;
     group.resize(std::min(group.rfind('/'), group.size()));
   }
@@ -25,10 +25,10 @@ bool has_name(const std::string& names, Bytes name) {  // "cpu,cpuacct" has "cpu
 }  // namespace
 
 // A line of /proc/self/cgroup is "4:cpu,cpuacct:/path", or "0::/path" for version 2.
-CgroupFolders cgroup_folders(const std::string& root, Bytes controller) {
+CgroupDirectories cgroup_directories(const std::string& root, Bytes controller) {
   const std::string mount = root + "/sys/fs/cgroup";
   std::ifstream groups(root + "/proc/self/cgroup");
-  CgroupFolders folders;
+  CgroupDirectories directories;
   for (std::string line; std::getline(groups, line);) {
     const size_t first = line.find(':');
     const size_t second = line.find(':', first + 1);
@@ -36,11 +36,11 @@ CgroupFolders cgroup_folders(const std::string& root, Bytes controller) {
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const std::string group = line.substr(second + 1);
     if (controllers.empty())
-      add_with_parents(mount, group, folders.version2);
+      add_with_parents(mount, group, directories.version2);
     else if (has_name(controllers, controller))
-      add_with_parents(mount + "/" + std::string(controller), group, folders.version1);
+      add_with_parents(mount + "/" + std::string(controller), group, directories.version1);
   }
-  return folders;
+  return directories;
 }
 
 }  // namespace cobnut

@@ -8,12 +8,12 @@
 
 namespace cobnut {
 
-// The folders of the process's cgroups and of all above them that may limit what `controller`
+// The directories of the process's cgroups and of all above them that may limit what `controller`
 // ("cpu", "memory") controls.
-struct CgroupFolders {
+struct CgroupDirectories {
   std::vector<std::string> version1, version2;
 };
 // `root` goes before /proc and /sys, for tests.
-CgroupFolders cgroup_folders(const std::string& root, Bytes controller);
+CgroupDirectories cgroup_directories(const std::string& root, Bytes controller);
 
 }  // namespace cobnut

@@ -39,7 +39,7 @@ std::atomic<int64_t> wall_offset_ms{measure_offset().us / 1000};
 
 }  // namespace
 
-Moment moment_at(int64_t clock_ms) {
+Timestamp timestamp_at(int64_t clock_ms) {
   return {clock_ms, clock_ms + wall_offset_ms.load(std::memory_order_relaxed)};
 }
 

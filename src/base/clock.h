@@ -19,15 +19,15 @@
 namespace cobnut {
 
 // One moment, as both clocks show it.
-struct Moment {
+struct Timestamp {
   int64_t clock_ms;  // monotonic
   int64_t unix_ms;
 };
 
 // The moment at which the monotonic clock showed `clock_ms`. Any thread. A command, batch or
-// transaction asks once, after it has entered its shards: then a shard never sees an older offset
+// transaction asks once, after it has locked its shards: then a shard never sees an older offset
 // after a newer one.
-Moment moment_at(int64_t clock_ms);
+Timestamp timestamp_at(int64_t clock_ms);
 
 // Looks whether the system's clock was set, by a millisecond or more. Returns by how many
 // milliseconds, forward or back; 0: it was not. One thread.

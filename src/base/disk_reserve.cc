@@ -8,8 +8,9 @@
 namespace cobnut {
 
 uint64_t free_disk_of(int file) {
-  struct statvfs facts {};
-  return fstatvfs(file, &facts) == 0 ? uint64_t{facts.f_bavail} * facts.f_frsize : UINT64_MAX;
+  struct statvfs file_stat {};
+  return fstatvfs(file, &file_stat) == 0 ? uint64_t{file_stat.f_bavail} * file_stat.f_frsize
+                                         : UINT64_MAX;
 }
 
 Status DiskReserve::admit(int file, uint64_t size, uint64_t more) const {

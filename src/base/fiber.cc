@@ -140,7 +140,7 @@ bool Fiber::resume() {
   return ended_;
 }
 
-void Fiber::rest() {
+void Fiber::yield() {
   Fiber* const self = current_;
 #if defined(__SANITIZE_ADDRESS__)
   Switching switching(caller_low, caller_bytes);

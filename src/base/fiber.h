@@ -25,8 +25,8 @@ class Fiber {
   bool resume();
 
   // -- for the body, and what it calls
-  static bool is_on_one() { return current_ != nullptr; }
-  static void rest();                                    // REQUIRES: is_on_one()
+  static bool is_current() { return current_ != nullptr; }
+  static void yield();                                   // REQUIRES: is_current()
   static const char* work() { return current_->work_; }  // REQUIRES: the same
 
  private:

@@ -15,11 +15,11 @@ TEST_CASE("fiber: rests where it stands, also below other calls") {
     const std::string kept = "local";
     for (int i = 0; i < 3; i++) {
       steps += std::to_string(i);
-      [&] { Fiber::rest(); }();
+      [&] { Fiber::yield(); }();
     }
     steps += kept;
   });
-  CHECK_FALSE(Fiber::is_on_one());
+  CHECK_FALSE(Fiber::is_current());
   for (int i = 0; i < 3; i++) {
     CHECK_FALSE(fiber.resume());
     steps += '.';
@@ -34,7 +34,7 @@ TEST_CASE("fiber: many at once, and again") {
     std::vector<std::unique_ptr<Fiber>> fibers;
     for (int i = 0; i < 20; i++) {
       fibers.push_back(std::make_unique<Fiber>([&ended, i] {
-        for (int rests = 0; rests < i; rests++) Fiber::rest();
+        for (int yields = 0; yields < i; yields++) Fiber::yield();
         ended++;
       }));
     }

@@ -10,7 +10,7 @@
 
 namespace cobnut {
 
-std::string current_folder() {
+std::string current_directory() {
   char path[PATH_MAX];
   return getcwd(path, sizeof path) != nullptr ? path : "";
 }
@@ -27,10 +27,10 @@ std::string first_word_in(const std::string& path) {
   return word;
 }
 
-int open_unnamed_file(const std::string& folder) {
-  const int file = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+int open_unnamed_file(const std::string& directory) {
+  const int file = open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   if (file >= 0 || (errno != EOPNOTSUPP && errno != EISDIR && errno != EINVAL)) return file;
-  std::string name = folder + "/temp-XXXXXX";
+  std::string name = directory + "/temp-XXXXXX";
   const int named = mkostemp(name.data(), O_CLOEXEC);
   if (named >= 0) unlink(name.c_str());
   return named;

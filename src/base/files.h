@@ -7,14 +7,14 @@
 
 namespace cobnut {
 
-// The absolute path of the working folder. Empty: errno says why it is not known.
-std::string current_folder();
+// The absolute path of the working directory. Empty: errno says why it is not known.
+std::string current_directory();
 std::string parent_of(const std::string& path);
 std::string first_word_in(const std::string& path);  // empty: there is no such file
 
-// Opens a file in this folder for reading and writing. It has no name, and is gone when nobody has
-// it open any more. -1: errno says why there is none.
-int open_unnamed_file(const std::string& folder);
+// Opens a file in this directory for reading and writing. It has no name, and is gone when nobody
+// has it open any more. -1: errno says why there is none.
+int open_unnamed_file(const std::string& directory);
 bool write_all(int file, Bytes bytes);  // false: errno says why
 
 }  // namespace cobnut

@@ -106,8 +106,8 @@ Status open_file(const std::string& path) {
   const int fd = path.empty() ? STDOUT_FILENO
                               : open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
   if (fd < 0) return Error{"cannot open the log file '" + path + "': " + strerror(errno)};
-  // The working folder may change, the file stays.
-  const std::string folder = !path.empty() && path[0] != '/' ? current_folder() : "";
+  // The working directory may change, the file stays.
+  const std::string directory = !path.empty() && path[0] != '/' ? current_directory() : "";
   follow_time_zone();
   MutexLock guard(g_mutex);
   if (g_fd.load() == STDOUT_FILENO) {
@@ -116,7 +116,7 @@ Status open_file(const std::string& path) {
     dup3(fd, g_fd.load(), O_CLOEXEC);
     if (!path.empty()) close(fd);
   }
-  g_path = folder.empty() ? path : folder + "/" + path;
+  g_path = directory.empty() ? path : directory + "/" + path;
   g_is_open.store(true);
   return Ok{};
 }

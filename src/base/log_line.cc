@@ -9,12 +9,12 @@
 namespace cobnut::log {
 namespace {
 
-using Timestamp = FixedText<40>;
+using TimeText = FixedText<40>;
 
 // localtime_r() takes a lock, so the date is computed here.
-Timestamp timestamp_of(const Entry& entry, Format format, TimeFormat time_format) {
+TimeText timestamp_of(const Entry& entry, Format format, TimeFormat time_format) {
   namespace chrono = std::chrono;
-  Timestamp text;
+  TimeText text;
   if (time_format == TimeFormat::kMilliseconds) return text << decimal(entry.unix_ms);
   const bool is_iso = time_format == TimeFormat::kIso8601;
   const chrono::milliseconds local(entry.unix_ms + entry.utc_offset_seconds * 1000);
@@ -65,7 +65,7 @@ void append_message(Line& line, const Entry& entry, Format format) {
 }  // namespace
 
 Line format_line(const Entry& entry, Format format, TimeFormat time_format) {
-  const Timestamp timestamp = timestamp_of(entry, format, time_format);
+  const TimeText timestamp = timestamp_of(entry, format, time_format);
   const Bytes role = entry.is_replica ? "replica" : "primary";
   const Bytes level = level_name(entry.level, format);
   Line line;

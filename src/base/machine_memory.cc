@@ -18,12 +18,12 @@ uint64_t number_in(const std::string& path) {  // UINT64_MAX: no such file, or "
 }  // namespace
 
 uint64_t cgroup_memory_limit(const std::string& root) {
-  const CgroupFolders folders = cgroup_folders(root, "memory");
+  const CgroupDirectories directories = cgroup_directories(root, "memory");
   uint64_t lowest = UINT64_MAX;
-  for (const std::string& folder : folders.version1)
-    lowest = std::min(lowest, number_in(folder + "/memory.limit_in_bytes"));
-  for (const std::string& folder : folders.version2)
-    lowest = std::min(lowest, number_in(folder + "/memory.max"));
+  for (const std::string& directory : directories.version1)
+    lowest = std::min(lowest, number_in(directory + "/memory.limit_in_bytes"));
+  for (const std::string& directory : directories.version2)
+    lowest = std::min(lowest, number_in(directory + "/memory.max"));
   return lowest;
 }
 

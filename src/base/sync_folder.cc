@@ -7,16 +7,16 @@
 
 namespace cobnut {
 
-int sync_folder(int folder) {
-  if (fsync(folder) == 0 || errno == EINVAL || errno == EBADF) return 0;
+int sync_directory(int directory) {
+  if (fsync(directory) == 0 || errno == EINVAL || errno == EBADF) return 0;
   return errno;
 }
 
-int sync_folder(const std::string& path) {
-  const int folder = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return errno;
-  const int error = sync_folder(folder);
-  close(folder);
+int sync_directory(const std::string& path) {
+  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return errno;
+  const int error = sync_directory(directory);
+  close(directory);
   return error;
 }
 

@@ -122,7 +122,7 @@ bool glob_match(Bytes pattern, Bytes text, bool ignore_case) {
   }
 }
 
-GlobBeginning glob_beginning(Bytes pattern) {
+GlobPrefix glob_prefix(Bytes pattern) {
   std::string literal;
   while (!pattern.empty() && pattern[0] != '*' && pattern[0] != '?' && pattern[0] != '[') {
     if (pattern[0] == '\\' && pattern.size() > 1) pattern.remove_prefix(1);

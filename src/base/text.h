@@ -1,4 +1,4 @@
-// Small text tools that several folders need. Any thread, no state.
+// Small text tools that several directories need. Any thread, no state.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +13,11 @@ namespace cobnut {
 // PATTERN).
 bool glob_match(Bytes pattern, Bytes text, bool ignore_case = false);
 // The text with which every match of a glob begins, and the glob from its first wildcard on.
-struct GlobBeginning {
+struct GlobPrefix {
   std::string literal;
   Bytes rest;
 };
-GlobBeginning glob_beginning(Bytes pattern);
+GlobPrefix glob_prefix(Bytes pattern);
 bool equal_ignore_case(Bytes a, Bytes b);  // ASCII only
 std::string to_lower(Bytes text);
 std::string to_upper(Bytes text);

@@ -93,7 +93,7 @@ TEST_CASE("text for people shows what a terminal would obey or hide") {
 
 TEST_CASE("the beginning of a glob ends at its first wildcard") {
   const auto parts_of = [](Bytes pattern) {
-    const GlobBeginning beginning = glob_beginning(pattern);
+    const GlobPrefix beginning = glob_prefix(pattern);
     return beginning.literal + "|" + std::string(beginning.rest);
   };
   CHECK(parts_of("") == "|");

@@ -9,11 +9,11 @@
 
 namespace cobnut {
 
-class NewsFlag {
+class WorkFlag {
  public:
   enum Kind : uint8_t { kRoutine = 1, kUrgent = 2 };
 
-  explicit NewsFlag(std::atomic<bool>& summary) : summary_(summary) {}
+  explicit WorkFlag(std::atomic<bool>& summary) : summary_(summary) {}
 
   void raise(Kind kind) {
     kinds_.fetch_or(kind);

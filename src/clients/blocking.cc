@@ -5,9 +5,9 @@
 
 namespace cobnut {
 
-void wait_for_event(Context& cx, Block block) {
+void wait_for_event(Context& cx, BlockingState block) {
   if (!cx.client.never_waits) return cx.session->block(std::move(block));
-  cx.session->blocked = std::make_unique<Block>(std::move(block));
+  cx.session->blocked = std::make_unique<BlockingState>(std::move(block));
   cx.session->blocked->timed_out(*cx.session, cx.reply);
 }
 

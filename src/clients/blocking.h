@@ -7,7 +7,7 @@
 //
 //  B1  The session waits (State::kBlocked) and runs nothing until its own loop wakes it.
 //  B2  It is woken once. A timer, CLIENT UNBLOCK, the end of the connection and whoever changes a
-//      key that it waits for may all want to wake it. Each first claims the BlockedWord of the
+//      key that it waits for may all want to wake it. Each first claims the BlockStatus of the
 //      client. Only one claim succeeds, and its thread wakes the client, or posts a message to the
 //      client's loop that does.
 //  B3  A claim names the block that it ends, so that a late claim cannot end the client's next one.
@@ -15,7 +15,7 @@
 //      it is on its way, and the session is destroyed only after that message has arrived.
 //  B5  If the peer closes its side while the client is blocked, the client counts as disconnected.
 //
-// Owner of a BlockedSessions: the loop's thread. Any thread may use a BlockedWord.
+// Owner of a BlockedSessions: the loop's thread. Any thread may use a BlockStatus.
 #pragma once
 
 #include <atomic>
@@ -33,7 +33,7 @@ struct Context;
 struct KeyWait;
 
 // How a blocked command ends. The reply is written on the session's loop.
-struct Block {
+struct BlockingState {
   int64_t until_ms = INT64_MAX;                   // monotonic; INT64_MAX: never
   void (*timed_out)(Session&, Reply&) = nullptr;  // its reply when the time is over
   std::shared_ptr<KeyWait> keys = nullptr;        // those that it waits for; nullptr: none
@@ -47,9 +47,9 @@ struct Block {
 
 // The client of the command waits for an event or a time. Inside EXEC and scripts its time is over
 // at once. REQUIRES: the command is marked kSolo or kBlocking.
-void wait_for_event(Context& cx, Block block);
+void wait_for_event(Context& cx, BlockingState block);
 
-enum class Wake : uint8_t {
+enum class UnblockReason : uint8_t {
   kTimeout,  // its time is over, or CLIENT UNBLOCK TIMEOUT
   kError,    // CLIENT UNBLOCK ERROR
   // The server is a replica now, on which nobody can wait for a write. The client is disconnected.
@@ -57,7 +57,7 @@ enum class Wake : uint8_t {
 };
 
 // Says to all threads whether a client is blocked: a state, and a number that counts its blocks.
-class BlockedWord {
+class BlockStatus {
  public:
   // -- any thread
   bool blocked() const { return (word_.load(std::memory_order_relaxed) & kStateBits) != kFree; }
@@ -89,7 +89,7 @@ class BlockedWord {
   }
 
   // -- its loop
-  void hear_of_wait() {  // after register_wait(); the client may be claimed already
+  void confirm_wait() {  // after register_wait(); the client may be claimed already
     uint64_t word = word_.load();
     if ((word & kStateBits) == kRegistered)
       word_.compare_exchange_strong(word, word - kRegistered + kWaiting);

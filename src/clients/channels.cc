@@ -14,12 +14,12 @@ constexpr ChannelKind kEachChannelKind[] = {ChannelKind::kChannel, ChannelKind::
                                             ChannelKind::kShardChannel};
 
 // Loops are woken after the registry's mutex is free again: waking takes microseconds.
-class WakesLater {
+class DeferredWakeups {
  public:
-  WakesLater() { HeldCount::entered(); }
-  ~WakesLater() { HeldCount::left(); }
-  WakesLater(const WakesLater&) = delete;
-  WakesLater& operator=(const WakesLater&) = delete;
+  DeferredWakeups() { LockCount::increment(); }
+  ~DeferredWakeups() { LockCount::decrement(); }
+  DeferredWakeups(const DeferredWakeups&) = delete;
+  DeferredWakeups& operator=(const DeferredWakeups&) = delete;
 };
 
 // For CLIENT LIST, and for what the session may do.
@@ -39,7 +39,7 @@ size_t Subscriber::count(ChannelKind kind) const {
 // ---- letters
 
 // A message on its way to one loop.
-class Channels::MessageLetter final : public ::cobnut::Message {
+class Channels::PublishedMessage final : public ::cobnut::Message {
  public:
   struct Text {
     ChannelKind kind;
@@ -47,7 +47,7 @@ class Channels::MessageLetter final : public ::cobnut::Message {
     size_t bytes() const { return sizeof(Text) + channel.size() + message.size(); }
   };
 
-  MessageLetter(Channels& channels, LoopTable& to, std::shared_ptr<const Text> text)
+  PublishedMessage(Channels& channels, LoopTable& to, std::shared_ptr<const Text> text)
       : channels_(channels), to_(to), text_(std::move(text)) {}
 
   void deliver() override {
@@ -65,22 +65,22 @@ class Channels::MessageLetter final : public ::cobnut::Message {
 
  private:
   // The same bytes go to all of them, one form for each version of the protocol.
-  void send(const std::vector<std::shared_ptr<Subscriber>>& to, Bytes word, Bytes pattern) {
+  void send(const std::vector<std::shared_ptr<Subscriber>>& to, Bytes arg, Bytes pattern) {
     std::string forms[2];
     for (const std::shared_ptr<Subscriber>& subscriber : to) {
       if (subscriber->session == nullptr) continue;
       const int resp = subscriber->session->client.resp;
       std::string& form = forms[resp - 2];
-      if (form.empty()) form = text_of(word, pattern, resp);
+      if (form.empty()) form = text_of(arg, pattern, resp);
       subscriber->session->push(form);
     }
   }
 
-  std::string text_of(Bytes word, Bytes pattern, int resp) const {
+  std::string text_of(Bytes arg, Bytes pattern, int resp) const {
     return reply_text(resp, [&](Reply& reply) {
-      const bool has_pattern = word == "pmessage";
+      const bool has_pattern = arg == "pmessage";
       reply.push(has_pattern ? 4 : 3);
-      reply.bulk(word);
+      reply.bulk(arg);
       if (has_pattern) reply.bulk(pattern);
       reply.bulk(text_->channel);
       reply.bulk(text_->message);
@@ -93,10 +93,10 @@ class Channels::MessageLetter final : public ::cobnut::Message {
 };
 
 // Someone on this loop has subscribed or left.
-class Channels::ChangeLetter final : public ::cobnut::Message {
+class Channels::SubscriptionChange final : public ::cobnut::Message {
  public:
-  ChangeLetter(LoopTable& table, std::shared_ptr<Subscriber> subscriber, ChannelKind kind,
-               std::string name, bool comes)
+  SubscriptionChange(LoopTable& table, std::shared_ptr<Subscriber> subscriber, ChannelKind kind,
+                     std::string name, bool comes)
       : table_(table),
         subscriber_(std::move(subscriber)),
         kind_(kind),
@@ -126,7 +126,7 @@ class Channels::ChangeLetter final : public ::cobnut::Message {
 
 // ---- the session's loop
 
-Channels::LoopTable& Channels::table_of(LoopPort& loop) {
+Channels::LoopTable& Channels::table_of(Mailbox& loop) {
   std::unique_ptr<LoopTable>& table = tables_[&loop];
   if (table == nullptr) table = std::make_unique<LoopTable>(loop);
   return *table;
@@ -139,8 +139,8 @@ Subscriber* Channels::find(const Session& session) {
 }
 
 bool Channels::subscribe(Session& session, ChannelKind kind, Bytes name) {
-  LoopPort& loop = *session.info().loop;
-  const WakesLater wakes;
+  Mailbox& loop = *session.info().loop;
+  const DeferredWakeups wakes;
   const MutexLock guard(mutex_);
   std::shared_ptr<Subscriber>& subscriber = subscribers_[&session.info()];
   if (subscriber == nullptr) subscriber = std::make_shared<Subscriber>(session);
@@ -158,12 +158,12 @@ bool Channels::subscribe(Session& session, ChannelKind kind, Bytes name) {
   } else {
     place->second++;
   }
-  loop.post(new ChangeLetter(table, subscriber, kind, std::string(name), true));
+  loop.post(new SubscriptionChange(table, subscriber, kind, std::string(name), true));
   return true;
 }
 
-void Channels::leave(const std::shared_ptr<Subscriber>& subscriber, LoopPort& loop,
-                     ChannelKind kind, const std::string& name) {
+void Channels::leave(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loop, ChannelKind kind,
+                     const std::string& name) {
   LoopTable& table = table_of(loop);
   auto& names = registry_[static_cast<size_t>(kind)];
   const auto found = names.find(name);
@@ -174,12 +174,12 @@ void Channels::leave(const std::shared_ptr<Subscriber>& subscriber, LoopPort& lo
   ASSERT(place != places.end());
   if (--place->second == 0) places.erase(place);
   if (places.empty()) names.erase(found);
-  loop.post(new ChangeLetter(table, subscriber, kind, name, false));
+  loop.post(new SubscriptionChange(table, subscriber, kind, name, false));
 }
 
 bool Channels::unsubscribe(Session& session, ChannelKind kind, Bytes name) {
   if (!session.has_subscriber) return false;
-  const WakesLater wakes;
+  const DeferredWakeups wakes;
   const MutexLock guard(mutex_);
   const std::shared_ptr<Subscriber>& subscriber = subscribers_.at(&session.info());
   const auto found = subscriber->names(kind).find(name);
@@ -193,7 +193,7 @@ bool Channels::unsubscribe(Session& session, ChannelKind kind, Bytes name) {
   return true;
 }
 
-void Channels::end_shard_channels(LoopPort& loop, const std::function<bool(Bytes)>& is_gone) {
+void Channels::end_shard_channels(Mailbox& loop, const std::function<bool(Bytes)>& is_gone) {
   constexpr ChannelKind kKind = ChannelKind::kShardChannel;
   std::vector<std::pair<std::shared_ptr<Subscriber>, std::string>> ended;
   {
@@ -219,14 +219,12 @@ void Channels::end_shard_channels(LoopPort& loop, const std::function<bool(Bytes
   }
 }
 
-void Channels::fence(LoopPort& loop, std::function<void()> then) {
-  loop.post_call(std::move(then));
-}
+void Channels::fence(Mailbox& loop, std::function<void()> then) { loop.post_call(std::move(then)); }
 
 void Channels::forget(Session& session) {
   if (!session.has_subscriber) return;
   session.has_subscriber = false;
-  const WakesLater wakes;
+  const DeferredWakeups wakes;
   const MutexLock guard(mutex_);
   const std::shared_ptr<Subscriber> subscriber = std::move(subscribers_.at(&session.info()));
   subscribers_.erase(&session.info());
@@ -241,7 +239,7 @@ void Channels::forget(Session& session) {
 // ---- any thread
 
 // The subscriber keeps its names, since its loop reads them without the mutex.
-void Channels::unregister(const std::shared_ptr<Subscriber>& subscriber, LoopPort& loop) {
+void Channels::unregister(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loop) {
   if (!std::exchange(subscriber->is_registered, false)) return;
   if (subscriber->count() > 0) clients_.fetch_sub(1, std::memory_order_relaxed);
   for (const ChannelKind kind : kEachChannelKind) {
@@ -250,7 +248,7 @@ void Channels::unregister(const std::shared_ptr<Subscriber>& subscriber, LoopPor
 }
 
 void Channels::drop_killed(const ClientInfo& client) {
-  const WakesLater wakes;
+  const DeferredWakeups wakes;
   const MutexLock guard(mutex_);
   if (const auto found = subscribers_.find(&client); found != subscribers_.end())
     unregister(found->second, *client.loop);
@@ -262,7 +260,7 @@ void Channels::each_subscriber(const std::function<void(Subscriber&)>& look) {
 }
 
 size_t Channels::publish(ChannelKind kind, Bytes channel, Bytes message) {
-  const WakesLater wakes;
+  const DeferredWakeups wakes;
   const MutexLock guard(mutex_);
   size_t receivers = 0;
   std::vector<LoopTable*> loops;
@@ -279,11 +277,11 @@ size_t Channels::publish(ChannelKind kind, Bytes channel, Bytes message) {
       if (glob_match(pattern, channel)) add(places);
   }
   if (loops.empty()) return 0;
-  const auto text = std::make_shared<const MessageLetter::Text>(
-      MessageLetter::Text{kind, std::string(channel), std::string(message)});
+  const auto text = std::make_shared<const PublishedMessage::Text>(
+      PublishedMessage::Text{kind, std::string(channel), std::string(message)});
   const size_t bytes = text->bytes() * loops.size();
   posted(bytes);
-  for (LoopTable* table : loops) table->port.post(new MessageLetter(*this, *table, text));
+  for (LoopTable* table : loops) table->mailbox.post(new PublishedMessage(*this, *table, text));
   return receivers;
 }
 

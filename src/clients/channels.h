@@ -72,12 +72,12 @@ class Channels {
   // False: it had not subscribed. What was published before still comes: see fence().
   bool unsubscribe(Session& session, ChannelKind kind, Bytes name);
   // Calls `then` on the loop after everything that was published before now.
-  void fence(LoopPort& loop, std::function<void()> then);
+  void fence(Mailbox& loop, std::function<void()> then);
   void forget(Session& session);  // without a word: RESET, or the client has left
   // What it has subscribed to; nullptr: it never did. The loop may read it until the next call.
   Subscriber* find(const Session& session);
   // The subscribers on this loop leave the shard channels that `is_gone` names, and are told so.
-  void end_shard_channels(LoopPort& loop, const std::function<bool(Bytes)>& is_gone);
+  void end_shard_channels(Mailbox& loop, const std::function<bool(Bytes)>& is_gone);
 
   // -- any thread; may hold shards
   // How many clients get it. kShardChannel: SPUBLISH. A client that has subscribed to the channel
@@ -102,23 +102,23 @@ class Channels {
  private:
   // The subscribers of one loop. Owner: the loop; only letters change it.
   struct LoopTable {
-    explicit LoopTable(LoopPort& loop) : port(loop) {}
-    LoopPort& port;
+    explicit LoopTable(Mailbox& loop) : mailbox(loop) {}
+    Mailbox& mailbox;
     std::unordered_map<std::string, std::vector<std::shared_ptr<Subscriber>>> names[kChannelKinds];
   };
   // How many subscribers of a channel are on which loop.
   using Places = std::vector<std::pair<LoopTable*, size_t>>;
-  class MessageLetter;
-  class ChangeLetter;
+  class PublishedMessage;
+  class SubscriptionChange;
 
-  LoopTable& table_of(LoopPort& loop) NEEDS(mutex_);
-  void unregister(const std::shared_ptr<Subscriber>& subscriber, LoopPort& loop) NEEDS(mutex_);
-  void leave(const std::shared_ptr<Subscriber>& subscriber, LoopPort& loop, ChannelKind kind,
+  LoopTable& table_of(Mailbox& loop) NEEDS(mutex_);
+  void unregister(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loop) NEEDS(mutex_);
+  void leave(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loop, ChannelKind kind,
              const std::string& name) NEEDS(mutex_);
 
   const std::function<void()> has_room_;
   Mutex mutex_;
-  std::map<LoopPort*, std::unique_ptr<LoopTable>> tables_ GUARDED_BY(mutex_);
+  std::map<Mailbox*, std::unique_ptr<LoopTable>> tables_ GUARDED_BY(mutex_);
   std::unordered_map<const ClientInfo*, std::shared_ptr<Subscriber>> subscribers_
       GUARDED_BY(mutex_);
   std::map<std::string, Places, std::less<>> registry_[kChannelKinds] GUARDED_BY(mutex_);

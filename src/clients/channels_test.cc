@@ -10,22 +10,22 @@
 namespace cobnut {
 namespace {
 
-struct TestPort final : LoopPort {
+struct TestMailbox final : Mailbox {
   void wake() override {}
 };
 
 struct Loop {
-  TestPort port;
+  TestMailbox mailbox;
   std::vector<std::unique_ptr<Session>> sessions;
 
   Session& connect() {
     auto info = std::make_shared<ClientInfo>();
-    info->loop = &port;
+    info->loop = &mailbox;
     sessions.push_back(std::make_unique<Session>(std::move(info)));
     return *sessions.back();
   }
   void deliver() {
-    while (port.deliver_all()) {
+    while (mailbox.deliver_all()) {
     }
   }
 };
@@ -147,7 +147,7 @@ TEST_CASE("channels: loops that publish and subscribe at once lose nothing, and 
           channels.unsubscribe(session, kind, name);
           break;
         case 2:
-          loop.port.deliver_all();
+          loop.mailbox.deliver_all();
           break;
         default:
           counted += channels.publish(kChannel, std::to_string(random() % 3 + 10),
@@ -155,7 +155,7 @@ TEST_CASE("channels: loops that publish and subscribe at once lose nothing, and 
       }
     }
     running--;
-    while (running > 0) loop.port.deliver_all();
+    while (running > 0) loop.mailbox.deliver_all();
     loop.deliver();
     for (size_t i = 0; i < kSessions; i++)
       seen[me * kSessions + i] = received(*loop.sessions[i], kLoops);

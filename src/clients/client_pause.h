@@ -2,13 +2,13 @@
 // connections. Keys do not expire meanwhile (Keyspace::pause_expiry).
 //
 // CLIENT PAUSE holds every shard while the pause begins, and each command looks for a pause after
-// it has entered its shards. So a command has either ended before the pause, or waits. One
+// it has locked its shards. So a command has either ended before the pause, or waits. One
 // exception: a command that was already waiting for a busy shard may still run just after the pause
 // has begun. A script that declares that it does not write counts as a command that reads.
 //
 // As in Redis 7.0, another CLIENT PAUSE can only make a pause longer or wider. The kind and the end
-// of the pause share the word of Holds, so that they change together with Hold::kClientPause. Times
-// are monotonic ms. Any thread.
+// of the pause share the word of Pauses, so that they change together with
+// PauseReason::kClientPause. Times are monotonic ms. Any thread.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +23,7 @@ class ClientPause {
  public:
   enum class Kind : uint8_t { kNone, kWrites, kAll };
 
-  explicit ClientPause(Holds& holds) : word_(holds.word_) {}
+  explicit ClientPause(Pauses& pauses) : word_(pauses.word_) {}
 
   // REQUIRES: the caller holds all shards, so that two never run at once.
   void begin(Kind kind, int64_t until_ms, int64_t now_ms) {
@@ -34,16 +34,16 @@ class ClientPause {
     }
     const uint64_t pause = kOn | (kind == Kind::kAll ? kStopsAll : 0) |
                            static_cast<uint64_t>(std::min(until_ms, kUntilMsMax)) << kUntilShift;
-    while (!word_.compare_exchange_weak(word, pause | (word & kOtherHolds))) {
+    while (!word_.compare_exchange_weak(word, pause | (word & kOtherPauses))) {
     }
   }
-  void end() { word_.fetch_and(kOtherHolds); }
+  void end() { word_.fetch_and(kOtherPauses); }
 
   // Which commands wait now. Ends a pause whose time is over.
   Kind kind_at(int64_t now_ms) {
     uint64_t word = word_.load();
     while ((word & kOn) != 0 && now_ms >= until_of(word)) {
-      if (word_.compare_exchange_weak(word, word & kOtherHolds)) return Kind::kNone;
+      if (word_.compare_exchange_weak(word, word & kOtherPauses)) return Kind::kNone;
     }
     return kind_of(word);
   }
@@ -59,10 +59,10 @@ class ClientPause {
   }
 
  private:
-  static constexpr uint64_t kOn = HoldSet::bit_of(Hold::kClientPause);
-  static constexpr uint64_t kStopsAll = uint64_t{1} << kHolds;
-  static constexpr uint64_t kOtherHolds = (kStopsAll - 1) & ~kOn;
-  static constexpr size_t kUntilShift = kHolds + 1;
+  static constexpr uint64_t kOn = PauseSet::bit_of(PauseReason::kClientPause);
+  static constexpr uint64_t kStopsAll = uint64_t{1} << kPauseReasons;
+  static constexpr uint64_t kOtherPauses = (kStopsAll - 1) & ~kOn;
+  static constexpr size_t kUntilShift = kPauseReasons + 1;
   static constexpr auto kUntilMsMax = static_cast<int64_t>(UINT64_MAX >> kUntilShift);
   static_assert(kUntilMsMax > int64_t{1} << 42, "a pause must be able to last a century");
 

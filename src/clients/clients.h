@@ -42,7 +42,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE
-  LoopPort* loop = nullptr;
+  Mailbox* loop = nullptr;
   HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 
   Session* session = nullptr;  // for its loop; nullptr: the connection has ended
@@ -83,7 +83,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
 
   // CLIENT TRACKING: the client that is told instead; 0: none; -1: not tracked
   std::atomic<int64_t> redirect{-1};
-  BlockedWord blocked;
+  BlockStatus blocked;
 
   // Set by a command that begins to wait for keys, wherever it runs. The client's loop takes it
   // with the news.

@@ -30,20 +30,20 @@ void Input::free_buffer() {
   begin_ = end_ = capacity_ = 0;
 }
 
-size_t Input::LongWords::bytes() const {
+size_t Input::BigArgs::bytes() const {
   size_t bytes = 0;
-  for (const LongWord& word : words) bytes += word.bytes().size();
+  for (const BigArg& arg : args) bytes += arg.bytes().size();
   return bytes - missing;
 }
 
 void Input::drop_consumed() {
-  if (long_words_ == nullptr) return;
-  if (long_words_->consumed || begin_ == end_) long_words_.reset();
+  if (big_args_ == nullptr) return;
+  if (big_args_->consumed || begin_ == end_) big_args_.reset();
 }
 
 const char* Input::land(size_t wanted, size_t arriving) {
   const size_t have = end_ - begin_;
-  if (have >= wanted || wanted - arriving < RequestParser::kLongWord + 2) return nullptr;
+  if (have >= wanted || wanted - arriving < RequestParser::kBigArg + 2) return nullptr;
   const size_t bytes = wanted - arriving - 2;
   const size_t came = have - arriving;
   if (came >= bytes || came > kLandAfter) return nullptr;
@@ -51,10 +51,10 @@ const char* Input::land(size_t wanted, size_t arriving) {
   if (block == nullptr) return nullptr;
   memcpy(block, data_ + begin_ + arriving, came);
   end_ = begin_ + arriving;
-  if (long_words_ == nullptr) long_words_ = std::make_unique<LongWords>();
-  ASSERT(long_words_->missing == 0 && !long_words_->consumed);
-  long_words_->words.emplace_back(block, bytes);
-  long_words_->missing = bytes - came;
+  if (big_args_ == nullptr) big_args_ = std::make_unique<BigArgs>();
+  ASSERT(big_args_->missing == 0 && !big_args_->consumed);
+  big_args_->args.emplace_back(block, bytes);
+  big_args_->missing = bytes - came;
   return block;
 }
 
@@ -71,10 +71,10 @@ void Input::take_buffer(size_t capacity) {
 }
 
 Arena::Window Input::window(Arena& arena, size_t least) {
-  if (long_word_missing() > 0) [[unlikely]] {
-    const Bytes word = long_words_->words.back().bytes();
-    char* const end = const_cast<char*>(word.data()) + word.size();
-    return {end - long_words_->missing, end};
+  if (big_arg_missing() > 0) [[unlikely]] {
+    const Bytes arg = big_args_->args.back().bytes();
+    char* const end = const_cast<char*>(arg.data()) + arg.size();
+    return {end - big_args_->missing, end};
   }
   if (capacity_ == 0) {
     if (begin_ == end_) return arena.window(least);
@@ -90,9 +90,9 @@ Arena::Window Input::window(Arena& arena, size_t least) {
 }
 
 void Input::received(Arena& arena, size_t n) {
-  if (long_word_missing() > 0) [[unlikely]] {
-    ASSERT_OP(n, <=, long_words_->missing);
-    long_words_->missing -= n;
+  if (big_arg_missing() > 0) [[unlikely]] {
+    ASSERT_OP(n, <=, big_args_->missing);
+    big_args_->missing -= n;
     return;
   }
   if (capacity_ > 0) {

@@ -14,8 +14,8 @@
 namespace cobnut {
 namespace {
 
-using Words = std::vector<std::string>;
-constexpr size_t kLong = RequestParser::kLongWord;
+using Argv = std::vector<std::string>;
+constexpr size_t kLong = RequestParser::kBigArg;
 
 std::string filled(size_t bytes, uint64_t seed) {
   std::minstd_rand random(static_cast<uint32_t>(seed));
@@ -24,10 +24,10 @@ std::string filled(size_t bytes, uint64_t seed) {
   return text;
 }
 
-std::string encoded(const Words& words) {
-  std::string text = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words)
-    text += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+std::string encoded(const Argv& argv) {
+  std::string text = "*" + std::to_string(argv.size()) + "\r\n";
+  for (const std::string& arg : argv)
+    text += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
   return text;
 }
 
@@ -60,10 +60,10 @@ struct Sender {
   Session session;
 };
 
-// Whoever keeps words beyond their request.
+// Whoever keeps arguments beyond their request.
 struct Taken {
   ~Taken() { discarded_blocks().add(const_cast<char*>(bytes.data()), bytes.size()); }
-  explicit Taken(LongWord* word) : bytes(word->bytes()) { word->take(); }
+  explicit Taken(BigArg* arg) : bytes(arg->bytes()) { arg->take(); }
   Taken(const Taken&) = delete;
   Taken& operator=(const Taken&) = delete;
   Bytes bytes;
@@ -72,11 +72,11 @@ struct Taken {
 }  // namespace
 
 TEST_CASE("a long word is received into a block of its own, wherever it stands") {
-  const std::string word = filled(3 * kLong, 1);
-  for (const Words& words : {Words{"SET", "k", word}, Words{"SET", "k", word, "EX", "10"},
-                             Words{word}, Words{"MSET", "a", word, "b", word}, Words{word, word}}) {
+  const std::string arg = filled(3 * kLong, 1);
+  for (const Argv& argv : {Argv{"SET", "k", arg}, Argv{"SET", "k", arg, "EX", "10"}, Argv{arg},
+                           Argv{"MSET", "a", arg, "b", arg}, Argv{arg, arg}}) {
     Sender client;
-    const std::string sent = encoded(words) + encoded({"PING"});
+    const std::string sent = encoded(argv) + encoded({"PING"});
     for (size_t at = 0; at < sent.size(); at += 50'000) {
       client.receive(Bytes(sent).substr(at, 50'000));
       const size_t have = std::min(sent.size(), at + 50'000);
@@ -86,30 +86,30 @@ TEST_CASE("a long word is received into a block of its own, wherever it stands")
     }
     for (int times = 0; times < 3; times++) {  // one that is not consumed is found again
       REQUIRE(client.parse());
-      const Args args = client.session.parsed_words();
-      REQUIRE(args.size() == words.size());
-      for (size_t i = 0; i < words.size(); i++) {
-        CHECK((args[i] == words[i]));
-        CHECK((args.long_word(args[i]) != nullptr) == (words[i].size() > kLong));
+      const Args args = client.session.parsed_args();
+      REQUIRE(args.size() == argv.size());
+      for (size_t i = 0; i < argv.size(); i++) {
+        CHECK((args[i] == argv[i]));
+        CHECK((args.big_arg(args[i]) != nullptr) == (argv[i].size() > kLong));
       }
       client.end_turn();
       CHECK(client.session.input.bytes() == sent.size());
     }
     REQUIRE(client.parse());
-    const Args args = client.session.parsed_words();
-    LongWord* const last = args.long_word(args[words[0].size() > kLong ? 0 : 2]);
+    const Args args = client.session.parsed_args();
+    BigArg* const last = args.big_arg(args[argv[0].size() > kLong ? 0 : 2]);
     REQUIRE(last != nullptr);
     const Taken taken(last);
-    CHECK(args.long_word(taken.bytes) == nullptr);
+    CHECK(args.big_arg(taken.bytes) == nullptr);
     client.session.consume_request();
     REQUIRE(client.parse());
-    CHECK(client.session.parsed_words()[0] == "PING");
+    CHECK(client.session.parsed_args()[0] == "PING");
     client.session.consume_request();
     client.end_turn();
     CHECK(client.session.input.bytes() == 0);
     CHECK(client.session.parser.heap_bytes() == 0);
-    CHECK(!client.session.input.has_long_words());
-    CHECK((taken.bytes == word));
+    CHECK(!client.session.input.has_big_args());
+    CHECK((taken.bytes == arg));
   }
 }
 
@@ -118,12 +118,12 @@ TEST_CASE("an input that ends in the middle of a long word is forgotten") {
   client.receive("*2\r\n$4\r\nECHO\r\n$3000000\r\n" + std::string(100'000, 'x'));
   CHECK(!client.parse());
   client.end_turn();
-  CHECK(client.session.input.long_word_missing() == 2'900'000);
+  CHECK(client.session.input.big_arg_missing() == 2'900'000);
   client.receive(std::string(100'000, 'x'));
   client.session.input.consume(client.session.input.unread().size());  // as of a client that goes
   client.end_turn();
   CHECK(client.session.input.bytes() == 0);
-  CHECK(client.session.input.long_word_missing() == 0);
+  CHECK(client.session.input.big_arg_missing() == 0);
 }
 
 TEST_CASE("requests with long words, cut and consumed at random, come out as they were sent") {
@@ -141,12 +141,12 @@ TEST_CASE("requests with long words, cut and consumed at random, come out as the
         return below(20);
     }
   };
-  std::vector<Words> requests(60);
+  std::vector<Argv> requests(60);
   std::string sent;
-  for (Words& words : requests) {
-    words.resize(1 + below(5));
-    for (std::string& word : words) word = filled(size(), random());
-    sent += encoded(words);
+  for (Argv& argv : requests) {
+    argv.resize(1 + below(5));
+    for (std::string& arg : argv) arg = filled(size(), random());
+    sent += encoded(argv);
     if (below(4) == 0) sent += "\r\n";  // an empty request
   }
   Sender client;
@@ -154,20 +154,19 @@ TEST_CASE("requests with long words, cut and consumed at random, come out as the
   size_t next = 0, landed = 0;
   const auto run = [&] {
     while (client.parse()) {
-      const Args args = client.session.parsed_words();
+      const Args args = client.session.parsed_args();
       if (args.size() == 0) {
         client.session.input.consume(client.session.parser.consumed());
         continue;
       }
       REQUIRE(next < requests.size());
-      REQUIRE(std::ranges::equal(args.words(), requests[next]));
+      REQUIRE(std::ranges::equal(args.argv(), requests[next]));
       if (below(3) == 0) return;  // it has to wait
-      for (const Bytes word : args.words()) {
-        LongWord* const long_word = args.long_word(word);
-        if (long_word == nullptr) continue;
+      for (const Bytes arg : args.argv()) {
+        BigArg* const big_arg = args.big_arg(arg);
+        if (big_arg == nullptr) continue;
         landed++;
-        if (below(2) == 0)
-          taken.emplace_back(std::make_unique<Taken>(long_word), std::string(word));
+        if (below(2) == 0) taken.emplace_back(std::make_unique<Taken>(big_arg), std::string(arg));
       }
       client.session.consume_request();
       next++;
@@ -180,7 +179,7 @@ TEST_CASE("requests with long words, cut and consumed at random, come out as the
     if (below(3) != 0) run();
     if (below(3) != 0) client.end_turn();
     if (taken.size() > 10) taken.erase(taken.begin());
-    for (const auto& [block, word] : taken) REQUIRE((block->bytes == word));
+    for (const auto& [block, arg] : taken) REQUIRE((block->bytes == arg));
   }
   for (int i = 0; i < 1000 && next < requests.size(); i++) run();
   CHECK(next == requests.size());

@@ -17,7 +17,7 @@ constexpr Bytes kRedacted = "(redacted)";
 // Some lines on their way to one loop.
 class Monitors::Lines final : public Message {
  public:
-  Lines(Monitors& monitors, LoopPort* to, std::shared_ptr<const std::string> text)
+  Lines(Monitors& monitors, Mailbox* to, std::shared_ptr<const std::string> text)
       : monitors_(monitors), to_(to), text_(std::move(text)) {}
   void deliver() override {
     monitors_.deliver(to_, *text_);
@@ -26,7 +26,7 @@ class Monitors::Lines final : public Message {
 
  private:
   Monitors& monitors_;
-  LoopPort* to_;
+  Mailbox* to_;
   std::shared_ptr<const std::string> text_;
 };
 
@@ -44,20 +44,20 @@ void Monitors::remove(Session& session) {
 }
 
 void Monitors::publish(std::string lines) {
-  std::vector<LoopPort*> loops;
+  std::vector<Mailbox*> loops;
   {
     MutexLock guard(mutex_);
     for (Session* session : sessions_) {
-      LoopPort* loop = session->info().loop;
+      Mailbox* loop = session->info().loop;
       if (std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
     }
   }
   const auto text = std::make_shared<const std::string>(std::move(lines));
-  for (LoopPort* loop : loops) loop->post(new Lines(*this, loop, text));
+  for (Mailbox* loop : loops) loop->post(new Lines(*this, loop, text));
 }
 
 // On `loop`: its sessions come and go on this thread only.
-void Monitors::deliver(LoopPort* loop, Bytes lines) {
+void Monitors::deliver(Mailbox* loop, Bytes lines) {
   std::vector<Session*> mine;
   {
     MutexLock guard(mutex_);
@@ -68,12 +68,12 @@ void Monitors::deliver(LoopPort* loop, Bytes lines) {
   for (Session* session : mine) session->push(lines);
 }
 
-std::vector<Bytes> words_without_secrets(const CommandSpec& spec, Args args) {
-  std::vector<Bytes> words(args.words().begin(), args.words().end());
-  for (size_t i = 1; i < words.size(); i++) {
-    if (spec.secret != nullptr && spec.secret(args, i)) words[i] = kRedacted;
+std::vector<Bytes> redacted_argv(const CommandSpec& spec, Args args) {
+  std::vector<Bytes> argv(args.argv().begin(), args.argv().end());
+  for (size_t i = 1; i < argv.size(); i++) {
+    if (spec.secret != nullptr && spec.secret(args, i)) argv[i] = kRedacted;
   }
-  return words;
+  return argv;
 }
 
 void append_monitor_line(std::string& to, const ClientInfo* client, int db, const CommandSpec& spec,
@@ -92,9 +92,9 @@ void append_monitor_line(std::string& to, const ClientInfo* client, int db, cons
     to += client->address;
   }
   to += "]";
-  for (const Bytes word : words_without_secrets(spec, args)) {
+  for (const Bytes arg : redacted_argv(spec, args)) {
     to += ' ';
-    append_quoted(to, word);
+    append_quoted(to, arg);
   }
   to += "\r\n";
 }

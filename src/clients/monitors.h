@@ -32,15 +32,15 @@ class Monitors {
 
  private:
   class Lines;
-  void deliver(LoopPort* loop, Bytes lines);
+  void deliver(Mailbox* loop, Bytes lines);
 
   std::atomic<size_t> count_{0};
   Mutex mutex_;
   std::vector<Session*> sessions_ GUARDED_BY(mutex_);
 };
 
-// The words of a request with its secrets replaced by "(redacted)".
-std::vector<Bytes> words_without_secrets(const CommandSpec& spec, Args args);
+// The arguments of a request with its secrets replaced by "(redacted)".
+std::vector<Bytes> redacted_argv(const CommandSpec& spec, Args args);
 
 // +seconds.microseconds [db address] "word" "word" ...\r\n
 // Without a client it is a command of a script, and "lua" stands in place of the address.

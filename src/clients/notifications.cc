@@ -19,7 +19,7 @@ void Notifications::follow_options() {
   on ? change_listeners_.add(*this) : change_listeners_.remove(*this);
 }
 
-void Notifications::hear(const Effects& effects) {
+void Notifications::on_changes(const Effects& effects) {
   if (channels_.clients() == 0) return;
   std::string channel;
   const auto publish = [&](const Effects::Change& change, Event event) {

@@ -1,9 +1,9 @@
 // Keyspace notifications: each change of a key is published on __keyspace@<db>__:<key> and
 // __keyevent@<db>__:<event>. notify-keyspace-events chooses which; without it nobody listens.
 //
-// A message is on its way before the shard is left, so the events of a key come in their order, and
-// before the reply to the command. While too many messages wait for their subscribers, clients that
-// write wait too (Channels, C3).
+// A message is on its way before the shard is unlocked, so the events of a key come in their order,
+// and before the reply to the command. While too many messages wait for their subscribers, clients
+// that write wait too (Channels, C3).
 #pragma once
 
 #include <atomic>
@@ -23,9 +23,9 @@ class Notifications final : public ChangeListener {
   // REQUIRES: all shards are held, or no loop runs.
   void follow_options();
   bool on() const { return on_.load(std::memory_order_relaxed); }  // any thread
-  bool tells_misses() const { return on() && has('m'); }  // REQUIRES: a shard is held or shared
+  bool notifies_misses() const { return on() && has('m'); }  // REQUIRES: a shard is held or shared
 
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   bool wants_records() const override { return false; }
 
  private:

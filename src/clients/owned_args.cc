@@ -4,28 +4,28 @@
 
 namespace cobnut {
 
-OwnedWords::OwnedWords(Args args) {
+OwnedArgs::OwnedArgs(Args args) {
   size_t total = 0;
-  for (const Bytes word : args.words()) {
-    bytes_total_ += word.size();
-    if (args.long_word(word) == nullptr) total += word.size();
+  for (const Bytes arg : args.argv()) {
+    bytes_total_ += arg.size();
+    if (args.big_arg(arg) == nullptr) total += arg.size();
   }
   const size_t views = args.size() * sizeof(Bytes);
   block_.reset(new char[views + total]);
-  auto* const words = reinterpret_cast<Bytes*>(block_.get());
+  auto* const argv = reinterpret_cast<Bytes*>(block_.get());
   char* at = block_.get() + views;
   for (size_t i = 0; i < args.size(); i++) {
-    if (LongWord* const long_word = args.long_word(args[i])) {
-      words[i] = args[i];
-      long_words_.push_back(std::move(*long_word));
+    if (BigArg* const big_arg = args.big_arg(args[i])) {
+      argv[i] = args[i];
+      big_args_.push_back(std::move(*big_arg));
     } else {
       if (!args[i].empty()) memcpy(at, args[i].data(), args[i].size());
-      words[i] = {at, args[i].size()};
+      argv[i] = {at, args[i].size()};
       at += args[i].size();
     }
   }
-  args_ = args.moved_to({words, args.size()}, positions_);
-  if (!long_words_.empty()) args_.set_long_words(&long_words_);
+  args_ = args.moved_to({argv, args.size()}, positions_);
+  if (!big_args_.empty()) args_.set_big_args(&big_args_);
 }
 
 }  // namespace cobnut

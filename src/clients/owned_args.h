@@ -1,5 +1,5 @@
-// The words of a request that does not run in its turn: copies, since views into the input end with
-// the turn (I18). Long words that have a block of their own are taken over instead.
+// The arguments of a request that does not run in its turn: copies, since views into the input end
+// with the turn (I18). Big arguments that have a block of their own are taken over instead.
 #pragma once
 
 #include <memory>
@@ -9,11 +9,11 @@
 
 namespace cobnut {
 
-class OwnedWords {
+class OwnedArgs {
  public:
-  explicit OwnedWords(Args args);
-  OwnedWords(const OwnedWords&) = delete;
-  OwnedWords& operator=(const OwnedWords&) = delete;
+  explicit OwnedArgs(Args args);
+  OwnedArgs(const OwnedArgs&) = delete;
+  OwnedArgs& operator=(const OwnedArgs&) = delete;
 
   Args args() const { return args_; }
   size_t bytes() const { return bytes_total_; }
@@ -21,7 +21,7 @@ class OwnedWords {
  private:
   std::unique_ptr<char[]> block_;  // the views, and then the bytes
   size_t bytes_total_ = 0;
-  std::vector<LongWord> long_words_;
+  std::vector<BigArg> big_args_;
   std::vector<Position> positions_;
   Args args_;
 };

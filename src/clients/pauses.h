@@ -12,7 +12,7 @@
 
 namespace cobnut {
 
-enum class Hold : uint8_t {
+enum class PauseReason : uint8_t {
   // -- requests wait
   kClientPause,        // client_pause.h sets it
   kLogBehind,          // too many changes wait for the disk
@@ -32,50 +32,54 @@ enum class Hold : uint8_t {
   kReplacingKeys,  // a replica loads the keys of its master
   kStaleData,      // a replica has lost its master, and replica-serve-stale-data is no
 };
-constexpr size_t kWaitReasons = static_cast<size_t>(Hold::kSlowScript);
-constexpr size_t kHolds = static_cast<size_t>(Hold::kStaleData) + 1;
+constexpr size_t kPostponingReasons = static_cast<size_t>(PauseReason::kSlowScript);
+constexpr size_t kPauseReasons = static_cast<size_t>(PauseReason::kStaleData) + 1;
 
-class HoldSet {
+class PauseSet {
  public:
-  static constexpr uint64_t bit_of(Hold hold) { return uint64_t{1} << static_cast<int>(hold); }
+  static constexpr uint64_t bit_of(PauseReason reason) {
+    return uint64_t{1} << static_cast<int>(reason);
+  }
 
-  constexpr HoldSet(std::initializer_list<Hold> holds = {}) {
-    for (const Hold hold : holds) add(hold);
+  constexpr PauseSet(std::initializer_list<PauseReason> pauses = {}) {
+    for (const PauseReason reason : pauses) add(reason);
   }
   constexpr bool empty() const { return bits_ == 0; }
-  constexpr bool has(Hold hold) const { return (bits_ & bit_of(hold)) != 0; }
-  constexpr bool has_any_of(HoldSet others) const { return (bits_ & others.bits_) != 0; }
-  constexpr bool has_all_of(HoldSet others) const { return (others.bits_ & ~bits_) == 0; }
-  constexpr void add(Hold hold) { bits_ |= bit_of(hold); }
+  constexpr bool has(PauseReason reason) const { return (bits_ & bit_of(reason)) != 0; }
+  constexpr bool has_any_of(PauseSet others) const { return (bits_ & others.bits_) != 0; }
+  constexpr bool has_all_of(PauseSet others) const { return (others.bits_ & ~bits_) == 0; }
+  constexpr void add(PauseReason reason) { bits_ |= bit_of(reason); }
 
  private:
-  friend class Holds;
+  friend class Pauses;
   uint64_t bits_ = 0;
 };
 
-constexpr HoldSet kHoldsForMemory = {Hold::kEvictionBehind, Hold::kMapBehind};
+constexpr PauseSet kMemoryPauses = {PauseReason::kEvictionBehind, PauseReason::kMapBehind};
 
-class Holds {
+class Pauses {
  public:
   // A client pause counts until somebody notices that its time is over.
   bool any() const { return word_.load(std::memory_order_relaxed) != 0; }
-  HoldSet now() const {
-    HoldSet holds;
-    holds.bits_ = word_.load();
-    return holds;
+  PauseSet now() const {
+    PauseSet pauses;
+    pauses.bits_ = word_.load();
+    return pauses;
   }
-  bool has(Hold hold) const { return now().has(hold); }
+  bool has(PauseReason reason) const { return now().has(reason); }
   bool refuse_requests() const {
-    return now().has_any_of({Hold::kSlowScript, Hold::kReplacingKeys, Hold::kStaleData});
+    return now().has_any_of(
+        {PauseReason::kSlowScript, PauseReason::kReplacingKeys, PauseReason::kStaleData});
   }
 
-  void begin(Hold hold) { word_.fetch_or(HoldSet::bit_of(hold)); }
-  void end(Hold hold) { word_.fetch_and(~HoldSet::bit_of(hold)); }
-  void set(Hold hold, bool on) { on ? begin(hold) : end(hold); }
+  void begin(PauseReason reason) { word_.fetch_or(PauseSet::bit_of(reason)); }
+  void end(PauseReason reason) { word_.fetch_and(~PauseSet::bit_of(reason)); }
+  void set(PauseReason reason, bool on) { on ? begin(reason) : end(reason); }
 
  private:
   friend class ClientPause;
-  // One bit for each Hold. The bits above them belong to ClientPause, and are 0 without a pause.
+  // One bit for each PauseReason. The bits above them belong to ClientPause, and are 0 without a
+  // pause.
   std::atomic<uint64_t> word_{0};
 };
 

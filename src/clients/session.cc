@@ -40,7 +40,7 @@ void Session::append(Bytes bytes) {
   output.close();
 }
 
-void Session::settle_long_words() {
+void Session::settle_big_args() {
   input.drop_consumed();
   if (input.unread().empty()) return;
   const char* const place = input.land(parser.wanted(), parser.arriving());

@@ -35,37 +35,38 @@ class Session : public SessionState {
   Output output;
   std::unique_ptr<Transaction> transaction;  // made by the first MULTI or WATCH
 
-  Args parsed_words() const {  // of the parser's request
-    Args args(parser.words());
-    args.set_long_words(input.long_words());
+  Args parsed_args() const {  // of the parser's request
+    Args args(parser.argv());
+    args.set_big_args(input.big_args());
     return args;
   }
-  // Removes the parser's request from the input. Its words stay valid until the end of the turn.
+  // Removes the parser's request from the input. Its arguments stay valid until the end of the
+  // turn.
   void consume_request() {
     input.consume(parser.consumed());
-    if (!input.has_long_words()) [[likely]]
+    if (!input.has_big_args()) [[likely]]
       return;
     parser.reset();
-    input.consumed_long_words();
+    input.consumed_big_args();
   }
   // At the end of the turn, when there are no views into the input any more.
   void settle_input() {
-    if (input.has_long_words() || parser.wanted() >= RequestParser::kLongWord) [[unlikely]]
-      settle_long_words();
+    if (input.has_big_args() || parser.wanted() >= RequestParser::kBigArg) [[unlikely]]
+      settle_big_args();
     input.settle(parser.wanted());
   }
   size_t input_bytes() const;  // received and not yet run, MULTI's queue included
 
   // -- for commands (Route::kLoop)
   // What CLIENT REPLY asked for.
-  enum class Replies : uint8_t {
+  enum class ReplyMode : uint8_t {
     kOn,
     kOff,
     kSkipNext,  // the reply to the next command is dropped
     kSkip,      // the reply to the command that runs now is dropped
   };
-  Replies replies() const { return replies_; }
-  void set_replies(Replies replies) {
+  ReplyMode replies() const { return replies_; }
+  void set_replies(ReplyMode replies) {
     replies_ = replies;
     look_for_modes();
   }
@@ -107,17 +108,17 @@ class Session : public SessionState {
     look_for_modes();
   }
   // Which of its reads client tracking notes, and what CLIENT CACHING says of the next command.
-  enum class Notes : uint8_t { kNone, kAll, kOptIn, kOptOut };
-  Notes notes() const { return notes_; }
-  void set_notes(Notes notes) {
-    notes_ = notes;
+  enum class TrackedReads : uint8_t { kNone, kAll, kOptIn, kOptOut };
+  TrackedReads tracked_reads() const { return tracked_reads_; }
+  void set_tracked_reads(TrackedReads tracked_reads) {
+    tracked_reads_ = tracked_reads;
     choose_next(false);
   }
   bool has_chosen_next() const { return has_chosen_next_; }
   void choose_next(bool chosen) {  // to note it (OPTIN), or not to (OPTOUT)
     has_chosen_next_ = chosen;
-    client.notes_reads =
-        notes_ == Notes::kAll || notes_ == (chosen ? Notes::kOptIn : Notes::kOptOut);
+    client.tracks_reads = tracked_reads_ == TrackedReads::kAll ||
+                          tracked_reads_ == (chosen ? TrackedReads::kOptIn : TrackedReads::kOptOut);
     look_for_modes();
   }
   void select(int db) {
@@ -146,10 +147,10 @@ class Session : public SessionState {
   virtual void on_pushed() {}
 
  private:
-  void settle_long_words();
+  void settle_big_args();
   void append(Bytes bytes);
   void look_for_modes() {
-    has_modes = replies_ != Replies::kOn || client.no_touch || queueing_ || subscribed_ ||
+    has_modes = replies_ != ReplyMode::kOn || client.no_touch || queueing_ || subscribed_ ||
                 may_be_refused_ || has_chosen_next_ || client.asking || client.imports;
   }
 
@@ -160,8 +161,8 @@ class Session : public SessionState {
   bool may_be_refused_ = false;
   bool has_chosen_next_ = false;
   bool keeps_pushes_ = false;
-  Notes notes_ : 4 = Notes::kNone;
-  Replies replies_ : 4 = Replies::kOn;
+  TrackedReads tracked_reads_ : 4 = TrackedReads::kNone;
+  ReplyMode replies_ : 4 = ReplyMode::kOn;
 };
 
 }  // namespace cobnut

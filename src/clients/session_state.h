@@ -4,11 +4,11 @@
 //   state          entered from kIdle by               left for kIdle by
 //   kReady         make_ready(): bytes have come, or   take_turn(): the executor chooses its
 //                  a wait is over                      next commands
-//   kAwaitsLetter  await_letter(): its command found   letter_came(): the reply is here, or the
+//   kDeferred  defer_reply(): its command found   resume(): the reply is here, or the
 //                  a shard busy, or runs elsewhere     news that the command waits for keys
 //   kBlocked       block(): its command has no reply   unblock(): the event or the time has
 //                  yet, and waits                      come, or CLIENT UNBLOCK
-//   kHeldBack      hold_back(): its next command may   let_go(): the reason is gone, and the
+//   kPostponed      postpone(): its next command may   unpostpone(): the reason is gone, and the
 //                  not run now                         command tries again
 //   kStalled       stall(): too many replies are       unstall(): the client has read half
 //                  unread                              of them
@@ -16,7 +16,7 @@
 //                  leave yet, and nothing is to run
 //
 // A connection may end in any state. HomeLoop::forget() undoes what the state has registered
-// elsewhere. A session in kAwaitsLetter or kBlocked is destroyed only when no letter to it is on
+// elsewhere. A session in kDeferred or kBlocked is destroyed only when no letter to it is on
 // its way (net/connection.h).
 //
 // To add a state: a value of State with a comment, a line in the table above, and a function for
@@ -56,13 +56,13 @@ struct ReplyNeeds {
 class SessionState {
  public:
   enum class State : uint8_t {
-    kIdle,          // has nothing to run, or runs in the current batch
-    kReady,         // has something to run, and is in the executor's list
-    kAwaitsLetter,  // a letter to its loop will bring the reply to its only command (I6)
-    kBlocked,       // its command waits for an event, a key or a time: blocking.h
-    kHeldBack,      // its next command waits in the input: executor/waits/pause_reason.h
-    kStalled,       // the client does not read: no command runs until half of the replies are gone
-    kAwaitsLog,     // its replies wait for the disk or the backups: reply_gate.h
+    kIdle,       // has nothing to run, or runs in the current batch
+    kReady,      // has something to run, and is in the executor's list
+    kDeferred,   // a letter to its loop will bring the reply to its only command (I6)
+    kBlocked,    // its command waits for an event, a key or a time: blocking.h
+    kPostponed,  // its next command waits in the input: executor/waits/pause_reason.h
+    kStalled,    // the client does not read: no command runs until half of the replies are gone
+    kAwaitsLog,  // its replies wait for the disk or the backups: reply_gate.h
   };
   State state() const { return state_; }
 
@@ -77,18 +77,18 @@ class SessionState {
   }
 
   // For commands too: a letter to this loop will call HomeLoop::complete().
-  void await_letter() { change(State::kIdle, State::kAwaitsLetter); }
-  void letter_came() { change(State::kAwaitsLetter, State::kIdle); }
+  void defer_reply() { change(State::kIdle, State::kDeferred); }
+  void resume() { change(State::kDeferred, State::kIdle); }
 
   // Commands call wait_for_event() of blocking.h.
-  void block(Block block) {
+  void block(BlockingState block) {
     change(State::kIdle, State::kBlocked);
-    blocked = std::make_unique<Block>(std::move(block));
+    blocked = std::make_unique<BlockingState>(std::move(block));
   }
   void unblock() { change(State::kBlocked, State::kIdle); }
 
-  void hold_back() { change(State::kIdle, State::kHeldBack); }
-  void let_go() { change(State::kHeldBack, State::kIdle); }
+  void postpone() { change(State::kIdle, State::kPostponed); }
+  void unpostpone() { change(State::kPostponed, State::kIdle); }
 
   void stall() { change(State::kIdle, State::kStalled); }
   void unstall() { change(State::kStalled, State::kIdle); }
@@ -97,8 +97,8 @@ class SessionState {
   void disk_caught_up() { change(State::kAwaitsLog, State::kIdle); }
 
   // -- what belongs to one state
-  std::unique_ptr<Block> blocked;  // kBlocked
-  Session* next_ready = nullptr;   // kReady: the next one in the executor's list
+  std::unique_ptr<BlockingState> blocked;  // kBlocked
+  Session* next_ready = nullptr;           // kReady: the next one in the executor's list
 
   // -- what may hold in any state
   ReplyNeeds reply_needs;
@@ -110,9 +110,9 @@ class SessionState {
   // The replies went above kOutputStall in its last batch: it runs one request a batch.
   bool large_replies : 1 = false;
   // One of its requests has failed as a reader, so those of its next batch share no shard.
-  bool reads_alone : 1 = false;
-  bool in_turn = false;      // at the end of the turn the executor writes its output
-  bool output_held = false;  // ReplyGate holds its output, although a command may run or wait
+  bool reads_exclusively : 1 = false;
+  bool in_turn = false;          // at the end of the turn the executor writes its output
+  bool output_withheld = false;  // ReplyGate holds its output, although a command may run or wait
 
  private:
   void change(State from, State to) {

@@ -26,7 +26,7 @@ void show_tracking(ClientInfo& info, const TrackingMode* mode) {
 }
 
 // The name of a key is often a secret, such as the token of a session.
-bool may_hear_of(const acl::User& user, Bytes key) {
+bool may_be_notified_of(const acl::User& user, Bytes key) {
   return user.any_selector(
       [&](const acl::Selector& rights) { return rights.allows_key(key, acl::kReads); });
 }
@@ -49,7 +49,7 @@ class Tracking::Invalidation final : public Message {
     for (const std::string& name : names_) bytes_ += sizeof(std::string) + name.size();
     tracking_.channels_.posted(bytes_);
   }
-  LoopPort& loop() const { return *told_->loop; }
+  Mailbox& loop() const { return *told_->loop; }
 
   void deliver() override {
     tracking_.channels_.delivered(bytes_);
@@ -118,7 +118,7 @@ void Tracking::redirect_broke(const std::shared_ptr<ClientInfo>& client) {
   client->loop->post(new News(client));
 }
 
-void Tracking::tell(uint64_t id, Names names, bool apart) {
+void Tracking::notify(uint64_t id, Names names, bool apart) {
   const auto found = tracked_.find(id);
   if (found == tracked_.end()) return;  // it has left, or is not tracked any more
   if (names.size() > kNamesMax) names.clear();
@@ -136,9 +136,11 @@ void Tracking::prepare() {
 void Tracking::start(Session& session, TrackingMode mode) {
   const uint64_t id = session.client.id;
   show_tracking(session.info(), &mode);
-  using Notes = Session::Notes;
-  constexpr Notes kNotes[] = {Notes::kAll, Notes::kOptIn, Notes::kOptOut};
-  session.set_notes(mode.broadcast ? Notes::kNone : kNotes[static_cast<size_t>(mode.choice)]);
+  using TrackedReads = Session::TrackedReads;
+  constexpr TrackedReads kNotes[] = {TrackedReads::kAll, TrackedReads::kOptIn,
+                                     TrackedReads::kOptOut};
+  session.set_tracked_reads(mode.broadcast ? TrackedReads::kNone
+                                           : kNotes[static_cast<size_t>(mode.choice)]);
   const MutexLock guard(mutex_);
   if (tracked_.empty()) period_.fetch_add(1);
   for (const std::string& prefix : mode.prefixes) prefixes_[prefix].insert(id);
@@ -154,7 +156,7 @@ void Tracking::stop(Session& session) {
   if (!session.info().tracked.load(std::memory_order_relaxed)) return;
   const uint64_t id = session.client.id;
   show_tracking(session.info(), nullptr);
-  session.set_notes(Session::Notes::kNone);
+  session.set_tracked_reads(Session::TrackedReads::kNone);
   const MutexLock guard(mutex_);
   const auto found = tracked_.find(id);
   for (const std::string& prefix : found->second.mode.prefixes) {
@@ -174,14 +176,14 @@ std::optional<TrackingMode> Tracking::mode(const Session& session) {
   return found->second.mode;
 }
 
-void Tracking::tell_all(Session& session) {
+void Tracking::notify_all(Session& session) {
   const MutexLock guard(mutex_);
-  tell(session.client.id, {}, false);
+  notify(session.client.id, {}, false);
 }
 
 void Tracking::invalidate_all() {
   const MutexLock guard(mutex_);
-  for (const auto& [id, tracked] : tracked_) tell(id, {}, false);
+  for (const auto& [id, tracked] : tracked_) notify(id, {}, false);
 }
 
 size_t Tracking::prefixes() {
@@ -249,13 +251,13 @@ void Tracking::make_room(Table& table, const std::set<Bytes>& stay, size_t drops
   }
   for (const auto& [name, ids] : dropped) {
     const MutexLock guard(mutex_);
-    for (const uint64_t id : ids) tell(id, {name}, true);
+    for (const uint64_t id : ids) notify(id, {name}, true);
   }
 }
 
-void Tracking::hear(const Effects& effects) {
+void Tracking::on_changes(const Effects& effects) {
   if (!on()) return;
-  const size_t next = effects.changes().empty() ? 0 : tell_changes(effects);
+  const size_t next = effects.changes().empty() ? 0 : notify_changes(effects);
   note_reads(effects, next, effects.changes().size());
   if (effects.reads().empty() || !is_over_limit()) return;
   std::set<Bytes> just_read;  // these stay, since their replies may not be on their way yet (J1)
@@ -285,10 +287,10 @@ size_t Tracking::note_reads(const Effects& effects, size_t next, size_t change) 
 }
 
 // Returns the first read that is still to be noted.
-size_t Tracking::tell_changes(const Effects& effects) {
+size_t Tracking::notify_changes(const Effects& effects) {
   const MutexLock guard(mutex_);
   if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole))
-    return tell_everybody(), 0;
+    return notify_everybody(), 0;
   std::map<uint64_t, Names> readers;  // what each has to be told
   size_t next = 0;
   for (size_t i = 0; i < effects.changes().size(); i++) {
@@ -299,21 +301,22 @@ size_t Tracking::tell_changes(const Effects& effects) {
       if (reads(id) && wants(id, change.by)) readers[id].emplace_back(change.key.bytes);
     }
   }
-  for (auto& [id, names] : readers) tell(id, std::move(names), true);
-  for (const auto& [prefix, ids] : prefixes_) tell_by_prefix(effects, prefix, ids);
+  for (auto& [id, names] : readers) notify(id, std::move(names), true);
+  for (const auto& [prefix, ids] : prefixes_) notify_by_prefix(effects, prefix, ids);
   return next;
 }
 
 // All shards are held: a database was flushed, or another one is in its place.
-void Tracking::tell_everybody() {
+void Tracking::notify_everybody() {
   for (Table& table : tables_) {
     const MutexLock guard(table.mutex);
     clear(table);
   }
-  for (const auto& [id, tracked] : tracked_) tell(id, {}, false);
+  for (const auto& [id, tracked] : tracked_) notify(id, {}, false);
 }
 
-void Tracking::tell_by_prefix(const Effects& effects, Bytes prefix, const std::set<uint64_t>& ids) {
+void Tracking::notify_by_prefix(const Effects& effects, Bytes prefix,
+                                const std::set<uint64_t>& ids) {
   std::vector<const Effects::Change*> changes;
   for (const Effects::Change& change : effects.changes()) {
     if (change.kind != Mutation::Kind::kNotice && change.key.bytes.starts_with(prefix))
@@ -324,9 +327,9 @@ void Tracking::tell_by_prefix(const Effects& effects, Bytes prefix, const std::s
     const acl::UserPointer user = user_of_(*tracked_.at(id).info);
     std::set<Bytes> names;
     for (const Effects::Change* change : changes)
-      if (wants(id, change->by) && may_hear_of(*user, change->key.bytes))
+      if (wants(id, change->by) && may_be_notified_of(*user, change->key.bytes))
         names.insert(change->key.bytes);
-    if (!names.empty()) tell(id, Names(names.begin(), names.end()), false);
+    if (!names.empty()) notify(id, Names(names.begin(), names.end()), false);
   }
 }
 

@@ -2,15 +2,15 @@
 //
 // A thread that holds or shares shards notes which keys such clients read there
 // (Effects::note_read). A thread that changes a key tells the clients that have read it, and
-// forgets them. Both happen before the shards are left. With BCAST nothing is noted: a client is
-// told of all keys with its prefixes that its user may read.
+// forgets them. Both happen before the shards are unlocked. With BCAST nothing is noted: a client
+// is told of all keys with its prefixes that its user may read.
 //
 //  J1  A client is told after the reply that made it know the key: the message takes the way of the
 //      reply, and later. For the same reason a full table drops only keys of a shard that is held
 //      or shared. A thread that shares it has written its replies before it notes their keys.
 //  J2  Once the reply to a change is out, the messages about it wait at the loops of their clients,
 //      in front of what these send from then on. So after a PING nothing old is left, unless more
-//      than LoopPort::kDeliverMax messages waited there.
+//      than Mailbox::kDeliverMax messages waited there.
 //  J3  Messages on their way count as those of Channels do (C3): above that limit writers wait.
 //
 // Keys are known by name, whatever their database, as on Redis. A client that reads a key after a
@@ -73,10 +73,10 @@ class Tracking final : public ChangeListener {
   void start(Session& session, TrackingMode mode);  // or go on in another mode
   void stop(Session& session);                      // without tracking: nothing
   std::optional<TrackingMode> mode(const Session& session);
-  void tell_all(Session& session);  // that all keys may have changed
+  void notify_all(Session& session);  // that all keys may have changed
 
   // -- who holds the shards of the keys
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   bool wants_records() const override { return false; }
 
   // Keys above a lowered limit go, and all of them when no client is left. REQUIRES: this shard is
@@ -117,12 +117,12 @@ class Tracking final : public ChangeListener {
   // Drops keys of the table while it is over the limit, but none of `stay`.
   void make_room(Table& table, const std::set<Bytes>& stay, size_t drops_most);
   void clear(Table& table) NEEDS(table.mutex);
-  size_t tell_changes(const Effects& effects);
+  size_t notify_changes(const Effects& effects);
   bool wants(uint64_t id, uint64_t changed_by) const NEEDS(mutex_);
   bool reads(uint64_t id) const NEEDS(mutex_);
-  void tell(uint64_t id, Names names, bool apart) NEEDS(mutex_);
-  void tell_everybody() NEEDS(mutex_);
-  void tell_by_prefix(const Effects& effects, Bytes prefix, const std::set<uint64_t>& ids)
+  void notify(uint64_t id, Names names, bool apart) NEEDS(mutex_);
+  void notify_everybody() NEEDS(mutex_);
+  void notify_by_prefix(const Effects& effects, Bytes prefix, const std::set<uint64_t>& ids)
       NEEDS(mutex_);
   void redirect_broke(const std::shared_ptr<ClientInfo>& client);
 

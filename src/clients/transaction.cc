@@ -8,11 +8,11 @@ namespace cobnut {
 namespace {
 
 // Removes watches from the table of one shard, once that is free.
-class Unwatch final : public Job {
+class Unwatch final : public ShardJob {
  public:
   Unwatch(WatchTable& table, WatchMark mark, std::vector<Transaction::Watched> keys)
       : table_(table), mark_(std::move(mark)), keys_(std::move(keys)) {}
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     for (const Transaction::Watched& watched : keys_)
       table_.remove(watched.db, watched.key(), mark_);
     delete this;
@@ -30,19 +30,20 @@ class Unwatch final : public Job {
 
 void Transaction::queue(const Request& request, Arena& arena) {
   Queued& queued = queue_.emplace_back(Queued{request.spec, request.args});
-  flags_ |= flags_of(*request.spec, request.args.words());
+  flags_ |= flags_of(*request.spec, request.args.argv());
   if (request.spec->route != Route::kKeys) {
     only_keys_ = false;
     return;
   }
-  const KeyRange range = key_range(*request.spec, request.args.words());
+  const KeyRange range = key_range(*request.spec, request.args.argv());
   auto* const positions = arena.allocate_array<Position>(range.count);
-  for (size_t i = 0; i < range.count; i++) positions[i] = key_position(request.args[range.word(i)]);
+  for (size_t i = 0; i < range.count; i++)
+    positions[i] = key_position(request.args[range.arg_index(i)]);
   queued.args.set_keys(positions, range.count, range.first, range.step);
   key_count_ += range.count;
 }
 
-void Transaction::keep_words() {
+void Transaction::keep_args() {
   while (kept_.size() < queue_.size()) {
     Args& args = queue_[kept_.size()].args;
     args = kept_.emplace_back(args).args();
@@ -83,7 +84,7 @@ bool Transaction::changed_and_unwatch(const ShardMap& shards) {
   return changed;
 }
 
-void Transaction::unwatch(const ShardMap& shards, LoopPort& port) {
+void Transaction::unwatch(const ShardMap& shards, Mailbox& mailbox) {
   std::ranges::sort(watched_, {}, &Watched::position);  // a shard is a range of positions
   for (auto begin = watched_.begin(); begin != watched_.end();) {
     Shard& shard = shards.of(begin->position);
@@ -91,7 +92,7 @@ void Transaction::unwatch(const ShardMap& shards, LoopPort& port) {
       return &shards.of(watched.position) != &shard;
     });
     std::vector<Watched> keys(std::make_move_iterator(begin), std::make_move_iterator(end));
-    shard.lock.push(new Unwatch(shard.watches, mark_, std::move(keys)), port);
+    shard.lock.push(new Unwatch(shard.watches, mark_, std::move(keys)), mailbox);
     begin = end;
   }
   watched_.clear();

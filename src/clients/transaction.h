@@ -23,7 +23,7 @@
 
 namespace cobnut {
 
-struct Admission;
+struct TransactionAdmission;
 
 class Transaction {
  public:
@@ -38,21 +38,21 @@ class Transaction {
     Key key() const { return Key(name, position); }
   };
 
-  // The words stay where they are until keep_words(), since EXEC often comes in the same turn.
+  // The arguments stay where they are until keep_args(), since EXEC often comes in the same turn.
   // `arena`: of that turn.
   void queue(const Request& request, Arena& arena);
-  // Copies the words that views of this turn still show (I18): at its end, and before EXEC has to
-  // wait for shards.
-  void keep_words();
+  // Copies the arguments that views of this turn still show (I18): at its end, and before EXEC has
+  // to wait for shards.
+  void keep_args();
   std::span<const Queued> queued() const { return queue_; }
   uint64_t flags() const { return flags_; }  // of all queued commands
-  size_t bytes() const { return bytes_; }    // of the words that it keeps
+  size_t bytes() const { return bytes_; }    // of the arguments that it keeps
   // How many keys the queued commands name.
   size_t key_count() const { return key_count_; }
   // Whether EXEC can run in a batch, because each queued command could: it needs its keys and
   // nothing else, and is quick.
   bool joins_batch() const {
-    constexpr uint64_t kNeedsMore = kSolo | kAtHome | kBlocking | kRests;
+    constexpr uint64_t kNeedsMore = kSolo | kAtHome | kBlocking | kMayYield;
     return only_keys_ && (flags_ & kNeedsMore) == 0 && queue_.size() <= kJoinMax &&
            key_count_ <= kJoinMax && watched_.empty();
   }
@@ -66,18 +66,18 @@ class Transaction {
   // The shards of all watched keys are held: looks once more, and forgets them all.
   bool changed_and_unwatch(const ShardMap& shards);
   // Forgets them all without holding a shard: jobs remove them from the shards' tables.
-  void unwatch(const ShardMap& shards, LoopPort& port);
+  void unwatch(const ShardMap& shards, Mailbox& mailbox);
 
   // Set while EXEC runs the queue. The scripts of the queue share it
   // (executor/admission/admission.h).
-  Admission* admission = nullptr;
+  TransactionAdmission* admission = nullptr;
 
  private:
   static constexpr size_t kJoinMax = 32;   // commands, and keys
   static constexpr size_t kRoomKept = 16;  // places of queue_ that stay when it is empty
 
   std::vector<Queued> queue_;
-  std::deque<OwnedWords> kept_;  // the words of the first so many commands
+  std::deque<OwnedArgs> kept_;  // the arguments of the first so many commands
   uint64_t flags_ = 0;
   bool only_keys_ = true;
   size_t key_count_ = 0;
@@ -102,8 +102,8 @@ inline bool runs_quick_queue(const Request& request) {
          request.session->queueing() && request.session->transaction->joins_batch();
 }
 // Whether it runs on a fiber: a script, or EXEC with one in its queue.
-inline bool may_rest(const Request& request) {
-  return ((request.spec->flags | queued_flags(request)) & kRests) != 0;
+inline bool may_yield(const Request& request) {
+  return ((request.spec->flags | queued_flags(request)) & kMayYield) != 0;
 }
 
 }  // namespace cobnut

@@ -63,11 +63,11 @@ constexpr uint8_t kExtensions = 4;
 // What a node of Cobnut shows of its part in state/scaling.h.
 namespace scaling_flag {
 constexpr uint8_t kBalances = 4;
-constexpr uint8_t kBacked = 8;  // its roster has all the backups that it wants
-constexpr uint8_t kMoves = 32;  // slots move from or to it
+constexpr uint8_t kBacked = 8;     // its roster has all the backups that it wants
+constexpr uint8_t kMigrates = 32;  // slots move from or to it
 constexpr uint8_t kLeaves = 64;
 constexpr uint8_t kHasLeft = 128;  // the others shall forget it
-constexpr uint8_t kAll = kBalances | kBacked | kMoves | kLeaves | kHasLeft;
+constexpr uint8_t kAll = kBalances | kBacked | kMigrates | kLeaves | kHasLeft;
 }  // namespace scaling_flag
 
 // Type 4 is never sent or read: it is a secret to Redis 8, and an address to Valkey.

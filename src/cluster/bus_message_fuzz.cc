@@ -37,22 +37,22 @@ std::string make_message(FuzzChoices& choices, Bytes sender) {
   return write_message(message);
 }
 
-ClusterOrder make_order(FuzzChoices& choices) {
-  using namespace cluster_order;
+AdminRequest make_request(FuzzChoices& choices) {
+  using namespace admin_request;
   const std::string id = choices.id();
   const uint16_t slot = choices.below(8), how = choices.below(12);
-  const ClusterOrder orders[] = {Meet{"::1", 1, 2},
-                                 Forget{id},
-                                 Replicate{id},
-                                 Failover{static_cast<Failover::How>(how % 3)},
-                                 Reset{how % 2 == 0},
-                                 AddSlots{{{slot, slot}}},
-                                 DeleteSlots{{{slot, slot}}},
-                                 FlushSlots{},
-                                 Detach{},
-                                 SetSlot{slot, static_cast<SetSlot::How>(how % 4), id},
-                                 BumpEpoch{}};
-  return orders[choices.below(std::size(orders))];
+  const AdminRequest requests[] = {Meet{"::1", 1, 2},
+                                   Forget{id},
+                                   Replicate{id},
+                                   Failover{static_cast<Failover::How>(how % 3)},
+                                   Reset{how % 2 == 0},
+                                   AddSlots{{{slot, slot}}},
+                                   DeleteSlots{{{slot, slot}}},
+                                   FlushSlots{},
+                                   Detach{},
+                                   SetSlot{slot, static_cast<SetSlot::How>(how % 4), id},
+                                   BumpEpoch{}};
+  return requests[choices.below(std::size(requests))];
 }
 
 class FuzzedNode {
@@ -77,7 +77,7 @@ class FuzzedNode {
 
   void take_turn(FuzzChoices& choices) {
     const int kind = choices.below(8);
-    if (kind == 0) return step(input::Order{1, make_order(choices)});
+    if (kind == 0) return step(input::Admin{1, make_request(choices)});
     if (kind == 1) {
       now_ms_ += choices.below(256);
       return step(input::Tick{.has_keys = choices.flip()});

@@ -27,7 +27,7 @@ class BusState::Parts {
 
   void step(const Input& input) {
     std::visit([this](const auto& what) { take(what); }, input);
-    if (std::optional<ClusterOrder> own = scaling_.take(bus, input))
+    if (std::optional<AdminRequest> own = scaling_.take(bus, input))
       carry_out(bus, election_, manual_, {0, std::move(*own)});
     if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
   }
@@ -50,8 +50,8 @@ class BusState::Parts {
   }
   void take(const input::Closed& closed) { link_closed(bus, closed.link); }
   void take(const input::Received& received);
-  void take(const input::Order& order) {
-    bus.actions->answers.push_back(carry_out(bus, election_, manual_, order));
+  void take(const input::Admin& request) {
+    bus.actions->answers.push_back(carry_out(bus, election_, manual_, request));
   }
   void take(const input::Publish& publish);
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
@@ -68,12 +68,12 @@ class BusState::Parts {
   ManualFailover manual_;
   ReplicaMigration migration_;
   Serving serving_;
-  Duties duties_;
+  LocalActions local_actions_;
   Backups backups_;
   Ownership ownership_;
   Scaling scaling_;
-  std::optional<action::Serve> serve_;    // as it was last told
-  std::optional<NodeStanding> standing_;  // the same
+  std::optional<action::Serve> serve_;      // as it was last told
+  std::optional<NodeReadiness> readiness_;  // the same
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
 };
@@ -123,14 +123,14 @@ void BusState::Parts::take(const input::Start& start) {
     Node* owner = bus.slots.owner(slot);
     if (record.held[slot] || record.given[slot] || (record.gone[slot] && owner == nullptr))
       continue;
-    if (!myself.is_master() || owner == &myself || bus.slots.moves().contains(slot)) continue;
+    if (!myself.is_master() || owner == &myself || bus.slots.open_slots().contains(slot)) continue;
     if (owner == nullptr) {
       bus.slots.assign(slot, &myself);
       continue;
     }
     bus.warn("Slot " + std::to_string(slot) + " has keys here but belongs to " + owner->label() +
              ", so it is open for importing");
-    bus.slots.begin_move(slot, {owner, true});
+    bus.slots.set_open(slot, {owner, true});
   }
   serving_.start(bus);
   backups_.start(bus, start.is_snapshot);
@@ -143,7 +143,7 @@ void BusState::Parts::take(const input::Tick& tick) {
   // A closed gate ends the link, but not a load that has begun.
   bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
                            bus.copy.gate.epoch == 0 && !tick.copy.is_still;
-  if (tick.moves_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
+  if (tick.migrations_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
   if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
   // Replication takes a master that has lost its address for a new one, but the data are still
   // good.
@@ -157,7 +157,7 @@ void BusState::Parts::take(const input::Tick& tick) {
   ticked_ms_ = bus.now_ms;
   if (!was_stopped_) {
     drop_old_handshakes(bus);
-    tend_links(bus);
+    maintain_links(bus);
     suspect_silent_nodes(bus);
   }
   manual_.tick(bus);
@@ -243,7 +243,7 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
                                                 std::string(publication.message)});
     }
     case MessageType::kModule:
-      if (const std::optional<Note> note = read_note(message.data))
+      if (const std::optional<BackupMessage> note = read_backup_message(message.data))
         return backups_.take(bus, sender.id, *note);
       if (const std::optional<Inquiry> inquiry = read_inquiry(message.data))
         ownership_.take(bus, sender, *inquiry);
@@ -266,7 +266,7 @@ void BusState::Parts::take(const input::Saved& saved) {
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
-  if (duties_.update_role(bus)) {
+  if (local_actions_.update_role(bus)) {
     election_ = {};
     manual_.end(bus);
   }
@@ -277,12 +277,12 @@ void BusState::Parts::settle() {
     election_.advance(bus, manual_.wants_votes(bus));
   }
   ownership_.advance(bus);
-  duties_.update_slots(bus);
+  local_actions_.update_slots(bus);
   action::Serve serve = serving_.judge(bus);
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
-  const NodeStanding standing = scaling_.standing(bus);
-  if (standing != standing_) bus.actions->standing = standing_ = standing;
+  const NodeReadiness readiness = scaling_.readiness(bus);
+  if (readiness != readiness_) bus.actions->readiness = readiness_ = readiness;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);
   bus.has_changed = false;
 }
@@ -302,7 +302,7 @@ BusState::BusState(const BusSettings& settings, uint64_t seed, const ClusterView
 
 BusState::~BusState() = default;
 
-void BusState::step(const Input& input, Moment now, Actions* actions) {
+void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   BusContext& bus = parts_->bus;
   bus.now_ms = now.clock_ms;
   bus.unix_ms = now.unix_ms;

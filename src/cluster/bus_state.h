@@ -19,7 +19,7 @@ class BusState {
   ~BusState();
 
   // Adds to `actions`. REQUIRES: the first input is Start.
-  void step(const Input& input, Moment now, Actions* actions);
+  void step(const Input& input, Timestamp now, Actions* actions);
 
   // At most 100 ms after the last tick. Any step may make it earlier.
   int64_t next_tick_ms() const;

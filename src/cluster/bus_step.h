@@ -62,7 +62,7 @@ namespace input {
 // The first input, when the data are loaded.
 struct Start {
   std::vector<uint16_t> slots_with_keys;
-  CopyFacts copy;
+  CopyInfo copy;
   bool is_snapshot = false;  // the data are from a log snapshot, so they may be of any age
 };
 // The last input of a server whose disk has all of its data.
@@ -74,8 +74,8 @@ struct Tick {
   bool has_keys = false;
   bool replaces_keys = false;  // a full sync is loaded, so the old keys are gone
   bool syncs = false;          // a snapshot arrives, or is loaded
-  CopyFacts copy;
-  size_t moves_active = 0;           // atomic moves of slots, from or to this node
+  CopyInfo copy;
+  size_t migrations_active = 0;      // atomic migrations of slots, from or to this node
   bool wants_master_pinged = false;  // replication waits for Actions::master_answer
 };
 // A link of Actions::connects is open now.
@@ -95,9 +95,9 @@ struct Received {
   LinkId link;
   const BusMessage* message;  // nullptr: only a part of a long message has come
 };
-struct Order {
+struct Admin {
   uint64_t ticket;  // its answer has the same
-  ClusterOrder order;
+  AdminRequest request;
 };
 // PUBLISH or SPUBLISH of a client of this node.
 struct Publish {
@@ -126,7 +126,7 @@ struct Saved {
 
 using Input =
     std::variant<input::Start, input::End, input::Tick, input::Connected, input::Accepted,
-                 input::Closed, input::Received, input::Order, input::Publish, input::WritesPaused,
+                 input::Closed, input::Received, input::Admin, input::Publish, input::WritesPaused,
                  input::LookedUp, input::Stop, input::Saved, BusSettings>;
 
 namespace action {
@@ -147,7 +147,7 @@ struct Deliver {
 };
 struct SetSlot {
   uint16_t slot;
-  SlotState role;   // at the start, all slots are kElsewhere
+  SlotState state;  // at the start, all slots are kElsewhere
   bool drops_keys;  // another master has taken the slot; if it was migrating, they are sent on
 };
 struct SetRole {
@@ -169,7 +169,7 @@ struct WriteRoster {
 };
 struct WriteSlots {
   std::shared_ptr<const SlotRecord> record;
-  uint64_t number;  // CopyFacts::slot_writes_answered reaches it when the write is acknowledged
+  uint64_t number;  // CopyInfo::slot_writes_answered reaches it when the write is acknowledged
 };
 struct Serve {
   bool is_down = true;
@@ -201,8 +201,8 @@ struct Actions {
   std::vector<LinkId> closes;
   std::vector<action::Deliver> deliveries;
   std::vector<Seed> look_ups;
-  std::optional<BackupStats> backups;    // for INFO
-  std::optional<NodeStanding> standing;  // for /health/ready
+  std::optional<BackupStats> backups;      // for INFO
+  std::optional<NodeReadiness> readiness;  // for /health/ready
   std::optional<replication::MasterAnswer> master_answer;
   bool changes_view = false;  // in more than times, offsets and counters
 
@@ -222,7 +222,7 @@ struct Actions {
   std::optional<int64_t> pause_writes_until_ms;  // 0: the pause ends
   std::vector<action::Send> sends;
   std::vector<action::Answer> answers;
-  std::optional<ExportOrder> gift;  // these slots begin to move
+  std::optional<ExportRequest> slot_export;  // these slots begin to move
   bool may_stop = false;
   bool is_last_copy = false;  // with may_stop: no other node is known to have these keys
 };

@@ -18,7 +18,7 @@ enum class Safeguard : uint8_t {
   kReleaseBeforeRegroup,  // a copy joins another group only when it is off the roster
   // -- in clusters with a store
   kOutboxEnds,       // a node that leaves its group drops its outbox
-  kOwnRecords,       // the record of a move counts only in the group that has stored it
+  kOwnRecords,       // the record of a migration counts only in the group that has stored it
   kSnapshotMark,     // the records of a log snapshot prove nothing
   kAskAfterRemoval,  // a key is handed on only when the backups have the removal of its entry
   kFenceFirst,       // a successor drops entries and hands keys on only after it has fenced

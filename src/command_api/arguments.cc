@@ -23,20 +23,20 @@ std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed)
   return std::nullopt;
 }
 
-bool has_option(std::span<const Bytes> words, std::initializer_list<Bytes> options) {
-  return std::ranges::find_first_of(words, options, equal_ignore_case) != words.end();
+bool has_option(std::span<const Bytes> argv, std::initializer_list<Bytes> options) {
+  return std::ranges::find_first_of(argv, options, equal_ignore_case) != argv.end();
 }
 
 KeyFlags if_exists_with(Bytes option, const Args& args) {
   for (size_t i = 2; i < args.size(); i++) {
     if (equal_ignore_case(args[i], option)) return KeyFlags::kIfExists;
-    if (!has_option(args.words().subspan(i, 1), {"ch", "gt", "lt", "incr"})) break;
+    if (!has_option(args.argv().subspan(i, 1), {"ch", "gt", "lt", "incr"})) break;
   }
   return {};
 }
 
 KeyFlags needs_old_unless_replaced(const Args& args) {
-  return has_option(args.words().subspan(3), {"replace"}) ? 0 : KeyFlags::kNeedsOld;
+  return has_option(args.argv().subspan(3), {"replace"}) ? 0 : KeyFlags::kNeedsOld;
 }
 
 bool expiry_option(Bytes name, ExpiryArgument* argument) {

@@ -14,8 +14,8 @@ std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error = e
 // A 32-bit number; whether there is such a database is not checked. `malformed` is the error for
 // text that is no such number; if it is empty, Redis's usual errors are used.
 std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed = {});
-// Whether one of the words is one of the options, in any case.
-bool has_option(std::span<const Bytes> words, std::initializer_list<Bytes> options);
+// Whether one of the arguments is one of the options, in any case.
+bool has_option(std::span<const Bytes> argv, std::initializer_list<Bytes> options);
 // For CommandSpec::key_flags_of: kIfExists if the option stands after the key, before any data.
 KeyFlags if_exists_with(Bytes option, const Args& args);
 // The same: kNeedsOld, unless the request has the option REPLACE.
@@ -58,16 +58,16 @@ inline bool string_or_absent(Context& cx, const Entry* entry) {
 }
 inline bool string_or_absent(Context& cx, Found found) { return string_or_absent(cx, found.entry); }
 // True when the write was made; else -OOM is replied.
-inline bool written(Context& cx, Written result) {
-  if (result == Written::kOk) return true;
+inline bool written(Context& cx, WriteResult result) {
+  if (result == WriteResult::kOk) return true;
   cx.reply.error(err::kOutOfMemory);
   return false;
 }
 
-// How many bytes of a client's word an error repeats. An int, as "%.*s" needs it.
-inline int shown_size(Bytes word) {
+// How many bytes of a client's argument an error repeats. An int, as "%.*s" needs it.
+inline int shown_size(Bytes arg) {
   constexpr size_t kShownMax = 1 << 20;  // bytes; Redis repeats all of it
-  return static_cast<int>(word.size() < kShownMax ? word.size() : kShownMax);
+  return static_cast<int>(arg.size() < kShownMax ? arg.size() : kShownMax);
 }
 
 }  // namespace cobnut

@@ -26,7 +26,7 @@ struct Client {
   int db = 0;
   int resp = 2;
   // It has not logged in, or its user may not do everything (executor/admission/access_check.h).
-  bool judged = false;
+  bool needs_acl_check = false;
   bool routed = false;  // it may be sent to another server (executor/admission/redirects.h)
   bool authenticated = true;
   bool reads_replica = false;  // READONLY: a replica answers its reads all the same
@@ -41,8 +41,8 @@ struct Client {
   bool speaks_valkey = false;  // its JSON commands mean what they mean to valkey-json
   // For EXEC and scripts: a command that would wait is answered as if its time were over.
   bool never_waits = false;
-  bool has_one_key = false;  // MAP.FCALL calls its function, which may use only KEYS[1]
-  bool notes_reads = false;  // tracking.h wants to know which keys it reads
+  bool has_one_key = false;   // MAP.FCALL calls its function, which may use only KEYS[1]
+  bool tracks_reads = false;  // tracking.h wants to know which keys it reads
   ClientInfo* info = nullptr;
 };
 
@@ -93,16 +93,16 @@ enum CommandFlag : uint64_t {
   kInMulti = 1u << 27,  // it runs at once between MULTI and EXEC, where others are queued
   // It may take long and rest meanwhile (base/fiber.h), so that its loop serves others: scripts.
   // Implies kAtHome.
-  kRests = 1u << 28,
+  kMayYield = 1u << 28,
   kWhileSubscribed = 1u << 29,  // a RESP2 client that has subscribed to something may still use it
   // Redis and Valkey lack this write, so the replication stream hides it from them (converter.h).
   kNotInRedis = 1u << 30,
 
-  // What it does, for code that must not guess so from its name. A source is at word 1.
+  // What it does, for code that must not guess so from its name. A source is at argument 1.
   kMovesKey = 1ull << 31,        // from the source to another name or database
   kMovesElement = 1ull << 32,    // from the source to another key
   kCopiesKey = 1ull << 33,       // from the source
-  kTakesPayload = 1ull << 34,    // word 3 is a value as DUMP writes it
+  kTakesPayload = 1ull << 34,    // argument 3 is a value as DUMP writes it
   kReachesFurther = 1ull << 35,  // it may use another database, or keys that it does not name
   kBypassesStores = 1ull << 36,  // it concerns only what is in this server's memory
   kMigrates = 1ull << 37,        // it sends keys to another server, also while their slot moves
@@ -112,7 +112,7 @@ enum CommandFlag : uint64_t {
   kGivesMemberTtl = 1ull << 41,  // or may do so
   kCountsFromNow = 1ull << 42,   // the TTL that it gives is always relative
   kTouches = 1ull << 43,         // it marks keys as used even after CLIENT NO-TOUCH
-  kSelects = 1ull << 44,         // the database at word 1
+  kSelects = 1ull << 44,         // the database at argument 1
   kBeginsQueue = 1ull << 45,     // later requests are queued for EXEC
   kKeepsModes = 1ull << 46,      // ASKING and CLIENT CACHING still hold for the next request
   kSubscribes = 1ull << 47,      // to each of its arguments
@@ -120,7 +120,7 @@ enum CommandFlag : uint64_t {
   kOrdersCluster = 1ull << 49,   // it may take all shards by itself
   // It only reads, by Keys::read() and look(). So it may run beside other readers of its shards.
   kShares = 1ull << 50,
-  // It enters shards by itself, and replies later. In EXEC or a script it needs all shards.
+  // It locks shards by itself, and replies later. In EXEC or a script it needs all shards.
   kSearches = 1ull << 51,
   // These have Route::kAll, but mostly run with fewer shards (executor/batch/shortcut.h).
   kCountsKeys = 1ull << 52,
@@ -138,27 +138,27 @@ enum class Route : uint8_t {
             // EXEC (implies kSolo)
 };
 
-// The words of a request that are keys: first, first + step, ... (`count` of them).
+// The arguments of a request that are keys: first, first + step, ... (`count` of them).
 struct KeyRange {
   size_t first = 0, step = 1, count = 0;
-  size_t word(size_t i) const { return first + i * step; }
+  size_t arg_index(size_t i) const { return first + i * step; }
 };
 
-// Where the keys of a request are: the words first, first + step, ... up to last, as in Redis's
+// Where the keys of a request are: the arguments first, first + step, ... up to last, as in Redis's
 // COMMAND INFO. A negative last counts from the end. {0, 0, 0}: no keys. If the request says how
-// many keys it has, as MSETEX does, count_at is the word that says it.
+// many keys it has, as MSETEX does, count_at is the argument that says it.
 struct KeySpec {
   int16_t first = 0;
   int16_t last = 0;
   int16_t step = 0;
   int16_t count_at = 0;
-  // The keys follow this word, which is searched from word `first` on. With `last` -1 they are the
-  // first half of all words after it (XREAD), else it is one (GEORADIUS ... STORE). `find` finds
-  // them, or nothing if the word is missing or the request is wrong.
+  // The keys follow this argument, which is searched from argument `first` on. With `last` -1 they
+  // are the first half of all arguments after it (XREAD), else it is one (GEORADIUS ... STORE).
+  // `find` finds them, or nothing if the argument is missing or the request is wrong.
   const char* keyword = nullptr;
   // Without a keyword, and with `first` 0: keys that only `find` can find (SORT's STORE), or that
   // cannot be found in the request (SORT's BY). COMMAND INFO says "unknown" for both.
-  KeyRange (*find)(std::span<const Bytes> words) = nullptr;
+  KeyRange (*find)(std::span<const Bytes> argv) = nullptr;
   // first, last and step cannot say where the keys are: COMMAND INFO shows zeros for them.
   constexpr bool movable() const { return count_at > 0 || keyword != nullptr; }
 };
@@ -170,9 +170,9 @@ struct KeyUse {
   int (*database)(const Args&, int selected) = nullptr;  // of these keys; null: the selected one
 };
 
-// All keys that begin with `text`, which word `word` of a request names.
+// All keys that begin with `text`, which argument `arg_index` of a request names.
 struct KeyPrefix {
-  size_t word = 0;
+  size_t arg_index = 0;
   std::string text;
   KeyFlags flags;
 };
@@ -183,17 +183,17 @@ struct KeyPrefix {
 struct CommandSpec {
   std::string_view name;                  // lower case; of a subcommand: "client|list"
   void (*run)(Context&, Args) = nullptr;  // null: only its subcommands can be run
-  int16_t arity = 0;  // number of words, the name (or both names) included; -3: at least 3
+  int16_t arity = 0;  // number of arguments, the name (or both names) included; -3: at least 3
   uint64_t flags = 0;
   KeySpec keys;
-  // Which word usually names a member of the key's value: a batch fetches the place of that member
-  // into the cache. 0: none.
+  // Which argument usually names a member of the key's value: a batch fetches the place of that
+  // member into the cache. 0: none.
   uint8_t member = 0;
   KeyFlags key_flags;  // "RW access update"
   // COMMAND INFO's key specifications, for a command that does not use all keys alike (COPY). Empty
   // for all others, whose only specification is `keys` with `key_flags`.
   std::span<const KeyUse> key_uses;
-  // The key flags of one request, if they depend on its words. With any of Redis's words they
+  // The key flags of one request, if they depend on its arguments. With any of Redis's words they
   // replace those of the row, which then says "variable_flags". Other bits are added to them.
   KeyFlags (*key_flags_of)(const Args&) = nullptr;
   Route route = Route::kLoop;
@@ -201,19 +201,20 @@ struct CommandSpec {
   uint16_t number = 0;     // its place among all rows, for its statistics. Set by CommandTable
   // Route::kCustom: adds the shards that it wants. null: those of all keys in key_uses.
   void (*shards)(const Server&, Args, ShardSet& wanted) = nullptr;
-  // For a command with kBlocking that waits only if its words say so (XREAD). null: it always may.
-  bool (*may_wait)(std::span<const Bytes> words) = nullptr;
+  // For a command with kBlocking that waits only if its arguments say so (XREAD). null: it always
+  // may.
+  bool (*may_wait)(std::span<const Bytes> argv) = nullptr;
   // For a command with kMayReplicate: whether this request of it changes nothing, so that CLIENT
   // PAUSE WRITE lets it run (a script with the flag no-writes). null: no request does.
-  bool (*only_reads)(std::span<const Bytes> words) = nullptr;
+  bool (*only_reads)(std::span<const Bytes> argv) = nullptr;
   // More shards that the command makes use of where it holds them (Keys::holds), of this database.
   void (*useful_shards)(const Server&, int db, Args, ShardSet& wanted) = nullptr;
-  // Writes how a key that the command has changed is now, where the words of the request would not
-  // repeat the change: by Effects::write(), once for each changed key that is there. command_api/
-  // changes/effects.h has the rules.
+  // Writes how a key that the command has changed is now, where the arguments of the request would
+  // not repeat the change: by Effects::write(), once for each changed key that is there.
+  // command_api/ changes/effects.h has the rules.
   void (*record)(Context&, Args, const Key&, Found) = nullptr;
   // For a command over all keys with some prefix. Its user needs the rights for all such keys.
-  KeyPrefix (*prefix)(std::span<const Bytes> words) = nullptr;
+  KeyPrefix (*prefix)(std::span<const Bytes> argv) = nullptr;
   KeySpec fields;  // the fields of a hash that it sets or deletes, which a store has to know
   uint64_t (*least_bytes)(const Args&) = nullptr;  // of the string afterwards, if an offset tells
   // ACL categories beyond those that follow from the flags: "@string", "@keyspace".
@@ -233,9 +234,9 @@ struct CommandSpec {
   std::string_view deprecated_since;  // both or neither
   std::string_view replaced_by;       // "`GETRANGE`"
   std::span<const CommandSpec> subcommands;
-  // Whether a word of the request is a secret, which MONITOR and SLOWLOG must not show. null: no
-  // word is.
-  bool (*secret)(Args, size_t word) = nullptr;
+  // Whether an argument of the request is a secret, which MONITOR and SLOWLOG must not show. null:
+  // no argument is.
+  bool (*secret)(Args, size_t arg_index) = nullptr;
 };
 
 }  // namespace cobnut

@@ -89,8 +89,8 @@ std::vector<std::string_view> flag_names(const CommandSpec& spec) {
 
 std::vector<std::string_view> flag_names(KeyFlags flags) {
   std::vector<std::string_view> names;
-  for (size_t bit = 0; bit < std::size(KeyFlags::kWords); bit++) {
-    if (flags.has(1u << bit)) names.push_back(KeyFlags::kWords[bit]);
+  for (size_t bit = 0; bit < std::size(KeyFlags::kNames); bit++) {
+    if (flags.has(1u << bit)) names.push_back(KeyFlags::kNames[bit]);
   }
   return names;
 }
@@ -108,7 +108,7 @@ std::vector<std::string_view> acl_categories(const CommandSpec& spec) {
 std::vector<KeyUse> key_uses(const CommandSpec& spec) {
   std::vector<KeyUse> uses(spec.key_uses.begin(), spec.key_uses.end());
   if (uses.empty()) uses.push_back({spec.keys, spec.key_flags});
-  std::erase_if(uses, [](const KeyUse& use) { return !use.flags.has(KeyFlags::kAnyWord); });
+  std::erase_if(uses, [](const KeyUse& use) { return !use.flags.has(KeyFlags::kAnyNamed); });
   return uses;
 }
 

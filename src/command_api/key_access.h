@@ -1,9 +1,9 @@
 // Which keys a request names, in which database, and what it does with each. Permissions, slots,
 // eviction, map limits and stores all ask here, so they need to know no command by its name.
 //
-// The answers follow from the row and the words alone, and say what the request may do: it may yet
-// fail. Keys that a command finds as it runs are missing (SORT's BY, a script's undeclared keys).
-// Shard channels count as keys, since they have slots too. Pure.
+// The answers follow from the row and the arguments alone, and say what the request may do: it may
+// yet fail. Keys that a command finds as it runs are missing (SORT's BY, a script's undeclared
+// keys). Shard channels count as keys, since they have slots too. Pure.
 #pragma once
 
 #include <utility>
@@ -20,28 +20,28 @@ struct KeyAccess {
   int selected_db;
   // Of the key. For the target of COPY and MOVE it may be out of range: the command then fails.
   int db;
-  size_t word;                    // where the key stands
+  size_t arg_index;               // where the key stands
   KeyFlags of_row;                // whatever the options of the request are
   mutable KeyFlags of_request{};  // flags() keeps its answer here
   mutable bool knows_of_request = false;
 
-  Bytes name() const { return args[word]; }
+  Bytes name() const { return args[arg_index]; }
   // It hashes the name, unless the executor has done so.
   Key key() const {
     if (spec.route != Route::kKeys || args.key_count() == 0) return Key(name());
-    return args.key((word - args.key_word()) / static_cast<size_t>(spec.keys.step));
+    return args.key((arg_index - args.key_index()) / static_cast<size_t>(spec.keys.step));
   }
   // Those of the row, as the options of this request change them. kAccess says that it reads the
   // value, and kDeletes that it may delete the key.
   KeyFlags flags() const {
     if (spec.key_flags_of == nullptr) return of_row;
     if (!std::exchange(knows_of_request, true)) of_request = spec.key_flags_of(args);
-    return of_request.bits | (of_request.has(KeyFlags::kAnyWord) ? 0 : of_row.bits);
+    return of_request.bits | (of_request.has(KeyFlags::kAnyNamed) ? 0 : of_row.bits);
   }
 
   bool writes() const {
     return !of_row.has(KeyFlags::kRo) && !(spec.flags & (kReadonly | kPubsub)) &&
-           (flags_of(spec, args.words()) & (kWrite | kMayReplicate));
+           (flags_of(spec, args.argv()) & (kWrite | kMayReplicate));
   }
   // The key may take more memory afterwards. Of a script, only the commands that it calls tell.
   bool grows() const {
@@ -65,17 +65,17 @@ inline bool speaks_for_client(const CommandSpec& spec) {
 
 // Calls f(const KeyAccess&) for each key, in the order of COMMAND GETKEYS. A key that is named
 // twice comes twice, and so does that of MOVE. Keys that a malformed request hides do not come.
-// `db`: the selected database. REQUIRES: the number of words fits the command.
+// `db`: the selected database. REQUIRES: the number of arguments fits the command.
 template <typename F>
 void for_each_access(const CommandSpec& spec, const Args& args, int db, F f) {
   const auto visit = [&](KeyRange range, KeyFlags flags, int its_db)
       __attribute__((always_inline)) {
     KeyAccess access{spec, args, db, its_db, range.first, flags};
-    for (size_t i = 0; i < range.count; i++, access.word += range.step) f(access);
+    for (size_t i = 0; i < range.count; i++, access.arg_index += range.step) f(access);
   };
-  if (spec.key_uses.empty()) return visit(key_range(spec, args.words()), spec.key_flags, db);
+  if (spec.key_uses.empty()) return visit(key_range(spec, args.argv()), spec.key_flags, db);
   for (const KeyUse& use : spec.key_uses) {
-    visit(key_range_by_rule(use.keys, args.words()), use.flags,
+    visit(key_range_by_rule(use.keys, args.argv()), use.flags,
           use.database != nullptr ? use.database(args, db) : db);
   }
 }

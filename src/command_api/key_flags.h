@@ -11,12 +11,12 @@ namespace cobnut {
 
 struct KeyFlags {
   // In the order of their bits, which is also that of COMMAND INFO.
-  static constexpr std::string_view kWords[] = {
+  static constexpr std::string_view kNames[] = {
       "RO",     "RW",     "OW",      "RM",         "access",        "update",
       "insert", "delete", "not_key", "incomplete", "variable_flags"};
   static constexpr uint32_t kRo = 1 << 0, kOw = 1 << 2, kRm = 1 << 3, kAccess = 1 << 4,
                             kUpdate = 1 << 5, kInsert = 1 << 6, kDelete = 1 << 7, kNotKey = 1 << 8,
-                            kVariable = 1 << 10, kAnyWord = (1 << std::size(kWords)) - 1;
+                            kVariable = 1 << 10, kAnyNamed = (1 << std::size(kNames)) - 1;
   // Ours. COMMAND does not show them.
   static constexpr uint32_t kNeedsOld = 1 << 11;  // implied, except by "RM" and "OW update"
   static constexpr uint32_t kDeletes = 1 << 12;   // the whole key; implied by "RM"
@@ -34,7 +34,7 @@ struct KeyFlags {
     for (std::string_view rest = words; !rest.empty();) {
       const std::string_view word = rest.substr(0, rest.find(' '));
       size_t bit = 0;
-      while (kWords[bit] != word) bit++;
+      while (kNames[bit] != word) bit++;
       bits |= 1u << bit;
       rest.remove_prefix(std::min(word.size() + 1, rest.size()));
     }

@@ -20,7 +20,7 @@ class Keys {
   // `held`: the shards that are held for this command; nullptr: not known.
   // `effects`, `reading`: see the functions of these names.
   Keys(const ShardMap& map, int db, int64_t now_ms, const ShardSet* held = nullptr,
-       Effects* effects = nullptr, Reading* reading = nullptr)
+       Effects* effects = nullptr, ReadContext* reading = nullptr)
       : shards_(map.all()),
         held_(held),
         effects_(effects),
@@ -28,13 +28,13 @@ class Keys {
         slot_shift_(map.slot_shift()),
         db_(db),
         now_ms_(now_ms),
-        due_ms_(now_ms) {}
+        expiry_cutoff_ms_(now_ms) {}
 
   int db() const { return db_; }
   int64_t now_ms() const { return now_ms_; }
   // The time by which deadlines have passed. It is now_ms(), except for an import source.
-  int64_t due_ms() const { return due_ms_; }
-  void show_expired() { due_ms_ = kNothingDue; }
+  int64_t expiry_cutoff_ms() const { return expiry_cutoff_ms_; }
+  void show_expired() { expiry_cutoff_ms_ = kBeforeAllExpiry; }
   // For commands of Route::kAll, which hold all shards, and of Route::kCustom, which hold only
   // those that they asked for.
   std::span<Shard* const> shards() const { return shards_; }
@@ -44,7 +44,7 @@ class Keys {
   // Where changes are recorded (command_api/changes/effects.h); nullptr: nobody listens.
   Effects* effects() const { return effects_; }
   // Not nullptr: the command has kShares, and other threads may be reading in its shards.
-  Reading* reading() const { return reading_; }
+  ReadContext* reading() const { return reading_; }
   // Whether a shard is held that CommandSpec::useful_shards may have asked for.
   bool holds(size_t shard) const { return held_ != nullptr && held_->has(shard); }
   size_t shard_index(Position position) const { return slot_of(position) >> slot_shift_; }
@@ -67,7 +67,7 @@ class Keys {
   Found find(const Key& key) { return at(key).find(db_, key); }
   Found edit(const Key& key) { return at(key).edit(db_, key); }
   Found peek(const Key& key) { return at(key).peek(db_, key); }
-  Written put(const Key& key, Found found, const Value& value, int64_t expiry_ms, Event event) {
+  WriteResult put(const Key& key, Found found, const Value& value, int64_t expiry_ms, Event event) {
     return at(key).put(db_, key, found, value, expiry_ms, event);
   }
   void remove(const Key& key, Found found, Event event) { at(key).remove(db_, key, found, event); }
@@ -78,11 +78,11 @@ class Keys {
   std::span<Shard* const> shards_;
   const ShardSet* held_;
   Effects* effects_;
-  Reading* reading_;
+  ReadContext* reading_;
   int slot_shift_;
   int db_;
   int64_t now_ms_;
-  int64_t due_ms_;
+  int64_t expiry_cutoff_ms_;
 };
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// A request whose words have been read: its command, and its keys.
+// A request whose arguments have been read: its command, and its keys.
 #pragma once
 
 #include <cstdint>
@@ -22,20 +22,20 @@ struct Request {
 };
 
 // A request gets the row of a container only if there is no such subcommand.
-inline bool unknown_subcommand(const CommandSpec& spec, size_t words) {
-  return !spec.subcommands.empty() && words > 1;
+inline bool unknown_subcommand(const CommandSpec& spec, size_t argc) {
+  return !spec.subcommands.empty() && argc > 1;
 }
 
-// Whether the keys of a request can be found: the command exists and has the right number of words.
-// All others get an error reply, and need no shard.
-inline bool routable(const CommandSpec* spec, std::span<const Bytes> words) {
-  return spec != nullptr && spec->run != nullptr && arity_matches(*spec, words.size()) &&
-         !unknown_subcommand(*spec, words.size());
+// Whether the keys of a request can be found: the command exists and has the right number of
+// arguments. All others get an error reply, and need no shard.
+inline bool routable(const CommandSpec* spec, std::span<const Bytes> argv) {
+  return spec != nullptr && spec->run != nullptr && arity_matches(*spec, argv.size()) &&
+         !unknown_subcommand(*spec, argv.size());
 }
 
 // The flags of the command, without kMayReplicate if this request changes nothing.
-inline uint64_t flags_of(const CommandSpec& spec, std::span<const Bytes> words) {
-  const bool only_reads = spec.only_reads != nullptr && spec.only_reads(words);
+inline uint64_t flags_of(const CommandSpec& spec, std::span<const Bytes> argv) {
+  const bool only_reads = spec.only_reads != nullptr && spec.only_reads(argv);
   return only_reads ? spec.flags & ~kMayReplicate : spec.flags;
 }
 
@@ -47,7 +47,7 @@ enum class Outcome : uint8_t {
   kWaits,     // for a store or the tier. It has not run, and has no reply (waits/fetch.h)
   // A reader has met what it may not do. The request has left no trace, and is to run again with
   // its shards held alone (keyspace/read_context.h).
-  kRunsAlone,
+  kNeedsExclusive,
 };
 
 }  // namespace cobnut

@@ -22,11 +22,11 @@ std::optional<uint64_t> parse_scan_cursor(Bytes text) {
   return cursor;
 }
 
-uint64_t scan_count(std::span<const Bytes> words) {
+uint64_t scan_count(std::span<const Bytes> argv) {
   uint64_t count = ScanArguments().count;
-  for (size_t i = 0; i + 1 < words.size(); i++) {
-    if (!equal_ignore_case(words[i], "count")) continue;
-    if (const std::optional<uint64_t> given = parse_uint(words[i + 1])) count = *given;
+  for (size_t i = 0; i + 1 < argv.size(); i++) {
+    if (!equal_ignore_case(argv[i], "count")) continue;
+    if (const std::optional<uint64_t> given = parse_uint(argv[i + 1])) count = *given;
   }
   return count;
 }
@@ -40,12 +40,12 @@ bool is_type_name(Bytes name) {
 
 }  // namespace
 
-bool parse_scan_arguments(Context& cx, std::span<const Bytes> words, ScanExtra extra,
+bool parse_scan_arguments(Context& cx, std::span<const Bytes> argv, ScanExtra extra,
                           ScanArguments* arguments) {
-  for (size_t i = 0; i < words.size();) {
-    const bool more = i + 1 < words.size();
-    if (more && equal_ignore_case(words[i], "count")) {
-      const std::optional<int64_t> count = integer_argument(cx, words[i + 1]);
+  for (size_t i = 0; i < argv.size();) {
+    const bool more = i + 1 < argv.size();
+    if (more && equal_ignore_case(argv[i], "count")) {
+      const std::optional<int64_t> count = integer_argument(cx, argv[i + 1]);
       if (!count) return false;
       if (*count < 1) {
         cx.reply.error(err::kSyntax);
@@ -53,18 +53,18 @@ bool parse_scan_arguments(Context& cx, std::span<const Bytes> words, ScanExtra e
       }
       arguments->count = static_cast<size_t>(*count);
       i += 2;
-    } else if (more && equal_ignore_case(words[i], "match")) {
-      arguments->pattern.text = words[i + 1];
+    } else if (more && equal_ignore_case(argv[i], "match")) {
+      arguments->pattern.text = argv[i + 1];
       i += 2;
-    } else if (more && extra == ScanExtra::kType && equal_ignore_case(words[i], "type")) {
-      arguments->type = words[i + 1];
+    } else if (more && extra == ScanExtra::kType && equal_ignore_case(argv[i], "type")) {
+      arguments->type = argv[i + 1];
       if (!is_type_name(*arguments->type)) {
-        cx.reply.error_format(err::kTypeName, shown_size(words[i + 1]), words[i + 1].data());
+        cx.reply.error_format(err::kTypeName, shown_size(argv[i + 1]), argv[i + 1].data());
         return false;
       }
       i += 2;
-    } else if ((extra == ScanExtra::kNoValues && equal_ignore_case(words[i], "novalues")) ||
-               (extra == ScanExtra::kNoScores && equal_ignore_case(words[i], "noscores"))) {
+    } else if ((extra == ScanExtra::kNoValues && equal_ignore_case(argv[i], "novalues")) ||
+               (extra == ScanExtra::kNoScores && equal_ignore_case(argv[i], "noscores"))) {
       arguments->no_values = true;
       i++;
     } else {

@@ -30,11 +30,11 @@ struct ScanArguments {
 // What Redis 7.2 takes: a number below 2^64, also with blanks, a sign or zeros before it, but not a
 // negative one that is written plainly.
 std::optional<uint64_t> parse_scan_cursor(Bytes text);
-// COUNT's value among words that may be malformed; 10 as long as there is none.
-uint64_t scan_count(std::span<const Bytes> words);
+// COUNT's value among arguments that may be malformed; 10 as long as there is none.
+uint64_t scan_count(std::span<const Bytes> argv);
 // [MATCH pattern] [COUNT count], and what `extra` allows beside them. False: an error is replied.
 enum class ScanExtra : uint8_t { kNone, kType, kNoValues, kNoScores };
-bool parse_scan_arguments(Context& cx, std::span<const Bytes> words, ScanExtra extra,
+bool parse_scan_arguments(Context& cx, std::span<const Bytes> argv, ScanExtra extra,
                           ScanArguments* arguments);
 void reply_scan_cursor(Context& cx, uint64_t cursor);  // the reply's head; an array follows
 

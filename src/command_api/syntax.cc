@@ -37,9 +37,9 @@ class SyntaxReader {
  public:
   explicit SyntaxReader(Bytes text) : text_(text) {}
 
-  Result<std::vector<Argument>> read() {
+  Result<std::vector<ArgumentDoc>> read() {
     bool choice = false;
-    std::vector<Argument> arguments = read_list('\0', &choice);
+    std::vector<ArgumentDoc> arguments = read_list('\0', &choice);
     if (choice) fail("alternatives need a name and braces");
     if (!error_.empty()) return Error{error_};
     return arguments;
@@ -61,8 +61,8 @@ class SyntaxReader {
   }
 
   // Arguments up to `closing`, which is taken. `choice`: they stand between bars.
-  std::vector<Argument> read_list(char closing, bool* choice) {
-    std::vector<Argument> list;
+  std::vector<ArgumentDoc> read_list(char closing, bool* choice) {
+    std::vector<ArgumentDoc> list;
     size_t bars = 0;
     while (peek() != closing && error_.empty()) {
       if (peek() == '|') {
@@ -80,10 +80,10 @@ class SyntaxReader {
     return list;
   }
 
-  Argument read_argument() {
+  ArgumentDoc read_argument() {
     if (peek() != '[') return read_plain();
     at_++;
-    Argument argument = read_plain();
+    ArgumentDoc argument = read_plain();
     argument.optional = true;
     if (peek() != ']') fail("brackets hold one argument");
     at_++;
@@ -101,11 +101,11 @@ class SyntaxReader {
     return text_.substr(begin, at_ - begin);
   }
 
-  Argument read_plain() {
+  ArgumentDoc read_plain() {
     const Bytes word = read_word();
     if (!is_prefix(word)) return read_named(word);
     const bool repeated = take("...");
-    Argument argument = read_named(read_word());
+    ArgumentDoc argument = read_named(read_word());
     if (argument.token || argument.name.empty()) fail("a name is missing behind a word");
     argument.token = word;
     argument.multiple |= repeated;
@@ -123,8 +123,8 @@ class SyntaxReader {
     return repeated || (next >= 'a' && next <= 'z');
   }
 
-  Argument read_named(Bytes word) {
-    Argument argument;
+  ArgumentDoc read_named(Bytes word) {
+    ArgumentDoc argument;
     argument.deprecated_since = cut_behind(word, '!').value_or(Bytes());
     argument.since = cut_behind(word, '@').value_or(Bytes());
     if (const auto spec = cut_behind(word, '#')) {
@@ -156,7 +156,7 @@ class SyntaxReader {
     return *written;
   }
 
-  void read_group(Argument* argument) {
+  void read_group(ArgumentDoc* argument) {
     if (!take("{")) return;
     if (argument->token) fail("a word cannot be a group: it needs a name");
     bool choice = false;
@@ -173,6 +173,6 @@ class SyntaxReader {
 
 }  // namespace
 
-Result<std::vector<Argument>> parse_syntax(Bytes text) { return SyntaxReader(text).read(); }
+Result<std::vector<ArgumentDoc>> parse_syntax(Bytes text) { return SyntaxReader(text).read(); }
 
 }  // namespace cobnut

@@ -32,17 +32,17 @@
 
 namespace cobnut {
 
-struct Argument {
+struct ArgumentDoc {
   std::string name;
   Bytes type;                  // "key", "string", "oneof", "block", ... as COMMAND DOCS writes it
   std::optional<Bytes> token;  // may be empty: MIGRATE's ""
   Bytes since, deprecated_since;
   int key_spec = -1;
   bool optional = false, multiple = false, multiple_token = false;
-  std::vector<Argument> arguments;  // of oneof and block
+  std::vector<ArgumentDoc> arguments;  // of oneof and block
 };
 
 // The views point into `text`. An error says what is wrong and where: a mistake in a row.
-Result<std::vector<Argument>> parse_syntax(Bytes text);
+Result<std::vector<ArgumentDoc>> parse_syntax(Bytes text);
 
 }  // namespace cobnut

@@ -6,9 +6,9 @@ namespace cobnut {
 namespace {
 
 // The tree in one line: name/type, then what else there is.
-std::string shown(const std::vector<Argument>& arguments) {
+std::string shown(const std::vector<ArgumentDoc>& arguments) {
   std::string text;
-  for (const Argument& a : arguments) {
+  for (const ArgumentDoc& a : arguments) {
     if (!text.empty()) text += ' ';
     text += a.name + "/" + std::string(a.type);
     if (a.token) text += " \"" + std::string(*a.token) + "\"";
@@ -25,7 +25,7 @@ std::string shown(const std::vector<Argument>& arguments) {
 }
 
 std::string read(Bytes text) {
-  Result<std::vector<Argument>> arguments = parse_syntax(text);
+  Result<std::vector<ArgumentDoc>> arguments = parse_syntax(text);
   return arguments.ok() ? shown(*arguments) : "error: " + arguments.error();
 }
 

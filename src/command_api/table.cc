@@ -130,17 +130,17 @@ const CommandSpec* CommandTable::probe(Bytes name, const Packed& packed, size_t 
   return nullptr;
 }
 
-const CommandSpec* CommandTable::resolve(std::span<const Bytes> words) const {
-  const Bytes name = words[0];
+const CommandSpec* CommandTable::resolve(std::span<const Bytes> argv) const {
+  const Bytes name = argv[0];
   const Packed packed = pack(name);
   const size_t at = bucket(packed);
   const Bucket& first = buckets_[at];
   const CommandSpec* spec = first.spec;
   if (first.name != packed || name.size() > 16) [[unlikely]]
     spec = probe(name, packed, at);
-  if (spec == nullptr || spec->subcommands.empty() || words.size() < 2) [[likely]]
+  if (spec == nullptr || spec->subcommands.empty() || argv.size() < 2) [[likely]]
     return spec;
-  return subcommand(*spec, words[1]);
+  return subcommand(*spec, argv[1]);
 }
 
 const CommandSpec* CommandTable::subcommand(const CommandSpec& container, Bytes name) {
@@ -150,22 +150,22 @@ const CommandSpec* CommandTable::subcommand(const CommandSpec& container, Bytes 
   return &container;
 }
 
-KeyRange key_range_by_rule(const KeySpec& keys, std::span<const Bytes> words) {
-  if (keys.find != nullptr) return keys.find(words);
+KeyRange key_range_by_rule(const KeySpec& keys, std::span<const Bytes> argv) {
+  if (keys.find != nullptr) return keys.find(argv);
   if (keys.first == 0) return {};
   const auto first = static_cast<size_t>(keys.first);
   const auto step = static_cast<size_t>(keys.step);
   if (keys.count_at > 0) {
-    // A count that is malformed, or more than there are words for, names no keys: the command
+    // A count that is malformed, or more than there are arguments for, names no keys: the command
     // replies with the error.
-    const auto count = parse_int(words[static_cast<size_t>(keys.count_at)]);
-    if (!count || *count <= 0 || static_cast<uint64_t>(*count) > words.size()) return {};
-    if (first + (static_cast<size_t>(*count) - 1) * step >= words.size()) return {};
+    const auto count = parse_int(argv[static_cast<size_t>(keys.count_at)]);
+    if (!count || *count <= 0 || static_cast<uint64_t>(*count) > argv.size()) return {};
+    if (first + (static_cast<size_t>(*count) - 1) * step >= argv.size()) return {};
     return {first, step, static_cast<size_t>(*count)};
   }
   const size_t last = keys.last >= 0 ? static_cast<size_t>(keys.last)
-                                     : words.size() + static_cast<size_t>(keys.last);
-  if (last < first || last >= words.size()) return {};
+                                     : argv.size() + static_cast<size_t>(keys.last);
+  if (last < first || last >= argv.size()) return {};
   return {first, step, (last - first) / step + 1};
 }
 

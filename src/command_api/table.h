@@ -33,9 +33,9 @@ class CommandTable {
   const CommandSpec* find_by_either_name(Bytes name) const;
   // The rows that rename-command has changed, with their new names.
   const std::map<const CommandSpec*, std::string>& renamed() const { return renamed_; }
-  // The row that runs for these words: a subcommand's where the command is a container. For an
+  // The row that runs for these arguments: a subcommand's where the command is a container. For an
   // unknown subcommand the container's row (its run is null).
-  const CommandSpec* resolve(std::span<const Bytes> words) const;
+  const CommandSpec* resolve(std::span<const Bytes> argv) const;
   // The row of a subcommand, any case; the container's own row: unknown.
   static const CommandSpec* subcommand(const CommandSpec& container, Bytes name);
   // Top-level rows, in the order of their names.
@@ -74,21 +74,21 @@ class CommandTable {
 const CommandTable& command_table();
 void set_command_table(const CommandTable* table);
 
-inline bool arity_matches(const CommandSpec& spec, size_t words) {
-  if (spec.arity >= 0) return words == static_cast<size_t>(spec.arity);
-  return words >= static_cast<size_t>(-spec.arity);
+inline bool arity_matches(const CommandSpec& spec, size_t argc) {
+  if (spec.arity >= 0) return argc == static_cast<size_t>(spec.arity);
+  return argc >= static_cast<size_t>(-spec.arity);
 }
 
 // The keys of a request that has the right arity.
-KeyRange key_range_by_rule(const KeySpec& keys, std::span<const Bytes> words);
+KeyRange key_range_by_rule(const KeySpec& keys, std::span<const Bytes> argv);
 // True for most rows: their only key is the first argument. False for all containers and
 // subcommands.
 inline bool is_key_first(const CommandSpec& spec) {
   return spec.keys.first == 1 && spec.keys.last == 1;
 }
-inline KeyRange key_range(const CommandSpec& spec, std::span<const Bytes> words) {
+inline KeyRange key_range(const CommandSpec& spec, std::span<const Bytes> argv) {
   if (is_key_first(spec)) return {1, 1, 1};
-  return key_range_by_rule(spec.keys, words);
+  return key_range_by_rule(spec.keys, argv);
 }
 
 }  // namespace cobnut

@@ -49,8 +49,8 @@ TEST_CASE("a renamed command is found by its new name only, and keeps its row") 
   CHECK(renamed.find("mset") == nullptr);
   CHECK(renamed.find("setrange") == nullptr);
   CHECK(renamed.all().size() == std::size(kTestCommands) - 1);
-  const Bytes words[] = {"admin", "id"};
-  CHECK(renamed.resolve(words)->name == "client|id");
+  const Bytes argv[] = {"admin", "id"};
+  CHECK(renamed.resolve(argv)->name == "client|id");
   CHECK(renamed.rename("setrange", "x").error() == "there is no such command");
   CHECK(renamed.rename("admin|id", "x").error() ==
         "a subcommand keeps its name: rename the command before the bar");

@@ -40,11 +40,11 @@ TEST_CASE("due keys of commands with two keys") {
         INFO(request << " with due " << expiring << tag);
         TestServer server;
         const auto tagged = [&](const std::string& line) {
-          std::vector<std::string> words = split_line(line);
-          for (std::string& word : words) {
-            if (word == "a" || word == "b") word = tag + word;
+          std::vector<std::string> argv = split_line(line);
+          for (std::string& arg : argv) {
+            if (arg == "a" || arg == "b") arg = tag + arg;
           }
-          return words;
+          return argv;
         };
         server.run(tagged("mset a left b right"));
         for (const std::string& key : split_line(expiring))

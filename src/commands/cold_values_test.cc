@@ -31,8 +31,8 @@ struct TieredServer : tier::FakeTier {
     REQUIRE(t.run("map.set * tier yes max-size 100kb eviction none") == "+OK");
   }
 
-  std::string run(const Words& words) {
-    std::string reply = t.run(words);
+  std::string run(const Strings& argv) {
+    std::string reply = t.run(argv);
     await_writes();
     return reply;
   }
@@ -86,7 +86,7 @@ class ColdWalk : TieredServer {
 
  private:
   struct Kept {
-    KeptStub stub;
+    PinnedStub stub;
     std::string value;
     ReadAhead ahead;
   };
@@ -131,7 +131,8 @@ class ColdWalk : TieredServer {
     for (Shard* shard : t.server.shards) {
       shard->keyspace.pinned_reader(t.client.db).for_each([&](Bytes key, const Entry& entry) {
         TextBuffer buffer;
-        REQUIRE(WholeEntry(shard->keyspace, entry)->text(buffer) == model().at(std::string(key)));
+        REQUIRE(MaterializedEntry(shard->keyspace, entry)->text(buffer) ==
+                model().at(std::string(key)));
       });
       shard->keyspace.unpin_tables();
     }
@@ -149,7 +150,7 @@ class ColdWalk : TieredServer {
     const Found found = found_in(t, key);
     if (!found || !found->is_cold()) return;
     const Keyspace& keyspace = t.server.shards[0]->keyspace;
-    kept_.push_back({KeptStub(keyspace, *found.entry), model()[key], {}});
+    kept_.push_back({PinnedStub(keyspace, *found.entry), model()[key], {}});
     if (below(2) == 0) {
       kept_.back().ahead.add(keyspace, *found.entry);
       reader_->add(kept_.back().ahead.group(), SIZE_MAX);
@@ -163,7 +164,7 @@ class ColdWalk : TieredServer {
     const Kept& kept = kept_.front();
     for (; !kept.ahead.empty() && !kept.ahead.signal()->has_fired(); reader_->submit())
       reader_->reap();
-    const WholeEntry whole(t.server.shards[0]->keyspace, kept.stub.entry());
+    const MaterializedEntry whole(t.server.shards[0]->keyspace, kept.stub.entry());
     REQUIRE(whole.fault() == tier::Fault::kNone);
     REQUIRE(whole->bytes() == kept.value);
   }
@@ -212,7 +213,7 @@ class ColdWalk : TieredServer {
 
   std::mt19937_64 random_;
   std::map<std::string, std::string> models_[2];
-  std::unique_ptr<tier::Reader> reader_ = std::move(*tier->open_reader(true));
+  std::unique_ptr<tier::DiskReader> reader_ = std::move(*tier->open_reader(true));
   std::deque<Kept> kept_;
   std::optional<size_t> next_shard_;  // of the collector; nothing: it has no segment
 };
@@ -228,7 +229,7 @@ TEST_CASE("cold values: a read borrows, the second one promotes, and neither is 
   const size_t number = s.first_cold();
   const std::string key = s.key_of(number);
   REQUIRE(s.run({"watch", key}) == "+OK");
-  while (s.t.server.maps.facts()[0].bytes < (99 << 10)) s.run({"append", "filler", "0123456789"});
+  while (s.t.server.maps.stats()[0].bytes < (99 << 10)) s.run({"append", "filler", "0123456789"});
   s.t.events();
   for (const bool stays_cold : {true, false}) {
     CHECK(s.run({"get", key}) == in_quotes(s.text_of(number)));

@@ -26,15 +26,15 @@ std::string describe(const KeyAccess& access) {
 // In database 2. `is_hashed`: the executor has found the positions of the keys.
 std::string accesses_of(std::string_view line, bool is_hashed) {
   const std::vector<std::string> request = split_line(line);
-  const std::vector<Bytes> words(request.begin(), request.end());
-  const CommandSpec* const spec = command_table().resolve(words);
-  REQUIRE(routable(spec, words));
-  Args args(words);
+  const std::vector<Bytes> argv(request.begin(), request.end());
+  const CommandSpec* const spec = command_table().resolve(argv);
+  REQUIRE(routable(spec, argv));
+  Args args(argv);
   std::vector<Position> positions;
   if (is_hashed) {
-    const KeyRange range = key_range(*spec, words);
+    const KeyRange range = key_range(*spec, argv);
     for (size_t i = 0; i < range.count; i++)
-      positions.push_back(key_position(words[range.word(i)]));
+      positions.push_back(key_position(argv[range.arg_index(i)]));
     args.set_keys(positions.data(), range.count, range.first, range.step);
   }
   std::string all;

@@ -29,7 +29,7 @@ void for_each_entry(const Keyspace& keyspace, const Visit& visit) {
 
 std::string saved_form(const Entry* entry) {
   if (entry == nullptr) return "nothing";
-  std::string form = std::to_string(entry->expiry_ms()) + (entry->stays() ? "!" : " ");
+  std::string form = std::to_string(entry->expiry_ms()) + (entry->is_sticky() ? "!" : " ");
   rdb::append_value_body(form, *entry);
   return form;
 }
@@ -103,7 +103,7 @@ class Index final : public MutationListener {
     if (entry == nullptr) return {};
     if (entry->type() == Type::kList && list_size(entry) == 0) return "empty";
     rdb::Digest digest;
-    rdb::codec_of(entry->type()).digest(digest, *entry, kNothingDue);
+    rdb::codec_of(entry->type()).digest(digest, *entry, kBeforeAllExpiry);
     return digest.hex() + std::to_string(entry->expiry_ms());
   }
 
@@ -128,18 +128,18 @@ struct IndexedServer {
 };
 
 // Lets time pass, or runs a command. Returns what it did.
-std::string do_something(TestServer& server, Asker& asker) {
-  if (asker.one_in(15)) {
-    server.now_ms += asker.between(1, 1500);
-    if (asker.one_in(2)) server.run_background();
+std::string do_something(TestServer& server, RequestGenerator& generator) {
+  if (generator.one_in(15)) {
+    server.now_ms += generator.between(1, 1500);
+    if (generator.one_in(2)) server.run_background();
     return "time passes";
   }
-  server.client.db = asker.one_in(4) ? static_cast<int>(asker.below(3)) : 0;
+  server.client.db = generator.one_in(4) ? static_cast<int>(generator.below(3)) : 0;
   server.client.never_waits = true;
-  const Words words = asker.request();
-  server.run(words);
+  const Strings argv = generator.request();
+  server.run(argv);
   std::string text;
-  for (const std::string& word : words) text += in_quotes(word) + " ";
+  for (const std::string& arg : argv) text += in_quotes(arg) + " ";
   return text;
 }
 
@@ -153,12 +153,12 @@ TEST_CASE("listeners: no byte of a key changes before they have seen its old val
   TestServer server;
   use_small_listpacks(server);
   for (Shard* shard : server.server.shards) shard->keyspace.add_listener(&old);
-  Asker asker(server, 1);
+  RequestGenerator generator(server, 1);
   std::map<Name, std::string> before;
   size_t changes = 0;
   for (int step = 0; step < 10'000; step++) {
     old = {};
-    const std::string done = do_something(server, asker);
+    const std::string done = do_something(server, generator);
     std::map<Name, std::string> after = all_values(server);
     for (const auto& [name, value] : after) before.try_emplace(name, saved_form(nullptr));
     for (const auto& [name, value] : before) {
@@ -172,8 +172,8 @@ TEST_CASE("listeners: no byte of a key changes before they have seen its old val
 }
 
 TEST_CASE("listeners: an index equals a fresh scan, also after a restart and on a replica") {
-  const data_log::testing::TestLog folder;
-  const std::string dump = folder.folder + "/dump.rdb";
+  const aof::testing::TestLog directory;
+  const std::string dump = directory.directory + "/dump.rdb";
   IndexedServer master, restarted, replica;
   use_small_listpacks(master.server);
   KeptEffects kept(master.server);
@@ -184,14 +184,13 @@ TEST_CASE("listeners: an index equals a fresh scan, also after a restart and on 
     const bool is_rename = record.kind == Record::Kind::kRename;
     REQUIRE((is_rename ? from_log.rename(record) : from_log.apply(record, now_ms)).ok());
     if (record.kind == Record::Kind::kValue) return void(from_master.apply(record, now_ms));
-    const Words words = words_in(record);
-    REQUIRE(
-        from_master.run_request(std::vector<Bytes>(words.begin(), words.end()), record.db).ok());
+    const Strings argv = args_in(record);
+    REQUIRE(from_master.run_request(std::vector<Bytes>(argv.begin(), argv.end()), record.db).ok());
   };
-  Asker asker(master.server, 2);
+  RequestGenerator generator(master.server, 2);
   size_t indexed = 0;
   for (int step = 1; step <= 3000; step++) {
-    const std::string done = do_something(master.server, asker);
+    const std::string done = do_something(master.server, generator);
     if (step % 100 == 0) master.server.run("swapdb 0 1");
     if (step % 700 == 0) master.server.run("flushdb");
     for (const KeptEffects::Batch& batch : kept.take())

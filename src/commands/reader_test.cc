@@ -59,8 +59,8 @@ TEST_CASE_FIXTURE(Shared, "reader: a due key needs its shard alone, and the try 
   CHECK_EQ(reader.run("pttl due"), ":0");
   node.now_ms += 5000;
   node.events();
-  CHECK_EQ(reader.run("mget a none due"), kRunsAloneReply);
-  CHECK_EQ(reader.run("exists due"), kRunsAloneReply);
+  CHECK_EQ(reader.run("mget a none due"), kNeedsExclusiveReply);
+  CHECK_EQ(reader.run("exists due"), kNeedsExclusiveReply);
   CHECK_EQ(node.events(), "");
   CHECK_EQ(counts(), "0/0");
   CHECK_EQ(node.run("object idletime a"), ":5");
@@ -70,10 +70,10 @@ TEST_CASE_FIXTURE(Shared, "reader: a due key needs its shard alone, and the try 
 
 TEST_CASE_FIXTURE(Shared, "reader: a due key that a replica keeps is left to a holder each time") {
   set_up({"set due v px 100"});
-  shard_of("due").keyspace.hold_expiry(true);
+  shard_of("due").keyspace.leave_expiry_to_master(true);
   node.now_ms += 101;
   for (int i = 0; i < 2; i++) {
-    CHECK_EQ(reader.run("get due"), kRunsAloneReply);
+    CHECK_EQ(reader.run("get due"), kNeedsExclusiveReply);
     CHECK_EQ(node.run("get due"), "nil");
   }
   CHECK_EQ(node.run("dbsize"), ":1");
@@ -86,7 +86,7 @@ TEST_CASE_FIXTURE(Shared, "reader: a due member needs its shard alone") {
   node.now_ms += 100;
   for (const char* request : requests) CHECK_EQ(reader.run(request), ":2");
   node.now_ms += 1;
-  for (const char* request : requests) CHECK_EQ(reader.run(request), kRunsAloneReply);
+  for (const char* request : requests) CHECK_EQ(reader.run(request), kNeedsExclusiveReply);
   node.now_ms += 1000;
   node.run_background();
   for (const char* request : requests) CHECK_EQ(reader.run(request), ":1");
@@ -110,7 +110,7 @@ TEST_CASE_FIXTURE(Shared, "reader: the fields of the shard stay as they are") {
   };
   const std::string before = fields();
   for (const char* request : {"get {k}b", "mget {k}a {k}none", "hget {k}h f", "ttl {k}a"})
-    CHECK_NE(reader.run(request), kRunsAloneReply);
+    CHECK_NE(reader.run(request), kNeedsExclusiveReply);
   CHECK(fields() == before);
 }
 
@@ -124,31 +124,32 @@ TEST_CASE_FIXTURE(Shared, "reader: a command may name any number of keys") {
   CHECK_EQ(reader.run(mget), node.run(mget));
   set_up({"set due v px 1"});
   node.now_ms += 2;
-  CHECK_EQ(reader.run(mget + " due"), kRunsAloneReply);
+  CHECK_EQ(reader.run(mget + " due"), kNeedsExclusiveReply);
 }
 
 TEST_CASE_FIXTURE(Shared, "reader: a miss needs its shard alone while keymiss events are on") {
   set_up({"set k v", "config set notify-keyspace-events KEA"});
   CHECK_EQ(reader.run("get none"), "nil");
   set_up({"config set notify-keyspace-events Em"});
-  CHECK_EQ(reader.run("get none"), kRunsAloneReply);
+  CHECK_EQ(reader.run("get none"), kNeedsExclusiveReply);
   CHECK_EQ(reader.run("get k"), "\"v\"");
 }
 
 TEST_CASE_FIXTURE(Shared, "reader: what the store gate would act on needs its shard alone") {
   FakeStore& store = add_store(server, StoreWrite::kThrough, kStringColumns);
   store.taken_over.store(0);
-  StoreWait wait;
-  node.store_wait = &wait;
-  CHECK_EQ(reader.run("mget other m:k"), kRunsAloneReply);
+  RequestWait wait;
+  node.request_wait = &wait;
+  CHECK_EQ(reader.run("mget other m:k"), kNeedsExclusiveReply);
   CHECK(store.asked.empty());
   CHECK_EQ(reader.run("get other"), "nil");
   set_up({"set m:k v"});
-  CHECK_EQ(reader.run("get m:k"), kRunsAloneReply);  // the reply has to wait for the write-through
+  CHECK_EQ(reader.run("get m:k"),
+           kNeedsExclusiveReply);  // the reply has to wait for the write-through
   remove_outbox_entry(server, Key("m:k"), nullptr);
   CHECK_EQ(reader.run("get m:k"), "\"v\"");
   store.taken_over.store(UINT64_MAX);
-  CHECK_EQ(reader.run("get m:k"), kRunsAloneReply);
+  CHECK_EQ(reader.run("get m:k"), kNeedsExclusiveReply);
 }
 
 TEST_CASE_FIXTURE(Shared, "reader: a read is a use, unless the client has NO-TOUCH") {
@@ -188,7 +189,7 @@ TEST_CASE_FIXTURE(Shared, "reader: max-idle counts from its read, and ends as fo
   CHECK_EQ(reader.run("exists i:k"), ":1");
   CHECK_EQ(node.run("exists i:k"), ":1");
   node.now_ms += 1;
-  CHECK_EQ(reader.run("exists i:k"), kRunsAloneReply);
+  CHECK_EQ(reader.run("exists i:k"), kNeedsExclusiveReply);
   CHECK_EQ(node.run("exists i:k"), ":0");
 }
 
@@ -248,27 +249,27 @@ TEST_CASE_FIXTURE(Shared, "reader: its reply waits for what the shard and the ke
 
 TEST_CASE_FIXTURE(Shared,
                   "reader: a tracked client is told when the key that it has read changes") {
-  struct Port final : LoopPort {
+  struct IdleMailbox final : Mailbox {
     void wake() override {}
-  } port;
-  node.session.info().loop = &port;
+  } mailbox;
+  node.session.info().loop = &mailbox;
   server.tracking.prepare();
   set_up({"set k v", "set due v px 1", "client tracking on"});
   reader.client = node.client;
   node.now_ms += 2;
-  CHECK_EQ(reader.run("mget k due"), kRunsAloneReply);
+  CHECK_EQ(reader.run("mget k due"), kNeedsExclusiveReply);
   CHECK_EQ(server.tracking.keys(), 0);
   CHECK_EQ(reader.run("get k"), "\"v\"");
   CHECK_EQ(server.tracking.keys(), 1);
-  CHECK(port.idle());
+  CHECK(mailbox.idle());
   set_up({"set k w"});
   CHECK_EQ(server.tracking.keys(), 0);
-  CHECK(!port.idle());
+  CHECK(!mailbox.idle());
   set_up({"config set tracking-table-max-keys 2"});
   for (const char* request : {"get {k}1", "get {k}2", "get {k}3"}) reader.run(request);
   CHECK_EQ(server.tracking.keys(), 2);
   set_up({"client tracking off"});
-  port.discard_all();
+  mailbox.discard_all();
 }
 
 TEST_CASE_FIXTURE(Shared, "reader: the state of the slot binds it") {
@@ -283,7 +284,7 @@ TEST_CASE_FIXTURE(Shared, "reader: the state of the slot binds it") {
   node.now_ms += 2;
   CHECK_EQ(reader.run("get {k}here"), "\"v\"");
   CHECK(reader.run("get {k}gone").starts_with("-ASK"));
-  CHECK_EQ(reader.run("get {k}due"), kRunsAloneReply);
+  CHECK_EQ(reader.run("get {k}due"), kNeedsExclusiveReply);
 }
 
 }  // namespace cobnut::testing

@@ -148,10 +148,10 @@ std::vector<HotKey> hot_keys() {
   };
 }
 
-std::vector<std::string> words_for(std::string_view line, const std::string& key) {
-  std::vector<std::string> words = split_line(line.substr(line.starts_with('~') ? 1 : 0));
-  std::ranges::replace(words, std::string("K"), key);
-  return words;
+std::vector<std::string> args_for(std::string_view line, const std::string& key) {
+  std::vector<std::string> argv = split_line(line.substr(line.starts_with('~') ? 1 : 0));
+  std::ranges::replace(argv, std::string("K"), key);
+  return argv;
 }
 
 class HotKeys {
@@ -202,7 +202,7 @@ class HotKeys {
     return hits;
   }
   void add(const HotKey& key) {
-    for (const std::string& line : key.requests) expect_no_error(words_for(line, key.name));
+    for (const std::string& line : key.requests) expect_no_error(args_for(line, key.name));
     if (key.encoding != nullptr)
       CHECK_EQ(node.run("object encoding " + key.name), in_quotes(key.encoding));
     names_.push_back(key.name);
@@ -213,7 +213,7 @@ class HotKeys {
     const uint64_t hits_before = hits_of_shards();
     for (const std::string& name : names_) {
       for (const char* line : kSharingSamples) {
-        const std::vector<std::string> request = words_for(line, name);
+        const std::vector<std::string> request = args_for(line, name);
         expected_.push_back({request, node.run(request), line[0] == '~'});
       }
     }
@@ -224,7 +224,8 @@ class HotKeys {
   // So the header of the key changes all the time. The last thread has NO-TOUCH.
   std::string read_all(size_t thread, LoopCounters& counters) {
     TestReader reader(node, counters);
-    reader.client = {.id = 100 + thread, .no_touch = thread == kThreads - 1, .notes_reads = tracks};
+    reader.client = {
+        .id = 100 + thread, .no_touch = thread == kThreads - 1, .tracks_reads = tracks};
     for (const Expected& each : expected_) {
       reader.ahead_ms += 100 * static_cast<int64_t>(thread + 1);
       const std::string reply = reader.run(each.request);
@@ -244,8 +245,8 @@ TEST_CASE("reader: each command that shares has a sample, and a row that allows 
   const TestServer node;
   std::set<std::string> sampled;
   for (const char* line : kSharingSamples) {
-    const std::vector<std::string> words = words_for(line, "k");
-    sampled.emplace(command_table().resolve(std::vector<Bytes>(words.begin(), words.end()))->name);
+    const std::vector<std::string> argv = args_for(line, "k");
+    sampled.emplace(command_table().resolve(std::vector<Bytes>(argv.begin(), argv.end()))->name);
   }
   for (const CommandSpec& spec : command_table().rows()) {
     INFO(std::string(spec.name));

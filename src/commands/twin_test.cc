@@ -1,7 +1,7 @@
 // The twin test. Random commands of every row that writes run on one server: one by one, in
 // transactions, in scripts and in functions. Three others get only its records, and have the same
 // values, deadlines and consumer groups after every step. One reads them as a start does, and one
-// runs their words at the same time. One runs them as a replica does, for which nothing is ever
+// runs their arguments at the same time. One runs them as a replica does, for which nothing is ever
 // due: what has expired is still there. A row without a request here fails the test.
 //
 // The test runs once more with maps on the server, which change meanwhile. Some twins have other
@@ -33,7 +33,7 @@
 namespace cobnut::testing {
 namespace {
 
-// Runs the commands of ARGV; the number of its words stands before each.
+// Runs the commands of ARGV; the number of its arguments stands before each.
 constexpr const char* kRunAll = R"lua(
 local at = 1
 while at <= #ARGV do
@@ -59,7 +59,7 @@ constexpr const char* kTwinMapFields[] = {
 
 class Twin {
  public:
-  // A start passes the words by where the key is gone; the others run them.
+  // A start passes the arguments by where the key is gone; the others run them.
   enum class Reads : uint8_t { kAsStart, kAsClient, kAsReplica };
   explicit Twin(Reads reads, bool only_logged = false) : reads_(reads), only_logged_(only_logged) {}
 
@@ -96,17 +96,17 @@ class Twin {
     return replay_.apply(record, server.now_ms);
   }
   Status run(const Record& record) {
-    const Words words = words_in(record);
-    if (reads_ == Reads::kAsReplica) return run_when_nothing_is_due(words, record.db);
+    const Strings argv = args_in(record);
+    if (reads_ == Reads::kAsReplica) return run_ignoring_expiry(argv, record.db);
     server.client.db = record.db;
-    if (removes_members(words[0])) server.now_ms = 0;  // as effects.h says
-    const std::string reply = server.run(words);
+    if (removes_members(argv[0])) server.now_ms = 0;  // as effects.h says
+    const std::string reply = server.run(argv);
     if (reply[0] != '-') return Ok{};
-    return Error{as_text_of(words) + "replied " + reply};
+    return Error{as_text_of(argv) + "replied " + reply};
   }
-  Status run_when_nothing_is_due(const Words& words, int db) {
+  Status run_ignoring_expiry(const Strings& argv, int db) {
     Result<std::string> error =
-        replay_.run_request(std::vector<Bytes>(words.begin(), words.end()), db);
+        replay_.run_request(std::vector<Bytes>(argv.begin(), argv.end()), db);
     if (!error.ok()) return Error{error.error()};
     return error->empty() ? Status(Ok{}) : Error{*error};
   }
@@ -114,9 +114,9 @@ class Twin {
     return equal_ignore_case(command, "hdel") || equal_ignore_case(command, "srem") ||
            equal_ignore_case(command, "zrem");
   }
-  static std::string as_text_of(const Words& words) {
+  static std::string as_text_of(const Strings& argv) {
     std::string text;
-    for (const std::string& word : words) text += in_quotes(word) + " ";
+    for (const std::string& arg : argv) text += in_quotes(arg) + " ";
     return text;
   }
   const Reads reads_;
@@ -126,7 +126,7 @@ class Twin {
 
 class TwinTest {
  public:
-  explicit TwinTest(uint64_t seed) : seed_(seed), asker_(server_, seed) {
+  explicit TwinTest(uint64_t seed) : seed_(seed), generator_(server_, seed) {
     // The replica first: to look at a key removes it if it is due, but not for a replica.
     for (const auto reads :
          {Twin::Reads::kAsReplica, Twin::Reads::kAsStart, Twin::Reads::kAsClient})
@@ -169,18 +169,18 @@ class TwinTest {
 
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {
-      server_.client.db = asker_.one_in(4) ? static_cast<int>(asker_.below(3)) : 0;
+      server_.client.db = generator_.one_in(4) ? static_cast<int>(generator_.below(3)) : 0;
       asked_ = "seed " + std::to_string(seed_) + ", step " + std::to_string(step) + ":";
-      if (asker_.one_in(15)) {
+      if (generator_.one_in(15)) {
         pass_time();
-      } else if (has_maps_ && asker_.one_in(50)) {
+      } else if (has_maps_ && generator_.one_in(50)) {
         change_maps();
-      } else if (asker_.one_in(200)) {
+      } else if (generator_.one_in(200)) {
         rename_large_value();
-      } else if (asker_.one_in(10)) {
+      } else if (generator_.one_in(10)) {
         run_transaction();
       } else {
-        asker_.one_in(10) ? run_script() : ask(asker_.request());
+        generator_.one_in(10) ? run_script() : ask(generator_.request());
         last_ = server_.session.info().last_command;
       }
       replay();
@@ -200,30 +200,30 @@ class TwinTest {
   const std::set<std::string_view>& wrote() const { return wrote_; }  // commands that changed a key
 
  private:
-  void ask(const Words& words) {
+  void ask(const Strings& argv) {
     asked_ += "\n  ";
-    for (const std::string& word : words) asked_ += in_quotes(word) + " ";
+    for (const std::string& arg : argv) asked_ += in_quotes(arg) + " ";
     server_.client.never_waits = true;
-    asked_ += "-> " + server_.run(words).substr(0, 300);
+    asked_ += "-> " + server_.run(argv).substr(0, 300);
   }
   void pass_time() {
-    server_.now_ms += asker_.between(1, 1500);
+    server_.now_ms += generator_.between(1, 1500);
     asked_ += " time passes";
-    if (asker_.one_in(2)) server_.run_background();
+    if (generator_.one_in(2)) server_.run_background();
   }
   // The log gets a rename as such only for a large value.
   void rename_large_value() {
-    const auto name = [&] { return "string" + std::to_string(asker_.below(4)); };
+    const auto name = [&] { return "string" + std::to_string(generator_.below(4)); };
     const std::string from = name();
     ask({"setrange", from, "20000", "x"});
-    ask(asker_.one_in(4) ? Words{"move", from, "2"} : Words{"rename", from, name()});
+    ask(generator_.one_in(4) ? Strings{"move", from, "2"} : Strings{"rename", from, name()});
   }
   void change_maps() {
     const auto one_of = [&](std::span<const char* const> texts) {
-      return std::string(texts[asker_.below(texts.size())]);
+      return std::string(texts[generator_.below(texts.size())]);
     };
-    if (asker_.one_in(5)) return ask({"map.del", one_of(kTwinMaps)});
-    const std::string name = asker_.one_in(4) ? one_of(kUnloggedTwinMaps) : one_of(kTwinMaps);
+    if (generator_.one_in(5)) return ask({"map.del", one_of(kTwinMaps)});
+    const std::string name = generator_.one_in(4) ? one_of(kUnloggedTwinMaps) : one_of(kTwinMaps);
     const std::string request = "map.set " + name + " " + one_of(kTwinMapFields);
     asked_ += "\n  " + request;
     REQUIRE(server_.run(request) == "+OK");
@@ -241,27 +241,27 @@ class TwinTest {
     for (server_.client.db = 0; server_.client.db < 3; server_.client.db++) {
       for (const std::string& key : elements_of(server_.run("keys *"))) server_.run({"del", key});
     }
-    for (const MapFacts& map : server_.server.maps.facts()) CHECK(map.keys + map.bytes == 0);
+    for (const MapStats& map : server_.server.maps.stats()) CHECK(map.keys + map.bytes == 0);
   }
   void run_transaction() {
     ask({"multi"});
-    for (uint64_t left = 1 + asker_.below(5); left > 0; left--) ask(asker_.request());
+    for (uint64_t left = 1 + generator_.below(5); left > 0; left--) ask(generator_.request());
     ask({"exec"});
   }
   void run_script() {
-    Words words = {"eval", kRunAll, "0"};
-    if (asker_.one_in(2)) {
+    Strings argv = {"eval", kRunAll, "0"};
+    if (generator_.one_in(2)) {
       const std::string function = "function(KEYS, ARGV) " + std::string(kRunAll) + " end";
       ask({"function", "load", "replace",
            "#!lua name=twins\nredis.register_function('run_all', " + function + ")"});
-      words = {"fcall", "run_all", "0"};
+      argv = {"fcall", "run_all", "0"};
     }
-    for (uint64_t left = 1 + asker_.below(5); left > 0; left--) {
-      const Words request = asker_.request();
-      words.push_back(std::to_string(request.size()));
-      words.insert(words.end(), request.begin(), request.end());
+    for (uint64_t left = 1 + generator_.below(5); left > 0; left--) {
+      const Strings request = generator_.request();
+      argv.push_back(std::to_string(request.size()));
+      argv.insert(argv.end(), request.begin(), request.end());
     }
-    ask(words);
+    ask(argv);
   }
   void replay() {
     std::set<std::pair<int, std::string>> keys;
@@ -275,7 +275,7 @@ class TwinTest {
     for (const auto& [db, key] : keys) compare(db, key);
   }
   void compare(int db, const std::string& key) {
-    ModeScope untouched(Keyspace::kUntouched);  // a look at time 0 would make the key seem idle
+    ModeScope untouched(Keyspace::kNoTouch);  // a look at time 0 would make the key seem idle
     for (Shard* shard : server_.server.shards) untouched.add(shard->keyspace);
     for (Twin& twin : twins_) {
       const int64_t now_ms = server_.now_ms;
@@ -296,7 +296,7 @@ class TwinTest {
     for (Twin& twin : twins_) twin.server.run_background();
     for (int db = 0; db < 3; db++) {
       server_.client.db = db;
-      const Words keys = elements_of(server_.run("keys *"));
+      const Strings keys = elements_of(server_.run("keys *"));
       CHECK(server_.run("dbsize") == ":" + std::to_string(keys.size()));
       for (Twin& twin : twins_) {
         twin.server.client.db = db;
@@ -313,7 +313,7 @@ class TwinTest {
   KeptEffects kept_{server_};
   std::deque<Twin> twins_;
   bool has_maps_ = false;
-  Asker asker_;
+  RequestGenerator generator_;
   std::string asked_;
   const CommandSpec* last_ = nullptr;  // of the step, if it is one command
   std::set<std::string_view> wrote_;
@@ -347,8 +347,8 @@ TEST_CASE("twin: every row that writes has a request here") {
   TestServer server;
   std::set<std::string_view> asked;
   for (const char* request : kRequests) {
-    const Words words = split_line(request);
-    const std::vector<Bytes> views(words.begin(), words.end());
+    const Strings argv = split_line(request);
+    const std::vector<Bytes> views(argv.begin(), argv.end());
     const CommandSpec* const spec = command_table().resolve(views);
     REQUIRE_MESSAGE(spec != nullptr, request);
     asked.insert(spec->name);

@@ -20,17 +20,17 @@ std::optional<int> database_argument(Context& cx, Bytes text) {
   return std::nullopt;
 }
 
-Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
-                   int64_t expiry_ms, Event event) {
-  Value value = string_value(word);
-  LongWord* const kept = args.long_word(word);
+WriteResult put_string(Context& cx, Args args, const Key& key, Found found, Bytes arg,
+                       int64_t expiry_ms, Event event) {
+  Value value = string_value(arg);
+  BigArg* const kept = args.big_arg(arg);
   if (kept == nullptr) [[likely]]
     return cx.keys.put(key, found, value, expiry_ms, event);
   const Keyspace& home = cx.keys.at(key);
   const bool takes = home.takes_blocks_of(large_allocator(AllocatorKind::kPooled));
-  if (takes) value.block_bytes = word.size();
-  const Written result = cx.keys.put(key, found, value, expiry_ms, event);
-  if (takes && result == Written::kOk && home.has_taken_block(cx.keys.db(), key)) kept->take();
+  if (takes) value.block_bytes = arg.size();
+  const WriteResult result = cx.keys.put(key, found, value, expiry_ms, event);
+  if (takes && result == WriteResult::kOk && home.has_taken_block(cx.keys.db(), key)) kept->take();
   return result;
 }
 

@@ -12,10 +12,10 @@ namespace cobnut {
 // A database index within the option `databases`.
 std::optional<int> database_argument(Context& cx, Bytes text);
 
-// Stores `word`, which is one of `args`, as a string. A long word is not copied: its block becomes
-// the value (resp/big_arg.h), unless that is compressed.
-Written put_string(Context& cx, Args args, const Key& key, Found found, Bytes word,
-                   int64_t expiry_ms, Event event);
+// Stores `arg`, which is one of `args`, as a string. A big argument is not copied: its block
+// becomes the value (resp/big_arg.h), unless that is compressed.
+WriteResult put_string(Context& cx, Args args, const Key& key, Found found, Bytes arg,
+                       int64_t expiry_ms, Event event);
 
 // `text` is the string of `entry`, or a part of it. True: a reply may borrow the block of the value
 // instead of copying the text (memory/loan.h).

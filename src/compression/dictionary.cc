@@ -207,16 +207,16 @@ void decompress(Bytes compressed, char* to) {
 
 // ---- higher levels
 
-struct Squeezer::State {
+struct Recompressor::State {
   int level;
   Zstd<ZSTD_CCtx> context;
   std::map<uint64_t, Zstd<ZSTD_CDict>> tables;  // by serial
 };
 
-Squeezer::Squeezer(int level) : state_(new State{.level = level}) {}
-Squeezer::~Squeezer() = default;
+Recompressor::Recompressor(int level) : state_(new State{.level = level}) {}
+Recompressor::~Recompressor() = default;
 
-Bytes Squeezer::compress(const Dictionary& dictionary, Bytes text, char* to) {
+Bytes Recompressor::compress(const Dictionary& dictionary, Bytes text, char* to) {
   Zstd<ZSTD_CDict>& table = state_->tables[dictionary.serial()];
   const std::string& content = dictionary.tables_->content;
   if (table == nullptr)

@@ -51,7 +51,7 @@ class Dictionary : public std::enable_shared_from_this<Dictionary> {
   static size_t room_for_any(size_t text_bytes);  // is enough even if the text grows
 
  private:
-  friend class Squeezer;
+  friend class Recompressor;
   friend void decompress(Bytes compressed, char* to);
   struct Tables;
 
@@ -69,12 +69,12 @@ void decompress(Bytes compressed, char* to);  // writes plain_size() bytes
 
 // Compresses at a higher level than Dictionary::compress(), into the same form. It prepares each
 // dictionary once, which takes up to 1 MB. Owner: one thread.
-class Squeezer {
+class Recompressor {
  public:
-  explicit Squeezer(int level);
-  ~Squeezer();
-  Squeezer(const Squeezer&) = delete;
-  Squeezer& operator=(const Squeezer&) = delete;
+  explicit Recompressor(int level);
+  ~Recompressor();
+  Recompressor(const Recompressor&) = delete;
+  Recompressor& operator=(const Recompressor&) = delete;
 
   Bytes compress(const Dictionary& dictionary, Bytes text, char* to);
 

@@ -36,7 +36,7 @@ TEST_CASE("a dictionary comes from a sample of any size, and gives back what it 
       CHECK(&dictionary_of(compressed) == dictionary.get());
       CHECK(plain_of(compressed) == text);
       std::string buffer(text.size(), '\0');
-      CHECK(plain_of(Squeezer(9).compress(*dictionary, text, buffer.data())) == text);
+      CHECK(plain_of(Recompressor(9).compress(*dictionary, text, buffer.data())) == text);
     }
   }
 }

@@ -29,48 +29,49 @@ double share_with(const Dictionary& dictionary, const std::vector<std::string>& 
 
 }  // namespace
 
-bool Lesson::keeps(const Dictionary& other) const {
+bool Model::keeps(const Dictionary& other) const {
   return std::ranges::find(kept, other.serial()) != kept.end();
 }
 
-bool Lesson::is_much_worse(double other_share) const { return other_share > share * kMuchWorse; }
+bool Model::is_much_worse(double other_share) const { return other_share > share * kMuchWorse; }
 
-void Learner::set_sample_values(size_t values) {
+void Trainer::set_sample_values(size_t values) {
   const MutexLock lock(mutex_);
   sample_values_ = values;
 }
 
-Lesson Learner::lesson() const {
+Model Trainer::model() const {
   const MutexLock lock(mutex_);
-  return lesson_;
+  return model_;
 }
 
-size_t Learner::sample_bytes() const {
+size_t Trainer::sample_bytes() const {
   const MutexLock lock(mutex_);
   return sampled_.stored_bytes;
 }
 
-void Learner::offer(Bytes text) {
+void Trainer::offer(Bytes text) {
   const MutexLock lock(mutex_);
   if (!wants_values()) return;
   sample_.emplace_back(text.substr(0, kPieceBytesMax));
   sampled_.add({1, text.size(), sample_.back().size()});
-  const size_t wanted = is_futile() ? sample_values_ >> (kFailuresMax - failures_) : sample_values_;
+  const size_t wanted =
+      is_incompressible() ? sample_values_ >> (kFailuresMax - failures_) : sample_values_;
   const bool is_full = sample_.size() >= wanted || sampled_.plain_bytes >= kEnoughPlainBytes ||
                        sampled_.stored_bytes + kPieceBytesMax > kSampleBytesMax;
   if (is_full) phase_.store(Phase::kDue);
 }
 
 // Each dictionary costs a walk over all keys. So the map first gets a 16th of its keys anew.
-void Learner::report(uint64_t generation, const Tally& tally, uint64_t keys) {
+void Trainer::report(uint64_t generation, const Tally& tally, uint64_t keys) {
   const MutexLock lock(mutex_);
-  if (phase_.load() != Phase::kWatching || generation != lesson_.generation) return;
+  if (phase_.load() != Phase::kWatching || generation != model_.generation) return;
   values_since_training_ += tally.values;
   window_.add(tally);
   if (window_.values < sample_values_ && window_.plain_bytes < kEnoughPlainBytes) return;
   const double share = std::exchange(window_, {}).share();
-  if (share <= kUsefulShare && !lesson_.is_much_worse(share)) {
-    lesson_.share = std::min(lesson_.share, (3 * lesson_.share + share) / 4);
+  if (share <= kUsefulShare && !model_.is_much_worse(share)) {
+    model_.share = std::min(model_.share, (3 * model_.share + share) / 4);
     failures_ = 0;
   } else if (values_since_training_ >= keys / 16 && has_room_for_dictionary()) {
     alarming_share_ = share;
@@ -78,20 +79,20 @@ void Learner::report(uint64_t generation, const Tally& tally, uint64_t keys) {
   }
 }
 
-bool Learner::has_room_for_dictionary() {
+bool Trainer::has_room_for_dictionary() {
   std::erase_if(living_, [](const auto& dictionary) { return dictionary.expired(); });
   return living_.size() < kDictionariesMax;
 }
 
 // ---- training
 
-void Learner::train() {
+void Trainer::train() {
   const MutexLock training(training_);
   MutexLock lock(mutex_);
   if (!is_due()) return;
   std::vector<std::string> sample = std::exchange(sample_, {});
-  const DictionaryPointer old = lesson_.dictionary;
-  const bool is_probe = is_futile();
+  const DictionaryPointer old = model_.dictionary;
+  const bool is_probe = is_incompressible();
   lock.unlock();
   const bool may_shrink = shrink_together(sample);
   Trained trained = may_shrink && !is_probe ? train_on(std::move(sample), old) : Trained{};
@@ -102,7 +103,7 @@ void Learner::train() {
   const double seen_share = std::exchange(alarming_share_, 0);
   if (trained.dictionary == nullptr) trained.share = std::max(trained.share, seen_share);
   if (is_probe) {
-    is_futile_.store(!may_shrink || !has_room_for_dictionary());
+    is_incompressible_.store(!may_shrink || !has_room_for_dictionary());
     phase_.store(Phase::kSampling);
   } else if (trained.share > kUsefulShare) {
     give_up();
@@ -112,7 +113,7 @@ void Learner::train() {
 }
 
 // Both dictionaries are tested on values that the new one has not seen.
-Learner::Trained Learner::train_on(std::vector<std::string> sample,
+Trainer::Trained Trainer::train_on(std::vector<std::string> sample,
                                    const DictionaryPointer& old) const {
   std::vector<std::string> taught, held_out;
   for (size_t i = 0; i < sample.size(); i++)
@@ -126,31 +127,31 @@ Learner::Trained Learner::train_on(std::vector<std::string> sample,
                                                   : as_before;
 }
 
-void Learner::give_up() {
+void Trainer::give_up() {
   failures_ = std::min(failures_ + 1, kFailuresMax);
-  is_futile_.store(true);
+  is_incompressible_.store(true);
   phase_.store(Phase::kSampling);
 }
 
 // After a failure the old dictionary gets a new generation too, since values were left plain.
-void Learner::adopt(Trained trained) {
-  lesson_.share = trained.share;
+void Trainer::adopt(Trained trained) {
+  model_.share = trained.share;
   window_ = {};
   values_since_training_ = 0;
   phase_.store(Phase::kWatching);
   if (trained.dictionary == nullptr && failures_ == 0) return;
   if (trained.dictionary != nullptr) {
     living_.emplace_back(trained.dictionary);
-    lesson_.dictionary = std::move(trained.dictionary);
+    model_.dictionary = std::move(trained.dictionary);
   }
-  lesson_.kept.clear();
+  model_.kept.clear();
   for (const auto& each : living_) {
     if (const DictionaryPointer dictionary = each.lock())
-      lesson_.kept.push_back(dictionary->serial());
+      model_.kept.push_back(dictionary->serial());
   }
   // The oldest retires, which makes room for the next one (Z4).
-  if (lesson_.kept.size() == kDictionariesMax) lesson_.kept.erase(lesson_.kept.begin());
-  generation_.store(++lesson_.generation);
+  if (model_.kept.size() == kDictionariesMax) model_.kept.erase(model_.kept.begin());
+  generation_.store(++model_.generation);
 }
 
 }  // namespace cobnut::compression

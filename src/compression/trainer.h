@@ -36,8 +36,8 @@ struct Tally {
   }
 };
 
-// What a shard goes by, until Learner::generation() changes.
-struct Lesson {
+// What a shard goes by, until Trainer::generation() changes.
+struct Model {
   uint64_t generation = 0;
   DictionaryPointer dictionary;  // for new values; nullptr: there is none yet
   double share = 1;              // that it leaves of the values of its sample
@@ -47,18 +47,18 @@ struct Lesson {
   bool is_much_worse(double other_share) const;
 };
 
-class Learner {
+class Trainer {
  public:
   static constexpr size_t kDictionariesMax = 4;
   static constexpr uint32_t kTriedOneIn = 100;
 
-  explicit Learner(uint8_t map) : map_(map) {}
+  explicit Trainer(uint8_t map) : map_(map) {}
   void set_sample_values(size_t values);  // the option compression-sample
 
   // -- for shards
   uint64_t generation() const { return generation_.load(std::memory_order_relaxed); }
-  Lesson lesson() const;
-  bool is_futile() const { return is_futile_.load(std::memory_order_relaxed); }
+  Model model() const;
+  bool is_incompressible() const { return is_incompressible_.load(std::memory_order_relaxed); }
   bool wants_values() const { return phase_.load(std::memory_order_relaxed) == Phase::kSampling; }
   void offer(Bytes text);
   // New values that were compressed by the lesson of this generation. `keys`: about so many are in
@@ -88,13 +88,13 @@ class Learner {
   mutable Mutex mutex_;
   // These three change under the mutex.
   std::atomic<Phase> phase_{Phase::kSampling};
-  std::atomic<bool> is_futile_{false};
+  std::atomic<bool> is_incompressible_{false};
   std::atomic<uint64_t> generation_{0};
 
   size_t sample_values_ GUARDED_BY(mutex_) = 1;
   std::vector<std::string> sample_ GUARDED_BY(mutex_);
   Tally sampled_ GUARDED_BY(mutex_);  // stored_bytes: what the sample has kept of them
-  Lesson lesson_ GUARDED_BY(mutex_);
+  Model model_ GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<const Dictionary>> living_ GUARDED_BY(mutex_);  // the oldest first
   Tally window_ GUARDED_BY(mutex_);
   double alarming_share_ GUARDED_BY(mutex_) = 0;  // of the window that has asked for this sample

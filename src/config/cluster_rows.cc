@@ -27,7 +27,7 @@ const Option kClusterTable[] = {
      .field = &Options::cluster_seeds,
      .runtime = true,
      .ours = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_seeds,
      .doc = "Other nodes, each as host:port or host:port@bus-port. With them a node joins, finds "
             "lost nodes and balances slots by itself."},

@@ -85,7 +85,7 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
   }
   Options changed = options;
   for (const Change& change : changes) {
-    if (std::optional<Refusal> wrong = set_option_text(changed, *change.option, change.value))
+    if (std::optional<ValueError> wrong = set_option_text(changed, *change.option, change.value))
       return config_set_failed(change.name, wrong->redis);
   }
   for (const Change& change : changes) {
@@ -99,9 +99,9 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
   return Ok{};
 }
 
-Status enter_folder(Options& options) {
+Status enter_directory(Options& options) {
   std::string path;
-  if (chdir(options.dir.c_str()) == 0) path = current_folder();
+  if (chdir(options.dir.c_str()) == 0) path = current_directory();
   if (path.empty()) return Error{std::string(strerror(errno))};
   options.dir = std::move(path);
   return Ok{};

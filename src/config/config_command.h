@@ -24,9 +24,9 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
 // The error of a value that is only found out when it is put into force.
 Error config_set_failed(Bytes name, Bytes why);
 
-// Makes `options.dir` the working folder of the process, and absolute. The error is the system's
+// Makes `options.dir` the working directory of the process, and absolute. The error is the system's
 // word for it.
-Status enter_folder(Options& options);
+Status enter_directory(Options& options);
 
 // The options that `changed` sets to something without effect and `before` does not: "hz, save".
 // Empty: none.

@@ -269,13 +269,13 @@ TEST_CASE("client-output-buffer-limit") {
 }
 
 TEST_CASE("options without effect are checked and shown as on redis-server 7.0.15") {
-  struct Row {
+  struct Case {
     const char* name;
     const char* value;
     const char* shown;  // nullptr: refused with the words below
     const char* wrong = nullptr;
   };
-  const Row rows[] = {
+  const Case rows[] = {
       {"notify-keyspace-events", "gn$", "g$n"},
       {"notify-keyspace-events", "mKEA", "AKEm"},
       {"notify-keyspace-events", "AKEmnt", "AnKEm"},
@@ -328,7 +328,7 @@ TEST_CASE("options without effect are checked and shown as on redis-server 7.0.1
       {"save", "", ""},
       {"appendonly", "no", "no"},
   };
-  for (const Row& row : rows) {
+  for (const Case& row : rows) {
     CAPTURE(row.name);
     CAPTURE(row.value);
     Options options;

@@ -59,33 +59,33 @@ Result<std::string> read_small_file(const std::string& path) {
   return read_all(file.get(), what);
 }
 
-void read_config_text(Bytes text, const std::string& path, ConfigReading& reading) {
+void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   if (const std::string wrong = wrong_encoding(text); !wrong.empty())
-    return reading.problems.push_back(path + ": " + wrong);
-  if (text.empty()) reading.notes.push_back(path + ": is empty: every option has its default");
+    return loader.problems.push_back(path + ": " + wrong);
+  if (text.empty()) loader.notes.push_back(path + ": is empty: every option has its default");
   const bool toml = is_toml(path, text);
-  if (!reading.syntax) reading.syntax = toml ? Setting::Syntax::kToml : Setting::Syntax::kRedisConf;
+  if (!loader.syntax) loader.syntax = toml ? Setting::Syntax::kToml : Setting::Syntax::kRedisConf;
   if (toml)
-    read_toml(text, path, reading);
+    read_toml(text, path, loader);
   else
-    read_redis_conf(text, path, reading);
+    read_redis_conf(text, path, loader);
 }
 
-void read_config_file(const std::string& path, ConfigReading& reading, const std::string& where) {
+void read_config_file(const std::string& path, ConfigLoader& loader, const std::string& where) {
   Result<std::string> text = read_small_file(path);
   if (text.ok())
-    read_config_text(*text, path, reading);
+    read_config_text(*text, path, loader);
   else
-    reading.problems.push_back(where + text.error());
+    loader.problems.push_back(where + text.error());
 }
 
-void read_config_stdin(ConfigReading& reading) {
+void read_config_stdin(ConfigLoader& loader) {
   Result<std::string> text = read_all(stdin, "cannot read the configuration from stdin: ");
   if (text.ok())
-    read_config_text(*text, "stdin", reading);
+    read_config_text(*text, "stdin", loader);
   else
-    reading.problems.push_back(text.error());
+    loader.problems.push_back(text.error());
 }
 
 }  // namespace cobnut

@@ -12,15 +12,15 @@ namespace cobnut {
 // TOML: a file that ends in .toml, or whose first line that says something begins with '['.
 bool is_toml(const std::string& path, Bytes text);
 
-// Reads a file into `reading`; that it cannot be read is a problem, too (`where`: who asks for it).
-void read_config_file(const std::string& path, ConfigReading& reading,
+// Reads a file into `loader`; that it cannot be read is a problem, too (`where`: who asks for it).
+void read_config_file(const std::string& path, ConfigLoader& loader,
                       const std::string& where = "");  // "c.conf:3: include d.conf: "
-void read_config_text(Bytes text, const std::string& path, ConfigReading& reading);
-void read_config_stdin(ConfigReading& reading);
+void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader);
+void read_config_stdin(ConfigLoader& loader);
 
 // What a line of redis.conf or a flag says: a name and its values. `place` as in Setting.
-void read_words(const std::string& name, const std::vector<std::string>& values,
-                Setting::Syntax syntax, const std::string& place, ConfigReading& reading);
+void read_arguments(const std::string& name, const std::vector<std::string>& values,
+                    Setting::Syntax syntax, const std::string& place, ConfigLoader& loader);
 
 constexpr size_t kConfigFileMax = 1 << 20;        // bytes; a file beyond is not a configuration
 constexpr Bytes kByteOrderMark = "\xef\xbb\xbf";  // Notepad begins UTF-8 files with it

@@ -60,20 +60,20 @@ std::string trap_in(Bytes text) {
   return {};
 }
 
-void check_cluster_mode(ConfigReading& reading) {
-  const Options& options = reading.options;
+void check_cluster_mode(ConfigLoader& loader) {
+  const Options& options = loader.options;
   if (!options.replicaof.empty())
-    reading.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
+    loader.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
   const Bytes port = options.tls_cluster ? "tls-port" : "port";
   if (options.port_for_nodes() == 0) {
-    reading.refuse(port, options.tls_port == 0
-                             ? "a node of a cluster needs a TCP port"
-                             : "a node of a cluster needs a plain port, or tls-cluster yes");
+    loader.refuse(port, options.tls_port == 0
+                            ? "a node of a cluster needs a TCP port"
+                            : "a node of a cluster needs a plain port, or tls-cluster yes");
   }
   if (options.cluster_port == 0 && options.port_for_nodes() + kBusPortOffset > UINT16_MAX)
-    reading.refuse(port, "the cluster bus needs this port + 10000: lower it, or set cluster-port");
+    loader.refuse(port, "the cluster bus needs this port + 10000: lower it, or set cluster-port");
   if (options.cluster_config_file.empty())
-    reading.refuse("cluster-config-file", "a node of a cluster needs this file");
+    loader.refuse("cluster-config-file", "a node of a cluster needs this file");
 }
 
 }  // namespace
@@ -85,7 +85,7 @@ Setting map_setting(Setting::Syntax syntax, std::string place, Bytes name) {
   return {syntax, std::move(place), directive + " '" + printable(name, kMapNameShownMax) + "'"};
 }
 
-void ConfigReading::set(const Option& option, Bytes text, Setting written) {
+void ConfigLoader::set(const Option& option, Bytes text, Setting written) {
   std::vector<Source>& sources = sources_[&option];
   // Save points add up, from line to line and to the flags; an empty one drops them.
   std::string all(text);
@@ -105,7 +105,7 @@ void ConfigReading::set(const Option& option, Bytes text, Setting written) {
     sources.push_back({std::move(written), problems.size()});
 }
 
-bool ConfigReading::define_map(Bytes name, const Setting& written) {
+bool ConfigLoader::define_map(Bytes name, const Setting& written) {
   if (find_map(options, name) != nullptr) return true;
   Status allowed = check_map_name(name);
   if (allowed.ok() && options.maps.size() == kMapsMax)
@@ -120,44 +120,44 @@ bool ConfigReading::define_map(Bytes name, const Setting& written) {
   return true;
 }
 
-bool ConfigReading::set_in_map(Bytes name, Bytes field, Bytes text, const Setting& written) {
+bool ConfigLoader::set_in_map(Bytes name, Bytes field, Bytes text, const Setting& written) {
   MapDefinition& map = *std::ranges::find(options.maps, name, &MapDefinition::name);
   if (const Status set = set_map_field(map, field, text); !set.ok()) {
     problems.push_back(written.message(set.error()));
     return false;
   }
   if (const std::string trap = trap_in(text); !trap.empty()) notes.push_back(written.message(trap));
-  if (std::string doubt = map_field_doubt(name, field, text); !doubt.empty())
-    notes.push_back(std::move(doubt));
+  if (std::string warning = map_field_warning(name, field, text); !warning.empty())
+    notes.push_back(std::move(warning));
   map_steps_.push_back({map, written});
   return true;
 }
 
-void ConfigReading::rename(Bytes from, Bytes to, const Setting& written) {
+void ConfigLoader::rename(Bytes from, Bytes to, const Setting& written) {
   if (!rename_command) return;
   const Status renamed = rename_command(from, to);
   if (!renamed.ok()) problems.push_back(written.message(renamed.error()));
 }
 
-void ConfigReading::refuse(Bytes name, Bytes why) {
+void ConfigLoader::refuse(Bytes name, Bytes why) {
   const Option* option = find_option(name);
   const std::vector<Source>& sources = sources_[option];
   const Setting unknown{Setting::Syntax::kFlag, "", std::string(name)};
   problems.push_back((sources.empty() ? unknown : sources.back().written).message(why));
 }
 
-bool ConfigReading::names(const Option& option) const {
+bool ConfigLoader::names(const Option& option) const {
   return std::ranges::find(order_, &option) != order_.end();
 }
 
-void ConfigReading::add_redis_save() {
+void ConfigLoader::add_redis_save() {
   if (syntax != Setting::Syntax::kRedisConf || names(*find_option("save"))) return;
   options.save = kRedisSave;
   notes.push_back(std::string("there is no save line, so Redis's save points hold: ") + kRedisSave +
                   "; write save \"\" to have none");
 }
 
-void ConfigReading::finish() {
+void ConfigLoader::finish() {
   std::vector<std::pair<size_t, std::string>> refusals;
   for (const Option* option : order_) {
     const Bytes refused = option_refused(options, *option);
@@ -187,14 +187,14 @@ void ConfigReading::finish() {
   if (const auto problem = tier_problem(options)) refuse(problem->option, problem->why);
   refuse_unfit_maps();
   note_without_effect();
-  for (std::string& doubt : map_doubts(options)) notes.push_back(std::move(doubt));
-  const std::string doubt = maxmemory_doubt(options);
+  for (std::string& warning : map_warnings(options)) notes.push_back(std::move(warning));
+  const std::string warning = maxmemory_warning(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];
-  if (!doubt.empty() && !limits.empty()) notes.push_back(limits.back().written.message(doubt));
+  if (!warning.empty() && !limits.empty()) notes.push_back(limits.back().written.message(warning));
 }
 
 // A map may have several lines. The problem names the one since which the map has had this error.
-void ConfigReading::refuse_unfit_maps() {
+void ConfigLoader::refuse_unfit_maps() {
   for (const MapDefinition& map : options.maps) {
     const Status fits = check_map(map, options);
     if (fits.ok()) continue;
@@ -211,7 +211,7 @@ void ConfigReading::refuse_unfit_maps() {
 }
 
 // One line for all options that do nothing for the same reason.
-void ConfigReading::note_without_effect() {
+void ConfigLoader::note_without_effect() {
   std::vector<std::pair<Bytes, std::string>> groups;
   for (const Option* option : order_) {
     if (option->missing.empty() || option_is_default(options, *option)) continue;
@@ -229,7 +229,7 @@ void ConfigReading::note_without_effect() {
     notes.push_back("no effect, because " + std::string(reason) + ": " + names);
 }
 
-std::string ConfigReading::problem_text() const {
+std::string ConfigLoader::problem_text() const {
   std::string text;
   for (size_t i = 0; i < problems.size() && i < kProblemsShown; i++)
     text += (i > 0 ? "\n" : "") + printable(problems[i], kProblemShownMax);
@@ -238,8 +238,8 @@ std::string ConfigReading::problem_text() const {
   return text;
 }
 
-std::string ConfigReading::path(const std::string& name) const {
-  return name.starts_with('/') || folder.empty() ? name : folder + "/" + name;
+std::string ConfigLoader::path(const std::string& name) const {
+  return name.starts_with('/') || directory.empty() ? name : directory + "/" + name;
 }
 
 std::string did_you_mean(Bytes written, NameForm form) {

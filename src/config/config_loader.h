@@ -39,12 +39,12 @@ struct UserSetting {
   Setting written;
 };
 
-struct ConfigReading {
+struct ConfigLoader {
   Options options;
   std::vector<UserSetting> users;
   std::vector<std::string> problems;      // "c.conf:3: port abc: must be ...", in the order found
   std::vector<std::string> notes;         // what may not do what its writer thinks
-  std::string folder;                     // relative names of files are relative to it; empty: here
+  std::string directory;                  // relative names of files are relative to it; empty: here
   int depth = 0;                          // of files that include files
   std::optional<Setting::Syntax> syntax;  // of the first file; nullopt: there was none
   RenameCommand rename_command;           // empty: renames are passed over
@@ -69,7 +69,7 @@ struct ConfigReading {
   void finish();
 
   std::string problem_text() const;                 // a line for each; printable
-  std::string path(const std::string& name) const;  // the file `name`, seen from `folder`
+  std::string path(const std::string& name) const;  // the file `name`, seen from `directory`
 
  private:
   struct Source {

@@ -24,8 +24,8 @@ struct ClusterTrial {
   int64_t masters = 0;
   int64_t replicas = 0;  // of each master
   int64_t first_port = 7001;
-  std::string dir;                      // empty: nothing is kept
-  std::vector<std::string> node_words;  // the other flags, which each node gets
+  std::string dir;                     // empty: nothing is kept
+  std::vector<std::string> node_args;  // the other flags, which each node gets
 
   int64_t nodes() const { return masters * (1 + replicas); }
 };
@@ -55,9 +55,9 @@ struct CommandLine {
   std::vector<std::string> notes;  // what may not do what its writer thinks; printable
 };
 
-// `words`: argv without the program's name. `rename`: what rename-command does. The error has one
+// `argv`: argv without the program's name. `rename`: what rename-command does. The error has one
 // line per problem, and with --check-config one per note.
-Result<CommandLine> parse_command_line(std::span<const char* const> words,
+Result<CommandLine> parse_command_line(std::span<const char* const> argv,
                                        RenameCommand rename = nullptr);
 
 struct ActionFlag {

@@ -18,12 +18,10 @@ namespace {
 
 using Action = CommandLine::Action;
 
-Result<CommandLine> parse(const std::vector<const char*>& words) {
-  return parse_command_line(words);
-}
+Result<CommandLine> parse(const std::vector<const char*>& argv) { return parse_command_line(argv); }
 
-std::string flag_error(const std::vector<const char*>& words) {
-  const auto line = parse(words);
+std::string flag_error(const std::vector<const char*>& argv) {
+  const auto line = parse(argv);
   return line ? "" : line.error();
 }
 
@@ -57,8 +55,8 @@ TEST_CASE("flags") {
 }
 
 TEST_CASE("flags as redis-server 7.0.15 sorts its words") {
-  const auto save = [](const std::vector<const char*>& words) {
-    auto line = parse(words);
+  const auto save = [](const std::vector<const char*>& argv) {
+    auto line = parse(argv);
     return line ? "ok" : line.error();
   };
   CHECK(parse({"--requirepass", "--x", "--timeout", "5"})->options.requirepass == "--x");
@@ -168,8 +166,8 @@ TEST_CASE("flags go before the file, the file before the defaults") {
       {"--port=8000", file.path.c_str()},
       {"--port", "8000", "--check-config", file.path.c_str()},
   };
-  for (const auto& words : lines) {
-    auto line = parse(words);
+  for (const auto& argv : lines) {
+    auto line = parse(argv);
     REQUIRE(line.ok());
     CHECK(line->options.port == 8000);
     CHECK(line->options.timeout == 30);
@@ -191,7 +189,7 @@ TEST_CASE("a trial cluster keeps its own flags, and hands the others to its node
   CHECK(line->trial.nodes() == 12);
   CHECK(line->trial.first_port == 8001);
   CHECK(line->trial.dir == "/nonexistent");
-  CHECK(line->trial.node_words == std::vector<std::string>{"--maxmemory", "1gb"});
+  CHECK(line->trial.node_args == std::vector<std::string>{"--maxmemory", "1gb"});
   CHECK(parse({"--try-cluster", "3", "--help"})->action == Action::kHelp);
 }
 
@@ -230,8 +228,8 @@ TEST_CASE(
   const TemporaryFile file("n.conf",
                            "rename-command KEYS \"\"\nRename-Command nope x\nport x\n"
                            "rename-command GET\nrename-command SET put\n");
-  const char* words[] = {file.path.c_str(), "--rename-command", "DEL", "rm"};
-  const auto line = parse_command_line(words, rename);
+  const char* argv[] = {file.path.c_str(), "--rename-command", "DEL", "rm"};
+  const auto line = parse_command_line(argv, rename);
   REQUIRE(!line.ok());
   CHECK(line.error() ==
         file.path + ":2: rename-command nope: there is no such command\n" + file.path +

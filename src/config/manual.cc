@@ -136,23 +136,23 @@ std::string bash_completion() {
 }
 
 std::string options_without_effect() {
-  struct Row {
+  struct ReasonGroup {
     std::string why;
     std::string names;
   };
-  std::vector<Row> rows;  // one for each reason
+  std::vector<ReasonGroup> rows;  // one for each reason
   for (const Option& option : option_table()) {
     if (option.missing.empty() && option.refused.empty()) continue;
     const std::string why = option.refused.empty()
                                 ? "no effect: " + std::string(option.missing)
                                 : "only the default: " + std::string(option.refused);
-    auto row = std::ranges::find(rows, why, &Row::why);
+    auto row = std::ranges::find(rows, why, &ReasonGroup::why);
     if (row == rows.end()) row = rows.insert(row, {why, ""});
     for (const std::string& name : names_of(option))
       row->names += (row->names.empty() ? "`" : ", `") + name + "`";
   }
   std::string out = "| options | here |\n|---|---|\n";
-  for (const Row& row : rows) out += "| " + row.names + " | " + row.why + " |\n";
+  for (const ReasonGroup& row : rows) out += "| " + row.names + " | " + row.why + " |\n";
   return out;
 }
 

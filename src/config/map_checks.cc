@@ -100,31 +100,32 @@ std::string taken_from(const MapDefinition& around) {
          printable(around.name) + "', since the longer prefix wins";
 }
 
-void add_doubts(const MapDefinition& map, const Options& options,
-                std::vector<std::string>& doubts) {
-  const auto doubt = [&](const std::string& text) { doubts.push_back(about_map(map, text)); };
-  if (map.ttl_on == TtlOn::kWrite && map.ttl_ms == 0) doubt("ttl-on has no effect without a ttl");
+void add_warnings(const MapDefinition& map, const Options& options,
+                  std::vector<std::string>& warnings) {
+  const auto warning = [&](const std::string& text) { warnings.push_back(about_map(map, text)); };
+  if (map.ttl_on == TtlOn::kWrite && map.ttl_ms == 0) warning("ttl-on has no effect without a ttl");
   if (map.max_size.amount > 0 && !map.eviction && options.maxmemory_policy == "noeviction")
-    doubt("it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
+    warning(
+        "it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
   if (!options.appendonly && (!map.persistence || map.appendfsync))
-    doubt("persistence and appendfsync have no effect while appendonly is no");
+    warning("persistence and appendfsync have no effect while appendonly is no");
   if (map.backup_count > 0 && map.backup_count < options.backup_count)
-    doubt("its replies wait for as many backups as the server's: only backup-count 0 waits less");
+    warning("its replies wait for as many backups as the server's: only backup-count 0 waits less");
   if (map.store.kind.empty() && (map.store != StoreSource{} || map.store_tuning != StoreTuning{}))
-    doubt("the fields of a store have no effect, since it has no store");
+    warning("the fields of a store have no effect, since it has no store");
   if (!map.store.kind.empty() && !map.store.follows &&
       map.store_tuning.max_stale_ms != StoreTuning{}.max_stale_ms)
-    doubt("max-stale has no effect without follow = true");
+    warning("max-stale has no effect without follow = true");
   if (!map.store.kind.empty() && map.store.write == StoreWrite::kBehind && !options.appendonly &&
       options.backup_count == 0)
-    doubt(
+    warning(
         "a crash loses the writes that its store lacks, unless a replica has them: set appendonly "
         "yes");
   if (const MapDefinition* const around = store_around(map, options.maps);
       around != nullptr && map.store.kind.empty())
-    doubt(taken_from(*around) + ": give it a store of its own if they need one");
+    warning(taken_from(*around) + ": give it a store of its own if they need one");
   if (database_of_map(map.name) > 0 && options.cluster_enabled)
-    doubt("it gets no keys, since a cluster has only database 0");
+    warning("it gets no keys, since a cluster has only database 0");
 }
 
 }  // namespace
@@ -143,29 +144,29 @@ Status check_maps(const Options& options) {
   return Ok{};
 }
 
-std::vector<std::string> map_doubts(const Options& options) {
-  std::vector<std::string> doubts = tier_doubts(options);
+std::vector<std::string> map_warnings(const Options& options) {
+  std::vector<std::string> warnings = tier_warnings(options);
   uint64_t limits = 0;  // their sum, up to maxmemory
   for (const MapDefinition& map : options.maps) {
-    add_doubts(map, options, doubts);
+    add_warnings(map, options, warnings);
     limits += std::min(map_bytes_max(map, options), options.maxmemory - limits);
   }
   // Shares are rounded down, and those that sum to 100 % must count too.
   if (limits > 0 && limits >= options.maxmemory / 100 * 100) {
-    doubts.emplace_back(
+    warnings.emplace_back(
         "the limits of the maps sum to maxmemory or more, so one map can evict the keys of "
         "another: lower their max-size, or raise maxmemory");
   }
-  return doubts;
+  return warnings;
 }
 
-std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before,
-                                           std::span<const MapDefinition> after) {
-  std::vector<std::string> doubts;
+std::vector<std::string> map_change_warnings(std::span<const MapDefinition> before,
+                                             std::span<const MapDefinition> after) {
+  std::vector<std::string> warnings;
   for (const MapDefinition& map : before) {
     const auto now = std::ranges::find(after, map.name, &MapDefinition::name);
     if (!map.store.kind.empty() && (now == after.end() || now->store.kind.empty())) {
-      doubts.push_back(
+      warnings.push_back(
           about_map(map, "its keys are no longer loaded from or written to the store that it had"));
     }
   }
@@ -173,12 +174,12 @@ std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before
     const bool is_new = std::ranges::count(before, map.name, &MapDefinition::name) == 0;
     const MapDefinition* const around = store_around(map, after);
     if (is_new && around != nullptr && !map.store.kind.empty())
-      doubts.push_back(about_map(map, taken_from(*around)));
+      warnings.push_back(about_map(map, taken_from(*around)));
   }
-  return doubts;
+  return warnings;
 }
 
-std::string map_field_doubt(Bytes map_name, Bytes field, Bytes text) {
+std::string map_field_warning(Bytes map_name, Bytes field, Bytes text) {
   const MapField* const row = find_map_field(field);
   if (row == nullptr || !row->is_short_time || parse_uint(text).value_or(0) == 0) return {};
   const std::string number(text);

@@ -9,10 +9,10 @@ namespace cobnut {
 namespace {
 
 Options unchecked_options(Bytes conf) {
-  ConfigReading reading;
-  read_redis_conf(conf, "r.conf", reading);
-  REQUIRE_MESSAGE(reading.problems.empty(), reading.problem_text());
-  return reading.options;
+  ConfigLoader loader;
+  read_redis_conf(conf, "r.conf", loader);
+  REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
+  return loader.options;
 }
 
 std::string misfit_in(Bytes conf) {
@@ -20,7 +20,7 @@ std::string misfit_in(Bytes conf) {
   return fit.ok() ? "" : fit.error();
 }
 
-std::string doubts_in(Bytes conf) { return join(map_doubts(unchecked_options(conf)), "\n"); }
+std::string warnings_in(Bytes conf) { return join(map_warnings(unchecked_options(conf)), "\n"); }
 
 TEST_CASE("a map can only be weaker than the server") {
   CHECK(misfit_in("map a* appendfsync always").ends_with("raise the server's option appendfsync"));
@@ -40,16 +40,18 @@ TEST_CASE("a map needs its database, and a maxmemory for a share of it") {
 }
 
 TEST_CASE("doubts about maps") {
-  CHECK(doubts_in("map a* ttl 1 ttl-on write max-size 5 eviction lru").empty());
-  CHECK(doubts_in("map a* ttl-on write").ends_with("no effect without a ttl"));
-  CHECK(doubts_in("map a* max-size 5").ends_with("set eviction"));
-  CHECK(doubts_in("map a* persistence no").ends_with("while appendonly is no"));
-  CHECK(doubts_in("backup-count 2\nmap a* backup-count 1").ends_with("backup-count 0 waits less"));
-  CHECK(doubts_in("cluster-enabled yes\nmap db:0\nmap db:1").starts_with("map 'db:1': it gets no"));
+  CHECK(warnings_in("map a* ttl 1 ttl-on write max-size 5 eviction lru").empty());
+  CHECK(warnings_in("map a* ttl-on write").ends_with("no effect without a ttl"));
+  CHECK(warnings_in("map a* max-size 5").ends_with("set eviction"));
+  CHECK(warnings_in("map a* persistence no").ends_with("while appendonly is no"));
+  CHECK(
+      warnings_in("backup-count 2\nmap a* backup-count 1").ends_with("backup-count 0 waits less"));
+  CHECK(
+      warnings_in("cluster-enabled yes\nmap db:0\nmap db:1").starts_with("map 'db:1': it gets no"));
   const std::string first = "maxmemory 1gb\nmaxmemory-policy allkeys-lru\nmap a* max-size 60%\n";
-  CHECK(doubts_in(first + "map b* max-size 39%").empty());
-  CHECK(doubts_in(first + "map b* max-size 40%").starts_with("the limits of the maps sum"));
-  CHECK(doubts_in(first + "map b* max-size 1gb").starts_with("the limits of the maps sum"));
+  CHECK(warnings_in(first + "map b* max-size 39%").empty());
+  CHECK(warnings_in(first + "map b* max-size 40%").starts_with("the limits of the maps sum"));
+  CHECK(warnings_in(first + "map b* max-size 1gb").starts_with("the limits of the maps sum"));
 }
 
 TEST_CASE("CONFIG SET is refused if a map would not fit afterwards") {

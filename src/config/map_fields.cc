@@ -427,7 +427,7 @@ Status set_map_field(MapDefinition& map, Bytes field, Bytes text) {
   return Error{std::string(row->name) + " must be " + std::string(row->allowed) + wrong};
 }
 
-std::vector<std::string> map_words(const MapDefinition& map) {
+std::vector<std::string> map_args(const MapDefinition& map) {
   std::vector<std::string> words;
   for (const MapField& field : kMapFields) {
     std::string text = field.text(map);

@@ -37,7 +37,7 @@ Status set_map_field(MapDefinition& map, Bytes field, Bytes text);
 bool may_hold_password(Bytes text);
 
 // The fields that differ from their default, each followed by its value: "ttl", "5m".
-std::vector<std::string> map_words(const MapDefinition& map);
+std::vector<std::string> map_args(const MapDefinition& map);
 
 const MapDefinition* find_map(const Options& options, Bytes name);  // nullptr: there is none
 // The limit in bytes under these options. 0: the map has none, or its limit is a number of keys.
@@ -48,12 +48,12 @@ Status check_map(const MapDefinition& map, const Options& options);
 // The same for all maps, and for their number.
 Status check_maps(const Options& options);
 // What is allowed, but may not do what the operator expects. Each is a sentence for the log.
-// They include tier_doubts().
-std::vector<std::string> map_doubts(const Options& options);
+// They include tier_warnings().
+std::vector<std::string> map_warnings(const Options& options);
 // The same for a change of the definitions, beside the doubts that `after` has by itself.
-std::vector<std::string> map_change_doubts(std::span<const MapDefinition> before,
-                                           std::span<const MapDefinition> after);
+std::vector<std::string> map_change_warnings(std::span<const MapDefinition> before,
+                                             std::span<const MapDefinition> after);
 // The same for a text that set_map_field() has accepted; empty: there is none.
-std::string map_field_doubt(Bytes map_name, Bytes field, Bytes text);
+std::string map_field_warning(Bytes map_name, Bytes field, Bytes text);
 
 }  // namespace cobnut

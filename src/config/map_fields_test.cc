@@ -36,7 +36,7 @@ TEST_CASE("every field of a map reads its own text, and survives both syntaxes")
     Options options;
     options.maps = {map_with(field)};
     const std::string text = field.text(options.maps[0]);
-    CHECK(map_words(options.maps[0]) == std::vector{std::string(field.name), text});
+    CHECK(map_args(options.maps[0]) == std::vector{std::string(field.name), text});
     CHECK(field_after(field.name, text) == text);
     for (const char* path : {"r.conf", "c.toml"}) {
       // A rewrite fails unless its result reads as the options.

@@ -75,14 +75,14 @@ void correct_map_lines(std::vector<MapLine>& lines, const MapField& field,
 
 }  // namespace
 
-void read_map_words(std::vector<std::string> words, Setting written, ConfigReading& reading) {
-  const auto fail = [&](Bytes why) { reading.problems.push_back(written.message(why)); };
+void read_map_args(std::vector<std::string> words, Setting written, ConfigLoader& loader) {
+  const auto fail = [&](Bytes why) { loader.problems.push_back(written.message(why)); };
   if (written.syntax == Setting::Syntax::kFlag && !split_first_argument(words))
     return fail("the quotes do not balance");
   if (words.empty()) return fail("takes a name such as session:*, and then fields with values");
   const std::string& name = words[0];
   written = map_setting(written.syntax, written.place, name);
-  if (!reading.define_map(name, written)) return;
+  if (!loader.define_map(name, written)) return;
   for (size_t i = 1; i < words.size(); i += 2) {
     if (words[i].starts_with('#')) return fail("a comment needs a line of its own");
     const MapField* const field = find_map_field(words[i]);
@@ -93,7 +93,7 @@ void read_map_words(std::vector<std::string> words, Setting written, ConfigReadi
     if (field != nullptr && !has_value)
       return fail(words[i] + " needs a value: " + std::string(field->allowed));
     // After a mistake, it is unknown which of the next words are fields.
-    if (!reading.set_in_map(name, words[i], has_value ? words[i + 1] : Bytes(), written)) return;
+    if (!loader.set_in_map(name, words[i], has_value ? words[i + 1] : Bytes(), written)) return;
   }
 }
 

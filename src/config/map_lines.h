@@ -12,7 +12,7 @@ namespace cobnut {
 constexpr Bytes kMapDirective = "map";  // in TOML a table of tables: [map."page:*"]
 
 // Reads the words after `map` or `--map`: a name, and then fields with their values.
-void read_map_words(std::vector<std::string> words, Setting written, ConfigReading& reading);
+void read_map_args(std::vector<std::string> words, Setting written, ConfigLoader& loader);
 
 // For CONFIG REWRITE. In all of these, `before` is what a file and the files that it includes say.
 

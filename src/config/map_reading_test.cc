@@ -12,23 +12,23 @@ std::string maps_in_words(const Options& options) {
   std::vector<std::string> maps;
   maps.reserve(options.maps.size());
   for (const MapDefinition& map : options.maps)
-    maps.push_back(map.name + "(" + join(map_words(map), " ") + ")");
+    maps.push_back(map.name + "(" + join(map_args(map), " ") + ")");
   return join(maps, " ");
 }
 
 // The maps, or else the problems.
 std::string maps_of_file(const std::string& path, const std::string& text) {
-  ConfigReading reading;
-  read_config_text(text, path, reading);
-  reading.finish();
-  return reading.problems.empty() ? maps_in_words(reading.options) : reading.problem_text();
+  ConfigLoader loader;
+  read_config_text(text, path, loader);
+  loader.finish();
+  return loader.problems.empty() ? maps_in_words(loader.options) : loader.problem_text();
 }
 
 std::string maps_of_conf(const std::string& text) { return maps_of_file("r.conf", text); }
 std::string maps_of_toml(const std::string& text) { return maps_of_file("c.toml", text); }
 
-std::string maps_of_flags(const std::vector<const char*>& words) {
-  Result<CommandLine> line = parse_command_line(words);
+std::string maps_of_flags(const std::vector<const char*>& argv) {
+  Result<CommandLine> line = parse_command_line(argv);
   return line.ok() ? maps_in_words(line->options) : line.error();
 }
 
@@ -59,7 +59,7 @@ TEST_CASE("maps in flags: as one argument or as several") {
       {"--map", "page:* ttl 5m"},       {"--map", "\"page:*\" ttl 5m"},
       {"--map", "page:*", "ttl", "5m"}, {"--map=page:* ttl 5m"},
       {"--map page:* ttl 5m"},          {"--map", "page:* ttl 1m", "--map", "page:* ttl 5m"}};
-  for (const auto& words : forms) CHECK(maps_of_flags(words) == "page:*(ttl 5m)");
+  for (const auto& argv : forms) CHECK(maps_of_flags(argv) == "page:*(ttl 5m)");
   CHECK(maps_of_flags({"--map", "it's a:*", "ttl", "1", "--map", "'b c:*' ttl 2", "--map", "*"}) ==
         "it's a:*(ttl 1s) b c:*(ttl 2s) *()");
 }

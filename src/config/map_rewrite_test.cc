@@ -13,11 +13,11 @@ namespace cobnut {
 namespace {
 
 Options options_of_file(const std::string& path, const std::string& text) {
-  ConfigReading reading;
-  read_config_text(text, path, reading);
-  reading.add_redis_save();
-  REQUIRE_MESSAGE(reading.problems.empty(), reading.problem_text());
-  return reading.options;
+  ConfigLoader loader;
+  read_config_text(text, path, loader);
+  loader.add_redis_save();
+  REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
+  return loader.options;
 }
 
 // The file after a rewrite. The server has the maps of the redis.conf `maps`, and no other change.

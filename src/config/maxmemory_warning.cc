@@ -2,7 +2,7 @@
 
 namespace cobnut {
 
-std::string maxmemory_doubt(const Options& options) {
+std::string maxmemory_warning(const Options& options) {
   constexpr uint64_t kLeast = 1 << 20;  // bytes. Below it Redis warns, too
   if (options.maxmemory == 0 || options.maxmemory >= kLeast) return {};
   return "is a limit of " + std::to_string(options.maxmemory) +
@@ -10,7 +10,7 @@ std::string maxmemory_doubt(const Options& options) {
          "of the memory";
 }
 
-std::string maxmemory_doubt(const Options& options, uint64_t used_bytes) {
+std::string maxmemory_warning(const Options& options, uint64_t used_bytes) {
   if (options.maxmemory == 0 || options.maxmemory >= used_bytes) return {};
   const bool evicts = options.maxmemory_policy != "noeviction";
   return "is a limit of " + std::to_string(options.maxmemory) + " bytes, and " +

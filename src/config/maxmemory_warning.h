@@ -9,7 +9,7 @@
 
 namespace cobnut {
 
-std::string maxmemory_doubt(const Options& options);                       // of the value alone
-std::string maxmemory_doubt(const Options& options, uint64_t used_bytes);  // of a change to it
+std::string maxmemory_warning(const Options& options);                       // of the value alone
+std::string maxmemory_warning(const Options& options, uint64_t used_bytes);  // of a change to it
 
 }  // namespace cobnut

@@ -10,7 +10,7 @@
 
 namespace cobnut {
 
-// What is wrong with appendonly where a file has the name of the data log's folder.
+// What is wrong with appendonly where a file has the name of the AOF's directory.
 constexpr Bytes kLogNameTaken =
     "a file is called `log`, but the data log needs a folder of this name in dir. Move the file "
     "away, and if it is the server's own log, give `logfile` another name. `appenddirname` does "
@@ -33,7 +33,7 @@ std::string check_percentiles(std::string& text);
 std::string check_notifications(std::string& text);
 std::string check_save(std::string& text);
 std::string check_hz(std::string& text);
-std::string check_dbfilename(std::string& text);  // no folder in it
+std::string check_dbfilename(std::string& text);  // no directory in it
 std::string check_appendfilename(std::string& text);
 std::string check_appenddirname(std::string& text);
 std::string check_hostname(std::string& text);

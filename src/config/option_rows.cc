@@ -37,7 +37,7 @@ const Option kTable[] = {
      .name = "bind",
      .field = &Options::bind,
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_bind,
      .doc = "Addresses to listen on, none or more; * is every IPv4 and ::* every IPv6 address. One "
             "that begins "
@@ -108,7 +108,7 @@ const Option kTable[] = {
      .name = "client-output-buffer-limit",
      .field = OutputLimitField{},
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .doc = "A client that is owed more than the hard limit, or more than the soft limit for the "
             "given seconds, is disconnected; 0: no limit."},
     // -- security
@@ -499,7 +499,7 @@ const Option kTable[] = {
      .name = "latency-tracking-info-percentiles",
      .field = &Options::latency_tracking_info_percentiles,
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_percentiles,
      .doc = "Percentiles that INFO latencystats shows."},
     {.table = "monitoring",
@@ -513,7 +513,7 @@ const Option kTable[] = {
      .name = "http-bind",
      .field = &Options::http_bind,
      .ours = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_bind,
      .doc = "Addresses of http-port, written as in `bind`. Whoever reaches them may read /metrics "
             "and /health."},
@@ -530,7 +530,7 @@ const Option kTable[] = {
      .field = &Options::http_hosts,
      .runtime = true,
      .ours = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_hostnames,
      .doc = "Names by which a browser may open the console, beside localhost and IP addresses."},
     // -- log

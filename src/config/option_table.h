@@ -62,11 +62,11 @@ struct Option {
   bool guarded = false;  // only where enable-protected-configs allows it
   bool secret = false;   // never shown in messages and logs
   bool hidden = false;   // CONFIG GET shows it only when it is named
-  bool words = false;    // redis.conf writes it as several words
-  Bytes alias;           // a second name for the same, or empty
-  Bytes second_table;    // in which TOML files may have it or its alias too, or empty
-  Bytes missing;         // of an option without effect: "sockets are not marked"
-  Bytes refused;         // why it cannot have another value than its default, or empty
+  bool is_multi_arg = false;  // redis.conf writes it as several words
+  Bytes alias;                // a second name for the same, or empty
+  Bytes second_table;         // in which TOML files may have it or its alias too, or empty
+  Bytes missing;              // of an option without effect: "sockets are not marked"
+  Bytes refused;              // why it cannot have another value than its default, or empty
   // Of texts, lists and stored options: what is wrong with it in Redis's words, or empty; it may
   // normalise the text.
   std::string (*check)(std::string& text) = nullptr;
@@ -113,13 +113,13 @@ std::string option_file_text(const Options& options, const Option& option);
 bool option_is_default(const Options& options, const Option& option);
 
 // Why a value is refused.
-struct Refusal {
+struct ValueError {
   std::string redis;     // Redis's words, for CONFIG SET
   std::string friendly;  // for files and flags: "must be a whole number from 0 to 65535"
 };
 // Reads a value as redis.conf writes it. A wrong one leaves `options` as it was. What the row
 // refuses is taken here: option_refused() tells once all values are known.
-std::optional<Refusal> set_option_text(Options& options, const Option& option, Bytes text);
+std::optional<ValueError> set_option_text(Options& options, const Option& option, Bytes text);
 
 // Why the value that `options` has cannot be served, or empty.
 Bytes option_refused(const Options& options, const Option& option);
@@ -130,6 +130,6 @@ std::string option_allowed(const Option& option);  // "a whole number from 0 to 
 std::string nearest_option(Bytes written);
 
 std::vector<std::string> split_words(Bytes text);  // at blanks
-std::string join(std::span<const std::string> words, Bytes separator);
+std::string join(std::span<const std::string> is_multi_arg, Bytes separator);
 
 }  // namespace cobnut

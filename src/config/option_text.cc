@@ -34,7 +34,7 @@ std::optional<int64_t> parse_octal(Bytes text) {
 }
 
 // "argument must be between 0 and 777 inclusive"
-Refusal out_of_range(const Option& option) {
+ValueError out_of_range(const Option& option) {
   const bool is_octal = option.unit == OptionUnit::kOctal;
   const std::string max =
       is_octal ? octal(static_cast<int64_t>(option.max)) : std::to_string(option.max);
@@ -42,7 +42,7 @@ Refusal out_of_range(const Option& option) {
           "must be " + option_allowed(option)};
 }
 
-using ParseOutcome = std::optional<Refusal>;
+using ParseOutcome = std::optional<ValueError>;
 
 struct Setter {
   Options& options;
@@ -50,7 +50,7 @@ struct Setter {
   Bytes text;
 
   ParseOutcome refuse(std::string redis) const {
-    return Refusal{std::move(redis), "must be " + option_allowed(option)};
+    return ValueError{std::move(redis), "must be " + option_allowed(option)};
   }
 
   ParseOutcome read_yes_no(bool& yes) const {
@@ -100,7 +100,7 @@ struct Setter {
     if (option.check == nullptr) return std::nullopt;
     std::string wrong = option.check(value);
     if (wrong.empty()) return std::nullopt;
-    return Refusal{wrong, "is refused: " + wrong};
+    return ValueError{wrong, "is refused: " + wrong};
   }
   ParseOutcome read_text(std::string& value) const {
     value = text;
@@ -264,7 +264,7 @@ bool option_is_default(const Options& options, const Option& option) {
   return option_text(options, option) == option_text(Options{}, option);
 }
 
-std::optional<Refusal> set_option_text(Options& options, const Option& option, Bytes text) {
+std::optional<ValueError> set_option_text(Options& options, const Option& option, Bytes text) {
   return std::visit(Setter{options, option, text}, option.field);
 }
 

@@ -26,9 +26,9 @@ enum class BloomKind : int { kRedis, kValkey };
 enum class NewChannels : int { kAll, kNone };
 enum class TlsAuth : int { kNo, kYes, kOptional };
 enum class TlsUser : int { kCommonName, kUri, kOff };  // what in a certificate names a user
-enum class Access : int { kNo, kLocal, kYes };         // kLocal: connections of this machine
-inline bool allows(Access access, bool local_client) {
-  return access == Access::kYes || (access == Access::kLocal && local_client);
+enum class AllowFrom : int { kNo, kLocal, kYes };      // kLocal: connections of this machine
+inline bool allows(AllowFrom access, bool local_client) {
+  return access == AllowFrom::kYes || (access == AllowFrom::kLocal && local_client);
 }
 
 // A client that is owed more than `hard` bytes, or more than `soft` bytes for so many seconds, is
@@ -53,9 +53,9 @@ struct Options {
   int64_t maxclients = 10000;
   bool protected_mode = true;
   std::string requirepass;  // empty: no password
-  Access enable_protected_configs = Access::kNo;
-  Access enable_debug_command = Access::kNo;
-  Access enable_module_command = Access::kNo;
+  AllowFrom enable_protected_configs = AllowFrom::kNo;
+  AllowFrom enable_debug_command = AllowFrom::kNo;
+  AllowFrom enable_module_command = AllowFrom::kNo;
   int64_t proto_max_bulk_len = 512ll << 20;       // bytes
   int64_t client_query_buffer_limit = 1ll << 30;  // bytes
   OutputLimit output_limit_normal;
@@ -159,7 +159,7 @@ struct Options {
   bool stop_writes_on_bgsave_error = true;
   int64_t key_load_delay = 0;      // us for each key; negative: one for so many keys
   int64_t rdb_key_save_delay = 0;  // the same
-  bool appendonly = false;         // the data log
+  bool appendonly = false;         // the AOF
   AppendFsync appendfsync = AppendFsync::kEverysec;
   uint64_t auto_aof_rewrite_min_size = 64 << 20;  // bytes
   int64_t auto_aof_rewrite_percentage = 100;      // 0: never
@@ -240,7 +240,7 @@ struct Options {
   std::string pidfile;  // empty: none, unless daemonize
   std::string redis_version = kDefaultRedisVersion;
   Supervised supervised = Supervised::kNo;
-  std::string dir;  // working folder; empty: where it was started. Absolute once it runs
+  std::string dir;  // working directory; empty: where it was started. Absolute once it runs
 
   // monitoring
   int64_t slowlog_log_slower_than = 10000;      // microseconds; 0: every command; negative: none
@@ -256,7 +256,7 @@ struct Options {
   // the HTTP port
   int64_t http_port = 0;  // 0: none
   std::vector<std::string> http_bind = {"127.0.0.1", "-::1"};
-  Access http_console = Access::kLocal;
+  AllowFrom http_console = AllowFrom::kLocal;
   std::vector<std::string> http_hosts;
 
   // log

@@ -16,7 +16,7 @@ const Option kPersistenceTable[] = {
      .name = "save",
      .field = &Options::save,
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_save,
      .doc =
          "Save all keys to dbfilename from time to time. \"900 1 300 10\": after 900 seconds if at "

@@ -19,8 +19,8 @@ class PublishedOptions {
  public:
   PublishedOptions(Options initial, size_t loops);
 
-  // A loop between its announce() and quiet(), another thread inside ReadsOptions (I21), or main
-  // before the loops run.
+  // A loop between its announce() and quiet(), another thread inside OptionsReadGuard (I21), or
+  // main before the loops run.
   const Options& current() const { return *current_.load(std::memory_order_acquire); }
 
   uint64_t version() const { return version_.load(); }  // rises with each update; any thread
@@ -67,16 +67,16 @@ class PublishedOptions {
 
 // A thread that is no loop reads the options only within such a scope, or while the thread of such
 // a scope waits for it (I21). REQUIRES: there is no other such scope of this reader now.
-class ReadsOptions {
+class OptionsReadGuard {
  public:
-  explicit ReadsOptions(PublishedOptions& options,
-                        PublishedOptions::Other reader = PublishedOptions::Other::kMain)
+  explicit OptionsReadGuard(PublishedOptions& options,
+                            PublishedOptions::Other reader = PublishedOptions::Other::kMain)
       : options_(options), index_(options.index_of(reader)) {
     options_.announce(index_);
   }
-  ~ReadsOptions() { options_.quiet(index_); }
-  ReadsOptions(const ReadsOptions&) = delete;
-  ReadsOptions& operator=(const ReadsOptions&) = delete;
+  ~OptionsReadGuard() { options_.quiet(index_); }
+  OptionsReadGuard(const OptionsReadGuard&) = delete;
+  OptionsReadGuard& operator=(const OptionsReadGuard&) = delete;
 
  private:
   PublishedOptions& options_;

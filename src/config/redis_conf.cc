@@ -29,17 +29,17 @@ std::vector<std::string> files_of(const std::string& path) {
   return paths;
 }
 
-void include(const std::string& name, const Setting& written, ConfigReading& reading) {
-  if (reading.depth >= kIncludesMax) {
-    reading.problems.push_back(written.message("files include each other more than " +
-                                               std::to_string(kIncludesMax) + " deep"));
+void include(const std::string& name, const Setting& written, ConfigLoader& loader) {
+  if (loader.depth >= kIncludesMax) {
+    loader.problems.push_back(written.message("files include each other more than " +
+                                              std::to_string(kIncludesMax) + " deep"));
     return;
   }
-  const std::vector<std::string> paths = files_of(reading.path(name));
-  if (paths.empty()) reading.notes.push_back(written.message("no file matches the pattern"));
-  reading.depth++;
-  for (const std::string& file : paths) read_config_file(file, reading, written.message(""));
-  reading.depth--;
+  const std::vector<std::string> paths = files_of(loader.path(name));
+  if (paths.empty()) loader.notes.push_back(written.message("no file matches the pattern"));
+  loader.depth++;
+  for (const std::string& file : paths) read_config_file(file, loader, written.message(""));
+  loader.depth--;
 }
 
 // "port=6379" and "port: 6379", as other formats write it, and a blank that does not break lines.
@@ -77,47 +77,48 @@ std::string wrong_values(const Option& option, std::span<const std::string> valu
   const auto comment =
       std::ranges::find_if(values, [](const std::string& value) { return value.starts_with('#'); });
   if (comment != values.end()) return "a comment needs a line of its own";
-  if (option.words) return {};
+  if (option.is_multi_arg) return {};
   return option_allowed(option) == "text" ? "takes one value: put a text with blanks in quotes"
                                           : "takes one value";
 }
 
-void set_from_words(const Option& option, const std::vector<std::string>& values, Setting written,
-                    ConfigReading& reading) {
+void set_from_args(const Option& option, const std::vector<std::string>& values, Setting written,
+                   ConfigLoader& loader) {
   const std::string text = join(values, " ");
   if (!text.empty()) written.text += option.secret ? " (hidden)" : " " + text;
   const std::string wrong = wrong_values(option, values);
   if (wrong.empty())
-    reading.set(option, text, std::move(written));
+    loader.set(option, text, std::move(written));
   else
-    reading.problems.push_back(written.message(wrong));
+    loader.problems.push_back(written.message(wrong));
 }
 
 // A flag overrides a file, as for options. CONFIG REWRITE may have written its user there.
-void add_user(const std::vector<std::string>& values, Setting written, ConfigReading& reading) {
+void add_user(const std::vector<std::string>& values, Setting written, ConfigLoader& loader) {
   constexpr auto kFlag = Setting::Syntax::kFlag;
   if (written.syntax == kFlag) {
-    std::erase_if(reading.users, [&](const UserSetting& user) {
+    std::erase_if(loader.users, [&](const UserSetting& user) {
       return user.name == values[0] && user.written.syntax != kFlag;
     });
   }
   written.text += " " + values[0].substr(0, values[0].find(' '));  // rules may hold passwords
-  reading.users.push_back({values[0], {values.begin() + 1, values.end()}, std::move(written)});
+  loader.users.push_back({values[0], {values.begin() + 1, values.end()}, std::move(written)});
 }
 
-void read_line(Bytes line, const std::string& place, ConfigReading& reading) {
+void read_line(Bytes line, const std::string& place, ConfigLoader& loader) {
   constexpr auto kSyntax = Setting::Syntax::kRedisConf;
   const auto split = split_quoted(line);
   if (!split) {
     const std::string name(line.substr(0, line.find_first_of(" \t\"'")));
-    return reading.problems.push_back(Setting{kSyntax, place, name}.message(
+    return loader.problems.push_back(Setting{kSyntax, place, name}.message(
         "the quotes do not balance: put the value in \"...\", and write \\\" for a quote in it"));
   }
   if (split->empty()) return;
   if (!is_utf8(line))
-    reading.notes.push_back(
+    loader.notes.push_back(
         place + ": the line is not UTF-8, and neither is its value: save the file as UTF-8");
-  read_words(to_lower(split->front()), {split->begin() + 1, split->end()}, kSyntax, place, reading);
+  read_arguments(to_lower(split->front()), {split->begin() + 1, split->end()}, kSyntax, place,
+                 loader);
 }
 
 bool is_built_in(Bytes module_path) {
@@ -140,50 +141,50 @@ std::string memory_text(Bytes digits) {
 
 }  // namespace
 
-void read_words(const std::string& name, const std::vector<std::string>& values,
-                Setting::Syntax syntax, const std::string& place, ConfigReading& reading) {
+void read_arguments(const std::string& name, const std::vector<std::string>& values,
+                    Setting::Syntax syntax, const std::string& place, ConfigLoader& loader) {
   Setting written{syntax, place, (syntax == Setting::Syntax::kFlag ? "--" : "") + name};
-  const auto fail = [&](Bytes why) { reading.problems.push_back(written.message(why)); };
+  const auto fail = [&](Bytes why) { loader.problems.push_back(written.message(why)); };
   if (const Option* option = find_option(name))
-    return set_from_words(*option, values, std::move(written), reading);
+    return set_from_args(*option, values, std::move(written), loader);
   if (equal_ignore_case(name, "include")) {
     if (values.size() != 1) return fail("takes one value: a file, or a pattern with *");
     written.text += " " + values[0];
-    return include(values[0], written, reading);
+    return include(values[0], written, loader);
   }
   if (equal_ignore_case(name, "rename-command")) {
     if (values.size() != 2) return fail("takes two values: a command and its new name, or \"\"");
     written.text += " " + values[0];
-    return reading.rename(values[0], values[1], written);
+    return loader.rename(values[0], values[1], written);
   }
   if (equal_ignore_case(name, kUserDirective)) {
     if (values.empty()) return fail("takes a name, and then its rules");
-    return add_user(values, std::move(written), reading);
+    return add_user(values, std::move(written), loader);
   }
   if (equal_ignore_case(name, kMapDirective))
-    return read_map_words(values, std::move(written), reading);
+    return read_map_args(values, std::move(written), loader);
   if (equal_ignore_case(name, "loadmodule") && !values.empty() && is_built_in(values[0])) {
     written.text += " " + values[0];
-    return reading.notes.push_back(written.message(
+    return loader.notes.push_back(written.message(
         "has no effect, nor have its arguments: JSON, Bloom filters and search are built in"));
   }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {
-    reading.problems.push_back(place + (place.empty() ? "" : ": ") + unknown_option(name, syntax));
+    loader.problems.push_back(place + (place.empty() ? "" : ": ") + unknown_option(name, syntax));
   } else if (directive->refused) {
     fail(refusal(*directive, syntax));
   } else {
-    reading.notes.push_back(written.message("has no effect: " + std::string(directive->why)));
+    loader.notes.push_back(written.message("has no effect: " + std::string(directive->why)));
   }
 }
 
-void read_redis_conf(Bytes text, const std::string& path, ConfigReading& reading) {
+void read_redis_conf(Bytes text, const std::string& path, ConfigLoader& loader) {
   for (size_t number = 1; !text.empty(); number++) {
     const size_t end = std::min(text.find('\n'), text.size());
     const Bytes line = trimmed(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (!line.empty() && line[0] != '#')
-      read_line(line, path + ":" + std::to_string(number), reading);
+      read_line(line, path + ":" + std::to_string(number), loader);
   }
 }
 
@@ -215,7 +216,7 @@ std::string redis_conf_line(const Options& options, const Option& option) {
   if (text.empty() && option.name == "replicaof") return name + " no one";  // as Redis reads it
   const bool is_text = std::holds_alternative<std::string Options::*>(option.field) ||
                        option.is_stored(StoredKind::kText);
-  const bool bare = !text.empty() && (option.words || !is_text || !option.names.empty());
+  const bool bare = !text.empty() && (option.is_multi_arg || !is_text || !option.names.empty());
   return name + " " + (bare ? text : in_quotes(text));
 }
 

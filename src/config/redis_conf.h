@@ -10,7 +10,7 @@
 namespace cobnut {
 
 // Reads a text; `path` is only named in problems.
-void read_redis_conf(Bytes text, const std::string& path, ConfigReading& reading);
+void read_redis_conf(Bytes text, const std::string& path, ConfigLoader& loader);
 
 // A line as the option that it sets; nullptr: it is empty, a comment, no option, or wrong.
 const Option* redis_conf_option(Bytes line);

@@ -73,24 +73,24 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   constexpr const char* kTables[] = {"", "[network]\n", "[memory]\n", "[map]\n"};
   if (toml) text.insert(0, kTables[size / 4 % 4]);
   const std::string path = toml ? "fuzz.toml" : "fuzz";
-  ConfigReading reading;
-  read_config_text(text, path, reading);
-  reading.finish();
-  if (!reading.problems.empty()) return 0;
-  Result<std::string> same = rewritten_config(text, {path, ""}, reading.options);
+  ConfigLoader loader;
+  read_config_text(text, path, loader);
+  loader.finish();
+  if (!loader.problems.empty()) return 0;
+  Result<std::string> same = rewritten_config(text, {path, ""}, loader.options);
   ASSERT(same.ok());
-  reading.options.timeout = 77;
-  change_maps(reading.options.maps, size % 3 == 0);
-  Result<std::string> changed = rewritten_config(text, {path, ""}, reading.options);
+  loader.options.timeout = 77;
+  change_maps(loader.options.maps, size % 3 == 0);
+  Result<std::string> changed = rewritten_config(text, {path, ""}, loader.options);
   ASSERT(changed.ok());
-  ConfigReading again;
+  ConfigLoader again;
   read_config_text(*changed, path, again);
   for (const Option& option : option_table())
-    ASSERT(option_text(again.options, option) == option_text(reading.options, option));
-  ASSERT(std::ranges::is_permutation(again.options.maps, reading.options.maps));
+    ASSERT(option_text(again.options, option) == option_text(loader.options, option));
+  ASSERT(std::ranges::is_permutation(again.options.maps, loader.options.maps));
   // It may be refused, as for two lines of one user, but not end the process.
   const WantedUsers users{{{"a", {"on ~\"x"}}, {"c.d", {"off"}}},
                           [](const std::vector<std::string>& words) { return join(words, " "); }};
-  static_cast<void>(rewritten_config(text, {path, ""}, reading.options, &users));
+  static_cast<void>(rewritten_config(text, {path, ""}, loader.options, &users));
   return 0;
 }

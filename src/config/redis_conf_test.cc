@@ -14,28 +14,28 @@ using namespace cobnut;
 namespace {
 
 std::string problems(Bytes text) {
-  ConfigReading reading;
-  read_redis_conf(text, "r.conf", reading);
-  reading.finish();
-  return reading.problem_text();
+  ConfigLoader loader;
+  read_redis_conf(text, "r.conf", loader);
+  loader.finish();
+  return loader.problem_text();
 }
 
 std::string notes(Bytes text) {
-  ConfigReading reading;
-  read_redis_conf(text, "r.conf", reading);
-  reading.finish();
-  CHECK(reading.problem_text() == "");
-  return join(reading.notes, "\n");
+  ConfigLoader loader;
+  read_redis_conf(text, "r.conf", loader);
+  loader.finish();
+  CHECK(loader.problem_text() == "");
+  return join(loader.notes, "\n");
 }
 
-// A folder of its own, removed with all that is in it.
-struct Folder {
+// A directory of its own, removed with all that is in it.
+struct Directory {
   std::string path;
-  Folder() {
+  Directory() {
     char name[] = "/tmp/cobnut_conf_XXXXXX";
     path = mkdtemp(name);
   }
-  ~Folder() { std::filesystem::remove_all(path); }
+  ~Directory() { std::filesystem::remove_all(path); }
   void write(const std::string& name, const std::string& text) const {
     std::ofstream(path + "/" + name) << text;
   }
@@ -44,8 +44,8 @@ struct Folder {
 }  // namespace
 
 TEST_CASE("a file in redis.conf's syntax") {
-  ConfigReading reading;
-  const Options& options = reading.options;
+  ConfigLoader loader;
+  const Options& options = loader.options;
   read_redis_conf(
       "# a comment\r\n"
       "  \t\n"
@@ -63,9 +63,9 @@ TEST_CASE("a file in redis.conf's syntax") {
       "replicaof 10.0.0.1 6379\n"
       "list-max-ziplist-entries 512\n"
       "loglevel DEBUG",
-      "r.conf", reading);
-  reading.finish();
-  CHECK(reading.problem_text() == "");
+      "r.conf", loader);
+  loader.finish();
+  CHECK(loader.problem_text() == "");
   CHECK(options.port == 7000);
   CHECK(options.bind == std::vector<std::string>{"127.0.0.1", "::1"});
   CHECK(options.maxmemory == 1 << 30);
@@ -78,7 +78,7 @@ TEST_CASE("a file in redis.conf's syntax") {
   CHECK(options.replica_priority == 7);
   CHECK(options.replicaof == "10.0.0.1 6379");
   CHECK(options.loglevel == LogLevel::kDebug);
-  CHECK(join(reading.notes, "\n") ==
+  CHECK(join(loader.notes, "\n") ==
         "r.conf:15: list-max-ziplist-entries: has no effect: Redis ignores it, too: write "
         "list-max-listpack-size");
 }
@@ -132,12 +132,12 @@ TEST_CASE("lines that other formats write so") {
 }
 
 TEST_CASE("a maxmemory of a few bytes is taken, and surely a mistake") {
-  const std::string doubt =
+  const std::string warning =
       " bytes, in which hardly any key has room: write 512mb for megabytes, and 75% for a share of "
       "the memory";
   CHECK(notes("maxmemory 1gb\nmaxmemory 512\n") ==
-        "r.conf:2: maxmemory 512: is a limit of 512" + doubt);
-  CHECK(notes("maxmemory 100kb\n") == "r.conf:1: maxmemory 100kb: is a limit of 102400" + doubt);
+        "r.conf:2: maxmemory 512: is a limit of 512" + warning);
+  CHECK(notes("maxmemory 100kb\n") == "r.conf:1: maxmemory 100kb: is a limit of 102400" + warning);
   CHECK(notes("maxmemory 512\nmaxmemory 1mb\n") == "");
   CHECK(notes("maxmemory 75%\n") == "");
   CHECK(notes("maxmemory 0\n") == "");
@@ -168,10 +168,10 @@ TEST_CASE("what may not do what its writer thinks is noted") {
 
 TEST_CASE("files as Windows and old Macs write them") {
   const auto read = [](Bytes text) {
-    ConfigReading reading;
-    read_config_text(text, "r.conf", reading);
-    return reading.problems.empty() ? "port " + std::to_string(reading.options.port)
-                                    : reading.problem_text();
+    ConfigLoader loader;
+    read_config_text(text, "r.conf", loader);
+    return loader.problems.empty() ? "port " + std::to_string(loader.options.port)
+                                   : loader.problem_text();
   };
   CHECK(read("\xef\xbb\xbfport 7000\r\n") == "port 7000");
   CHECK(read("\xef\xbb\xbf[network]\r\nport = 7000\r\n") == "port 7000");
@@ -193,9 +193,9 @@ TEST_CASE("values in another encoding, and files without a word, are noted") {
   CHECK(notes("syslog-ident \"Gr\\xf6\\xdf"
               "e\"\n") == "");
   CHECK(notes("\n") == "");
-  ConfigReading reading;
-  read_config_text("", "r.conf", reading);
-  CHECK(join(reading.notes, "") == "r.conf: is empty: every option has its default");
+  ConfigLoader loader;
+  read_config_text("", "r.conf", loader);
+  CHECK(join(loader.notes, "") == "r.conf: is empty: every option has its default");
 }
 
 TEST_CASE("text of the file cannot command the terminal") {
@@ -220,25 +220,25 @@ TEST_CASE("a password is not shown") {
 }
 
 TEST_CASE("included files") {
-  const Folder folder;
-  folder.write("a.conf", "timeout 5\ninclude b*.conf\nport 7\n");
-  folder.write("b1.conf", "timeout 6\nmaxclients 100\n");
-  folder.write("b2.conf", "timeout 7\nport 8\n");
-  folder.write("c.toml", "[network]\ntcp-backlog = 9\n");
-  folder.write("loop.conf", "include loop.conf\n");
-  ConfigReading reading;
-  reading.folder = folder.path;
-  read_redis_conf("include a.conf\ninclude none*.conf\ninclude c.toml\n", "r.conf", reading);
-  CHECK(reading.problem_text() == "");
-  CHECK(reading.options.timeout == 7);
-  CHECK(reading.options.port == 7);
-  CHECK(reading.options.maxclients == 100);
-  CHECK(reading.options.tcp_backlog == 9);
-  read_redis_conf("include none.conf\ninclude loop.conf\ninclude\n", "r.conf", reading);
-  REQUIRE(reading.problems.size() == 3);
-  CHECK(reading.problems[0] == "r.conf:1: include none.conf: cannot read the configuration file '" +
-                                   folder.path + "/none.conf': No such file or directory");
-  CHECK(reading.problems[1].find("loop.conf:1: include loop.conf: files include each other") !=
+  const Directory directory;
+  directory.write("a.conf", "timeout 5\ninclude b*.conf\nport 7\n");
+  directory.write("b1.conf", "timeout 6\nmaxclients 100\n");
+  directory.write("b2.conf", "timeout 7\nport 8\n");
+  directory.write("c.toml", "[network]\ntcp-backlog = 9\n");
+  directory.write("loop.conf", "include loop.conf\n");
+  ConfigLoader loader;
+  loader.directory = directory.path;
+  read_redis_conf("include a.conf\ninclude none*.conf\ninclude c.toml\n", "r.conf", loader);
+  CHECK(loader.problem_text() == "");
+  CHECK(loader.options.timeout == 7);
+  CHECK(loader.options.port == 7);
+  CHECK(loader.options.maxclients == 100);
+  CHECK(loader.options.tcp_backlog == 9);
+  read_redis_conf("include none.conf\ninclude loop.conf\ninclude\n", "r.conf", loader);
+  REQUIRE(loader.problems.size() == 3);
+  CHECK(loader.problems[0] == "r.conf:1: include none.conf: cannot read the configuration file '" +
+                                  directory.path + "/none.conf': No such file or directory");
+  CHECK(loader.problems[1].find("loop.conf:1: include loop.conf: files include each other") !=
         std::string::npos);
-  CHECK(reading.problems[2] == "r.conf:3: include: takes one value: a file, or a pattern with *");
+  CHECK(loader.problems[2] == "r.conf:3: include: takes one value: a file, or a pattern with *");
 }

@@ -63,14 +63,15 @@ constexpr std::array<Bytes, 2> kSaveBehaviors = {"sync", "best-effort"};
 constexpr std::array<Bytes, 4> kOomScore = {"no", "yes", "relative", "absolute"};
 
 // What a row has beside its name, its default and the reason.
-struct More {
+struct RowExtras {
   Bytes alias;
-  bool start_only = false, guarded = false, secret = false, hidden = false, words = false;
+  bool start_only = false, guarded = false, secret = false, hidden = false, is_multi_arg = false;
   std::string (*check)(std::string& text) = nullptr;
   Bytes table = "redis";
 };
 
-constexpr Option row(StoredKind kind, Bytes name, Bytes initial, Bytes missing, const More& more) {
+constexpr Option row(StoredKind kind, Bytes name, Bytes initial, Bytes missing,
+                     const RowExtras& more) {
   return {.table = more.table,
           .name = name,
           .field = StoredField{kind, initial},
@@ -78,32 +79,32 @@ constexpr Option row(StoredKind kind, Bytes name, Bytes initial, Bytes missing, 
           .guarded = more.guarded,
           .secret = more.secret,
           .hidden = more.hidden,
-          .words = more.words,
+          .is_multi_arg = more.is_multi_arg,
           .alias = more.alias,
           .missing = missing,
           .check = more.check};
 }
-constexpr Option yes_no(Bytes name, Bytes initial, Bytes missing, const More& more = {}) {
+constexpr Option yes_no(Bytes name, Bytes initial, Bytes missing, const RowExtras& more = {}) {
   return row(StoredKind::kYesNo, name, initial, missing, more);
 }
-constexpr Option text(Bytes name, Bytes initial, Bytes missing, const More& more = {}) {
+constexpr Option text(Bytes name, Bytes initial, Bytes missing, const RowExtras& more = {}) {
   return row(StoredKind::kText, name, initial, missing, more);
 }
 constexpr Option name_of(std::span<const Bytes> names, Bytes name, Bytes initial, Bytes missing,
-                         const More& more = {}) {
+                         const RowExtras& more = {}) {
   Option option = row(StoredKind::kName, name, initial, missing, more);
   option.names = names;
   return option;
 }
 constexpr Option number(Bytes name, Bytes initial, int64_t min, uint64_t max, Bytes missing,
-                        const More& more = {}) {
+                        const RowExtras& more = {}) {
   Option option = row(StoredKind::kNumber, name, initial, missing, more);
   option.min = min;
   option.max = max;
   return option;
 }
 constexpr Option memory(Bytes name, Bytes initial, int64_t min, uint64_t max, Bytes missing,
-                        const More& more = {}) {
+                        const RowExtras& more = {}) {
   Option option = number(name, initial, min, max, missing, more);
   option.unit = OptionUnit::kMemory;
   return option;
@@ -211,11 +212,11 @@ const Option kRedisTable[] = {
     yes_no("mptcp", "no", kNoMultipath),
     name_of(kOomScore, "oom-score-adj", "no", kNoOomScore),
     text("oom-score-adj-values", "0 200 800", kNoOomScore,
-         {.words = true, .check = check_oom_values}),
+         {.is_multi_arg = true, .check = check_oom_values}),
     number("prefetch-batch-max-size", "16", 0, 128, kOwnThreads),
     text("proc-title-template", "{title} {listen-addr} {server-mode}", kNoTitle,
          {.check = check_title_template}),
-    refused(text("rdma-bind", "", kNoRdma, {.words = true})),
+    refused(text("rdma-bind", "", kNoRdma, {.is_multi_arg = true})),
     number("rdma-completion-vector", "-1", -1, 1024, kNoRdma, {.start_only = true}),
     refused(number("rdma-port", "0", 0, 65535, kNoRdma)),
     number("rdma-rx-size", "1048576", 65536, 16 << 20, kNoRdma, {.start_only = true}),

@@ -15,7 +15,7 @@ const Option kReplicationTable[] = {
     {.table = "redis",
      .name = "replicaof",
      .field = &Options::replicaof,
-     .words = true,
+     .is_multi_arg = true,
      .alias = "slaveof",
      .check = check_replicaof,
      .doc = "Host and port of the master that this server is a replica of: \"10.0.0.1 6379\"; "
@@ -91,7 +91,7 @@ const Option kReplicationTable[] = {
      .name = "shutdown-on-sigint",
      .field = &Options::shutdown_on_sigint,
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_shutdown_words,
      .doc = "The arguments of SHUTDOWN that SIGINT stands for: default, or some of save, nosave, "
             "now, force, safe and failover."},
@@ -99,7 +99,7 @@ const Option kReplicationTable[] = {
      .name = "shutdown-on-sigterm",
      .field = &Options::shutdown_on_sigterm,
      .runtime = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_shutdown_words,
      .doc = "The arguments of SHUTDOWN that SIGTERM stands for: default, or some of save, nosave, "
             "now, force, safe and failover."},
@@ -180,7 +180,7 @@ const Option kReplicationTable[] = {
      .field = &Options::repl_field_ttl_replicas,
      .runtime = true,
      .ours = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
             "patterns of address:port. It holds from their next connection on."},
@@ -189,7 +189,7 @@ const Option kReplicationTable[] = {
      .field = &Options::repl_xnack_replicas,
      .runtime = true,
      .ours = true,
-     .words = true,
+     .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that are Redis 8.8 or later, and so know XNACK and XADD IDMP: glob patterns "
             "of address:port. It holds from their next connection on."},

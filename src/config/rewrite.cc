@@ -42,12 +42,12 @@ std::string joined_lines(const std::vector<std::string>& lines) {
   return text;
 }
 
-ConfigReading read_again(Bytes text, const ConfigSource& source) {
-  ConfigReading reading;
-  reading.folder = source.folder;
-  read_config_text(text, source.path, reading);
-  reading.add_redis_save();
-  return reading;
+ConfigLoader read_again(Bytes text, const ConfigSource& source) {
+  ConfigLoader loader;
+  loader.directory = source.directory;
+  read_config_text(text, source.path, loader);
+  loader.add_redis_save();
+  return loader;
 }
 
 std::vector<const Option*> different(const Options& a, const Options& b) {
@@ -68,7 +68,7 @@ std::string replace_conf_lines(Bytes text, const Options& before, const Options&
   std::vector<bool> dropped(lines.size());
   for (const Option* const changed : different(before, options)) {
     const Option& option = *changed;
-    ConfigReading alone;
+    ConfigLoader alone;
     const auto first = std::ranges::find(rows, &option) - rows.begin();
     for (size_t i = 0; i < lines.size(); i++) {
       if (rows[i] == &option) read_redis_conf(lines[i], "", alone);
@@ -94,7 +94,7 @@ void add_heading(std::string& text) {
 }
 
 // `before`: what the text says so far.
-void add_conf_lines(std::string& text, const ConfigReading& before, const Options& options) {
+void add_conf_lines(std::string& text, const ConfigLoader& before, const Options& options) {
   const std::vector<const Option*> missing = different(before.options, options);
   const std::vector<std::string> maps = missing_map_lines(before.options, options);
   if (missing.empty() && maps.empty()) return;
@@ -165,7 +165,7 @@ Status replace_file(const std::string& name, Bytes text) {
     unlink(beside.c_str());
     return Error{std::string(strerror(error))};
   }
-  sync_folder(parent_of(path));  // the rename is done; a failure here does not undo it
+  sync_directory(parent_of(path));  // the rename is done; a failure here does not undo it
   return Ok{};
 }
 
@@ -173,7 +173,7 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
                                      const Options& options, const WantedUsers* users) {
   const Bytes mark = Bytes(text).starts_with(kByteOrderMark) ? kByteOrderMark : Bytes();
   const Bytes plain = Bytes(text).substr(mark.size());
-  const ConfigReading before = read_again(text, source);
+  const ConfigLoader before = read_again(text, source);
   if (!before.problems.empty())
     return Error{"the file has errors: " + printable(before.problems[0])};
   std::string changed(mark);
@@ -188,7 +188,7 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
   if (changed.size() > kConfigFileMax)
     return Error{"it would be larger than 1 MiB; so many users need an aclfile"};
   // Some values cannot be written: TOML has only UTF-8.
-  const ConfigReading after = read_again(changed, source);
+  const ConfigLoader after = read_again(changed, source);
   if (!after.problems.empty())
     return Error{"it would have errors: " + printable(after.problems[0])};
   const auto wrong = different(after.options, options);

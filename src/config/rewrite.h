@@ -15,11 +15,11 @@
 namespace cobnut {
 
 struct ConfigSource {
-  std::string path;    // absolute; empty: no file
-  std::string folder;  // absolute; what the names of included files are relative to
+  std::string path;       // absolute; empty: no file
+  std::string directory;  // absolute; what the names of included files are relative to
 };
 
-// The users that a file shall define. This folder cannot read rules, so the caller does.
+// The users that a file shall define. This directory cannot read rules, so the caller does.
 struct WantedUsers {
   struct User {
     std::string rules;        // as ACL LIST shows them
@@ -40,8 +40,8 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
 Status rewrite_config_file(const ConfigSource& source, const Options& options,
                            const WantedUsers* users = nullptr);
 
-// Writes beside the file, syncs, renames over it, and syncs the folder: after a crash there is the
-// old file or the new one. A link stays a link. REQUIRES: no other thread replaces this file.
+// Writes beside the file, syncs, renames over it, and syncs the directory: after a crash there is
+// the old file or the new one. A link stays a link. REQUIRES: no other thread replaces this file.
 Status replace_file(const std::string& name, Bytes text);
 
 }  // namespace cobnut

@@ -30,26 +30,26 @@ std::optional<TierProblem> tier_problem(const Options& options) {
                                       tier_size_text(kTierBytesMax)};
 }
 
-std::vector<std::string> tier_doubts(const Options& options) {
-  std::vector<std::string> doubts;
-  if (options.tier_dir.empty()) return doubts;
+std::vector<std::string> tier_warnings(const Options& options) {
+  std::vector<std::string> warnings;
+  if (options.tier_dir.empty()) return warnings;
   if (!options.save.empty()) {
-    doubts.emplace_back(
+    warnings.emplace_back(
         "each save point reads all cold values from the tier, and writes them to dir: set save "
         "\"\", and appendonly yes if a restart must keep the keys");
   }
   if (options.repl_backlog_disk_limit < options.tier_size / 10) {
-    doubts.emplace_back(
+    warnings.emplace_back(
         "repl-backlog-disk-limit is below a tenth of tier-size, so the backlog may overflow before "
         "a full sync ends: raise it if this server has replicas");
   }
   for (const MapDefinition& map : options.maps) {
     if (!map.tier || options.maxmemory > 0 || map_bytes_max(map, options) > 0) continue;
-    doubts.push_back("map '" + printable(map.name) +
-                     "': tier has no effect without a memory limit: set maxmemory, or a max-size "
-                     "in bytes");
+    warnings.push_back("map '" + printable(map.name) +
+                       "': tier has no effect without a memory limit: set maxmemory, or a max-size "
+                       "in bytes");
   }
-  return doubts;
+  return warnings;
 }
 
 }  // namespace cobnut

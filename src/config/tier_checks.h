@@ -18,6 +18,6 @@ struct TierProblem {
 std::optional<TierProblem> tier_problem(const Options& options);
 
 // What is allowed, but may not do what the operator expects. Each is a sentence for the log.
-std::vector<std::string> tier_doubts(const Options& options);
+std::vector<std::string> tier_warnings(const Options& options);
 
 }  // namespace cobnut

@@ -7,11 +7,11 @@
 namespace cobnut {
 namespace {
 
-ConfigReading tier_reading(const std::string& conf) {
-  ConfigReading reading;
-  read_redis_conf(conf, "r.conf", reading);
-  reading.finish();
-  return reading;
+ConfigLoader tier_reading(const std::string& conf) {
+  ConfigLoader loader;
+  read_redis_conf(conf, "r.conf", loader);
+  loader.finish();
+  return loader;
 }
 
 TEST_CASE("the options of the tier need each other") {
@@ -31,15 +31,15 @@ TEST_CASE("the options of the tier need each other") {
 }
 
 TEST_CASE("doubts about the tier") {
-  const auto doubts = [](const std::string& conf) {
-    return join(tier_doubts(tier_reading("tier-dir d\ntier-size 10gb\n" + conf).options), "\n");
+  const auto warnings = [](const std::string& conf) {
+    return join(tier_warnings(tier_reading("tier-dir d\ntier-size 10gb\n" + conf).options), "\n");
   };
-  CHECK(doubts("save 60 1").starts_with("each save point reads all cold values"));
-  CHECK(doubts("tier-size 11gb").starts_with("repl-backlog-disk-limit is below"));
-  CHECK(doubts("map a* tier yes max-size 100").starts_with("map 'a*': tier has no effect"));
-  CHECK(doubts("map a* tier yes max-size 100mb").empty());
-  CHECK(doubts("map a* tier yes\nmaxmemory 1gb").empty());
-  CHECK(tier_doubts(tier_reading("save 60 1").options).empty());
+  CHECK(warnings("save 60 1").starts_with("each save point reads all cold values"));
+  CHECK(warnings("tier-size 11gb").starts_with("repl-backlog-disk-limit is below"));
+  CHECK(warnings("map a* tier yes max-size 100").starts_with("map 'a*': tier has no effect"));
+  CHECK(warnings("map a* tier yes max-size 100mb").empty());
+  CHECK(warnings("map a* tier yes\nmaxmemory 1gb").empty());
+  CHECK(tier_warnings(tier_reading("save 60 1").options).empty());
 }
 
 }  // namespace

@@ -136,13 +136,13 @@ bool sets(const TomlEntry& entry, const Option& option) {
 
 struct Reader {
   const std::string& path;
-  ConfigReading& reading;
+  ConfigLoader& loader;
   std::vector<std::pair<uint32_t, std::string>> no_toml;  // line, problem
   std::map<const Option*, TomlEntry> entries_read = {};
 
   std::string place(uint32_t line) const { return path + ":" + std::to_string(line); }
   void add(uint32_t line, const std::string& text) const {
-    reading.problems.push_back(place(line) + ": " + text);
+    loader.problems.push_back(place(line) + ": " + text);
   }
 
   // Moves what was found in the lines before `line` to the problems.
@@ -171,19 +171,19 @@ struct Reader {
     const std::optional<std::string> text = redis_text(*option, node);
     Setting written{Setting::Syntax::kToml, place(entry.at.line),
                     name + " = " + (option->secret ? "(hidden)" : shown(node))};
-    if (text) return reading.set(*option, *text, std::move(written));
+    if (text) return loader.set(*option, *text, std::move(written));
     const bool bad_item = option->is_list() && node.is_array();
-    reading.problems.push_back(written.message("must be " + toml_allowed(*option) +
-                                               (bad_item ? "" : ", not " + toml_type_name(node))));
+    loader.problems.push_back(written.message("must be " + toml_allowed(*option) +
+                                              (bad_item ? "" : ", not " + toml_type_name(node))));
   }
 
   void read_rename(const TomlEntry& entry) const {
     const Setting written{Setting::Syntax::kToml, place(entry.at.line),
                           entry.table + "." + entry.key};
     if (const auto* name = entry.node->as_string())
-      reading.rename(entry.key, name->get(), written);
+      loader.rename(entry.key, name->get(), written);
     else
-      reading.problems.push_back(
+      loader.problems.push_back(
           written.message("must be a string: the new name, or \"\" for none"));
   }
 
@@ -191,16 +191,16 @@ struct Reader {
     const Setting written{Setting::Syntax::kToml, place(entry.at.line),
                           entry.table + "." + entry.key};
     if (const auto* rules = entry.node->as_string())
-      reading.users.push_back({entry.key, split_rules(rules->get()), written});
+      loader.users.push_back({entry.key, split_rules(rules->get()), written});
     else
-      reading.problems.push_back(
+      loader.problems.push_back(
           written.message("must be a string with the rules; a name with a dot in it needs quotes"));
   }
 
   void read_map(const TomlEntry& entry) {
     const Setting written = map_setting(Setting::Syntax::kToml, place(entry.at.line), entry.key);
-    if (!entry.node->is_table()) return reading.problems.push_back(written.message(kMapIsTable));
-    if (!reading.define_map(entry.key, written)) return;
+    if (!entry.node->is_table()) return loader.problems.push_back(written.message(kMapIsTable));
+    if (!loader.define_map(entry.key, written)) return;
     std::vector<TomlEntry> fields;
     add_entries(entry.key, *entry.node->as_table(), fields);
     sort_by_position(fields);
@@ -214,7 +214,7 @@ struct Reader {
   // The table of `entry` is the name of the map.
   void read_map_field(const TomlEntry& entry, std::set<const MapField*>& seen) const {
     const Setting written = map_setting(Setting::Syntax::kToml, place(entry.at.line), entry.table);
-    const auto fail = [&](Bytes why) { reading.problems.push_back(written.message(why)); };
+    const auto fail = [&](Bytes why) { loader.problems.push_back(written.message(why)); };
     const MapField* const field = find_map_field(entry.key);
     if (field != nullptr && !seen.insert(field).second)
       return fail(entry.key + " sets " + std::string(field->name) + " again: keep one of them");
@@ -224,7 +224,7 @@ struct Reader {
       return fail(entry.key + " must be " + std::string(field->allowed) + ", not " +
                   toml_type_name(*entry.node));
     }
-    reading.set_in_map(entry.table, entry.key, *text, written);
+    loader.set_in_map(entry.table, entry.key, *text, written);
   }
 
   void read_root_value(const TomlEntry& entry) const {
@@ -333,8 +333,8 @@ bool parse_corrected(std::string text, Reader& reader, std::optional<toml::parse
 
 }  // namespace
 
-void read_toml(Bytes text, const std::string& path, ConfigReading& reading) {
-  Reader reader{path, reading, {}};
+void read_toml(Bytes text, const std::string& path, ConfigLoader& loader) {
+  Reader reader{path, loader, {}};
   std::optional<toml::parse_result> parsed;
   const bool is_read = parse_corrected(without_lookalikes(text, reader), reader, parsed);
   std::ranges::stable_sort(reader.no_toml);

@@ -12,7 +12,7 @@
 namespace cobnut {
 
 // Overrides what the text names and leaves the rest. `path` is only named in problems.
-void read_toml(Bytes text, const std::string& path, ConfigReading& reading);
+void read_toml(Bytes text, const std::string& path, ConfigLoader& loader);
 
 // The text, changed so that it gives `options`: values that differ are replaced, missing ones are
 // added to their table; all else stays as it is, comments included. REQUIRES: read_toml() finds no

@@ -242,14 +242,14 @@ std::string toml_value(const Options& options, const Option& option) {
 }
 
 std::string rewritten_toml(Bytes text, const Options& options) {
-  ConfigReading reading;
-  read_toml(text, "", reading);
+  ConfigLoader loader;
+  read_toml(text, "", loader);
   const toml::parse_result parsed = toml::parse(text);
-  ASSERT(reading.problems.empty() && parsed);
+  ASSERT(loader.problems.empty() && parsed);
   Editor editor(text, parsed.table());
   const bool adds_to_second = uses_second_tables(parsed.table());
   for (const Option& option : option_table()) {
-    if (option_file_text(reading.options, option) == option_file_text(options, option)) continue;
+    if (option_file_text(loader.options, option) == option_file_text(options, option)) continue;
     const toml::node* value = value_in(parsed.table(), option.table, option);
     if (value == nullptr) value = value_in(parsed.table(), option.second_table, option);
     if (value != nullptr) {
@@ -264,10 +264,10 @@ std::string rewritten_toml(Bytes text, const Options& options) {
 }
 
 std::string rewritten_toml_maps(Bytes text, const Options& options) {
-  ConfigReading reading;
-  read_toml(text, "", reading);
-  if (!reading.problems.empty()) return std::string(text);  // the caller finds them too
-  const Options& before = reading.options;
+  ConfigLoader loader;
+  read_toml(text, "", loader);
+  if (!loader.problems.empty()) return std::string(text);  // the caller finds them too
+  const Options& before = loader.options;
   if (std::ranges::is_permutation(before.maps, options.maps)) return std::string(text);
   const toml::parse_result parsed = toml::parse(text);
   Editor editor(text, parsed.table());
@@ -285,25 +285,25 @@ std::string rewritten_toml_maps(Bytes text, const Options& options) {
 }
 
 std::string rewritten_toml_users(Bytes text, const WantedUsers& wanted) {
-  ConfigReading reading;
-  read_toml(text, "", reading);
-  if (!reading.problems.empty()) return std::string(text);  // the caller finds them too
+  ConfigLoader loader;
+  read_toml(text, "", loader);
+  if (!loader.problems.empty()) return std::string(text);  // the caller finds them too
   const toml::parse_result parsed = toml::parse(text);
   Editor editor(text, parsed.table());
   // New users come first, in a pass of their own: a line that they follow may have to go.
-  const std::vector<std::string> missing = users_without_line(wanted, reading.users);
+  const std::vector<std::string> missing = users_without_line(wanted, loader.users);
   for (const std::string& name : missing) {
     editor.add(kUserDirective,
                toml_key(name) + " = " + toml_string(wanted.users.find(name)->second.rules));
   }
   if (!missing.empty()) {
     const std::string longer = editor.result();
-    ConfigReading again;
+    ConfigLoader again;
     read_toml(longer, "", again);
     const bool has_all = users_without_line(wanted, again.users).empty();
     return has_all ? rewritten_toml_users(longer, wanted) : longer;
   }
-  for (const UserSetting& user : reading.users) {
+  for (const UserSetting& user : loader.users) {
     const toml::table& table = *parsed.table()[kUserDirective].as_table();
     const std::optional<Bytes> rules = new_rules(wanted, user.name, user.rules);
     if (rules && !rules->empty()) editor.replace(*table.get(user.name), toml_string(*rules));

@@ -23,10 +23,10 @@ bool all_default(const Options& options) {
 }
 
 std::string toml_error(Bytes text) {
-  ConfigReading reading;
-  read_toml(text, "c.toml", reading);
-  reading.finish();
-  return reading.problem_text();
+  ConfigLoader loader;
+  read_toml(text, "c.toml", loader);
+  loader.finish();
+  return loader.problem_text();
 }
 
 std::string read(const std::string& path) {
@@ -39,8 +39,8 @@ std::string conf(const std::string& name) { return COBNUT_SOURCES "/conf/" + nam
 }  // namespace
 
 TEST_CASE("a TOML file") {
-  ConfigReading reading;
-  const Options& options = reading.options;
+  ConfigLoader loader;
+  const Options& options = loader.options;
   read_toml(R"(
 [network]
 bind = ["0.0.0.0", "-::1"]
@@ -55,8 +55,8 @@ allocator = "standard"
 [log]
 loglevel = "debug"
 )",
-            "c.toml", reading);
-  REQUIRE(reading.problem_text().empty());
+            "c.toml", loader);
+  REQUIRE(loader.problem_text().empty());
   CHECK(options.bind == std::vector<std::string>{"0.0.0.0", "-::1"});
   CHECK(options.port == 7000);
   CHECK(options.unixsocketperm == 0700);
@@ -66,9 +66,9 @@ loglevel = "debug"
   CHECK(options.allocator == Allocator::kStandard);
   CHECK(options.loglevel == LogLevel::kDebug);
   CHECK(options.timeout == 0);
-  read_toml("", "c.toml", reading);
-  read_toml("[memory]\nmaxmemory = 5000", "c.toml", reading);
-  CHECK(reading.problem_text().empty());
+  read_toml("", "c.toml", loader);
+  read_toml("[memory]\nmaxmemory = 5000", "c.toml", loader);
+  CHECK(loader.problem_text().empty());
   CHECK(options.maxmemory == 5000);
 }
 
@@ -89,10 +89,10 @@ TEST_CASE("a refused value is shown with its place and with what is allowed") {
 }
 
 TEST_CASE("maxmemory may be a share of the memory that there is") {
-  ConfigReading reading;
-  read_toml("[memory]\nmaxmemory = \"75%\"\nmaxmemory-policy = \"allkeys-lru\"", "c.toml", reading);
-  CHECK(reading.problem_text() == "");
-  CHECK(reading.options.maxmemory == available_memory() / 100 * 75);
+  ConfigLoader loader;
+  read_toml("[memory]\nmaxmemory = \"75%\"\nmaxmemory-policy = \"allkeys-lru\"", "c.toml", loader);
+  CHECK(loader.problem_text() == "");
+  CHECK(loader.options.maxmemory == available_memory() / 100 * 75);
   CHECK(
       toml_error("[memory]\nmaxmemory = \"101%\"") ==
       "c.toml:2: memory.maxmemory = \"101%\": must be bytes, a number with k, kb, m, mb, g or gb, "
@@ -145,10 +145,10 @@ TEST_CASE("options of a topic stand in its table or in [redis], but not in both"
                                   {"security", "acllog-max-len", "7"}};
   for (const auto& [table, name, value] : lines) {
     for (const std::string& heading : {table, std::string("redis")}) {
-      ConfigReading reading;
-      read_toml(join(std::vector{"[" + heading, "]\n" + name, "=" + value}, ""), "c.toml", reading);
-      CHECK(reading.problem_text() == "");
-      CHECK(option_text(reading.options, *find_option(name)) == value);
+      ConfigLoader loader;
+      read_toml(join(std::vector{"[" + heading, "]\n" + name, "=" + value}, ""), "c.toml", loader);
+      CHECK(loader.problem_text() == "");
+      CHECK(option_text(loader.options, *find_option(name)) == value);
     }
   }
   CHECK(toml_error("[tls]\ntls-port = 0\n[redis]\ntls-port = 0") ==
@@ -219,28 +219,28 @@ TEST_CASE("a character that looks like a space, a hyphen or nothing is named") {
 
 TEST_CASE("commands are renamed in a table of their own") {
   std::string renamed;
-  ConfigReading reading;
-  reading.rename_command = [&](Bytes from, Bytes to) -> Status {
+  ConfigLoader loader;
+  loader.rename_command = [&](Bytes from, Bytes to) -> Status {
     renamed += std::string(from) + ">" + std::string(to) + " ";
     return Ok{};
   };
-  read_toml("[rename-command]\nFLUSHALL = \"\"\nconfig = \"b840\"\nget = 1\n", "c.toml", reading);
+  read_toml("[rename-command]\nFLUSHALL = \"\"\nconfig = \"b840\"\nget = 1\n", "c.toml", loader);
   CHECK(renamed == "FLUSHALL> config>b840 ");
-  CHECK(reading.problem_text() ==
+  CHECK(loader.problem_text() ==
         "c.toml:4: rename-command.get: must be a string: the new name, or \"\" for none");
 }
 
 TEST_CASE("the shipped files") {
   // Stale? Run `make docs` and commit the result.
   CHECK(read(conf("reference.toml")) == reference_toml());
-  ConfigReading reading;
-  reading.options.port = 1;
-  reading.options.maxmemory = 1;
-  reading.options.stored["hz"] = "11";
-  read_toml(read(conf("reference.toml")), "reference.toml", reading);
-  reading.finish();
-  REQUIRE_MESSAGE(reading.problems.empty(), reading.problem_text());
-  CHECK(all_default(reading.options));  // every option is in it, with its default
-  read_toml(read(conf("cobnut.toml")), "cobnut.toml", reading);
-  REQUIRE_MESSAGE(reading.problems.empty(), reading.problem_text());
+  ConfigLoader loader;
+  loader.options.port = 1;
+  loader.options.maxmemory = 1;
+  loader.options.stored["hz"] = "11";
+  read_toml(read(conf("reference.toml")), "reference.toml", loader);
+  loader.finish();
+  REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
+  CHECK(all_default(loader.options));  // every option is in it, with its default
+  read_toml(read(conf("cobnut.toml")), "cobnut.toml", loader);
+  REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
 }

@@ -16,8 +16,8 @@
 
 namespace cobnut {
 
-[[gnu::cold]] Outcome Call::refuse(Way way, Bytes error) {
-  way == Way::kScript ? reply.error(error) : reply_refusal(request_, error, reply);
+[[gnu::cold]] Outcome Call::refuse(CallSite site, Bytes error) {
+  site == CallSite::kScript ? reply.error(error) : reply_refusal(request_, error, reply);
   return refused_outcome(request_);
 }
 
@@ -33,7 +33,7 @@ namespace cobnut {
 // touched any.
 Awaits Call::awaits_of_keys(const Effects& effects) const {
   const CommandSpec& spec = *request_.spec;
-  if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kRests))
+  if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kMayYield))
     return kAwaitsNothing;
   if (spec.keys.first == 0 || (spec.flags & kReachesFurther)) return kAwaitsBoth;
   Awaits awaits = kAwaitsNothing;
@@ -53,7 +53,7 @@ Outcome Call::perform_recorded(Function function) {
   if (server_.write_guards.has(WriteGuard::kStores)) note_store_changes(cx, request_.args);
   effects->end_command(cx, request_.args);
   if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
-  if (client_.notes_reads && (request_.spec->flags & kReadonly))
+  if (client_.tracks_reads && (request_.spec->flags & kReadonly))
     effects->note_read(client_.id, request_.args);
   return Outcome::kRan;
 }
@@ -74,18 +74,18 @@ Outcome Call::perform_command() {
 
 // `tier`: nullptr if no value is cold.
 Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
-  if (tier == nullptr || tier->bring_up()) return perform_command();
-  return refuse(script != nullptr ? Way::kScript : Way::kRun, tier->error());
+  if (tier == nullptr || tier->swap_in()) return perform_command();
+  return refuse(script != nullptr ? CallSite::kScript : CallSite::kRun, tier->error());
 }
 
-[[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, StoreWait* wait,
+[[gnu::noinline]] Outcome Call::perform_with_stores(const ScriptRights* script, RequestWait* wait,
                                                     TierGate* tier) {
-  const AdmissionRequest question{request_, client_, server_, &keys, 0, script};
-  StoreGate gate(question, wait);
+  const AdmissionRequest attempt{request_, client_, server_, &keys, 0, script};
+  StoreGate gate(attempt, wait);
   const StoreGate::Verdict verdict = gate.open();
   if (verdict == StoreGate::Verdict::kWaits) return Outcome::kWaits;
   if (verdict == StoreGate::Verdict::kRefused)
-    return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
+    return refuse(script != nullptr ? CallSite::kScript : CallSite::kRun, gate.error());
   const Outcome outcome = perform_whole(script, tier);
   gate.close();
   return outcome;
@@ -97,17 +97,17 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
 }
 
 // The tier comes first, since a store can load a key that was evicted for its damage.
-[[gnu::noinline]] Outcome Call::perform_with_tier(const ScriptRights* script, StoreWait* wait) {
-  const AdmissionRequest question{request_, client_, server_, &keys, 0, script};
-  TierGate gate(question, wait);
+[[gnu::noinline]] Outcome Call::perform_with_tier(const ScriptRights* script, RequestWait* wait) {
+  const AdmissionRequest attempt{request_, client_, server_, &keys, 0, script};
+  TierGate gate(attempt, wait);
   const TierGate::Verdict verdict = gate.open();
   if (verdict == TierGate::Verdict::kWaits) return Outcome::kWaits;
   if (verdict == TierGate::Verdict::kRefused)
-    return refuse(script != nullptr ? Way::kScript : Way::kRun, gate.error());
+    return refuse(script != nullptr ? CallSite::kScript : CallSite::kRun, gate.error());
   return needs_stores() ? perform_with_stores(script, wait, &gate) : perform_whole(script, &gate);
 }
 
-[[gnu::noinline]] Outcome Call::perform_watched(const ScriptRights* script, StoreWait* wait) {
+[[gnu::noinline]] Outcome Call::perform_watched(const ScriptRights* script, RequestWait* wait) {
   if (!server_.write_guards.has_gates() || keys.reading() != nullptr) return perform_command();
   if (server_.tier != nullptr && !needs_no_tier(request_, keys, server_))
     return perform_with_tier(script, wait);
@@ -115,22 +115,22 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   return keys.effects() != nullptr ? perform_command() : perform_plain();
 }
 
-[[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, StoreWait* wait) {
+[[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, RequestWait* wait) {
   if (keys.effects() != nullptr || server_.write_guards.has_gates()) [[unlikely]]
     return perform_watched(script, wait);
   return perform_plain();
 }
 
 // A reader needs no scope, since it runs alone if it meets something that has expired.
-[[gnu::noinline]] Outcome Call::perform_importing(const ScriptRights* script, StoreWait* wait) {
+[[gnu::noinline]] Outcome Call::perform_importing(const ScriptRights* script, RequestWait* wait) {
   const ImportScope importing(server_, request_, keys);
   return perform(script, wait);
 }
 
 [[gnu::noinline]] bool Call::read_needs_gate(const Key& key, bool is_there) const {
-  const Reading& reading = *keys.reading();
+  const ReadContext& reading = *keys.reading();
   if (is_there && !request_.spec->key_flags.has(KeyFlags::kIgnoresValue) &&
-      reading.has_met_stub(server_.shards.of(key.position).keyspace, keys.db(), key))
+      reading.has_found_stub(server_.shards.of(key.position).keyspace, keys.db(), key))
     return true;
   return server_.write_guards.has(WriteGuard::kStores) &&
          read_needs_store(server_, keys.db(), key, is_there, reading);
@@ -140,16 +140,16 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
 // there is nothing to take back.
 [[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
   DEBUG_ASSERT(request_.spec->flags & kShares);
-  Reading& reading = *keys.reading();
+  ReadContext& reading = *keys.reading();
   reading.begin_command(!client_.no_touch || (request_.spec->flags & kTouches));
   const bool has_gates = server_.write_guards.has_gates();
   for (size_t i = 0; i < request_.args.key_count(); i++) {
     const Key key = request_.args.key(i);
-    const Reading::Met met =
+    const ReadContext::Lookup lookup =
         reading.prepare(server_.shards.of(key.position).keyspace, keys.db(), key);
-    if (met == Reading::Met::kDue) return false;
-    const bool is_there = met == Reading::Met::kThere;
-    if (!is_there && server_.notifications.tells_misses()) return false;
+    if (lookup == ReadContext::Lookup::kExpired) return false;
+    const bool is_there = lookup == ReadContext::Lookup::kFound;
+    if (!is_there && server_.notifications.notifies_misses()) return false;
     if (has_gates && read_needs_gate(key, is_there)) return false;
   }
   return true;
@@ -157,47 +157,47 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
 
 // A reader's keys come first, since admission looks at them while their slot moves.
 Outcome Call::run() {
-  if (keys.reading() != nullptr && !prepare_reading()) return Outcome::kRunsAlone;
+  if (keys.reading() != nullptr && !prepare_reading()) return Outcome::kNeedsExclusive;
   const Bytes error = refusal_to_run({request_, client_, server_, &keys});
   if (!error.empty()) [[unlikely]]
-    return refuse(Way::kRun, error);
+    return refuse(CallSite::kRun, error);
   return perform(nullptr, nullptr);
 }
 
 // The commands that EXEC and scripts call do it for themselves, since TOUCH marks its keys anyway.
 void Call::add_own_shards(ModeScope& scope) {
   const CommandSpec& spec = *request_.spec;
-  if (spec.route == Route::kQueued || (spec.flags & kRests)) return;
+  if (spec.route == Route::kQueued || (spec.flags & kMayYield)) return;
   for (size_t i = 0; i < request_.args.key_count(); i++) scope.add(keys.at(request_.args.key(i)));
   if (spec.route != Route::kCustom || keys.held() == nullptr) return;
   keys.held()->each([&](Shard& shard) { scope.add(shard.keyspace); });
 }
 
-Outcome Call::run(Way way, const ScriptRights* script, StoreWait* wait) {
+Outcome Call::run(CallSite site, const ScriptRights* script, RequestWait* wait) {
   const bool is_reader = keys.reading() != nullptr;
-  if (is_reader && !prepare_reading()) return outcome_ = Outcome::kRunsAlone;
-  Admission* const admission = script != nullptr ? script->admission : nullptr;
-  const Bytes error = refusal(way, {request_, client_, server_, &keys, 0, script}, admission);
-  if (!error.empty()) return outcome_ = refuse(way, error);
-  ModeScope untouched(Keyspace::kUntouched);
+  if (is_reader && !prepare_reading()) return outcome_ = Outcome::kNeedsExclusive;
+  TransactionAdmission* const admission = script != nullptr ? script->admission : nullptr;
+  const Bytes error = refusal(site, {request_, client_, server_, &keys, 0, script}, admission);
+  if (!error.empty()) return outcome_ = refuse(site, error);
+  ModeScope untouched(Keyspace::kNoTouch);
   if (client_.no_touch && !is_reader && !(request_.spec->flags & kTouches))
     add_own_shards(untouched);
   if (client_.imports && !is_reader) return outcome_ = perform_importing(script, wait);
   return outcome_ = perform(script, wait);
 }
 
-Outcome Call::run_timed(Way way, const ScriptRights* script, StoreWait* wait) {
+Outcome Call::run_timed(CallSite site, const ScriptRights* script, RequestWait* wait) {
   const uint64_t begin = ticks();
-  run(way, script, wait);
+  run(site, script, wait);
   took_ns_ = ticks_to_ns(ticks() - begin, tick_scale());
   return outcome_;
 }
 
 Outcome Call::serve(const KeyTaker& taker, size_t key) {
   const uint64_t begin = ticks();
-  const Bytes error = refusal(Way::kServe, {request_, client_, server_, &keys});
+  const Bytes error = refusal(CallSite::kServe, {request_, client_, server_, &keys});
   if (!error.empty()) {
-    refuse(Way::kServe, error);
+    refuse(CallSite::kServe, error);
   } else {
     OwnWrites own_writes(server_, keys);
     if (server_.stores.follow_some()) own_writes.begin_command(request_);

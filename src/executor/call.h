@@ -12,29 +12,29 @@
 namespace cobnut {
 
 class ModeScope;
-class Reading;
+class ReadContext;
 class CommandClock;
 class TierGate;
 struct KeyTaker;
-struct StoreWait;
+struct RequestWait;
 
 class Call {
  public:
   // What the thread holds for the request.
-  struct Held {
+  struct Locks {
     int64_t now_ms;
     const ShardSet* shards = nullptr;  // nullptr: not known
     Effects* effects = nullptr;        // nullptr: nobody listens
     // Only for a command with kShares. nullptr: all of its shards are held alone.
-    Reading* reading = nullptr;
+    ReadContext* reading = nullptr;
   };
   // For a command that runs inside another one: EXEC, or a script.
-  static Held held_by(const Context& cx) {
+  static Locks locks_of(const Context& cx) {
     return {cx.keys.now_ms(), cx.keys.held(), cx.keys.effects()};
   }
 
   // REQUIRES: the shards of the request's route are held. All arguments outlive the call.
-  Call(Server& server, const Request& request, const Client& client, const Held& held,
+  Call(Server& server, const Request& request, const Client& client, const Locks& held,
        Output& output)
       : keys(server.shards, client.db, held.now_ms, held.shards, held.effects, held.reading),
         reply(output, client.resp),
@@ -42,16 +42,17 @@ class Call {
         request_(request),
         client_(client) {}
 
-  // Way::kRun, for a batch, which is timed as a whole. With Held::reading this and the next may
-  // return Outcome::kRunsAlone.
+  // CallSite::kRun, for a batch, which is timed as a whole. With Locks::reading this and the next
+  // may return Outcome::kNeedsExclusive.
   Outcome run();
   // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores,
   // before the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on
   // to such.
-  Outcome run(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);
+  Outcome run(CallSite site, const ScriptRights* script = nullptr, RequestWait* wait = nullptr);
   // The same, and takes the time.
-  Outcome run_timed(Way way, const ScriptRights* script = nullptr, StoreWait* wait = nullptr);
-  // Way::kServe: its client has waited, and now one of its keys has something. Takes the time.
+  Outcome run_timed(CallSite site, const ScriptRights* script = nullptr,
+                    RequestWait* wait = nullptr);
+  // CallSite::kServe: its client has waited, and now one of its keys has something. Takes the time.
   Outcome serve(const KeyTaker& taker, size_t key);
 
   uint64_t took_ns() const { return took_ns_; }
@@ -62,18 +63,18 @@ class Call {
   Reply reply;
 
  private:
-  Outcome refuse(Way way, Bytes error);
+  Outcome refuse(CallSite site, Bytes error);
   bool prepare_reading();
-  Outcome perform(const ScriptRights* script, StoreWait* wait);
+  Outcome perform(const ScriptRights* script, RequestWait* wait);
   template <typename Function>
   Outcome perform_recorded(Function function);
-  Outcome perform_watched(const ScriptRights* script, StoreWait* wait);
-  Outcome perform_with_tier(const ScriptRights* script, StoreWait* wait);
-  Outcome perform_with_stores(const ScriptRights* script, StoreWait* wait, TierGate* tier);
+  Outcome perform_watched(const ScriptRights* script, RequestWait* wait);
+  Outcome perform_with_tier(const ScriptRights* script, RequestWait* wait);
+  Outcome perform_with_stores(const ScriptRights* script, RequestWait* wait, TierGate* tier);
   Outcome perform_whole(const ScriptRights* script, TierGate* tier);
   bool needs_stores();
   bool read_needs_gate(const Key& key, bool is_there) const;
-  Outcome perform_importing(const ScriptRights* script, StoreWait* wait);
+  Outcome perform_importing(const ScriptRights* script, RequestWait* wait);
   Outcome perform_command();
   Outcome perform_plain();  // the same while nobody listens
   Awaits awaits_of_keys(const Effects& effects) const;

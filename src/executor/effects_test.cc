@@ -18,16 +18,16 @@ struct Reader final : ChangeListener {
   }
   ~Reader() override { readers.remove(*this); }
   bool wants_records() const override { return with_records; }
-  void hear(const Effects& effects) override {
+  void on_changes(const Effects& effects) override {
     Bytes records = effects.records();
-    std::vector<Bytes> words;
+    std::vector<Bytes> argv;
     Record record;
     while (!records.empty()) {
-      REQUIRE(read_record(&records, &words, &record));
+      REQUIRE(read_record(&records, &argv, &record));
       if (record.flags & Record::kJoined) text += "+ ";
       if (record.flags & Record::kGone) text += "gone ";
       if (record.kind == Record::Kind::kValue) text += "value of " + std::string(record.key) + " ";
-      for (const Bytes word : record.words) text += std::string(word) + " ";
+      for (const Bytes arg : record.argv) text += std::string(arg) + " ";
     }
     text += "|";
     for (const Effects::Change& change : effects.changes())
@@ -90,7 +90,7 @@ TEST_CASE("effects: of commands that found their shard busy, too") {
   Intruder intruder(h.shard_of("a"));
   CHECK(h.run(*client, "put a 1\r\n").empty());
   CHECK(reader.take().empty());
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*client, "") == "+OK\r\n");
   CHECK(reader.take() == "put a 1 | set:a\n");
 }

@@ -20,8 +20,8 @@
 
 namespace cobnut {
 
-Executor::Executor(Server& server, size_t loop_index, LoopPort& port, Flusher& flusher)
-    : server_(server), flusher_(flusher), home_(server, loop_index, port, flusher) {
+Executor::Executor(Server& server, size_t loop_index, Mailbox& mailbox, Flusher& flusher)
+    : server_(server), flusher_(flusher), home_(server, loop_index, mailbox, flusher) {
   server.wakers.push_back(this);
 }
 
@@ -30,10 +30,10 @@ Executor::~Executor() { std::erase(server_.wakers, static_cast<LoopWaker*>(this)
 // ---- for other threads
 
 void Executor::resume_clients() {
-  home_.port.post_call([this] {
+  home_.mailbox.post_call([this] {
     home_.gate.renew_turn();
     home_.gate.look();
-    home_.held.resume();
+    home_.postponed.resume();
   });
 }
 
@@ -43,7 +43,7 @@ void Executor::positions_moved() {
 }
 
 void Executor::refuse_queued() {
-  home_.port.post_call([this] { travelling_.refuse_queued(); });
+  home_.mailbox.post_call([this] { deferred_.refuse_queued(); });
 }
 
 // ---- the turn
@@ -52,28 +52,28 @@ bool Executor::run_turn(int64_t clock_ms) {
   server_.options.announce(home_.index);
   home_.counters.turns.add();
   active_ms_ = clock_ms;
-  home_.entered.set_clock(clock_ms);
+  home_.locks.set_clock(clock_ms);
   if (server_.cluster.enabled()) home_.gate.begin_turn(clock_ms);
   if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
     home_.clock.publish_monitor_lines();  // ahead of what follows, for monitors of this loop too
-    if (!home_.port.idle()) worked |= home_.port.deliver_all();
-    if (!home_.port.idle())
-      worked |= home_.port.run_all();  // first, since a granted job holds whole shards
+    if (!home_.mailbox.idle()) worked |= home_.mailbox.deliver_all();
+    if (!home_.mailbox.idle())
+      worked |= home_.mailbox.run_all();  // first, since a granted job holds whole shards
     // What has just run has posted its replies. Their clients go on in this turn, so that a
     // pipeline is answered with one write.
-    if (home_.sessions.empty() && !home_.port.idle()) worked |= home_.port.deliver_all();
+    if (home_.sessions.empty() && !home_.mailbox.idle()) worked |= home_.mailbox.deliver_all();
     if (home_.arena.used() >= kArenaMax) break;
     if (home_.sessions.empty()) {
-      if (!travelling_.scripts().has_some() || !travelling_.scripts().run_after_spinning()) break;
+      if (!deferred_.scripts().has_some() || !deferred_.scripts().run_after_spinning()) break;
       continue;
     }
-    if (!first) home_.entered.set_clock(monotonic_clock_ms());
+    if (!first) home_.locks.set_clock(monotonic_clock_ms());
     run_batch();
   }
-  if (travelling_.scripts().has_some()) [[unlikely]]
-    travelling_.scripts().wake_next();
+  if (deferred_.scripts().has_some()) [[unlikely]]
+    deferred_.scripts().wake_next();
   worked |= !home_.sessions.touched().empty();
   end_of_turn();
   return worked;
@@ -86,7 +86,7 @@ void Executor::end_of_turn() {
   for (size_t i = 0; i < touched.size(); i++) {
     Session& session = *touched[i];
     session.in_turn = false;
-    if (session.queueing()) session.transaction->keep_words();
+    if (session.queueing()) session.transaction->keep_args();
     flusher_.flush(session);
     if (session.closing)
       session.input.consume(session.input.unread().size());  // nothing of it runs
@@ -131,46 +131,45 @@ void Executor::run_batch() {
   for (; !passed_over_.empty(); passed_over_.pop_back())
     home_.sessions.ready_first(*passed_over_.back());
   if (batch_size_ > 0) run_gathered();
-  home_.entered.leave();  // of requests that found another shard busy
-  if (travelling_.scripts().has_some()) [[unlikely]]
-    travelling_.scripts().run();
+  home_.locks.unlock_all();  // of requests that found another shard busy
+  if (deferred_.scripts().has_some()) [[unlikely]]
+    deferred_.scripts().run();
 }
 
 // ---- run
 
-void Executor::begin_hold() {
-  home_.entered.stamp();
+void Executor::begin_run() {
+  home_.locks.set_shard_times();
   if (server_.change_listeners.any()) [[unlikely]]
     record_effects();
-  EnteredShards& entered = home_.entered;
-  held_[0] = {entered.now_ms(), &entered.set(), entered.effects()};
-  held_[1] = {entered.now_ms(), nullptr, entered.effects(), &entered.reading()};
+  BatchLocks& locks = home_.locks;
+  held_[0] = {locks.now_ms(), &locks.set(), locks.effects()};
+  held_[1] = {locks.now_ms(), nullptr, locks.effects(), &locks.reading()};
 }
 
 [[gnu::cold]] void Executor::record_effects() {
-  if (home_.entered.effects() != nullptr)
-    return;  // time goes on for shards that were entered before
+  if (home_.locks.effects() != nullptr) return;  // time goes on for shards that were entered before
   refused_.clear();
-  home_.entered.record();
+  home_.locks.record();
 }
 
 void Executor::run_gathered() {
   home_.counters.batches.add();
   if (are_shards_cold_) prefetcher_.fetch_roots({batch_, batch_size_});
   prefetcher_.warm({batch_, batch_size_}, batch_keys_, batch_shares_value_);
-  begin_hold();
+  begin_run();
   home_.clock.begin_batch();
   for (size_t r = 0; r < batch_size_; r++) {
     if (home_.clock.in_run() && batch_[r].spec != batch_[r - 1].spec)
       home_.clock.end_run(batch_[r - 1]);
     run_one(batch_[r]);
-    if (home_.entered.have_waiters()) [[unlikely]]
-      serve_entered();
+    if (home_.locks.have_waiters()) [[unlikely]]
+      serve_blocked_clients();
   }
   if (home_.clock.in_run()) home_.clock.end_run(batch_[batch_size_ - 1]);
   close_output();
-  home_.entered.leave();
-  if (home_.entered.has_log_needs()) [[unlikely]]
+  home_.locks.unlock_all();
+  if (home_.locks.has_log_needs()) [[unlikely]]
     gate_replies();
   for (size_t r = 0; r < batch_size_; r++) {
     Session& session = *batch_[r].session;
@@ -207,11 +206,11 @@ template <bool kHasModes>
   const Client& client = request.session->client;
   Call call(server_, request, client, held(request), output);
   const size_t before = home_.clock.weighs() ? output.written() : 0;
-  const Outcome outcome = kHasModes ? call.run(Way::kRun) : call.run();
+  const Outcome outcome = kHasModes ? call.run(CallSite::kRun) : call.run();
   home_.clock.ended(request, outcome, call.reply);
   if (outcome != Outcome::kRan) [[unlikely]]
     note_not_run(request, outcome, call.reply);
-  if (home_.clock.weighs() && outcome != Outcome::kRunsAlone) [[unlikely]]
+  if (home_.clock.weighs() && outcome != Outcome::kNeedsExclusive) [[unlikely]]
     home_.clock.weigh(request, outcome, output.written() - before);
   return outcome;
 }
@@ -219,12 +218,12 @@ template <bool kHasModes>
 // CLIENT REPLY, NO-TOUCH, IMPORT-SOURCE and CACHING, ASKING, MULTI, RESP2 clients that have
 // subscribed to something, and those that came while the data was loaded or a script was slow.
 void Executor::run_with_modes(const Request& request, Bytes refused) {
-  using Replies = Session::Replies;
+  using ReplyMode = Session::ReplyMode;
   Session& session = *request.session;
-  if (session.may_be_refused() && server_.lifecycle.has_data() && !server_.holds.refuse_requests())
+  if (session.may_be_refused() && server_.lifecycle.has_data() && !server_.pauses.refuse_requests())
     session.set_may_be_refused(false);
   begin_skipped_reply(session);
-  if (refused.empty() && runs_quick_queue(request) && session.replies() == Replies::kOn)
+  if (refused.empty() && runs_quick_queue(request) && session.replies() == ReplyMode::kOn)
     return run_transaction(request);
   close_output();
   Output reply;
@@ -235,7 +234,7 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
   } else if (queues(session, request.spec)) {
     queue_or_refuse(request, reply, home_);
   } else if (const Outcome outcome = run_into<true>(request, reply);
-             outcome == Outcome::kWaits || outcome == Outcome::kRunsAlone) {
+             outcome == Outcome::kWaits || outcome == Outcome::kNeedsExclusive) {
     return reply.close();
   } else if (outcome != Outcome::kRan) {
     note_refusal(session, request, server_);
@@ -245,7 +244,7 @@ void Executor::run_with_modes(const Request& request, Bytes refused) {
   take_up_key_wait(session);
   using State = Session::State;
   const bool comes_later =
-      session.state() == State::kBlocked || session.state() == State::kAwaitsLetter;
+      session.state() == State::kBlocked || session.state() == State::kDeferred;
   if (!comes_later) append_reply(session, reply);
 }
 
@@ -255,7 +254,7 @@ void Executor::run_transaction(const Request& exec) {
   open_output(session);
   const size_t before = session.output.written();
   Call call(server_, exec, session.client, held(exec), session.output);
-  const Outcome outcome = call.run_timed(Way::kRun);
+  const Outcome outcome = call.run_timed(CallSite::kRun);
   if (outcome != Outcome::kRan) {
     note_not_run(exec, outcome, call.reply);
     if (outcome == Outcome::kWaits) return;
@@ -271,11 +270,11 @@ void Executor::run_transaction(const Request& exec) {
                                                          const Reply& reply) {
   if (shows_absent_key(reply.error_code())) {
     need_outbox_removals(*request.session, server_);
-  } else if (home_.entered.effects() != nullptr) {
+  } else if (home_.locks.effects() != nullptr) {
     refused_.push_back(&request);
   }
   if (outcome == Outcome::kWaits) send_to_wait(request);
-  if (outcome == Outcome::kRunsAlone) run_again_alone(request);
+  if (outcome == Outcome::kNeedsExclusive) retry_exclusive(request);
 }
 
 std::span<Request> Executor::requests_after(const Request& request) {
@@ -296,12 +295,12 @@ void Executor::take_back(std::span<Request> requests) {
 }
 
 // The rest of the pipeline holds its shards alone too. It may well meet the same.
-void Executor::run_again_alone(const Request& request) {
+void Executor::retry_exclusive(const Request& request) {
   Session& session = *request.session;
   take_back(requests_after(request));
   session.input.unconsume(request.text);
   session.parser.reset();
-  session.reads_alone = true;
+  session.reads_exclusively = true;
   home_.sessions.ready(session);
 }
 
@@ -310,9 +309,9 @@ void Executor::run_again_alone(const Request& request) {
 void Executor::send_to_wait(const Request& request) {
   Session& session = *request.session;
   const std::span<Request> later = requests_after(request);
-  const Call::Held alone = held(request);
+  const Call::Locks alone = held(request);
   Keys keys(server_.shards, session.client.db, alone.now_ms, alone.shards, alone.effects);
-  StoreWait wait;
+  RequestWait wait;
   if (home_.cold != nullptr)
     add_cold_values({request, session.client, server_, &keys}, SIZE_MAX, wait.cold);
   const bool is_cold = !wait.cold.empty();
@@ -320,36 +319,36 @@ void Executor::send_to_wait(const Request& request) {
   const size_t ahead_bytes = is_cold ? std::min(kOutputStall, load_bytes_max(server_) / 2) : 0;
   for (const Request& each : later) {
     if (each.spec == nullptr || each.spec->route != Route::kKeys) break;  // SELECT, AUTH
-    const AdmissionRequest question{each, session.client, server_, &keys};
-    if (each.args.key_count() == 0 || !is_surely_admitted(question)) continue;
-    if (server_.write_guards.has(WriteGuard::kStores)) StoreGate(question, nullptr).look_ahead();
-    if (is_cold) add_cold_values(question, ahead_bytes, wait.cold);
+    const AdmissionRequest attempt{each, session.client, server_, &keys};
+    if (each.args.key_count() == 0 || !is_surely_admitted(attempt)) continue;
+    if (server_.write_guards.has(WriteGuard::kStores)) StoreGate(attempt, nullptr).look_ahead();
+    if (is_cold) add_cold_values(attempt, ahead_bytes, wait.cold);
   }
   take_back(later);
   home_.sessions.take_out(session);
-  if (!is_cold) return travelling_.send(request);
+  if (!is_cold) return deferred_.send(request);
   await_cold_values(wait);
   home_.cold->begin(wait.cold);
-  travelling_.park(request, std::move(wait));
+  deferred_.park(request, std::move(wait));
 }
 
 [[gnu::cold]] void Executor::gate_replies() {
-  const AwaitedPositions needs = home_.entered.take_log_needs();
+  const AwaitedPositions needs = home_.locks.take_log_needs();
   for (const Request& request : std::span(batch_, batch_size_)) {
     if (std::ranges::find(refused_, &request) != refused_.end()) continue;
     // PING, say, shows nothing of what others have changed.
     const bool is_exec = request.spec != nullptr && request.spec->route == Route::kQueued;
     if (request.args.key_count() > 0 || is_exec)
-      request.session->reply_needs.add_positions(needs, home_.entered.take_awaits(request));
+      request.session->reply_needs.add_positions(needs, home_.locks.take_awaits(request));
   }
 }
 
 // After each command, so that the next one cannot take what a client waits for.
-void Executor::serve_entered() {
+void Executor::serve_blocked_clients() {
   std::vector<Shard*> shards;
-  shards.reserve(home_.entered.indexes().size());
-  for (const uint32_t index : home_.entered.indexes()) shards.push_back(server_.shards[index]);
-  serve_waiting(server_, shards, home_.entered.effects());
+  shards.reserve(home_.locks.indexes().size());
+  for (const uint32_t index : home_.locks.indexes()) shards.push_back(server_.shards[index]);
+  serve_waiting(server_, shards, home_.locks.effects());
 }
 
 // ---- between batches
@@ -357,41 +356,42 @@ void Executor::serve_entered() {
 Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   ASSERT_EQ(batch_size_, size_t{0});
   if (request.spec->route == Route::kKeys) fill_keys(request);
-  Shortcut shortcut(server_, home_.entered);
+  Shortcut shortcut(server_, home_.locks);
   const bool is_short = shortcut.try_for(request);
-  const Entering entering = is_short ? Entering::kEntered : await_shards(request, LockMode::kAlone);
-  if (entering == Entering::kInterrupted) return Gathered::kAlone;
-  if (const auto reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_)) {
-    home_.entered.leave();
-    return hold_back(session, *reason, true);
+  const LockResult result =
+      is_short ? LockResult::kLocked : await_shards(request, LockMode::kExclusive);
+  if (result == LockResult::kInterrupted) return Gathered::kSolo;
+  if (const auto reason = pause_reason(DispatchStage::kSolo, request, server_, active_ms_)) {
+    home_.locks.unlock_all();
+    return postpone(session, *reason, true);
   }
   session.consume_request();
-  if (entering == Entering::kImpatient) return travelling_.send(request), Gathered::kNothing;
-  begin_hold();
+  if (result == LockResult::kTimedOut) return deferred_.send(request), Gathered::kNothing;
+  begin_run();
   home_.clock.begin_solo();
   is_short ? shortcut.use_for([&] { run_one(request); }) : run_one(request);
   take_up_key_wait(session);
-  if (home_.entered.have_waiters()) {
+  if (home_.locks.have_waiters()) {
     // What EXEC has put there may have expired meanwhile.
-    home_.entered.set_clock(std::max(home_.entered.clock_ms(), monotonic_clock_ms()));
-    begin_hold();
-    serve_entered();
+    home_.locks.set_clock(std::max(home_.locks.clock_ms(), monotonic_clock_ms()));
+    begin_run();
+    serve_blocked_clients();
   }
   close_output();
-  home_.entered.leave();
-  const AwaitedPositions needs = home_.entered.take_log_needs();
+  home_.locks.unlock_all();
+  const AwaitedPositions needs = home_.locks.take_log_needs();
   if (tells_of_keys(*request.spec, server_.backups) && refused_.empty())
-    session.reply_needs.add_positions(needs, home_.entered.take_awaits(request));
+    session.reply_needs.add_positions(needs, home_.locks.take_awaits(request));
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);
   return session.state() == Session::State::kIdle ? Gathered::kLater : Gathered::kNothing;
 }
 
 // A script may outlive this turn, so it owns its arguments like a command that found a shard busy.
 void Executor::gather_script(Session& session, const Request& request) {
-  if (const auto reason = wait_reason(WaitWay::kAlone, request, server_, active_ms_))
-    return home_.held.hold(session, *reason);
+  if (const auto reason = pause_reason(DispatchStage::kSolo, request, server_, active_ms_))
+    return home_.postponed.add(session, *reason);
   session.consume_request();
-  travelling_.line_up(request);
+  deferred_.queue_script(request);
   batch_keys_ += kBatchKeys / kBatchCommands;
 }
 

@@ -1,5 +1,5 @@
 // Runs the commands of one loop's connections. It takes the next commands of all sessions that have
-// some, and runs them as one batch, so that they enter each shard once and their cache misses
+// some, and runs them as one batch, so that they lock each shard once and their cache misses
 // overlap:
 //
 //   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and enters
@@ -10,7 +10,7 @@
 //   warm     fetches into the cache what the commands will read (batch/prefetcher.h)
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
 //            could show half of another client's change
-//   leave    leaves the shards
+//   leave    unlocks the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
 // batch passes over that session. It comes first in the next batch, which is empty then and can
@@ -19,7 +19,7 @@
 // for the reply. Commands marked kSolo run alone, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
-// the batch, if each command of its queue could. Scripts run when the batch has left its shards
+// the batch, if each command of its queue could. Scripts run when the batch has unlocked its shards
 // (deferred/script_queue.h). Both fetch the keys that they name, as a batch does.
 //
 // What gather computed is only a hint, except that the shards are held. Client state, AUTH and
@@ -41,13 +41,13 @@ namespace cobnut {
 
 class Executor final : private LoopWaker {
  public:
-  Executor(Server& server, size_t loop_index, LoopPort& port, Flusher& flusher);
+  Executor(Server& server, size_t loop_index, Mailbox& mailbox, Flusher& flusher);
   ~Executor();
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
   HomeLoop& home() { return home_; }
-  TravellingCommands& travelling() { return travelling_; }
+  DeferredCommands& deferred() { return deferred_; }
 
   // Everything that a loop does after a poll: its inbox, its run queue, batches of commands, one
   // write for each session, then reset() of the arena. `clock_ms` is the monotonic time at the
@@ -55,7 +55,7 @@ class Executor final : private LoopWaker {
   // clock. True: there was work.
   bool run_turn(int64_t clock_ms);
   // True: run_turn() has more to do at once (it was cut to stay short).
-  bool has_work() const { return !home_.sessions.empty() || !home_.port.idle(); }
+  bool has_work() const { return !home_.sessions.empty() || !home_.mailbox.idle(); }
 
   // A batch with so many commands takes no further session, and one session adds at most so many.
   // With 16 a lookup takes 40 % longer.
@@ -91,7 +91,7 @@ class Executor final : private LoopWaker {
     kLater,      // in a following batch
     kFull,       // the same, since it has had its share of this one
     kBusy,       // the same, since a shard is busy
-    kAlone,      // next, when this batch is done
+    kSolo,       // next, when this batch is done
   };
 
   // -- LoopWaker
@@ -108,12 +108,12 @@ class Executor final : private LoopWaker {
   Gathered gather_requests(Session& session);
   Gathered gather_one(Session& session, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
-  Gathered take_if_free(Session& session, Request& request, bool first, bool entered);
+  Gathered take_if_free(Session& session, Request& request, bool first, bool locked);
   Gathered take(Session& session, const Request& request);
   Gathered meet_busy_shard(Session& session, Request& request);
-  Entering await_shards(const Request& request, LockMode mode);
+  LockResult await_shards(const Request& request, LockMode mode);
   // The session waits. If it has requests in the batch, it asks again when those have run.
-  Gathered hold_back(Session& session, Hold reason, bool first);
+  Gathered postpone(Session& session, PauseReason reason, bool first);
   RequestParser::Outcome parse_next(Session& session);
   void fail_protocol(Session& session);
   const Request* request_before() const {
@@ -122,16 +122,16 @@ class Executor final : private LoopWaker {
   bool repeats_key(const Request& request, size_t key_at) const;
   void fill_only_key(Request& request, size_t key_at);
   void fill_keys(Request& request);  // finds and hashes its keys
-  bool enter_key(int db, Position position);
-  bool enter_keys(Request& request);
-  bool enter_known_keys(const Request& request);
+  bool lock_key(int db, Position position);
+  bool lock_keys(Request& request);
+  bool lock_known_keys(const Request& request);
   Gathered gather_ahead(Session& session, Request& request);
   void expect_shards(const Args& args, LockMode mode) const;
-  bool enter_until(size_t end);
+  bool lock_until(size_t end);
   bool has_targets(const Request& request) {
-    return !home_.entered.have_waiters() || enter_targets(request);
+    return !home_.locks.have_waiters() || lock_targets(request);
   }
-  bool enter_targets(const Request& request);
+  bool lock_targets(const Request& request);
 
   // -- MULTI and what follows it are answered while the batch is gathered
   bool answers_at_once(Session& session) const;
@@ -142,9 +142,9 @@ class Executor final : private LoopWaker {
   bool join_batch(const Request& exec);
 
   // -- running
-  void begin_hold();  // gives the entered shards their time, and begins to record changes
+  void begin_run();  // gives the locked shards their time, and begins to record changes
   void record_effects();
-  const Call::Held& held(const Request& request) const { return held_[request.shares]; }
+  const Call::Locks& held(const Request& request) const { return held_[request.shares]; }
   void run_gathered();
   void run_one(const Request& request);
   template <bool kHasModes>
@@ -152,11 +152,11 @@ class Executor final : private LoopWaker {
   void run_with_modes(const Request& request, Bytes refused);
   void run_transaction(const Request& exec);
   void heed_alerts(Session& session);  // of other threads: CLIENT KILL, new permissions
-  void serve_entered();
+  void serve_blocked_clients();
   void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
   std::span<Request> requests_after(const Request& request);  // of its session, in the batch
   void take_back(std::span<Request> requests);
-  void run_again_alone(const Request& request);
+  void retry_exclusive(const Request& request);
   void send_to_wait(const Request& request);
   void gate_replies();  // makes the batch's replies wait for the changes that they show
   void open_output(Session& session) {
@@ -177,7 +177,7 @@ class Executor final : private LoopWaker {
 
   // this loop
   HomeLoop home_;
-  TravellingCommands travelling_{home_};
+  DeferredCommands deferred_{home_};
   Prefetcher prefetcher_{server_.shards};
   WantedShards wanted_{server_};
   int64_t active_ms_ = 0;       // monotonic; of the turn, for idle times
@@ -188,15 +188,15 @@ class Executor final : private LoopWaker {
   Position positions_[kBatchCommandsMax];  // of requests with one key
   size_t batch_size_ = 0;
   size_t batch_keys_ = 0;
-  Call::Held held_[2] = {};          // by Request::shares
+  Call::Locks held_[2] = {};         // by Request::shares
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
   // For the session that is being gathered: kShares or 0, and whether requests are taken before
-  // their shards are entered.
+  // their shards are locked.
   uint64_t shared_flag_ = 0;
-  bool enters_later_ = false;
-  size_t entered_count_ = 0;  // requests that have their shards
-  size_t busy_count_ = 0;     // sessions that have found a shard busy
-  size_t first_passes_ = 0;   // batches in a row that have passed over their first session
+  bool locks_later_ = false;
+  size_t locked_count_ = 0;  // requests that have their shards
+  size_t busy_count_ = 0;    // sessions that have found a shard busy
+  size_t first_passes_ = 0;  // batches in a row that have passed over their first session
   // Replies to MULTI and to what follows it, owed to the session that is being gathered.
   bool owes_ok_ = false;
   size_t owes_queued_ = 0;

@@ -1,4 +1,4 @@
-// The first half of a batch: chooses its requests, and enters their shards.
+// The first half of a batch: chooses its requests, and locks their shards.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -27,7 +27,7 @@ ParserLimits limits_for(const Session& session, const Options& options) {
 // least 1 MiB.
 size_t long_request_bytes(const Session& session) {
   const size_t bytes = session.parser.consumed();
-  if (bytes < RequestParser::kLongWord && !session.input.has_long_words()) [[likely]]
+  if (bytes < RequestParser::kBigArg && !session.input.has_big_args()) [[likely]]
     return 0;
   return bytes + session.input.bytes() - session.input.unread().size();
 }
@@ -39,17 +39,17 @@ size_t long_request_bytes(const Session& session) {
 //
 // Inlined into run_turn(), it would grow too large for the compiler to inline the parser.
 [[gnu::noinline]] bool Executor::gather_session(Session& session) {
-  if (server_.holds.any() && server_.holds.refuse_requests()) session.set_may_be_refused(true);
+  if (server_.pauses.any() && server_.pauses.refuse_requests()) session.set_may_be_refused(true);
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
-  // Both may have to read a request again, which is impossible with long words.
-  enters_later_ = are_shards_cold_ && !session.input.has_long_words();
-  shared_flag_ = enters_later_ && !session.reads_alone ? uint64_t{kShares} : 0;
-  const size_t begin = entered_count_ = batch_size_;
+  // Both may have to read a request again, which is impossible with big arguments.
+  locks_later_ = are_shards_cold_ && !session.input.has_big_args();
+  shared_flag_ = locks_later_ && !session.reads_exclusively ? uint64_t{kShares} : 0;
+  const size_t begin = locked_count_ = batch_size_;
   Gathered end = gather_requests(session);
-  if (enters_later_ && !enter_until(batch_size_)) end = Gathered::kBusy;
+  if (locks_later_ && !lock_until(batch_size_)) end = Gathered::kBusy;
   write_owed(session);
   if (batch_size_ > begin) {
-    session.reads_alone = false;
+    session.reads_exclusively = false;
     if (busy_count_ == 0) first_passes_ = 0;
   }
   switch (end) {
@@ -61,7 +61,7 @@ size_t long_request_bytes(const Session& session) {
     case Gathered::kBusy:
       (batch_size_ == begin ? passed_over_ : later_).push_back(&session);
       return ++busy_count_ < kBusyMax;
-    case Gathered::kAlone:
+    case Gathered::kSolo:
       home_.sessions.ready_first(session);
       return false;
     default:
@@ -96,7 +96,7 @@ bool needs_solo(const CommandSpec& spec) {
 }
 
 LockMode mode_of(const Request& request) {
-  return request.shares ? LockMode::kShared : LockMode::kAlone;
+  return request.shares ? LockMode::kShared : LockMode::kExclusive;
 }
 
 constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
@@ -104,16 +104,16 @@ constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
 // XREAD without BLOCK need not run alone.
 bool waits_never(const Request& request) {
   const CommandSpec& spec = *request.spec;
-  return spec.may_wait != nullptr && !spec.may_wait(request.args.words());
+  return spec.may_wait != nullptr && !spec.may_wait(request.args.argv());
 }
 
 // The row of the request. A pipeline often repeats one command, so the row of the request before is
 // tried first.
-const CommandSpec* find_row(std::span<const Bytes> words, const Request* before) {
+const CommandSpec* find_row(std::span<const Bytes> argv, const Request* before) {
   if (before != nullptr && before->spec != nullptr && is_key_first(*before->spec) &&
-      same_bytes(words[0], before->args[0]))
+      same_bytes(argv[0], before->args[0]))
     return before->spec;
-  return command_table().resolve(words);
+  return command_table().resolve(argv);
 }
 
 // The rest of what the client sent is not looked at. It gets no reply, as on Redis.
@@ -140,21 +140,21 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       return Gathered::kNothing;
     case RequestParser::Outcome::kError:
       if (!first) return Gathered::kLater;  // after the replies of what came before
-      if (batch_size_ > 0 || !home_.entered.empty())
-        return Gathered::kAlone;  // it logs, which I2 forbids
+      if (batch_size_ > 0 || !home_.locks.empty())
+        return Gathered::kSolo;  // it logs, which I2 forbids
       fail_protocol(session);
       return Gathered::kNothing;
   }
   Request& request = batch_[batch_size_];  // in its place in the batch, if it gets there
   request = {&session,
-             find_row(session.parser.words(), request_before()),
-             session.parsed_words(),
+             find_row(session.parser.argv(), request_before()),
+             session.parsed_args(),
              false,
              false,
              session.input.unread().data()};
   if (is_web_request(request)) [[unlikely]] {
-    if (!first) return Gathered::kLater;  // after earlier replies
-    if (batch_size_ > 0 || !home_.entered.empty()) return Gathered::kAlone;  // it logs too
+    if (!first) return Gathered::kLater;                                  // after earlier replies
+    if (batch_size_ > 0 || !home_.locks.empty()) return Gathered::kSolo;  // it logs too
     refuse_web_request(session);
     return Gathered::kNothing;
   }
@@ -162,7 +162,7 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     const Bytes refused = refusal_of_state(request, server_);
     if (!refused.empty()) {
       if (!first) return Gathered::kLater;
-      if (batch_size_ > 0) return Gathered::kAlone;
+      if (batch_size_ > 0) return Gathered::kSolo;
       write_owed(session);
       session.consume_request();
       run_with_modes(request, refused);  // now, since what refuses it may end before a batch runs
@@ -171,30 +171,30 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   }
   if (session.has_modes && queues(session, request.spec)) [[unlikely]] {
     if (first && answers_at_once(session)) return queue_at_once(request), Gathered::kAnswered;
-    // Without its keys: their shards are entered by EXEC, if at all.
+    // Without its keys: their shards are locked by EXEC, if at all.
     if (request.spec != nullptr) {
-      if (const auto reason = wait_reason(WaitWay::kQueue, request, server_, active_ms_))
-        return hold_back(session, *reason, first);
+      if (const auto reason = pause_reason(DispatchStage::kQueue, request, server_, active_ms_))
+        return postpone(session, *reason, first);
     }
-  } else if (routable(request.spec, request.args.words())) {
+  } else if (routable(request.spec, request.args.argv())) {
     if (needs_solo(*request.spec) && !waits_never(request))
       return gather_apart(session, request, first);
     if (request.spec->route != Route::kKeys) return take_if_free(session, request, first, true);
-    if (enters_later_) return gather_ahead(session, request);
-    const bool entered = enter_keys(request);
+    if (locks_later_) return gather_ahead(session, request);
+    const bool locked = lock_keys(request);
     batch_shares_value_ |= request.same_key && request.spec->member != 0;
-    return take_if_free(session, request, first, entered && has_targets(request));
+    return take_if_free(session, request, first, locked && has_targets(request));
   }
   return take(session, request);
 }
 
-// `entered`: the request has all its shards.
+// `locked`: the request has all its shards.
 [[gnu::always_inline]] inline Executor::Gathered Executor::take_if_free(Session& session,
                                                                         Request& request,
-                                                                        bool first, bool entered) {
-  if (const auto reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_))
-    return hold_back(session, *reason, first);
-  return entered ? take(session, request) : meet_busy_shard(session, request);
+                                                                        bool first, bool locked) {
+  if (const auto reason = pause_reason(DispatchStage::kBatch, request, server_, active_ms_))
+    return postpone(session, *reason, first);
+  return locked ? take(session, request) : meet_busy_shard(session, request);
 }
 
 [[gnu::always_inline]] inline Executor::Gathered Executor::take(Session& session,
@@ -205,9 +205,9 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
   return Gathered::kTaken;
 }
 
-Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first) {
+Executor::Gathered Executor::postpone(Session& session, PauseReason reason, bool first) {
   if (!first) return Gathered::kLater;
-  home_.held.hold(session, reason);
+  home_.postponed.add(session, reason);
   return Gathered::kNothing;
 }
 
@@ -220,27 +220,28 @@ Executor::Gathered Executor::hold_back(Session& session, Hold reason, bool first
       (busy_count_ > 0 || ++first_passes_ <= kPassesMax))
     return Gathered::kBusy;
   first_passes_ = 0;
-  const Entering entering = await_shards(request, mode_of(request));
-  if (entering == Entering::kInterrupted) return Gathered::kAlone;
-  if (entering == Entering::kImpatient) {
+  const LockResult result = await_shards(request, mode_of(request));
+  if (result == LockResult::kInterrupted) return Gathered::kSolo;
+  if (result == LockResult::kTimedOut) {
     session.consume_request();
-    travelling_.send(request);
+    deferred_.send(request);
     return Gathered::kNothing;
   }
-  const std::optional<Hold> reason = wait_reason(WaitWay::kBatch, request, server_, active_ms_);
-  return reason ? hold_back(session, *reason, true) : take(session, request);
+  const std::optional<PauseReason> reason =
+      pause_reason(DispatchStage::kBatch, request, server_, active_ms_);
+  return reason ? postpone(session, *reason, true) : take(session, request);
 }
 
-// Enters the shards of the request and no others. If a target of a blocked client is busy, it
+// Locks the shards of the request and no others. If a target of a blocked client is busy, it
 // begins again with that shard too. REQUIRES: the batch is empty.
-Entering Executor::await_shards(const Request& request, LockMode mode) {
-  EnteredShards& entered = home_.entered;
+LockResult Executor::await_shards(const Request& request, LockMode mode) {
+  BatchLocks& locks = home_.locks;
   std::span<Shard* const> wanted = wanted_.of(request);
   for (std::vector<Shard*> more;; wanted = more) {
-    const Entering entering = entered.await(wanted, mode);
-    if (entering != Entering::kEntered || has_targets(request)) return entering;
+    const LockResult result = locks.await(wanted, mode);
+    if (result != LockResult::kLocked || has_targets(request)) return result;
     if (more.empty()) more.assign(wanted.begin(), wanted.end());
-    more.push_back(entered.busy());
+    more.push_back(locks.busy());
     std::ranges::sort(more, {}, [](const Shard* shard) { return shard->lock.id(); });
   }
 }
@@ -255,12 +256,12 @@ Entering Executor::await_shards(const Request& request, LockMode mode) {
     return Gathered::kAnswered;
   }
   if (first && runs_quick_queue(request) && join_batch(request)) return Gathered::kTakenLast;
-  if (may_rest(request)) {
+  if (may_yield(request)) {
     if (!first) return Gathered::kLater;
     gather_script(session, request);
     return Gathered::kNothing;
   }
-  if (batch_size_ > 0) return Gathered::kAlone;
+  if (batch_size_ > 0) return Gathered::kSolo;
   return run_solo(session, request);
 }
 
@@ -269,9 +270,9 @@ Entering Executor::await_shards(const Request& request, LockMode mode) {
 // Whether a request that needs no shard may run while the batch is gathered. Then its reply comes
 // before those of the batch, which has nothing of this session yet.
 bool Executor::answers_at_once(Session& session) const {
-  return !session.closing && session.replies() == Session::Replies::kOn &&
-         !session.may_be_refused() && !session.subscribed() && !session.client.judged &&
-         !server_.holds.any() && !server_.monitors.any() &&
+  return !session.closing && session.replies() == Session::ReplyMode::kOn &&
+         !session.may_be_refused() && !session.subscribed() && !session.client.needs_acl_check &&
+         !server_.pauses.any() && !server_.monitors.any() &&
          session.info().alerts.load(std::memory_order_relaxed) == 0;
 }
 
@@ -297,7 +298,7 @@ void Executor::queue_at_once(const Request& request) {
   const Bytes error = queue_request(request, home_);
   if (error.empty()) {
     if (are_shards_cold_)
-      expect_shards(request.session->transaction->queued().back().args, LockMode::kAlone);
+      expect_shards(request.session->transaction->queued().back().args, LockMode::kExclusive);
     owes_queued_++;
     return;
   }
@@ -322,17 +323,17 @@ void Executor::write_owed(Session& session) {
 bool Executor::join_batch(const Request& exec) {
   Session& session = *exec.session;
   const size_t before = prefetcher_.inner_count();
-  bool entered = true;
+  bool locked = true;
   for (const Transaction::Queued& queued : session.transaction->queued()) {
-    for (size_t i = 0; entered && i < queued.args.key_count(); i++) {
+    for (size_t i = 0; locked && i < queued.args.key_count(); i++) {
       const Position position = queued.args.key(i).position;
-      entered = home_.entered.enter(server_.shards.index_of(position));
-      if (entered)
+      locked = home_.locks.try_lock(server_.shards.index_of(position));
+      if (locked)
         prefetcher_.add_inner(session.client.db, position, (queued.spec->flags & kWrite) != 0);
     }
   }
-  if (!entered || home_.entered.have_waiters() ||
-      wait_reason(WaitWay::kAlone, exec, server_, active_ms_)) {
+  if (!locked || home_.locks.have_waiters() ||
+      pause_reason(DispatchStage::kSolo, exec, server_, active_ms_)) {
     prefetcher_.drop_inner_after(before);
     return false;
   }
@@ -353,7 +354,7 @@ bool Executor::join_batch(const Request& exec) {
     const auto outcome =
         session.parser.next(unread, limits_for(session, server_.options.current()), home_.arena);
     if (outcome != RequestParser::Outcome::kRequest) return outcome;
-    if (!session.parser.words().empty()) {
+    if (!session.parser.argv().empty()) {
       // A request that is too long stays in the input, and end_of_turn() closes the connection. So
       // it makes no difference whether it has come at once or in pieces.
       const size_t bytes = long_request_bytes(session);
@@ -381,45 +382,46 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 [[gnu::noinline]] void Executor::fill_keys(Request& request) {
-  const KeyRange range = key_range(*request.spec, request.args.words());
+  const KeyRange range = key_range(*request.spec, request.args.argv());
   if (range.count == 0) return;
   if (range.count == 1) return fill_only_key(request, range.first);
   Position* const positions = home_.arena.allocate_array<Position>(range.count);
-  for (size_t i = 0; i < range.count; i++) positions[i] = key_position(request.args[range.word(i)]);
+  for (size_t i = 0; i < range.count; i++)
+    positions[i] = key_position(request.args[range.arg_index(i)]);
   request.args.set_keys(positions, range.count, range.first, range.step);
 }
 
-// Enters the shard of a key, and fetches the key's place in the root into the cache.
-[[gnu::always_inline, gnu::flatten]] inline bool Executor::enter_key(int db, Position position) {
+// Locks the shard of a key, and fetches the key's place in the root into the cache.
+[[gnu::always_inline, gnu::flatten]] inline bool Executor::lock_key(int db, Position position) {
   const size_t index = server_.shards.index_of(position);
-  if (!home_.entered.has(index) && !home_.entered.enter(index)) return false;  // seldom a call
+  if (!home_.locks.has(index) && !home_.locks.try_lock(index)) return false;  // seldom a call
   server_.shards[index]->keyspace.prefetch_root(db, position);
   return true;
 }
 
-// Finds the keys of the request, and enters their shards. False: one is busy; the batch keeps those
+// Finds the keys of the request, and locks their shards. False: one is busy; the batch keeps those
 // that were entered, and leaves them at its end.
-[[gnu::always_inline]] inline bool Executor::enter_keys(Request& request) {
+[[gnu::always_inline]] inline bool Executor::lock_keys(Request& request) {
   const int db = request.session->client.db;
   if (is_key_first(*request.spec)) [[likely]] {
     fill_only_key(request, 1);
-    return request.same_key || enter_key(db, positions_[batch_size_]);
+    return request.same_key || lock_key(db, positions_[batch_size_]);
   }
   fill_keys(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
-    if (!enter_key(db, request.args.key(i).position)) return false;
+    if (!lock_key(db, request.args.key(i).position)) return false;
   }
   return true;
 }
 
 // ---- cold shards
 
-[[gnu::always_inline]] inline bool Executor::enter_known_keys(const Request& request) {
+[[gnu::always_inline]] inline bool Executor::lock_known_keys(const Request& request) {
   const LockMode mode = mode_of(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
     const size_t index = server_.shards.index_of(request.args.key(i).position);
-    if (home_.entered.has(index, mode)) continue;
-    if (!home_.entered.enter(index, mode)) return false;
+    if (home_.locks.has(index, mode)) continue;
+    if (!home_.locks.try_lock(index, mode)) return false;
     server_.shards[index]->keyspace.prefetch_table(request.session->client.db);
   }
   return true;
@@ -438,29 +440,29 @@ bool Executor::join_batch(const Request& exec) {
   // A batch of such requests would soon hold most shards.
   if (keys > 1 && !request.shares) batch_keys_ += (kWrittenKeyWeight - 1) * keys;
   if (batch_size_ == 0)
-    return take_if_free(session, request, true, enter_known_keys(request) && has_targets(request));
+    return take_if_free(session, request, true, lock_known_keys(request) && has_targets(request));
   take(session, request);
   const size_t ahead = keys > 1 ? 0 : kAhead;
-  if (batch_size_ <= ahead || enter_until(batch_size_ - ahead)) return Gathered::kTaken;
+  if (batch_size_ <= ahead || lock_until(batch_size_ - ahead)) return Gathered::kTaken;
   if (keys > 1) busy_count_ += kBusyMax / 2;  // the next session would fare no better
   return Gathered::kBusy;
 }
 
 [[gnu::flatten]] void Executor::expect_shards(const Args& args, LockMode mode) const {
   for (size_t i = 0; i < args.key_count(); i++)
-    home_.entered.expect(server_.shards.index_of(args.key(i).position), mode);
+    home_.locks.expect(server_.shards.index_of(args.key(i).position), mode);
 }
 
-// Enters the shards of the requests before batch_[end]. False: one has found a shard busy, or has
+// Locks the shards of the requests before batch_[end]. False: one has found a shard busy, or has
 // to wait. It has left the batch then, with all after it.
-bool Executor::enter_until(size_t end) {
-  for (; entered_count_ < end; entered_count_++) {
-    const Request& request = batch_[entered_count_];
+bool Executor::lock_until(size_t end) {
+  for (; locked_count_ < end; locked_count_++) {
+    const Request& request = batch_[locked_count_];
     if (request.args.key_count() == 0) continue;
-    if (enter_known_keys(request) && has_targets(request) &&
-        !wait_reason(WaitWay::kBatch, request, server_, active_ms_))
+    if (lock_known_keys(request) && has_targets(request) &&
+        !pause_reason(DispatchStage::kBatch, request, server_, active_ms_))
       continue;
-    take_back({batch_ + entered_count_, batch_ + batch_size_});
+    take_back({batch_ + locked_count_, batch_ + batch_size_});
     return false;
   }
   return true;
@@ -469,12 +471,12 @@ bool Executor::enter_until(size_t end) {
 // ---- seldom
 
 // Enters the shards to which this command may move elements of waiting clients. False: one is busy.
-[[gnu::noinline]] bool Executor::enter_targets(const Request& request) {
-  EnteredShards& entered = home_.entered;
+[[gnu::noinline]] bool Executor::lock_targets(const Request& request) {
+  BatchLocks& locks = home_.locks;
   for (;;) {
-    const std::vector<uint32_t> missing = missing_shards(server_, request, entered.set());
+    const std::vector<uint32_t> missing = missing_shards(server_, request, locks.set());
     if (missing.empty()) return true;
-    if (!std::ranges::all_of(missing, [&](uint32_t index) { return entered.enter(index); }))
+    if (!std::ranges::all_of(missing, [&](uint32_t index) { return locks.try_lock(index); }))
       return false;
   }
 }
@@ -482,7 +484,7 @@ bool Executor::enter_until(size_t end) {
 [[gnu::cold, gnu::noinline]] void Executor::fail_protocol(Session& session) {
   write_owed(session);
   const std::string text(session.parser.error());
-  if (session.replies() == Session::Replies::kOn) {
+  if (session.replies() == Session::ReplyMode::kOn) {
     open_output(session);
     Reply(session.output, session.client.resp).error(text);
     close_output();

@@ -62,10 +62,10 @@ TEST_CASE(
   Shard& busy = h.shard_of("a");
   Intruder intruder(busy);
   CHECK(h.run(*first, "echo before\r\nput a 1\r\necho after\r\n") == "$6\r\nbefore\r\n");
-  CHECK(first->state() == Session::State::kAwaitsLetter);
+  CHECK(first->state() == Session::State::kDeferred);
   CHECK(h.run(*second, "echo other\r\n") == "$5\r\nother\r\n");
   CHECK(h.run(*first, "get a\r\n") == "");
-  intruder.leave();  // drains the queue
+  intruder.unlock();  // drains the queue
   CHECK(h.run(*second, "") == "+OK\r\n$5\r\nafter\r\n$1\r\n1\r\n");
   h.executor.home().forget(*first);
   h.executor.home().forget(*second);
@@ -77,7 +77,7 @@ TEST_CASE("a command over several shards, one of them busy, goes through the seq
   Shard& busy = h.shard_of("a");
   Intruder intruder(busy);
   CHECK(h.run(*session, "mput a 1 b 2 c 3 d 4 e 5\r\ncount\r\n") == "");
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*session, "get e\r\n") == "+OK\r\n:5\r\n$1\r\n5\r\n");
   for (Shard* shard : h.server.shards) CHECK(!shard->lock.held());
   h.executor.home().forget(*session);
@@ -92,7 +92,7 @@ TEST_CASE("a batch passes over a client whose shard is busy, and keeps the other
   h.receive(*waiting, "put a 2\r\n");
   CHECK(h.run(*after, "get b\r\n") == "+OK\r\n$1\r\n1\r\n");
   CHECK(h.server.counters[0].batches.get() == 1);
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*after, "") == "+OK\r\n");
   for (Session* session : {before.get(), waiting.get(), after.get()})
     h.executor.home().forget(*session);
@@ -105,7 +105,7 @@ TEST_CASE("a read runs beside another reader, and a write after it waits for tha
   CHECK(h.server.counters[0].batches.get() == 1);  // the only reader has upgraded
   Intruder reader(h.shard_of("a"), LockMode::kShared);
   CHECK(h.run(*session, "read a\r\nput a 2\r\nread a\r\n") == "$1\r\n1\r\n");
-  reader.leave();
+  reader.unlock();
   CHECK(h.run(*session, "") == "+OK\r\n$1\r\n2\r\n");
   CHECK(h.shard_of("a").lock.word() == 0);
   h.executor.home().forget(*session);
@@ -116,13 +116,13 @@ TEST_CASE("a reader that meets a due key runs again alone, and each request runs
   auto session = make_session(), other = make_session();
   Keyspace& keyspace = h.shard_of("a").keyspace;
   const Key key("a");
-  keyspace.put(0, key, {}, string_value("old"), moment_at(monotonic_clock_ms()).unix_ms - 1,
+  keyspace.put(0, key, {}, string_value("old"), timestamp_at(monotonic_clock_ms()).unix_ms - 1,
                Event::kSet);
   Intruder reader(h.shard_of("a"), LockMode::kShared);
   h.receive(*session, "put b 1\r\nread a\r\nput b 2\r\nread b\r\n");
   CHECK(h.run(*other, "read b\r\n") == "+OK\r\n$1\r\n1\r\n");
   CHECK(keyspace.stats().expired.get() == 0);
-  reader.leave();
+  reader.unlock();
   CHECK(h.run(*session, "") == "$-1\r\n+OK\r\n$1\r\n2\r\n");
   CHECK(keyspace.stats().expired.get() == 1);
   CHECK(h.server.commands_run() == 5);
@@ -198,7 +198,7 @@ TEST_CASE("a blocked session runs nothing until its time, then what is behind, i
 TEST_CASE("a block is claimed once, and a claim is for one block") {
   Harness h;
   auto session = make_session();
-  BlockedWord& word = session->info().blocked;
+  BlockStatus& word = session->info().blocked;
   CHECK(!word.claim(word.current()));
   h.run(*session, "block 100\r\nblock 200\r\n");
   const uint64_t first = word.current();
@@ -208,7 +208,7 @@ TEST_CASE("a block is claimed once, and a claim is for one block") {
   h.executor.home().wake_due(150);  // the time comes too late: a letter is on its way
   CHECK(session->state() == Session::State::kBlocked);
   CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
-  h.executor.home().blocked.post_wake(7, Wake::kError);
+  h.executor.home().blocked.post_wake(7, UnblockReason::kError);
   CHECK(h.run(*session, "") == "-" + std::string(err::kUnblocked) + "\r\n");
   CHECK(session->state() == Session::State::kBlocked);  // the second one
   CHECK(!word.claim(first));
@@ -229,10 +229,10 @@ TEST_CASE("a session that ends while it is blocked is free at once, or when a le
 
   auto late = make_session();
   h.run(*late, "block 100\r\n");
-  BlockedWord& word = late->info().blocked;
+  BlockStatus& word = late->info().blocked;
   CHECK(word.claim(word.current()));
   CHECK(!h.executor.home().blocked.end_block(*late));
-  h.executor.home().blocked.wake(7, Wake::kTimeout);
+  h.executor.home().blocked.wake(7, UnblockReason::kTimeout);
   CHECK(late->state() == Session::State::kReady);
   h.executor.home().forget(*late);
 }
@@ -241,34 +241,34 @@ TEST_CASE("a pause stops writes or all, before they wait for a shard, and keeps 
   Harness h;
   auto session = make_session();
   const int64_t now_ms = monotonic_clock_ms();
-  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 100'000, now_ms);
-  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no shorter
-  CHECK(h.server.pause.until_ms() == now_ms + 100'000);
+  h.server.client_pause.begin(ClientPause::Kind::kWrites, now_ms + 100'000, now_ms);
+  h.server.client_pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no shorter
+  CHECK(h.server.client_pause.until_ms() == now_ms + 100'000);
   Shard& busy = h.shard_of("a");
   Intruder intruder(busy);
   CHECK(h.run(*session, "put\r\necho a\r\nput a 1\r\nget a\r\n") ==
         "-ERR wrong number of arguments for 'put' command\r\n$1\r\na\r\n");
-  CHECK(session->state() == Session::State::kHeldBack);
+  CHECK(session->state() == Session::State::kPostponed);
   CHECK(h.server.clients.blocked() == 1);
   CHECK(h.executor.home().next_wake_ms() == now_ms + 100'000);
-  intruder.leave();
-  h.executor.home().held.resume();  // it tries, and waits again
+  intruder.unlock();
+  h.executor.home().postponed.resume();  // it tries, and waits again
   CHECK(h.run(*session, "") == "");
-  CHECK(session->state() == Session::State::kHeldBack);
-  h.server.pause.end();
+  CHECK(session->state() == Session::State::kPostponed);
+  h.server.client_pause.end();
   h.server.resume_clients();
   CHECK(h.run(*session, "") == "+OK\r\n$1\r\n1\r\n");
   CHECK(h.server.clients.blocked() == 0);
 
-  h.server.pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
-  h.server.pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no narrower
+  h.server.client_pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
+  h.server.client_pause.begin(ClientPause::Kind::kWrites, now_ms + 10, now_ms);  // no narrower
   CHECK(h.run(*session, "echo b\r\n") == "");
-  CHECK(h.server.pause.kind_at(now_ms + 99'999) == ClientPause::Kind::kAll);
-  CHECK(!h.server.holds_writes(now_ms + 100'000));
-  CHECK(!h.server.holds.any());
+  CHECK(h.server.client_pause.kind_at(now_ms + 99'999) == ClientPause::Kind::kAll);
+  CHECK(!h.server.pauses_writes(now_ms + 100'000));
+  CHECK(!h.server.pauses.any());
   h.executor.home().wake_due(now_ms + 100'000);
   CHECK(h.run(*session, "") == "$1\r\nb\r\n");
-  h.server.pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
+  h.server.client_pause.begin(ClientPause::Kind::kAll, now_ms + 100'000, now_ms);
   h.run(*session, "echo c\r\n");
   h.executor.home().forget(*session);
   CHECK(h.server.clients.blocked() == 0);
@@ -291,32 +291,32 @@ TEST_CASE("when a script is slow, commands that wait for a shard are refused and
   h.server.slow_scripts.end(false);
   h.executor.home().forget(*several);
   several.reset();  // its command is still in the queues
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*one, "get a\r\nget e\r\n") == "$-1\r\n$-1\r\n");
-  CHECK(h.executor.travelling().empty());
+  CHECK(h.executor.deferred().empty());
   h.executor.home().forget(*one);
 }
 
 TEST_CASE("replies that are not wanted are dropped, of commands that waited elsewhere too") {
   Harness h;
   auto session = make_session();
-  session->set_replies(Session::Replies::kSkipNext);
+  session->set_replies(Session::ReplyMode::kSkipNext);
   CHECK(h.run(*session, "put a 1\r\nget a\r\n") == "$1\r\n1\r\n");
-  session->set_replies(Session::Replies::kSkipNext);
+  session->set_replies(Session::ReplyMode::kSkipNext);
   Intruder intruder(h.shard_of("a"));
   h.run(*session, "put a 2\r\nget a\r\n");
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*session, "") == "$1\r\n2\r\n");
-  session->set_replies(Session::Replies::kSkipNext);
+  session->set_replies(Session::ReplyMode::kSkipNext);
   h.run(*session, "block 100\r\necho b\r\n");
   h.executor.home().wake_due(100);
   CHECK(h.run(*session, "") == "$1\r\nb\r\n");
   session->info().home = &h.executor.home();
-  session->set_replies(Session::Replies::kSkipNext);
+  session->set_replies(Session::ReplyMode::kSkipNext);
   CHECK(h.run(*session, "later\r\nlater\r\n") == "+OK\r\n");
-  session->set_replies(Session::Replies::kOff);
+  session->set_replies(Session::ReplyMode::kOff);
   CHECK(h.run(*session, "put a 3\r\nnosuch\r\ncount\r\n") == "");
-  session->set_replies(Session::Replies::kOn);
+  session->set_replies(Session::ReplyMode::kOn);
   CHECK(h.run(*session, "get a\r\n") == "$1\r\n3\r\n");
   h.executor.home().forget(*session);
 }
@@ -328,9 +328,9 @@ TEST_CASE("CLIENT NO-TOUCH leaves the idle time of keys as it is") {
   Shard& shard = h.shard_of("a");
   const int64_t later_ms = monotonic_clock_ms() + 100'000;
   const auto idle_seconds = [&] {
-    REQUIRE(shard.lock.try_enter());
+    REQUIRE(shard.lock.try_lock());
     const int64_t idle = shard.keyspace.peek(0, Key("a"))->idle_seconds(later_ms);
-    shard.leave(h.port);
+    shard.unlock(h.mailbox);
     return idle;
   };
   const auto get = [&] {
@@ -364,7 +364,7 @@ TEST_CASE("maxmemory is judged when the command runs") {
 TEST_CASE("what a command frees makes room for the next ones of its batch") {
   Harness h;
   auto session = make_session();
-  session->info().loop = &h.port;
+  session->info().loop = &h.mailbox;
   session->info().home = &h.executor.home();
   REQUIRE(&h.shard_of("a") != &h.shard_of("b"));
   CHECK(h.run(*session, "put a " + std::string(50'000, 'x') + "\r\n") == "+OK\r\n");

@@ -8,26 +8,26 @@
 
 namespace cobnut {
 
-HomeLoop::HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher)
+HomeLoop::HomeLoop(Server& its_server, size_t loop_index, Mailbox& its_mailbox, Flusher& flusher)
     : server(its_server),
       index(loop_index),
-      port(its_port),
+      mailbox(its_mailbox),
       counters(server.counters[index]),
       clock(server, index),
-      entered(server, port, counters),
-      held(server, sessions),
-      gate(server, port, sessions, flusher),
-      blocked(server, port, sessions, clock, counters) {}
+      locks(server, mailbox, counters),
+      postponed(server, sessions),
+      gate(server, mailbox, sessions, flusher),
+      blocked(server, mailbox, sessions, clock, counters) {}
 
 void HomeLoop::complete(Session& session, Output& reply) {
-  session.letter_came();
+  session.resume();
   begin_skipped_reply(session);
   end_one_shot_modes(session);
   sessions.answer(session, reply);
 }
 
 void HomeLoop::post_reply(Session& session, std::function<void(Reply&)> write) {
-  port.post_call([this, &session, write = std::move(write)] {
+  mailbox.post_call([this, &session, write = std::move(write)] {
     Output output;
     output.open(nullptr);
     Reply reply(output, session.client.resp);
@@ -39,7 +39,7 @@ void HomeLoop::post_reply(Session& session, std::function<void(Reply&)> write) {
 }
 
 void HomeLoop::begin_wait(Session& session) {
-  session.letter_came();
+  session.resume();
   begin_skipped_reply(session);
   end_one_shot_modes(session);
   take_up_key_wait(session);
@@ -51,23 +51,23 @@ void HomeLoop::begin_wait(Session& session) {
 
 void HomeLoop::wake_due(int64_t now_ms) {
   blocked.wake_due(now_ms);
-  if (held.next_wake_ms() <= now_ms) held.resume();
+  if (postponed.next_wake_ms() <= now_ms) postponed.resume();
   signals.wake_due(now_ms);
 }
 
 void HomeLoop::forget(Session& session) {
   using State = Session::State;
-  ASSERT(session.state() != State::kAwaitsLetter && session.state() != State::kBlocked);
-  if (session.state() == State::kHeldBack) held.forget(session);
+  ASSERT(session.state() != State::kDeferred && session.state() != State::kBlocked);
+  if (session.state() == State::kPostponed) postponed.forget(session);
   gate.forget(session);
   sessions.forget(session);
   if (session.client.monitor) server.monitors.remove(session);
-  if (session.transaction != nullptr) session.transaction->unwatch(server.shards, port);
+  if (session.transaction != nullptr) session.transaction->unwatch(server.shards, mailbox);
   if (session.has_subscriber) server.channels.forget(session);
   server.tracking.stop(session);
 }
 
-bool wake_client(ClientInfo& info, Wake how) {
+bool wake_client(ClientInfo& info, UnblockReason how) {
   if (info.home == nullptr || !info.blocked.claim(info.blocked.current())) return false;
   info.home->blocked.post_wake(info.id, how);
   return true;

@@ -26,15 +26,15 @@
 
 namespace cobnut {
 
-class CommandShards;
+class CommandLocks;
 class LoopReads;
 
 struct HomeLoop {
-  HomeLoop(Server& its_server, size_t loop_index, LoopPort& its_port, Flusher& flusher);
+  HomeLoop(Server& its_server, size_t loop_index, Mailbox& its_mailbox, Flusher& flusher);
   HomeLoop(const HomeLoop&) = delete;
   HomeLoop& operator=(const HomeLoop&) = delete;
 
-  // -- for a session in kAwaitsLetter, whose command has run elsewhere
+  // -- for a session in kDeferred, whose command has run elsewhere
   void complete(Session& session, Output& reply);
   // The same on any thread. `write` writes the reply, on this loop.
   void post_reply(Session& session, std::function<void(Reply&)> write);
@@ -42,26 +42,26 @@ struct HomeLoop {
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
   int64_t next_wake_ms() const {
-    return std::min({blocked.next_wake_ms(), held.next_wake_ms(), signals.next_wake_ms()});
+    return std::min({blocked.next_wake_ms(), postponed.next_wake_ms(), signals.next_wake_ms()});
   }
   void wake_due(int64_t now_ms);
 
-  // The session is about to be destroyed. REQUIRES: its state is neither kAwaitsLetter nor
+  // The session is about to be destroyed. REQUIRES: its state is neither kDeferred nor
   // kBlocked.
   void forget(Session& session);
 
   Server& server;
   const size_t index;  // of the loop
-  LoopPort& port;
+  Mailbox& mailbox;
   LoopCounters& counters;
   Arena arena;  // for one turn of the loop
   ReadySessions sessions;
   CommandClock clock;
-  EnteredShards entered;
-  CommandShards* token_shards =
+  BatchLocks locks;
+  CommandLocks* script_shards =
       nullptr;  // of the script that has the token (deferred/script_queue.h)
-  HeldRequests held;
-  SignalWaits signals{port};
+  PostponedRequests postponed;
+  SignalWaits signals{mailbox};
   LoopReads* cold = nullptr;  // only with a tier
   ReplyGate gate;
   BlockedClients blocked;
@@ -69,6 +69,6 @@ struct HomeLoop {
 
 // Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread
 // wakes it already. Any thread.
-bool wake_client(ClientInfo& info, Wake how);
+bool wake_client(ClientInfo& info, UnblockReason how);
 
 }  // namespace cobnut

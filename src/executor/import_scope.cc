@@ -9,7 +9,7 @@ namespace {
 
 // Each command inside EXEC or a script gets its own scope.
 bool uses_keys_itself(const CommandSpec& spec) {
-  return (spec.flags & (kWrite | kReadonly)) && !(spec.flags & kRests) &&
+  return (spec.flags & (kWrite | kReadonly)) && !(spec.flags & kMayYield) &&
          spec.route != Route::kLoop;
 }
 
@@ -35,11 +35,11 @@ ImportScope::ImportScope(const Server& server, const Request& request, Keys& key
     keys.held()->each([this](Shard& shard) { add(shard.keyspace); });
   keys.show_expired();
   // The other records of the batch may be replayed in this way too (command_api/changes/effects.h).
-  if (keys.effects() != nullptr) keys.effects()->set_nothing_due();
+  if (keys.effects() != nullptr) keys.effects()->set_ignores_expiry();
 }
 
 void ImportScope::add(Keyspace& keyspace) {
-  if (keyspace.now_ms() != kNothingDue) stopped_clocks_.emplace_back(keyspace);
+  if (keyspace.now_ms() != kBeforeAllExpiry) stopped_clocks_.emplace_back(keyspace);
   without_map_ttl_.add(keyspace);
 }
 

@@ -22,7 +22,7 @@ class ImportScope {
  private:
   void add(Keyspace& keyspace);
 
-  std::list<NothingDue> stopped_clocks_;
+  std::list<IgnoreExpiry> stopped_clocks_;
   ModeScope without_map_ttl_{Keyspace::kWithoutMapTtl};
 };
 

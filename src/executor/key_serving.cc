@@ -19,17 +19,17 @@ namespace cobnut {
 namespace {
 
 // Brings a client that was served its reply.
-class Served final : public Message {
+class ServedMessage final : public Message {
  public:
-  explicit Served(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
+  explicit ServedMessage(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
   // REQUIRES: the client is claimed.
-  void take(Server& server, const Call::Held& held, size_t key) {
+  void take(Server& server, const Call::Locks& held, size_t key) {
     if (server.cluster.enabled()) lease_losses_ = server.cluster.lease_losses.load();
     output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
     output_.open(nullptr);
-    const Request request{nullptr, &wait_->spec, wait_->words.args()};
+    const Request request{nullptr, &wait_->spec, wait_->owned_args.args()};
     Client client = wait_->client;
-    client.judged |= wait_->info->has_new_rights();
+    client.needs_acl_check |= wait_->info->has_new_rights();
     Call call(server, request, client, held, output_);
     call.serve(wait_->taker, key);
     if (held.effects != nullptr) awaits_ = held.effects->take_awaits(request);
@@ -67,16 +67,16 @@ bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t k
   Output nothing;
   Reply reply(nothing, wait->client.resp);
   Context cx{wait->spec, wait->client, keys, reply, server, nullptr};
-  if (!wait->taker.has_some(cx, wait->words.args(), key)) return false;
+  if (!wait->taker.has_some(cx, wait->owned_args.args(), key)) return false;
   if (wait->info->is_killed() || !wait->info->blocked.claim_registered(wait->block)) return false;
-  auto* const served = new Served(wait);
+  auto* const served = new ServedMessage(wait);
   served->take(server, {now_ms, nullptr, effects}, key);
-  LoopPort& home = wait->home->port;
+  Mailbox& home = wait->home->mailbox;
   effects != nullptr ? effects->post_later(home, served) : home.post(served);
   return true;
 }
 
-void serve_key(Server& server, Shard& shard, WaitTable::Waited& waited, Effects* effects) {
+void serve_key(Server& server, Shard& shard, WaitTable::WaitedKey& waited, Effects* effects) {
   for (auto at = waited.waiters.begin(); at != waited.waiters.end();) {
     if (waited.minding_absence == 0 && !shard.keyspace.peek(waited.db, waited.key())) break;
     const std::shared_ptr<KeyWait> wait = at->second.wait;
@@ -110,25 +110,25 @@ void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effect
 void poll_waiting(Server& server, Shard& shard) {
   if (!shard.waits.any_polled() || shard.keyspace.expiry_paused()) return;
   shard.waits.poll([&](const KeyWait& wait) {
-    const Request request{nullptr, &wait.spec, wait.words.args()};
-    return !wait_reason(WaitWay::kGranted, request, server, shard.keyspace.clock_ms());
+    const Request request{nullptr, &wait.spec, wait.owned_args.args()};
+    return !pause_reason(DispatchStage::kGranted, request, server, shard.keyspace.clock_ms());
   });
 }
 
 // No key is looked up. So a client goes on waiting while its slot moves, until the slot has left.
 void redirect_waiting(Server& server, Shard& shard) {
   std::vector<std::shared_ptr<KeyWait>> waits;
-  shard.waits.each([&](const WaitTable::Waited& waited) {
+  shard.waits.each([&](const WaitTable::WaitedKey& waited) {
     for (const auto& [place, waiter] : waited.waiters) waits.push_back(waiter.wait);
   });
   for (const std::shared_ptr<KeyWait>& wait : waits) {
-    const Request request{nullptr, &wait->spec, wait->words.args()};
+    const Request request{nullptr, &wait->spec, wait->owned_args.args()};
     const std::string error = redirect({request, wait->client, server});
     if (error.empty() || !wait->info->blocked.claim_registered(wait->block)) continue;
     shard.waits.remove(wait->client.db, request.args.key(), {wait->number, 0});
-    auto* const served = new Served(wait);
+    auto* const served = new ServedMessage(wait);
     served->refuse(error);
-    wait->home->port.post(served);
+    wait->home->mailbox.post(served);
   }
 }
 

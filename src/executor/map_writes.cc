@@ -8,7 +8,7 @@ namespace cobnut {
 
 void note_map_writes(Context& cx, Args args) {
   const CommandSpec& spec = cx.spec;
-  const bool repeats = cx.client.replays || cx.keys.due_ms() == kNothingDue;
+  const bool repeats = cx.client.replays || cx.keys.expiry_cutoff_ms() == kBeforeAllExpiry;
   if (!(spec.flags & kWrite) || repeats || cx.reply.failed() || !speaks_for_client(spec)) return;
   // These change nothing only if a condition fails. SET NX must not take the TTL from another
   // client's lock, so they restart only a TTL that is the map's already.

@@ -13,7 +13,7 @@ Value value_of(Found found, TextBuffer& buffer) {
   return {.type = found->type(), .encoding = found->encoding(), .bytes = found->bytes()};
 }
 
-Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
+WriteResult move_value(const KeyAt& from, const KeyAt& to, Event event) {
   // The target comes first: if it is due, its removal invalidates the entry of the source.
   const Found overwritten = to.home.peek(to.db, to.key);
   const Found found = from.home.peek(from.db, from.key);
@@ -22,9 +22,9 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
   Value value = value_of(found, buffer);
   if (!found->is_compressed()) value.block_bytes = found->block_bytes();
   if (value.collection != nullptr) value.collection->move_to(to.home.heap());
-  const Written result =
+  const WriteResult result =
       to.home.put(to.db, to.key, overwritten, value, found->expiry_ms(), Event::kNone);
-  if (result != Written::kOk) {
+  if (result != WriteResult::kOk) {
     if (value.collection != nullptr) value.collection->move_to(from.home.heap());
     return result;
   }
@@ -34,7 +34,7 @@ Written move_value(const KeyAt& from, const KeyAt& to, Event event) {
   value.collection != nullptr || has_block_moved
       ? from.home.remove_moved(from.db, from.key, moved, event)
       : from.home.remove(from.db, from.key, moved, event);
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
 }  // namespace cobnut

@@ -18,6 +18,6 @@ Value value_of(Found found, TextBuffer& buffer);
 // The value goes with its expiry, and replaces that of `to`. A Collection or a long plain string
 // is not copied, even to another shard. `from` is removed with `event`; the caller announces `to`.
 // REQUIRES: `from` is there, and is not `to`.
-Written move_value(const KeyAt& from, const KeyAt& to, Event event);
+WriteResult move_value(const KeyAt& from, const KeyAt& to, Event event);
 
 }  // namespace cobnut

@@ -33,8 +33,8 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   Output& output = cx.reply.output();
   const Request request{&session, queued.spec, queued.args};
   const size_t written = output.written();
-  Call call(cx.server, request, session.client, Call::held_by(cx), output);
-  const Outcome outcome = call.run_timed(Way::kInTransaction);
+  Call call(cx.server, request, session.client, Call::locks_of(cx), output);
+  const Outcome outcome = call.run_timed(CallSite::kInTransaction);
   HomeLoop* const home = session.info().home;
   if (home == nullptr) return;
   call.account(home->clock);
@@ -52,8 +52,8 @@ void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, Com
     request.spec = queued.spec;
     request.args = queued.args;
     const size_t written = output.written();
-    Call call(cx.server, request, session.client, Call::held_by(cx), output);
-    const Outcome outcome = call.run(Way::kInTransaction);
+    Call call(cx.server, request, session.client, Call::locks_of(cx), output);
+    const Outcome outcome = call.run(CallSite::kInTransaction);
     clock.ended(request, outcome, call.reply);
     if (clock.weighs()) clock.weigh(request, outcome, output.written() - written);
   }
@@ -64,7 +64,7 @@ void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, Com
 
 Bytes queue_request(const Request& request, HomeLoop& home) {
   Session& session = *request.session;
-  const Bytes error = refusal(Way::kQueue, {request, session.client, home.server});
+  const Bytes error = refusal(CallSite::kQueue, {request, session.client, home.server});
   if (!error.empty()) return error;
   session.transaction->queue(request, home.arena);  // it counts when EXEC runs it
   session.info().queued.store(static_cast<int>(session.transaction->queued().size()),
@@ -118,14 +118,15 @@ void begin_multi(Session& session) {
 namespace {
 
 // Why EXEC may not run the queue; empty: it may.
-Bytes refusal_of_queue(Context& cx, const Transaction& transaction, Admission& admission) {
+Bytes refusal_of_queue(Context& cx, const Transaction& transaction,
+                       TransactionAdmission& admission) {
   const Request request{cx.session, &cx.spec, {}};
-  const AdmissionRequest question{request, cx.client, cx.server, &cx.keys, transaction.flags()};
+  const AdmissionRequest attempt{request, cx.client, cx.server, &cx.keys, transaction.flags()};
   make_room_for_scripts(request, cx.keys, cx.server);
-  return refusal(Way::kTransaction, question, &admission);
+  return refusal(CallSite::kTransaction, attempt, &admission);
 }
 
-void run_admitted(Context& cx, Transaction& transaction, Admission& admission) {
+void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& admission) {
   Session& session = *cx.session;
   ReplicationState& replication = cx.server.replication;
   const bool was_master = !replication.is_replica.load();
@@ -161,7 +162,7 @@ void run_queue(Context& cx) {
       effects->note_touched(effects->maps().policy_of(key.db, key.name).awaits);
   }
   const bool changed = transaction.changed_and_unwatch(cx.server.shards);
-  Admission admission;
+  TransactionAdmission admission;
   if (transaction.failed()) {
     cx.reply.error(err::kExecAbort);
   } else if (changed) {

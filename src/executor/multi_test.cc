@@ -16,7 +16,7 @@ const std::string kQueued = "+QUEUED\r\n";
 // A session that its loop counts and times, as it does with those of connections.
 std::unique_ptr<Session> make_session_of(Harness& h) {
   auto session = make_session();
-  session->info().loop = &h.port;
+  session->info().loop = &h.mailbox;
   session->info().home = &h.executor.home();
   return session;
 }
@@ -60,9 +60,9 @@ TEST_CASE("EXEC waits for a busy shard, with the words that it was sent") {
   Intruder intruder(h.shard_of("a"));
   CHECK(h.run(*first, "multi\r\nput a 1\r\nput b 2\r\nexec\r\nget b\r\n") ==
         "+OK\r\n" + kQueued + kQueued);
-  CHECK(first->state() == Session::State::kAwaitsLetter);
+  CHECK(first->state() == Session::State::kDeferred);
   CHECK(h.run(*second, "echo " + std::string(200, 'x') + "\r\n").size() == 208);
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*second, "") == "*2\r\n+OK\r\n+OK\r\n$1\r\n2\r\n");
   CHECK(h.run(*second, "get a\r\n") == "$1\r\n1\r\n");
   for (Shard* shard : h.server.shards) CHECK(!shard->lock.held());

@@ -23,14 +23,14 @@ constexpr CommandSpec kRow{.name = "del",
 const CommandSpec& removal_row() { return kRow<Event::kDel>; }
 
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies) {
-  const Bytes words[] = {"del", key.bytes};
+  const Bytes argv[] = {"del", key.bytes};
   Request request{nullptr, notifies == Notifies::kYes ? &kRow<Event::kDel> : &kRow<Event::kNone>,
-                  Args(words)};
+                  Args(argv)};
   request.args.set_keys(&key.position, 1, 1, 1);
   const Client client{.db = db};
   const int64_t now_ms = server.shards.of(key.position).keyspace.now_ms();
   Output nothing;
-  Call(server, request, client, {now_ms, nullptr, effects}, nothing).run(Way::kReplay);
+  Call(server, request, client, {now_ms, nullptr, effects}, nothing).run(CallSite::kReplay);
 }
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
 // Removes a key that no client's request names: its slot has left, or MIGRATE has copied it. A save
-// that runs, the data log and replicas learn of it as of a DEL.
+// that runs, the AOF and replicas learn of it as of a DEL.
 #pragma once
 
 #include "base/hash.h"

@@ -27,7 +27,7 @@ constexpr size_t kArenaKept = 64 * 1024;  // bytes of replies between two resets
 // No others are ever written, and they could need a client. PFCOUNT, which reads, keeps its result.
 bool may_be_written(const CommandSpec& spec) {
   return spec.run != nullptr && (spec.flags & (kWrite | kReadonly)) != 0 &&
-         (spec.flags & (kAtHome | kRests)) == 0;
+         (spec.flags & (kAtHome | kMayYield)) == 0;
 }
 
 bool is_script_command(const CommandSpec& spec) {
@@ -38,28 +38,28 @@ bool is_script_command(const CommandSpec& spec) {
 // Whether the request stores the present, or a time that counts from it. Streams store when an
 // entry was added or delivered, and when a consumer was seen. Their iids expire by the
 // present on each server.
-bool stores_present(const CommandSpec& spec, std::span<const Bytes> words) {
-  if (spec.flags & kTakesPayload) return !has_option(words.subspan(4), {"absttl"});
-  if (spec.name == "set") return has_option(words.subspan(3), {"ex", "px"});
-  if (spec.name == "getex") return has_option(words.subspan(2), {"ex", "px"});
+bool stores_present(const CommandSpec& spec, std::span<const Bytes> argv) {
+  if (spec.flags & kTakesPayload) return !has_option(argv.subspan(4), {"absttl"});
+  if (spec.name == "set") return has_option(argv.subspan(3), {"ex", "px"});
+  if (spec.name == "getex") return has_option(argv.subspan(2), {"ex", "px"});
   return spec.type == Type::kStream || (spec.flags & kCountsFromNow);
 }
 
 // Applies what record_string() writes, which is most of a usual log, without the cost of a call.
 // False: the command has to run, since the record has another form or the value was not stored.
 bool store_plain_set(const Record& record, const Key& key, Keyspace& home, int64_t now_ms) {
-  const std::span<const Bytes> words = record.words;
-  if (words[0] != "SET" || record.key_word != 1 || (record.flags & Record::kGone)) return false;
+  const std::span<const Bytes> argv = record.argv;
+  if (argv[0] != "SET" || record.key_index != 1 || (record.flags & Record::kGone)) return false;
   int64_t expiry_ms = kNoExpiry;
-  if (words.size() != 3) {
-    if (words.size() != 5 || words[3] != "PXAT") return false;
-    expiry_ms = parse_int(words[4]).value_or(0);
+  if (argv.size() != 3) {
+    if (argv.size() != 5 || argv[3] != "PXAT") return false;
+    expiry_ms = parse_int(argv[4]).value_or(0);
     if (expiry_ms <= std::max<int64_t>(now_ms, 0)) return false;
   }
-  const AtTime then(home, now_ms);
+  const TimeOverride then(home, now_ms);
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, home);
-  return home.put(record.db, key, home.edit(record.db, key), string_value(words[2]), expiry_ms,
-                  Event::kSet) == Written::kOk;
+  return home.put(record.db, key, home.edit(record.db, key), string_value(argv[2]), expiry_ms,
+                  Event::kSet) == WriteResult::kOk;
 }
 
 std::string text_of(const Output& output) {
@@ -108,24 +108,25 @@ void delay_load(const Server& server, const std::function<bool()>& goes_on) {
   }
 }
 
-const CommandSpec* replayed_row(std::span<const Bytes> words) {
-  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
-  if (row == nullptr || row->subcommands.empty() || words.size() < 2) return row;
-  const CommandSpec* const subcommand = CommandTable::subcommand(*row, words[1]);
+const CommandSpec* replayed_row(std::span<const Bytes> argv) {
+  const CommandSpec* const row = command_table().find_by_either_name(argv[0]);
+  if (row == nullptr || row->subcommands.empty() || argv.size() < 2) return row;
+  const CommandSpec* const subcommand = CommandTable::subcommand(*row, argv[1]);
   return subcommand == row ? nullptr : subcommand;
 }
 
-bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> words,
+bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> argv,
                        std::vector<Position>& keys) {
   if (spec == nullptr) {
-    const SideData* const kind = server.side_data.of_command(words[0]);
-    if (kind == nullptr || !kind->traits.has_keys || words.size() < 2) return false;
-    keys.push_back(key_position(words[1]));  // D1
+    const SideData* const kind = server.side_data.of_command(argv[0]);
+    if (kind == nullptr || !kind->traits.has_keys || argv.size() < 2) return false;
+    keys.push_back(key_position(argv[1]));  // D1
     return true;
   }
-  if (spec->route != Route::kKeys || (spec->flags & kRests) || !routable(spec, words)) return false;
-  const KeyRange range = key_range(*spec, words);
-  for (size_t i = 0; i < range.count; i++) keys.push_back(key_position(words[range.word(i)]));
+  if (spec->route != Route::kKeys || (spec->flags & kMayYield) || !routable(spec, argv))
+    return false;
+  const KeyRange range = key_range(*spec, argv);
+  for (size_t i = 0; i < range.count; i++) keys.push_back(key_position(argv[range.arg_index(i)]));
   return range.count > 0;
 }
 
@@ -133,7 +134,7 @@ Replay::Replay(Server& server, size_t first, size_t count)
     : server_(server),
       first_(first),
       shards_(server.shards.all().subspan(first, count)),
-      now_s_(moment_at(monotonic_clock_ms()).unix_ms / 1000) {
+      now_s_(timestamp_at(monotonic_clock_ms()).unix_ms / 1000) {
   client_.over_limit = client_.replays = client_.never_waits = true;
 }
 
@@ -142,11 +143,11 @@ Keyspace* Replay::home_of(const Key& key) {
   return index - first_ < shards_.size() ? &server_.shards[index]->keyspace : nullptr;
 }
 
-std::span<const Bytes> Replay::with_original_name(std::span<const Bytes> words) {
-  if (command_table().renamed().empty()) return words;
-  const CommandSpec* const row = command_table().find_by_either_name(words[0]);
-  if (row == nullptr || equal_ignore_case(row->name, words[0])) return words;
-  renamed_request_.assign(words.begin(), words.end());
+std::span<const Bytes> Replay::with_original_name(std::span<const Bytes> argv) {
+  if (command_table().renamed().empty()) return argv;
+  const CommandSpec* const row = command_table().find_by_either_name(argv[0]);
+  if (row == nullptr || equal_ignore_case(row->name, argv[0])) return argv;
+  renamed_request_.assign(argv.begin(), argv.end());
   renamed_request_[0] = row->name;
   return renamed_request_;
 }
@@ -161,14 +162,14 @@ Status Replay::apply(const Record& record, int64_t now_ms) {
 Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64_t now_ms) {
   delay_load(server_);
   if (Status known = check_database(record.db, home.databases()); !known.ok()) return known;
-  Status applied = record.kind == Record::Kind::kWords ? apply_words(record, key, home, now_ms)
-                                                       : store(record, key, home);
+  Status applied = record.kind == Record::Kind::kCommand ? apply_command(record, key, home, now_ms)
+                                                         : store(record, key, home);
   if (record.has_map_ttl && applied.ok()) home.set_map_ttl(record.db, key, true);
   return applied;
 }
 
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
-  const NothingDue still(keyspace);  // a due value is there until it is removed
+  const IgnoreExpiry still(keyspace);  // a due value is there until it is removed
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
@@ -176,15 +177,15 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   if (is_module_type(loaded.value.type)) server_.module_keys.note_key();
   if (loaded.is_extended_stream) server_.extended_streams.note_one();
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
-                   Event::kNone) != Written::kOk)
+                   Event::kNone) != WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};
   loaded.stored();
-  PastUse use;
+  AccessHistory use;
   if (record.last_use_s == Record::kNoLastUse)
     use.frequency = record.frequency;
   else
     use.idle_seconds = now_s_ - int64_t{record.last_use_s};
-  keyspace.set_past_use(keyspace.peek(record.db, key), use);
+  keyspace.set_access_history(keyspace.peek(record.db, key), use);
   return Ok{};
 }
 
@@ -195,7 +196,7 @@ Status Replay::rename(const Record& record) {
   Keyspace& target = server_.shards.of(to.position).keyspace;
   const int highest_db = std::max(record.db, rename.to_db);
   if (Status known = check_database(highest_db, source.databases()); !known.ok()) return known;
-  const NothingDue still_in_source(source), still_in_target(target);
+  const IgnoreExpiry still_in_source(source), still_in_target(target);
   if (!source.peek(record.db, from)) {
     if (const Found old = target.peek(rename.to_db, to))
       target.remove(rename.to_db, to, old, Event::kNone);
@@ -204,14 +205,14 @@ Status Replay::rename(const Record& record) {
   if (Status promoted = promote(source, record.db, from); !promoted.ok()) return promoted;
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, target);
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
-      Written::kOk)
+      WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(to.bytes, kNameShown)};
   return Ok{};
 }
 
 Status Replay::promote(Keyspace& home, int db, const Key& key) {
   if (server_.tier == nullptr) return Ok{};
-  const NothingDue still(home);
+  const IgnoreExpiry still(home);
   const tier::Fault fault = home.cold_values().promote_in_place(db, key);
   if (fault == tier::Fault::kNone) return Ok{};
   has_met_tier_fault_ = true;
@@ -219,49 +220,50 @@ Status Replay::promote(Keyspace& home, int db, const Key& key) {
                " cannot be read: " + std::string(tier::error_of(fault))};
 }
 
-Status Replay::apply_words(const Record& record, const Key& key, Keyspace& keyspace,
-                           int64_t now_ms) {
-  if (store_plain_set(record, key, keyspace, nothing_due_ ? kNothingDue : now_ms)) return Ok{};
-  if (SideData* const kind = server_.side_data.of_command(record.words[0])) {
-    if (kind->traits.has_keys && record.key_word == 1) return kind->apply(record.words, nullptr);
+Status Replay::apply_command(const Record& record, const Key& key, Keyspace& keyspace,
+                             int64_t now_ms) {
+  if (store_plain_set(record, key, keyspace, ignores_expiry_ ? kBeforeAllExpiry : now_ms))
+    return Ok{};
+  if (SideData* const kind = server_.side_data.of_command(record.argv[0])) {
+    if (kind->traits.has_keys && record.key_index == 1) return kind->apply(record.argv, nullptr);
     return Error{shown(record) + " names another key than its record"};
   }
   if (record.flags & Record::kGone) {
-    const NothingDue still(keyspace);
+    const IgnoreExpiry still(keyspace);
     const Found found = keyspace.peek(record.db, key);
     if (found) keyspace.remove(record.db, key, found, Event::kNone);
     return Ok{};
   }
-  const CommandSpec* const spec = replayed_row(record.words);
+  const CommandSpec* const spec = replayed_row(record.argv);
   if (spec == nullptr || !may_be_written(*spec) || spec->route != Route::kKeys ||
-      !routable(spec, record.words))
+      !routable(spec, record.argv))
     return Error{shown(record) + " is no command that a log can hold"};
-  const KeyRange range = key_range(*spec, record.words);
-  if (range.count != 1 || range.first != record.key_word)
+  const KeyRange range = key_range(*spec, record.argv);
+  if (range.count != 1 || range.first != record.key_index)
     return Error{shown(record) + " names another key than its record"};
-  Args args(record.words);
+  Args args(record.argv);
   args.set_keys(&key.position, 1, range.first, range.step);
   // These also stand for members that were due (effects.h), so nothing is due for them.
-  if (spec->flags & kRemovesMembers) now_ms = kNothingDue;
-  const AtTime then(keyspace, nothing_due_ ? kNothingDue : now_ms);
-  if (nothing_due_ && !stores_present(*spec, record.words)) now_ms = kNothingDue;
+  if (spec->flags & kRemovesMembers) now_ms = kBeforeAllExpiry;
+  const TimeOverride then(keyspace, ignores_expiry_ ? kBeforeAllExpiry : now_ms);
+  if (ignores_expiry_ && !stores_present(*spec, record.argv)) now_ms = kBeforeAllExpiry;
   return run(*spec, args, record, server_.shards.all(), now_ms);
 }
 
 // FLUSHDB and its kin. Also side data without keys, which the first shard stands for.
 Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
-  SideData* const kind = server_.side_data.of_command(record.words[0]);
+  SideData* const kind = server_.side_data.of_command(record.argv[0]);
   if (kind != nullptr && !kind->traits.has_keys)
-    return first_ > 0 ? Ok{} : kind->apply(record.words, nullptr);
+    return first_ > 0 ? Ok{} : kind->apply(record.argv, nullptr);
   const int databases = shards_[0]->keyspace.databases();
   if (Status known = check_database(record.db, databases); !known.ok()) return known;
-  const CommandSpec* const spec = replayed_row(record.words);
+  const CommandSpec* const spec = replayed_row(record.argv);
   if (spec == nullptr || !may_be_written(*spec) || spec->route == Route::kKeys ||
-      !routable(spec, record.words))
+      !routable(spec, record.argv))
     return Error{shown(record) + " is no command that a log can hold"};
   if (spec->route != Route::kAll && first_ > 0) return Ok{};
   for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), now_ms});
-  return run(*spec, Args(record.words), record, shards_, now_ms);
+  return run(*spec, Args(record.argv), record, shards_, now_ms);
 }
 
 Status Replay::run(const CommandSpec& spec, Args args, const Record& record,
@@ -270,26 +272,27 @@ Status Replay::run(const CommandSpec& spec, Args args, const Record& record,
   return error.empty() ? Status(Ok{}) : Error{shown(record) + " replied " + error};
 }
 
-Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Effects* effects) {
+Result<std::string> Replay::run_request(std::span<const Bytes> argv, int db, Effects* effects) {
   ASSERT_EQ(shards_.size(), server_.shards.size());
-  if (SideData* const kind = server_.side_data.of_command(words[0])) {
-    if (Status applied = kind->apply(words, effects); !applied.ok()) return Error{applied.error()};
+  if (SideData* const kind = server_.side_data.of_command(argv[0])) {
+    if (Status applied = kind->apply(argv, effects); !applied.ok()) return Error{applied.error()};
     if (kind == &server_.group_records) server_.search->follow();
     return std::string();
   }
-  const CommandSpec* const spec = replayed_row(words);
+  const CommandSpec* const spec = replayed_row(argv);
   const bool may_run =
       spec != nullptr && (may_be_written(*spec) || (accepts_scripts_ && is_script_command(*spec)));
-  if (!may_run || !routable(spec, words))
-    return Error{"the command " + printable(words[0], kNameShown) + " cannot be repeated here"};
-  const KeyRange range = spec->route == Route::kKeys ? key_range(*spec, words) : KeyRange{};
+  if (!may_run || !routable(spec, argv))
+    return Error{"the command " + printable(argv[0], kNameShown) + " cannot be repeated here"};
+  const KeyRange range = spec->route == Route::kKeys ? key_range(*spec, argv) : KeyRange{};
   std::vector<Position> positions;
   positions.reserve(range.count);
-  for (size_t i = 0; i < range.count; i++) positions.push_back(key_position(words[range.word(i)]));
-  Args args(words);
+  for (size_t i = 0; i < range.count; i++)
+    positions.push_back(key_position(argv[range.arg_index(i)]));
+  Args args(argv);
   args.set_keys(positions.data(), range.count, range.first, range.step);
   const auto stop_time = [](Shard& shard) {
-    shard.keyspace.set_time({shard.keyspace.clock_ms(), kNothingDue});
+    shard.keyspace.set_time({shard.keyspace.clock_ms(), kBeforeAllExpiry});
   };
   for (const Position position : positions) stop_time(server_.shards.of(position));
   if (spec->route != Route::kKeys) {
@@ -300,30 +303,30 @@ Result<std::string> Replay::run_request(std::span<const Bytes> words, int db, Ef
     server_.search->note_flush(SearchIndexes::Flusher::kMaster, effects);
   // A deadline that has passed is kept like any other: a later request may prolong it.
   const int64_t now_ms =
-      stores_present(*spec, words) ? moment_at(monotonic_clock_ms()).unix_ms : kNothingDue;
+      stores_present(*spec, argv) ? timestamp_at(monotonic_clock_ms()).unix_ms : kBeforeAllExpiry;
   return execute_here(*spec, args, db, now_ms, server_.shards.all(), effects);
 }
 
-Result<std::string> Replay::run_with_map_ttl(std::span<const Bytes> words, int db,
+Result<std::string> Replay::run_with_map_ttl(std::span<const Bytes> argv, int db,
                                              Effects* effects) {
   if (effects != nullptr) effects->set_repeats_map_ttl(true);
-  Result<std::string> error = run_request(words, db, effects);
+  Result<std::string> error = run_request(argv, db, effects);
   if (effects != nullptr) effects->set_repeats_map_ttl(false);
-  const CommandSpec* const spec = replayed_row(words);
+  const CommandSpec* const spec = replayed_row(argv);
   if (!error.ok() || !error->empty() || spec == nullptr || spec->route != Route::kKeys)
     return error;
-  if (const KeyRange range = key_range(*spec, words); range.count > 0) {
-    const Key key(words[range.first]);
+  if (const KeyRange range = key_range(*spec, argv); range.count > 0) {
+    const Key key(argv[range.first]);
     home_of(key)->set_map_ttl(db, key, true);
   }
   return error;
 }
 
-Result<std::string> Replay::run_for_script(std::span<const Bytes> words, int db, Effects* effects,
+Result<std::string> Replay::run_for_script(std::span<const Bytes> argv, int db, Effects* effects,
                                            int resp) {
   client_.in_script = true;
   client_.resp = resp;
-  Result<std::string> reply = run_request(words, db, effects);
+  Result<std::string> reply = run_request(argv, db, effects);
   client_.in_script = false;
   return reply;
 }
@@ -353,7 +356,7 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
       for (Shard* shard : shards) as_recorded.add(shard->keyspace);
     }
     for (size_t i = 0; i < args.key_count(); i++) as_recorded.add(call.keys.at(args.key(i)));
-    const Outcome outcome = call.run(Way::kReplay);
+    const Outcome outcome = call.run(CallSite::kReplay);
     output.close();
     if (client_.in_script || outcome != Outcome::kRan || call.reply.failed())
       reply = text_of(output);
@@ -365,8 +368,8 @@ std::string Replay::execute_here(const CommandSpec& spec, Args args, int db, int
 
 // The command and its key, for people.
 std::string Replay::shown(const Record& record) {
-  std::string text = printable(record.words[0], kNameShown);
-  if (record.key_word != 0) text += " " + log::user_data(record.key_name(), kNameShown);
+  std::string text = printable(record.argv[0], kNameShown);
+  if (record.key_index != 0) text += " " + log::user_data(record.key_name(), kNameShown);
   return text;
 }
 

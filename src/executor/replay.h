@@ -30,10 +30,10 @@ Status check_database(int64_t db, int databases);
 void delay_load(const Server& server, const std::function<bool()>& goes_on = {});
 
 // The row of a request, by either name of its command. nullptr: there is no such command.
-const CommandSpec* replayed_row(std::span<const Bytes> words);
+const CommandSpec* replayed_row(std::span<const Bytes> argv);
 // Appends the positions of the keys whose shards Replay::run_request() needs for a request with
 // this row. False: it may need all shards.
-bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> words,
+bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> argv,
                        std::vector<Position>& keys);
 
 class Replay {
@@ -45,7 +45,7 @@ class Replay {
   explicit Replay(Server& server) : Replay(server, 0, server.shards.size()) {}
 
   // The error says what a command replied, or why the record can mean nothing here. REQUIRES: the
-  // shards are held, and a record of Kind::kWords or Kind::kValue.
+  // shards are held, and a record of Kind::kCommand or Kind::kValue.
   Status apply(const Record& record, int64_t now_ms);
 
   // A record of Kind::kRename, wherever its keys live. If the source is absent, the target goes
@@ -62,11 +62,11 @@ class Replay {
   // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of the held shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
   // Those that add_replayed_keys() asks for are held.
-  Result<std::string> run_request(std::span<const Bytes> words, int db, Effects* effects = nullptr);
+  Result<std::string> run_request(std::span<const Bytes> argv, int db, Effects* effects = nullptr);
   // The same for a request that gives its only key an expiry, which is the TTL of a map.
-  Result<std::string> run_with_map_ttl(std::span<const Bytes> words, int db, Effects* effects);
+  Result<std::string> run_with_map_ttl(std::span<const Bytes> argv, int db, Effects* effects);
   // The same for a request of a replayed script. Returns the whole reply, in this version of RESP.
-  Result<std::string> run_for_script(std::span<const Bytes> words, int db, Effects* effects,
+  Result<std::string> run_for_script(std::span<const Bytes> argv, int db, Effects* effects,
                                      int resp);
   // From now on run_request() also takes what Redis wrote before 7.0: EVAL, EVALSHA, SCRIPT LOAD
   // and SCRIPT FLUSH.
@@ -79,14 +79,14 @@ class Replay {
 
   // The request, with the name that its command had before rename-command. The result is valid
   // until the next call.
-  std::span<const Bytes> with_original_name(std::span<const Bytes> words);
+  std::span<const Bytes> with_original_name(std::span<const Bytes> argv);
 
   // Whether what is applied next ran when nothing was due, whatever its time.
-  void set_nothing_due(bool nothing_due) { nothing_due_ = nothing_due; }
+  void set_ignores_expiry(bool ignores_expiry) { ignores_expiry_ = ignores_expiry; }
 
   // apply() in two steps, for a caller that fetches the places of several keys into the cache.
   static bool has_key(const Record& record) {
-    return record.kind != Record::Kind::kWords || record.key_word != 0;
+    return record.kind != Record::Kind::kCommand || record.key_index != 0;
   }
   // Where the key lives; nullptr: not here. REQUIRES: has_key().
   Keyspace* home_of(const Key& key);
@@ -96,7 +96,7 @@ class Replay {
   static constexpr size_t kNameShown = 128;  // bytes of names in errors
 
   Status store(const Record& record, const Key& key, Keyspace& keyspace);
-  Status apply_words(const Record& record, const Key& key, Keyspace& keyspace, int64_t now_ms);
+  Status apply_command(const Record& record, const Key& key, Keyspace& keyspace, int64_t now_ms);
   Status apply_to_databases(const Record& record, int64_t now_ms);
   Status run(const CommandSpec& spec, Args args, const Record& record,
              std::span<Shard* const> shards, int64_t now_ms);
@@ -111,7 +111,7 @@ class Replay {
   Client client_;
   std::vector<Bytes> renamed_request_;
   bool accepts_scripts_ = false;
-  bool nothing_due_ = false;
+  bool ignores_expiry_ = false;
   bool has_met_tier_fault_ = false;
   Arena arena_;  // of replies
 };

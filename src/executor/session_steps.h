@@ -14,8 +14,8 @@ inline void note_command(Session& session, const CommandSpec* spec) {
 
 // CLIENT REPLY SKIP applies to the command after it, which runs now.
 inline void begin_skipped_reply(Session& session) {
-  if (session.replies() == Session::Replies::kSkipNext)
-    session.set_replies(Session::Replies::kSkip);
+  if (session.replies() == Session::ReplyMode::kSkipNext)
+    session.set_replies(Session::ReplyMode::kSkip);
 }
 
 // CLIENT CACHING and ASKING last for one command, or for one transaction.
@@ -27,14 +27,14 @@ inline void end_one_shot_modes(Session& session) {
 
 // Gives a complete reply to its client, unless CLIENT REPLY has turned replies off.
 inline void append_reply(Session& session, Output& reply) {
-  using Replies = Session::Replies;
+  using ReplyMode = Session::ReplyMode;
   switch (session.replies()) {
-    case Replies::kOn:
+    case ReplyMode::kOn:
       return session.output.take(reply);
-    case Replies::kSkip:
-      return session.set_replies(Replies::kOn);
-    case Replies::kSkipNext:  // CLIENT REPLY SKIP itself
-    case Replies::kOff:
+    case ReplyMode::kSkip:
+      return session.set_replies(ReplyMode::kOn);
+    case ReplyMode::kSkipNext:  // CLIENT REPLY SKIP itself
+    case ReplyMode::kOff:
       return;
   }
 }

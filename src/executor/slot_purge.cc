@@ -21,18 +21,18 @@ std::optional<SlotPurge::Range> SlotPurge::range_of(Bytes first, Bytes last) {
 }
 
 // Valkey sends a keyspace notification for each key, and Redis sends none.
-std::optional<SlotPurge> SlotPurge::of(std::span<const Bytes> words) {
-  const auto is = [words](Bytes command, Bytes keyword) {
-    return words.size() >= 3 && equal_ignore_case(words[0], command) &&
-           equal_ignore_case(words[1], keyword);
+std::optional<SlotPurge> SlotPurge::of(std::span<const Bytes> argv) {
+  const auto is = [argv](Bytes command, Bytes keyword) {
+    return argv.size() >= 3 && equal_ignore_case(argv[0], command) &&
+           equal_ignore_case(argv[1], keyword);
   };
   if (is("cluster", "flushslot")) {
-    const std::optional<Range> slot = range_of(words[2], words[2]);
+    const std::optional<Range> slot = range_of(argv[2], argv[2]);
     return slot ? std::optional(SlotPurge({*slot}, Notifies::kYes)) : std::nullopt;
   }
   if (!is("trimslots", "ranges")) return std::nullopt;
-  const std::span<const Bytes> bounds = words.subspan(3);
-  if (bounds.size() % 2 != 0 || parse_uint(words[2]) != bounds.size() / 2) return std::nullopt;
+  const std::span<const Bytes> bounds = argv.subspan(3);
+  if (bounds.size() % 2 != 0 || parse_uint(argv[2]) != bounds.size() / 2) return std::nullopt;
   std::vector<Range> ranges;
   for (size_t i = 0; i < bounds.size(); i += 2) {
     const std::optional<Range> range = range_of(bounds[i], bounds[i + 1]);
@@ -46,7 +46,7 @@ bool SlotPurge::step(Server& server, Effects* effects) {
   if (ranges_.empty()) return false;
   Range& range = ranges_.back();
   Keyspace& keyspace = server.shards[server.shards.index_of_slot(range.first)]->keyspace;
-  const NothingDue still(keyspace);
+  const IgnoreExpiry still(keyspace);
   bool has_more = false;
   for (int db = 0; db < keyspace.databases(); db++) {
     std::vector<std::string> names;

@@ -21,7 +21,7 @@ namespace cobnut {
 class SlotPurge {
  public:
   // Nothing: the request is neither of the two, or it is malformed.
-  static std::optional<SlotPurge> of(std::span<const Bytes> words);
+  static std::optional<SlotPurge> of(std::span<const Bytes> argv);
 
   // Removes some keys, also expired ones. True: it has to be called again. REQUIRES: all shards are
   // held, and `effects` records their changes (nullptr: nobody listens).

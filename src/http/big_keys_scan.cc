@@ -18,7 +18,7 @@ constexpr int64_t kRestMaxMs = 100;  // a burst seems longer if the thread was p
 
 }  // namespace
 
-void KeyWalk::start() {
+void BigKeysScan::start() {
   if (state_ == State::kRuns) return;
   state_ = State::kRuns;
   found_ = {};
@@ -27,7 +27,7 @@ void KeyWalk::start() {
   keys_at_start_ = server_.sums.sizes().keys;
 }
 
-int64_t KeyWalk::work(int64_t now_ms) {
+int64_t BigKeysScan::work(int64_t now_ms) {
   if (state_ == State::kRuns && now_ms - looked_ms_ > kUnwatchedMaxMs) state_ = State::kGivenUp;
   if (state_ != State::kRuns) return INT64_MAX;
   if (now_ms < due_ms_) return due_ms_;
@@ -41,11 +41,11 @@ int64_t KeyWalk::work(int64_t now_ms) {
 }
 
 // False: the shard is busy, or the walk is done.
-bool KeyWalk::slice() {
+bool BigKeysScan::slice() {
   bool has_more = true;
   {
-    const HeldShards held(server_, server_.shards.all().subspan(shard_, 1), nullptr);
-    if (!held.entered()) return false;
+    const ShardGuard guard(server_, server_.shards.all().subspan(shard_, 1), nullptr);
+    if (!guard.locked()) return false;
     has_more = read_slice(server_.shards[shard_]->keyspace);
   }
   for (const Seen& key : seen_)
@@ -58,7 +58,7 @@ bool KeyWalk::slice() {
 }
 
 // False: the shard has no more keys.
-bool KeyWalk::read_slice(Keyspace& keyspace) {
+bool BigKeysScan::read_slice(Keyspace& keyspace) {
   if (!walk_) walk_.emplace(keyspace, SlicedWalk::Expired::kSkipped);
   return walk_->step([&](Found found) {
     const int db = walk_->db();

@@ -14,12 +14,12 @@
 
 namespace cobnut::http {
 
-class KeyWalk {
+class BigKeysScan {
  public:
   static constexpr int64_t kUnwatchedMaxMs = 5000;  // then the walk is given up
   enum class State : uint8_t { kNone, kRuns, kDone, kGivenUp };
 
-  explicit KeyWalk(Server& server) : server_(server) {}
+  explicit BigKeysScan(Server& server) : server_(server) {}
 
   void start();  // unless one runs
   void note_look(int64_t now_ms) { looked_ms_ = now_ms; }
@@ -52,7 +52,7 @@ class KeyWalk {
   size_t shard_ = 0;
   std::optional<SlicedWalk> walk_;  // of that shard, once it was entered
 
-  // The keys of a slice. They are counted after the shard is left.
+  // The keys of a slice. They are counted after the shard is unlocked.
   std::string names_;
   std::vector<Seen> seen_;
 };

@@ -22,7 +22,7 @@ Json slow_commands_json(const Server& server) {
   const auto convert = [](const LoggedCommand& command) {
     return Json::object({{"time", command.time_s * 1000},
                          {"us", command.amount},
-                         {"words", Json::array(command.words, std::identity())},
+                         {"words", Json::array(command.argv, std::identity())},
                          {"address", command.address},
                          {"name", command.client_name}});
   };
@@ -63,28 +63,28 @@ std::optional<uint64_t> free_disk_bytes(const Options& options) {
   return uint64_t{disk.f_bavail} * disk.f_frsize;
 }
 
-Json server_json(const MetricFacts& facts, const Options& options) {
+Json server_json(const ServerStats& stats, const Options& options) {
   uint64_t keys = 0;
-  for (const MetricFacts::Database& database : facts.databases) keys += database.keys;
-  return Json::object({{"run", facts.run_id},
+  for (const ServerStats::Database& database : stats.databases) keys += database.keys;
+  return Json::object({{"run", stats.run_id},
                        {"version", kCobnutVersion},
-                       {"port", facts.tcp_port},
-                       {"role", facts.replica ? "replica" : "master"},
-                       {"threads", facts.loops},
-                       {"uptime", facts.uptime_s},
+                       {"port", stats.tcp_port},
+                       {"role", stats.replica ? "replica" : "master"},
+                       {"threads", stats.loops},
+                       {"uptime", stats.uptime_s},
                        {"keys", keys},
-                       {"memory", facts.keyspace_bytes},
-                       {"maxmemory", facts.maxmemory},
-                       {"policy", facts.maxmemory_policy},
+                       {"memory", stats.keyspace_bytes},
+                       {"maxmemory", stats.maxmemory},
+                       {"policy", stats.maxmemory_policy},
                        {"slowUs", options.slowlog_log_slower_than},
                        {"tracksLatency", options.latency_tracking}});
 }
 
-Json map_json(const MapFacts& map) {
+Json map_json(const MapStats& map) {
   Json::Members members = {{"name", map.name}};
-  for (const MapFigure& figure : map_figures()) {
-    if (const std::optional<uint64_t> value = figure.get(map))
-      members.emplace_back(figure.name, *value);
+  for (const MapMetric& metric : map_metrics()) {
+    if (const std::optional<uint64_t> value = metric.get(map))
+      members.emplace_back(metric.name, *value);
   }
   // The store's own errors may name hosts and users, so only MAP.STORE shows them.
   if (map.store && map.store->follow)
@@ -92,14 +92,14 @@ Json map_json(const MapFacts& map) {
   return Json::object(members);
 }
 
-Json index_json(const IndexFacts& index) {
+Json index_json(const SearchIndexStats& index) {
   Json::Members members = {{"name", index.name}};
-  for (const IndexFigure& figure : kIndexFigures)
-    members.emplace_back(figure.name, index.*figure.field);
+  for (const IndexMetric& metric : kIndexMetrics)
+    members.emplace_back(metric.name, index.*metric.field);
   return Json::object(members);
 }
 
-Json tier_json(const TierFacts& tier) {
+Json tier_json(const TierStats& tier) {
   if (tier.state == TierState::kOff) return {};
   return Json::object({{"state", tier.state_name()},
                        {"size", tier.size_bytes},
@@ -108,11 +108,11 @@ Json tier_json(const TierFacts& tier) {
                        {"errors", tier.read_errors + tier.read_timeouts + tier.write_errors}});
 }
 
-Json verdict_json(const Verdict& verdict) {
+Json verdict_json(const Diagnosis& diagnosis) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
-  return Json::object({{"level", kLevels[static_cast<size_t>(verdict.level)]},
-                       {"finding", verdict.finding},
-                       {"advice", verdict.advice}});
+  return Json::object({{"level", kLevels[static_cast<size_t>(diagnosis.level)]},
+                       {"finding", diagnosis.finding},
+                       {"advice", diagnosis.advice}});
 }
 
 Json sample_json(const Sample& sample) {
@@ -130,13 +130,13 @@ Json sample_json(const Sample& sample) {
                        {"durations", Json::array(sample.durations, row)}});
 }
 
-Json prefix_json(const Prefix& prefix) {
-  std::vector<const Prefix*> children;
+Json prefix_json(const PrefixNode& prefix) {
+  std::vector<const PrefixNode*> children;
   children.reserve(prefix.children.size());
-  for (const Prefix& child : prefix.children) children.push_back(&child);
-  std::ranges::stable_sort(children, std::greater(), &Prefix::bytes);
+  for (const PrefixNode& child : prefix.children) children.push_back(&child);
+  std::ranges::stable_sort(children, std::greater(), &PrefixNode::bytes);
   children.resize(std::min(children.size(), kPrefixesShown));
-  const auto convert = [](const Prefix* child) { return prefix_json(*child); };
+  const auto convert = [](const PrefixNode* child) { return prefix_json(*child); };
   return Json::object({{"name", prefix.name},
                        {"keys", prefix.keys},
                        {"bytes", prefix.bytes},
@@ -145,39 +145,39 @@ Json prefix_json(const Prefix& prefix) {
 
 }  // namespace
 
-Json now_json(Server& server, const MetricFacts& facts, const History& history,
-              const LoopWatch& watch) {
+Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
+              const LoopWatchdog& watch) {
   const Options& options = server.options.current();
   const std::optional<uint64_t> free_disk = free_disk_bytes(options);
   const auto cluster = server.cluster.enabled() ? server.cluster.cluster->view() : nullptr;
-  const Verdict verdict =
-      verdict_of({.facts = facts,
-                  .history = history,
-                  .cluster = cluster.get(),
-                  .readiness = readiness_of(server),
-                  .is_stalled = watch.stalled_loop().has_value(),
-                  .lacks_disk = free_disk && *free_disk < options.min_free_disk});
-  const auto mark = [](const Mark& each) {
+  const Diagnosis diagnosis =
+      diagnose({.stats = stats,
+                .history = history,
+                .cluster = cluster.get(),
+                .readiness = readiness_of(server),
+                .is_stalled = watch.stalled_loop().has_value(),
+                .lacks_disk = free_disk && *free_disk < options.min_free_disk});
+  const auto mark = [](const Annotation& each) {
     return Json::object({{"time", each.time_ms}, {"text", each.text}});
   };
   return Json::object(
       {{"time", wall_clock_ms()},
-       {"server", server_json(facts, options)},
-       {"verdict", verdict_json(verdict)},
+       {"server", server_json(stats, options)},
+       {"verdict", verdict_json(diagnosis)},
        {"marks", Json::array(history.marks(), mark)},
        {"slow", slow_commands_json(server)},
        {"clients", clients_json(server)},
-       {"maps", Json::array(facts.maps, map_json)},
-       {"indexes", Json::array(facts.indexes, index_json)},
-       {"tier", tier_json(facts.tier)},
-       {"mapsDiffer", facts.maps_differ_from_master},
-       {"compression", map_json({.name = "all keys", .compression = facts.compression})},
-       {"disk", Json::object({{"hasLog", facts.log_on},
+       {"maps", Json::array(stats.maps, map_json)},
+       {"indexes", Json::array(stats.indexes, index_json)},
+       {"tier", tier_json(stats.tier)},
+       {"mapsDiffer", stats.maps_differ_from_master},
+       {"compression", map_json({.name = "all keys", .compression = stats.compression})},
+       {"disk", Json::object({{"hasLog", stats.log_on},
                               {"free", free_disk ? Json(*free_disk) : Json()},
-                              {"saved", facts.saves > 0 ? Json(facts.last_save_s * 1000) : Json()},
-                              {"unsaved", facts.changes_since_save}})},
-       {"nodes", nodes_json(facts, cluster.get())},
-       {"backups", backups_json(facts, server.backups.facts(), options)}});
+                              {"saved", stats.saves > 0 ? Json(stats.last_save_s * 1000) : Json()},
+                              {"unsaved", stats.changes_since_save}})},
+       {"nodes", nodes_json(stats, cluster.get())},
+       {"backups", backups_json(stats, server.backups.stats(), options)}});
 }
 
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {
@@ -198,7 +198,7 @@ Json hottest_json(const HottestKeys& hottest) {
                        {"keys", Json::array(hottest.list(), convert)}});
 }
 
-Json keys_json(const KeyWalk& walk) {
+Json keys_json(const BigKeysScan& walk) {
   constexpr const char* kStates[] = {"none", "runs", "done", "given up"};
   const auto convert = [](const SizedKey& key) {
     return Json::object(

@@ -16,10 +16,10 @@
 namespace cobnut::http {
 
 // All that is no plot. REQUIRES: the thread may read the options.
-Json now_json(Server& server, const MetricFacts& facts, const History& history,
-              const LoopWatch& watch);
+Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
+              const LoopWatchdog& watch);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
-Json keys_json(const KeyWalk& walk);
+Json keys_json(const BigKeysScan& walk);
 Json hottest_json(const HottestKeys& hottest);
 
 }  // namespace cobnut::http

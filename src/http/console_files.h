@@ -1,4 +1,4 @@
-// The files of the folder `console`, which embed.cmake puts into the program.
+// The files of the directory `console`, which embed.cmake puts into the program.
 #pragma once
 
 #include <span>
@@ -8,7 +8,7 @@
 namespace cobnut::http {
 
 struct ConsoleFile {
-  Bytes name;  // without a folder
+  Bytes name;  // without a directory
   Bytes content;
 };
 

@@ -6,13 +6,13 @@
 namespace cobnut::http {
 namespace {
 
-using Finding = std::optional<Verdict>;
+using Finding = std::optional<Diagnosis>;
 
-Verdict bad(std::string finding, std::string advice) {
-  return {Verdict::Level::kBad, std::move(finding), std::move(advice)};
+Diagnosis bad(std::string finding, std::string advice) {
+  return {Diagnosis::Level::kBad, std::move(finding), std::move(advice)};
 }
-Verdict warning(std::string finding, std::string advice) {
-  return {Verdict::Level::kWarning, std::move(finding), std::move(advice)};
+Diagnosis warning(std::string finding, std::string advice) {
+  return {Diagnosis::Level::kWarning, std::move(finding), std::move(advice)};
 }
 
 std::string count_of(uint64_t count, const char* one, const char* many) {
@@ -25,20 +25,20 @@ Finding check_process(const Symptoms& now) {
   if (now.readiness == Readiness::kStopping)
     return warning("Stopping.", "The server waits for its replicas and for the disk.");
   if (now.readiness != Readiness::kLoading) return std::nullopt;
-  const uint64_t percent = now.facts.loaded_bytes * 100 / (now.facts.loading_bytes + 1);
+  const uint64_t percent = now.stats.loaded_bytes * 100 / (now.stats.loading_bytes + 1);
   return warning("Loading: " + std::to_string(percent) + " % are read.",
                  "Clients get the error LOADING until all keys are there.");
 }
 
 Finding check_cluster(const Symptoms& now) {
   if (now.cluster == nullptr) return std::nullopt;
-  if (!now.facts.cluster.waits_for.empty()) {
+  if (!now.stats.cluster.waits_for.empty()) {
     return bad(
         "This node waits for others before it takes over.",
         "They may have writes that it lacks. Start them again: the list of nodes names them.");
   }
   if (!now.cluster->is_down) {
-    if (now.facts.cluster.serves) return std::nullopt;
+    if (now.stats.cluster.serves) return std::nullopt;
     return bad(
         "Commands with keys wait.",
         "This node cannot be sure that it still is a master. See whether it reaches the others.");
@@ -54,18 +54,18 @@ Finding check_cluster(const Symptoms& now) {
 }
 
 Finding check_disk(const Symptoms& now) {
-  if (now.facts.log_on && (now.lacks_disk || !now.facts.log_write_ok)) {
+  if (now.stats.log_on && (now.lacks_disk || !now.stats.log_write_ok)) {
     return bad("The disk of the log is full, or has failed.",
                "Writes are refused. Free some space, and read the server's log.");
   }
-  if (!now.facts.last_save_ok)
+  if (!now.stats.last_save_ok)
     return bad("The last save has failed.",
                "The server's log says why. Mend that, and run BGSAVE.");
   return std::nullopt;
 }
 
 Finding check_tier(const Symptoms& now) {
-  const TierFacts& tier = now.facts.tier;
+  const TierStats& tier = now.stats.tier;
   if (tier.state == TierState::kReadTimeout) {
     return bad("The disk of the tier does not answer.",
                "Commands that need a cold value get the error TIER. Check the drive.");
@@ -78,7 +78,7 @@ Finding check_tier(const Symptoms& now) {
     return bad("Writes to the tier fail.",
                "The memory limit evicts keys or refuses writes meanwhile. Check the drive.");
   }
-  if (tier.read_errors > 0 && now.facts.log_on && !now.facts.log_cycle_ok) {
+  if (tier.read_errors > 0 && now.stats.log_on && !now.stats.log_compaction_ok) {
     return bad("The log cannot be compacted, so it grows.",
                "If the server's log names a key whose cold value is lost, set or delete that key.");
   }
@@ -93,14 +93,14 @@ Finding check_tier(const Symptoms& now) {
 }
 
 Finding check_replication(const Symptoms& now) {
-  const MetricFacts& facts = now.facts;
-  if (facts.replica && facts.replica->syncs)
+  const ServerStats& stats = now.stats;
+  if (stats.replica && stats.replica->syncs)
     return warning("All keys of the master are arriving.", "Reads give old data until then.");
-  if (facts.replica && !facts.replica->link_is_up) {
+  if (stats.replica && !stats.replica->link_is_up) {
     return bad("This replica has no link to its master.",
                "Its data grow old. See whether the master runs, and read the server's log.");
   }
-  if (!facts.replica && facts.replicas_good < facts.replicas_wanted) {
+  if (!stats.replica && stats.replicas_good < stats.replicas_wanted) {
     return bad("Too few replicas follow this master.",
                "Writes are refused. Start a replica, or lower min-replicas-to-write.");
   }
@@ -109,7 +109,7 @@ Finding check_replication(const Symptoms& now) {
 
 Finding check_stores(const Symptoms& now) {
   Finding finding;
-  for (const MapFacts& map : now.facts.maps) {
+  for (const MapStats& map : now.stats.maps) {
     if (!map.store) continue;
     if (map.store->is_fenced)
       return bad("Another server has fenced a store.",
@@ -123,16 +123,16 @@ Finding check_stores(const Symptoms& now) {
 }
 
 Finding check_limits(const Symptoms& now) {
-  const MetricFacts& facts = now.facts;
-  const uint64_t nearly_full = facts.maxmemory - facts.maxmemory / 50;
+  const ServerStats& stats = now.stats;
+  const uint64_t nearly_full = stats.maxmemory - stats.maxmemory / 50;
   // A map with an eviction of its own, or with values for the tier, makes room under any policy.
-  const auto makes_room = [&](const MapFacts& map) {
+  const auto makes_room = [&](const MapStats& map) {
     return (map.evicted > 0 && map.keys > 0) ||
-           (facts.tier.state == TierState::kOk && map.tier && map.tier->tierable_bytes > 0);
+           (stats.tier.state == TierState::kOk && map.tier && map.tier->tierable_bytes > 0);
   };
-  if (facts.maxmemory > 0 && facts.maxmemory_policy == "noeviction" &&
-      std::ranges::none_of(facts.maps, makes_room) && facts.keyspace_bytes >= nearly_full) {
-    if (facts.tier.state == TierState::kFull) {
+  if (stats.maxmemory > 0 && stats.maxmemory_policy == "noeviction" &&
+      std::ranges::none_of(stats.maps, makes_room) && stats.keyspace_bytes >= nearly_full) {
+    if (stats.tier.state == TierState::kFull) {
       return bad("The memory and the tier are full.",
                  "Writes are refused at the limit. Raise tier-size, or choose a maxmemory-policy.");
     }
@@ -153,7 +153,7 @@ Finding check_backups(const Symptoms& now) {
     return warning("Writes were answered without a backup in the last minute.",
                    "They are lost if this node fails before a backup has them. Bring one back.");
   }
-  const uint64_t missing = now.facts.cluster.backups_missing;
+  const uint64_t missing = now.stats.cluster.backups_missing;
   if (missing == 0) return std::nullopt;
   return warning(count_of(missing, "backup is", "backups are") + " missing.",
                  "Give this master another replica, or lower backup-count and async-backup-count.");
@@ -179,15 +179,15 @@ Finding check_cache_size(const Symptoms& now) {
                                     now.history.last_minute("evicted_keys"), misses});
   const double percent = 100 * returned / misses;
   if (percent < kPercentLeast) return std::nullopt;
-  return Verdict{.advice = "At least " + std::to_string(static_cast<int>(percent)) +
-                           " % of the misses were for keys that had been evicted. More memory "
-                           "would help."};
+  return Diagnosis{.advice = "At least " + std::to_string(static_cast<int>(percent)) +
+                             " % of the misses were for keys that had been evicted. More memory "
+                             "would help."};
 }
 
 }  // namespace
 
 // Of two findings of one level, that of the earlier check counts.
-Verdict verdict_of(const Symptoms& symptoms) {
+Diagnosis diagnose(const Symptoms& symptoms) {
   if (Finding finding = check_process(symptoms)) return *finding;
   Finding worst;
   for (const auto check : {check_cluster, check_disk, check_tier, check_replication, check_stores,
@@ -195,7 +195,7 @@ Verdict verdict_of(const Symptoms& symptoms) {
     Finding finding = check(symptoms);
     if (finding && (!worst || finding->level > worst->level)) worst = std::move(finding);
   }
-  return worst.value_or(Verdict{});
+  return worst.value_or(Diagnosis{});
 }
 
 }  // namespace cobnut::http

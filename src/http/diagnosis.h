@@ -13,21 +13,21 @@
 namespace cobnut::http {
 
 struct Symptoms {
-  const MetricFacts& facts;
-  const History& history;
+  const ServerStats& stats;
+  const SampleHistory& history;
   const ClusterView* cluster = nullptr;  // nullptr: this is no cluster
   Readiness readiness = Readiness::kReady;
   bool is_stalled = false;
   bool lacks_disk = false;  // less than min-free-disk is left for the log
 };
 
-struct Verdict {
+struct Diagnosis {
   enum class Level : uint8_t { kGood, kWarning, kBad };
   Level level = Level::kGood;
   std::string finding = "Healthy.";
   std::string advice;
 };
 
-Verdict verdict_of(const Symptoms& symptoms);
+Diagnosis diagnose(const Symptoms& symptoms);
 
 }  // namespace cobnut::http

@@ -9,24 +9,24 @@ namespace {
 
 // A node of a cluster waits only while the keys arrive. Its master may be a node that Kubernetes
 // starts after it.
-bool awaits_first_sync(const Server& server, const ReplicationStats& facts) {
-  if (facts.link == LinkState::kNone) return false;
-  if (facts.link == LinkState::kConnected || facts.has_backlog) return false;  // it has synced
+bool awaits_first_sync(const Server& server, const ReplicationStats& stats) {
+  if (stats.link == LinkState::kNone) return false;
+  if (stats.link == LinkState::kConnected || stats.has_backlog) return false;  // it has synced
   if (server.sums.sizes().keys > 0) return false;
-  return !server.cluster.enabled() || facts.link == LinkState::kSync;
+  return !server.cluster.enabled() || stats.link == LinkState::kSync;
 }
 
-Readiness readiness_in_cluster(NodeStanding standing) {
-  switch (standing) {
-    case NodeStanding::kJoining:
+Readiness readiness_in_cluster(NodeReadiness readiness) {
+  switch (readiness) {
+    case NodeReadiness::kJoining:
       return Readiness::kJoining;
-    case NodeStanding::kSyncing:
+    case NodeReadiness::kSyncing:
       return Readiness::kSyncing;
-    case NodeStanding::kStranded:
+    case NodeReadiness::kStranded:
       return Readiness::kStranded;
-    case NodeStanding::kLeft:
+    case NodeReadiness::kLeft:
       return Readiness::kLeft;
-    case NodeStanding::kPlaced:
+    case NodeReadiness::kReady:
       break;
   }
   return Readiness::kReady;
@@ -54,19 +54,19 @@ const char* status_of(Readiness readiness) {
   return "ready";
 }
 
-uint64_t percent_loaded(const Saving& saving) {
+uint64_t percent_loaded(const SaveState& saving) {
   const uint64_t all = saving.loading_bytes.load();
   return all == 0 ? 0 : std::min(saving.loaded_bytes.load(), all) * 100 / all;
 }
 
-HttpAnswer probe_answer(HttpStatus status, const Json::Members& members) {
+HttpResponse probe_answer(HttpStatus status, const Json::Members& members) {
   return {status, Json::object(members).text() + "\n", kJson};
 }
 
 }  // namespace
 
-void LoopWatch::look(std::span<const LoopCounters> loops, const Lifecycle& lifecycle,
-                     int64_t now_ms) {
+void LoopWatchdog::look(std::span<const LoopCounters> loops, const Lifecycle& lifecycle,
+                        int64_t now_ms) {
   const bool may_stand =
       lifecycle.phase() != Phase::kServing || !lifecycle.has_data() || lifecycle.is_in_long_step();
   seen_.resize(loops.size(), {0, now_ms});
@@ -80,26 +80,26 @@ void LoopWatch::look(std::span<const LoopCounters> loops, const Lifecycle& lifec
 
 Readiness readiness_of(const Server& server) {
   const Phase phase = server.lifecycle.phase();
-  if (phase != Phase::kReading && phase != Phase::kServing) return Readiness::kStopping;
+  if (phase != Phase::kLoading && phase != Phase::kServing) return Readiness::kStopping;
   if (!server.lifecycle.has_data()) return Readiness::kLoading;
-  const ReplicationStats facts = server.replication.replication->facts();
-  if (facts.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
-  if (awaits_first_sync(server, facts)) return Readiness::kSyncing;
-  return server.cluster.enabled() ? readiness_in_cluster(server.cluster.standing.load())
+  const ReplicationStats stats = server.replication.replication->stats();
+  if (stats.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
+  if (awaits_first_sync(server, stats)) return Readiness::kSyncing;
+  return server.cluster.enabled() ? readiness_in_cluster(server.cluster.readiness.load())
                                   : Readiness::kReady;
 }
 
-HttpAnswer answer_live(const LoopWatch& watch) {
+HttpResponse answer_live(const LoopWatchdog& watch) {
   const std::optional<size_t> loop = watch.stalled_loop();
   if (!loop) return probe_answer(HttpStatus::kOk, {{"status", "live"}});
   return probe_answer(HttpStatus::kUnavailable, {{"status", "stalled"}, {"loop", *loop}});
 }
 
-HttpAnswer answer_ready(const Server& server, bool is_strict) {
+HttpResponse answer_ready(const Server& server, bool is_strict) {
   Readiness readiness = readiness_of(server);
   if (readiness == Readiness::kStranded && !is_strict) readiness = Readiness::kReady;
   if (readiness == Readiness::kReady && is_strict &&
-      std::ranges::any_of(server.search->facts(), &IndexFacts::backfilling))
+      std::ranges::any_of(server.search->stats(), &SearchIndexStats::backfilling))
     readiness = Readiness::kIndexing;
   if (readiness == Readiness::kLoading) {
     return probe_answer(HttpStatus::kUnavailable, {{"status", status_of(readiness)},

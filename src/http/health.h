@@ -14,7 +14,7 @@
 namespace cobnut::http {
 
 // Notices a loop that turns no more. The timer of an idle loop turns it at least every 10 s.
-class LoopWatch {
+class LoopWatchdog {
  public:
   static constexpr int64_t kStallMs = 60'000;
 
@@ -35,7 +35,7 @@ enum class Readiness : uint8_t {
   kReady,
   kLoading,
   kSyncing,  // a replica that has no data yet, or a node that does not count as a copy yet
-  kJoining,  // these three are those of NodeStanding
+  kJoining,  // these three are those of NodeReadiness
   kStranded,
   kLeft,
   kStopping,
@@ -46,9 +46,9 @@ enum class Readiness : uint8_t {
 // clients, with data or with an error that says what is wrong.
 Readiness readiness_of(const Server& server);
 
-HttpAnswer answer_live(const LoopWatch& watch);
+HttpResponse answer_live(const LoopWatchdog& watch);
 // A stranded node passes unless `is_strict`. Where nodes start one after the other, the nodes that
 // it waits for start only when it is ready.
-HttpAnswer answer_ready(const Server& server, bool is_strict);
+HttpResponse answer_ready(const Server& server, bool is_strict);
 
 }  // namespace cobnut::http

@@ -5,12 +5,12 @@
 namespace cobnut::http {
 namespace {
 
-constexpr int64_t kStall = LoopWatch::kStallMs;
+constexpr int64_t kStall = LoopWatchdog::kStallMs;
 
 TEST_CASE("health: a loop that stands still for a minute is not live, until it turns") {
   std::vector<LoopCounters> loops(2);
   const Lifecycle lifecycle;
-  LoopWatch watch;
+  LoopWatchdog watch;
   watch.look(loops, lifecycle, 1);
   loops[0].turns.add();
   watch.look(loops, lifecycle, kStall);
@@ -26,8 +26,8 @@ TEST_CASE("health: a loop that stands still for a minute is not live, until it t
 TEST_CASE("health: the time of loading and of SAVE does not count") {
   const std::vector<LoopCounters> loops(1);
   Lifecycle lifecycle;
-  LoopWatch watch;
-  lifecycle.enter(Phase::kReading);
+  LoopWatchdog watch;
+  lifecycle.enter(Phase::kLoading);
   watch.look(loops, lifecycle, 0);
   watch.look(loops, lifecycle, 2 * kStall);
   CHECK(!watch.stalled_loop());

@@ -35,7 +35,7 @@ enum class HttpStatus : unsigned {
 constexpr const char* kPlainText = "text/plain; charset=utf-8";
 constexpr const char* kJson = "application/json";
 
-struct HttpAnswer {
+struct HttpResponse {
   HttpStatus status = HttpStatus::kOk;
   std::string body;
   const char* type = kPlainText;

@@ -64,7 +64,7 @@ HttpRequest request_of(MHD_Connection* connection, const char* method, const cha
   return request;
 }
 
-MHD_Result send_answer(MHD_Connection* connection, HttpAnswer answer) {
+MHD_Result send_answer(MHD_Connection* connection, HttpResponse answer) {
   MHD_Response* const response = MHD_create_response_from_buffer(
       answer.body.size(), answer.body.data(), MHD_RESPMEM_MUST_COPY);
   if (response == nullptr) return MHD_NO;
@@ -86,7 +86,7 @@ MHD_Result send_answer(MHD_Connection* connection, HttpAnswer answer) {
 // libmicrohttpd has no thread and no listener here: run() drives it, and hands it the connections.
 class HttpPort::Daemon {
  public:
-  explicit Daemon(Server& server) : site_(server) {}
+  explicit Daemon(Server& server) : router_(server) {}
   ~Daemon();
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
@@ -112,7 +112,7 @@ class HttpPort::Daemon {
   void accept_from(int listener);
   void close_overdue();
 
-  Site site_;
+  HttpRouter router_;
   MHD_Daemon* daemon_ = nullptr;
   std::vector<int> listeners_;
   int stop_ = -1;  // an eventfd
@@ -146,7 +146,7 @@ Status HttpPort::Daemon::open(const Options& options) {
 }
 
 void HttpPort::Daemon::run() {
-  while (wait(site_.work())) {
+  while (wait(router_.work())) {
     close_overdue();
     MHD_run(daemon_);
   }
@@ -227,7 +227,7 @@ MHD_Result HttpPort::Daemon::on_request(void* self, MHD_Connection* connection, 
   request.is_local = open->is_local;
   open->since_ms = monotonic_clock_ms();
   std::rotate(open, std::next(open), daemon.open_.end());
-  return send_answer(connection, daemon.site_.answer(request));
+  return send_answer(connection, daemon.router_.answer(request));
 }
 
 HttpPort::HttpPort(Server& server) : server_(server) {}

@@ -31,7 +31,7 @@ void KeySizes::add(Bytes key, int db, Bytes type, uint64_t bytes) {
 }
 
 void KeySizes::add_to_prefixes(Bytes key, uint64_t bytes) {
-  Prefix* prefix = &all_;
+  PrefixNode* prefix = &all_;
   for (size_t depth = 0;; depth++) {
     prefix->keys++;
     prefix->bytes += bytes;
@@ -39,8 +39,8 @@ void KeySizes::add_to_prefixes(Bytes key, uint64_t bytes) {
     if (colon == Bytes::npos || depth == kDepthMax) return;
     const Bytes part = looks_like_id(key.substr(0, colon)) ? "*" : key.substr(0, colon);
     key.remove_prefix(colon + 1);
-    std::vector<Prefix>& children = prefix->children;
-    auto child = std::ranges::find(children, part, &Prefix::name);
+    std::vector<PrefixNode>& children = prefix->children;
+    auto child = std::ranges::find(children, part, &PrefixNode::name);
     if (child == children.end()) {
       if (children.size() == kChildrenMax || prefixes_ == kPrefixesMax) return;
       prefixes_++;

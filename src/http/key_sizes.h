@@ -20,10 +20,10 @@ struct SizedKey {
 
 // The parts of a key between colons. A part that looks like an id is `*`, so `user:17:cart` and
 // `user:18:cart` both count for `user:` and below it for `*:`.
-struct Prefix {
+struct PrefixNode {
   std::string name;  // without its colon
   uint64_t keys = 0, bytes = 0;
-  std::vector<Prefix> children;
+  std::vector<PrefixNode> children;
 };
 
 class KeySizes {
@@ -35,13 +35,13 @@ class KeySizes {
   void add(Bytes key, int db, Bytes type, uint64_t bytes);
 
   const std::vector<SizedKey>& largest() const { return largest_; }  // the largest first
-  const Prefix& all() const { return all_; }                         // the empty prefix
+  const PrefixNode& all() const { return all_; }                     // the empty prefix
 
  private:
   void add_to_prefixes(Bytes key, uint64_t bytes);
 
   std::vector<SizedKey> largest_;
-  Prefix all_;
+  PrefixNode all_;
   size_t prefixes_ = 0;
 };
 

@@ -5,9 +5,9 @@
 namespace cobnut::http {
 namespace {
 
-size_t prefixes_below(const Prefix& prefix) {
+size_t prefixes_below(const PrefixNode& prefix) {
   size_t count = prefix.children.size();
-  for (const Prefix& child : prefix.children) count += prefixes_below(child);
+  for (const PrefixNode& child : prefix.children) count += prefixes_below(child);
   return count;
 }
 
@@ -16,7 +16,7 @@ TEST_CASE("key sizes: ids in a prefix count as one") {
   for (const char* key : {"user:17:cart", "user:3fa85fab:cart", "user:v2:cart", "user:1", "plain"})
     sizes.add(key, 0, "string", 10);
   REQUIRE(sizes.all().children.size() == 1);
-  const Prefix& user = sizes.all().children[0];
+  const PrefixNode& user = sizes.all().children[0];
   CHECK(user.bytes == 40);
   REQUIRE(user.children.size() == 2);
   CHECK(user.children[0].name == "*");

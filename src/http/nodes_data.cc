@@ -35,7 +35,7 @@ Json cluster_json(const ClusterView& cluster) {
                        {"moving", Json::array(cluster.open_slots, slot)}});
 }
 
-Json master_json(const MetricFacts::Replica& link, int64_t applied) {
+Json master_json(const ServerStats::Replica& link, int64_t applied) {
   const char* const state = link.syncs ? "sends all keys" : link.link_is_up ? "up" : "no link";
   return Json::object({{"address", endpoint_text(link.master_host, link.master_port)},
                        {"state", state},
@@ -44,26 +44,26 @@ Json master_json(const MetricFacts::Replica& link, int64_t applied) {
 
 }  // namespace
 
-Json nodes_json(const MetricFacts& facts, const ClusterView* cluster) {
-  const auto replica = [&](const MetricFacts::OwnReplica& each) {
+Json nodes_json(const ServerStats& stats, const ClusterView* cluster) {
+  const auto replica = [&](const ServerStats::OwnReplica& each) {
     return Json::object({{"address", endpoint_text(each.address, each.port)},
                          {"state", each.state == "online" ? "up" : "gets all keys"},
-                         {"behind", std::max<int64_t>(facts.replication_offset - each.offset, 0)}});
+                         {"behind", std::max<int64_t>(stats.replication_offset - each.offset, 0)}});
   };
   return Json::object(
       {{"cluster", cluster != nullptr ? cluster_json(*cluster) : Json()},
-       {"master", facts.replica ? master_json(*facts.replica, facts.replication_offset) : Json()},
-       {"replicas", Json::array(facts.replicas, replica)}});
+       {"master", stats.replica ? master_json(*stats.replica, stats.replication_offset) : Json()},
+       {"replicas", Json::array(stats.replicas, replica)}});
 }
 
-Json backups_json(const MetricFacts& facts, const BackupStats& backups, const Options& options) {
+Json backups_json(const ServerStats& stats, const BackupStats& backups, const Options& options) {
   const auto copy = [](const BackupStats::Copy& each) {
     return Json::object({{"id", each.id}, {"behind", each.behind_bytes}});
   };
   return Json::object({{"wanted", options.backup_count},
                        {"wantedAsync", options.async_backup_count},
                        {"missing", backups.backups_missing},
-                       {"unbacked", facts.cluster.replies_without_backup},
+                       {"unbacked", stats.cluster.replies_without_backup},
                        {"isWhole", backups.is_whole},
                        {"copies", Json::array(backups.copies, copy)},
                        {"waitsFor", Json::array(backups.waits_for, std::identity())}});

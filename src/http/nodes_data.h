@@ -10,7 +10,7 @@
 
 namespace cobnut::http {
 
-Json nodes_json(const MetricFacts& facts, const ClusterView* cluster);  // nullptr: no cluster
-Json backups_json(const MetricFacts& facts, const BackupStats& backups, const Options& options);
+Json nodes_json(const ServerStats& stats, const ClusterView* cluster);  // nullptr: no cluster
+Json backups_json(const ServerStats& stats, const BackupStats& backups, const Options& options);
 
 }  // namespace cobnut::http

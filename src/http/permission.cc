@@ -28,23 +28,23 @@ bool is_known_host(Bytes header, const Options& options) {
          std::ranges::any_of(options.http_hosts, is_it);
 }
 
-HttpAnswer forbidden(const char* reason) { return {HttpStatus::kForbidden, reason}; }
-HttpAnswer unknown_host() {
+HttpResponse forbidden(const char* reason) { return {HttpStatus::kForbidden, reason}; }
+HttpResponse unknown_host() {
   return forbidden("The server does not know this name. Use its address, or set http-hosts.\n");
 }
 
 }  // namespace
 
 // From another machine any name will do: Prometheus knows its targets by names of its own.
-std::optional<HttpAnswer> refuse_metrics(const HttpRequest& request, const Options& options) {
+std::optional<HttpResponse> refuse_metrics(const HttpRequest& request, const Options& options) {
   if (request.is_local && !is_known_host(request.host, options)) return unknown_host();
   return std::nullopt;
 }
 
-std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Options& options,
-                                         const ConsoleUsers& users) {
+std::optional<HttpResponse> refuse_console(const HttpRequest& request, const Options& options,
+                                           const ConsoleUsers& users) {
   if (!allows(options.http_console, request.is_local)) {
-    return forbidden(options.http_console == Access::kNo
+    return forbidden(options.http_console == AllowFrom::kNo
                          ? "The console is off: see the option http-console.\n"
                          : "The console is only for the server's machine: see the option "
                            "http-console.\n");
@@ -55,7 +55,7 @@ std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Optio
     return forbidden("Protected mode keeps other machines out until the server has a password.\n");
   }
   if (request.credentials && users.admits(*request.credentials)) return std::nullopt;
-  return HttpAnswer{HttpStatus::kUnauthorized, "The console needs a user and a password.\n"};
+  return HttpResponse{HttpStatus::kUnauthorized, "The console needs a user and a password.\n"};
 }
 
 }  // namespace cobnut::http

@@ -16,8 +16,8 @@ struct ConsoleUsers {
 };
 
 // Each returns the refusal, or nothing if the request may go on.
-std::optional<HttpAnswer> refuse_metrics(const HttpRequest& request, const Options& options);
-std::optional<HttpAnswer> refuse_console(const HttpRequest& request, const Options& options,
-                                         const ConsoleUsers& users);
+std::optional<HttpResponse> refuse_metrics(const HttpRequest& request, const Options& options);
+std::optional<HttpResponse> refuse_console(const HttpRequest& request, const Options& options,
+                                           const ConsoleUsers& users);
 
 }  // namespace cobnut::http

@@ -5,7 +5,7 @@
 namespace cobnut::http {
 namespace {
 
-HttpStatus status_of(const std::optional<HttpAnswer>& refusal) {
+HttpStatus status_of(const std::optional<HttpResponse>& refusal) {
   return refusal ? refusal->status : HttpStatus::kOk;
 }
 
@@ -14,7 +14,7 @@ TEST_CASE("permission: another machine needs http-console and a password") {
   ConsoleUsers users{.admits = [](const Credentials& given) { return given.password == "secret"; }};
   HttpRequest request{.host = "10.0.0.1:9121"};
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
-  options.http_console = Access::kYes;
+  options.http_console = AllowFrom::kYes;
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
   options.protected_mode = false;
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kOk);
@@ -22,7 +22,7 @@ TEST_CASE("permission: another machine needs http-console and a password") {
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kUnauthorized);
   request.credentials = {"default", "secret"};
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kOk);
-  options.http_console = Access::kLocal;
+  options.http_console = AllowFrom::kLocal;
   CHECK(status_of(refuse_console(request, options, users)) == HttpStatus::kForbidden);
 }
 

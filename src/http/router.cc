@@ -12,10 +12,10 @@
 namespace cobnut::http {
 namespace {
 
-constexpr Bytes kConsoleFolder = "/console/";
+constexpr Bytes kConsoleDirectory = "/console/";
 constexpr int64_t kSamplePeriodMs = 1000;
 
-HttpAnswer not_found() {
+HttpResponse not_found() {
   return {HttpStatus::kNotFound, "This port has /, /metrics, /health/live and /health/ready.\n"};
 }
 
@@ -26,7 +26,7 @@ const char* type_of_file(Bytes name) {
   return "text/javascript; charset=utf-8";
 }
 
-HttpAnswer answer_file(Bytes name) {
+HttpResponse answer_file(Bytes name) {
   for (const ConsoleFile& file : console_files()) {
     if (file.name == name) return {.body = std::string(file.content), .type = type_of_file(name)};
   }
@@ -46,14 +46,14 @@ ConsoleUsers console_users(Users& users) {
 
 }  // namespace
 
-int64_t Site::work() {
-  const ReadsOptions reads(server_.options, PublishedOptions::Other::kHttp);
+int64_t HttpRouter::work() {
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kHttp);
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms >= sample_due_ms_) {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
     sampler_.sample(now_ms);
     server_.hot_keys.set_reading(HotKeyState::kSamples,
-                                 server_.options.current().http_console != Access::kNo);
+                                 server_.options.current().http_console != AllowFrom::kNo);
     hottest_.add_second(server_.hot_keys.samples->take());
     // The beat stays the same, unless the thread has missed one.
     sample_due_ms_ += kSamplePeriodMs;
@@ -62,29 +62,29 @@ int64_t Site::work() {
   return std::min(sample_due_ms_, walk_.work(now_ms));
 }
 
-HttpAnswer Site::answer(const HttpRequest& request) {
+HttpResponse HttpRouter::answer(const HttpRequest& request) {
   if (!only_reads(request.method))
     return {HttpStatus::kMethodNotAllowed, "This port answers only GET and HEAD.\n"};
-  const ReadsOptions reads(server_.options, PublishedOptions::Other::kHttp);
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kHttp);
   const Options& options = server_.options.current();
   if (request.path == "/health/live") return answer_live(watch_);
   if (request.path == "/health/ready")
     return answer_ready(server_, request.query.contains("strict"));
   if (request.path == "/metrics") {
-    const std::optional<HttpAnswer> refusal = refuse_metrics(request, options);
+    const std::optional<HttpResponse> refusal = refuse_metrics(request, options);
     return refusal ? *refusal : answer_metrics(server_);
   }
-  if (request.path != "/" && !request.path.starts_with(kConsoleFolder)) return not_found();
-  const std::optional<HttpAnswer> refusal =
+  if (request.path != "/" && !request.path.starts_with(kConsoleDirectory)) return not_found();
+  const std::optional<HttpResponse> refusal =
       refuse_console(request, options, console_users(server_.users));
   return refusal ? *refusal : answer_console(request);
 }
 
-HttpAnswer Site::answer_console(const HttpRequest& request) {
+HttpResponse HttpRouter::answer_console(const HttpRequest& request) {
   if (request.path == "/") return answer_file("index.html");
-  const Bytes name = Bytes(request.path).substr(kConsoleFolder.size());
+  const Bytes name = Bytes(request.path).substr(kConsoleDirectory.size());
   if (name == "now.json") {
-    const Json now = now_json(server_, sampler_.facts(), history_, watch_);
+    const Json now = now_json(server_, sampler_.stats(), history_, watch_);
     return {.body = now.text(), .type = kJson};
   }
   if (name == "seconds.json" || name == "minutes.json") {

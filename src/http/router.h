@@ -16,23 +16,24 @@ namespace cobnut::http {
 
 inline bool only_reads(Bytes method) { return method == "GET" || method == "HEAD"; }
 
-class Site {
+class HttpRouter {
  public:
-  explicit Site(Server& server) : server_(server), sampler_(server, history_), walk_(server) {}
+  explicit HttpRouter(Server& server)
+      : server_(server), sampler_(server, history_), walk_(server) {}
 
   // Takes the sample of this second, and goes on with the walk. Returns the monotonic time, in
   // milliseconds, of the next call.
   int64_t work();
-  HttpAnswer answer(const HttpRequest& request);  // REQUIRES: work() was called before
+  HttpResponse answer(const HttpRequest& request);  // REQUIRES: work() was called before
 
  private:
-  HttpAnswer answer_console(const HttpRequest& request);
+  HttpResponse answer_console(const HttpRequest& request);
 
   Server& server_;
-  LoopWatch watch_;
-  History history_;
+  LoopWatchdog watch_;
+  SampleHistory history_;
   Sampler sampler_;
-  KeyWalk walk_;
+  BigKeysScan walk_;
   HottestKeys hottest_;
   int64_t sample_due_ms_ = 0;  // monotonic
 };

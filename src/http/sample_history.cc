@@ -23,16 +23,16 @@ void keep_busiest(Sample::Calls& commands) {
 
 }  // namespace
 
-void History::add(Sample second) {
+void SampleHistory::add(Sample second) {
   second.serial = ++serial_;
   keep_busiest(second.commands);
   push_within(seconds_, std::move(second), kSecondsMax);
   if (serial_ % kSamplesPerMinute == 0) push_within(minutes_, mean_of_last_minute(), kMinutesMax);
 }
 
-void History::mark(Mark mark) { push_within(marks_, std::move(mark), kMarksMax); }
+void SampleHistory::mark(Annotation mark) { push_within(marks_, std::move(mark), kMarksMax); }
 
-Sample History::mean_of_last_minute() const {
+Sample SampleHistory::mean_of_last_minute() const {
   Sample mean{.serial = serial_, .time_ms = seconds_.back().time_ms};
   const auto first = seconds_.end() - kSamplesPerMinute;
   for (auto sample = first; sample != seconds_.end(); ++sample) mean.seconds += sample->seconds;
@@ -49,7 +49,7 @@ Sample History::mean_of_last_minute() const {
   return mean;
 }
 
-double History::last_minute(std::string_view series) const {
+double SampleHistory::last_minute(std::string_view series) const {
   const auto index = static_cast<size_t>(std::ranges::find(kSeries, series) - kSeries.begin());
   ASSERT(index < kSeries.size());
   double growth = 0;

@@ -64,23 +64,23 @@ struct Sample {
 };
 
 // Something that explains a bend in the plots.
-struct Mark {
+struct Annotation {
   int64_t time_ms;  // Unix
   std::string text;
 };
 
-class History {
+class SampleHistory {
  public:
   static constexpr size_t kSecondsMax = 10 * 60, kMinutesMax = 24 * 60, kMarksMax = 200;
   static constexpr size_t kSamplesPerMinute = 60;
 
   void add(Sample second);
-  void mark(Mark mark);
+  void mark(Annotation mark);
 
   // Oldest first.
   const std::deque<Sample>& seconds() const { return seconds_; }
   const std::deque<Sample>& minutes() const { return minutes_; }
-  const std::deque<Mark>& marks() const { return marks_; }
+  const std::deque<Annotation>& marks() const { return marks_; }
   // How much a counter of kSeries has grown in the last minute.
   double last_minute(std::string_view series) const;
 
@@ -89,7 +89,7 @@ class History {
 
   uint64_t serial_ = 0;
   std::deque<Sample> seconds_, minutes_;
-  std::deque<Mark> marks_;
+  std::deque<Annotation> marks_;
 };
 
 }  // namespace cobnut::http

@@ -6,7 +6,7 @@ namespace cobnut::http {
 namespace {
 
 TEST_CASE("history: a minute is the mean of its seconds, by their lengths") {
-  History history;
+  SampleHistory history;
   for (int i = 0; i < 59; i++) history.add({.seconds = 1, .values = {10}, .commands = {{3, 10}}});
   CHECK(history.minutes().empty());
   history.add({.time_ms = 7, .seconds = 41, .values = {110}, .durations = {{20, 100}}});
@@ -20,13 +20,13 @@ TEST_CASE("history: a minute is the mean of its seconds, by their lengths") {
 }
 
 TEST_CASE("history: it keeps the newest samples and the busiest commands") {
-  History history;
-  for (size_t i = 0; i < (History::kMinutesMax + 1) * 60; i++) history.add({.seconds = 1});
+  SampleHistory history;
+  for (size_t i = 0; i < (SampleHistory::kMinutesMax + 1) * 60; i++) history.add({.seconds = 1});
   Sample last{.seconds = 1};
   for (uint16_t i = 0; i < 20; i++) last.commands.emplace_back(i, i);
   history.add(last);
-  CHECK(history.seconds().size() == History::kSecondsMax);
-  CHECK(history.minutes().size() == History::kMinutesMax);
+  CHECK(history.seconds().size() == SampleHistory::kSecondsMax);
+  CHECK(history.minutes().size() == SampleHistory::kMinutesMax);
   CHECK(history.minutes().front().serial == 120);
   CHECK(history.seconds().back().commands.size() == Sample::kCommandsMax);
   CHECK(history.seconds().back().commands[0].first == 19);

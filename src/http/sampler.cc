@@ -24,7 +24,7 @@ uint64_t growth(uint64_t before, uint64_t now) { return now >= before ? now - be
 
 }  // namespace
 
-Sampler::Sampler(Server& server, History& history) : server_(server), history_(history) {
+Sampler::Sampler(Server& server, SampleHistory& history) : server_(server), history_(history) {
   for (size_t i = 0; i < kSeries.size(); i++) {
     const auto row = std::ranges::find(metric_table(), kSeries[i], &Metric::name);
     ASSERT(row != metric_table().end());
@@ -33,14 +33,14 @@ Sampler::Sampler(Server& server, History& history) : server_(server), history_(h
 }
 
 void Sampler::sample(int64_t now_ms) {
-  MetricFacts now = gather_metric_facts(server_, info_section::kDefault);
+  ServerStats now = gather_server_stats(server_, info_section::kDefault);
   Sample sample{.time_ms = now.wall_us / 1000,
                 .seconds = static_cast<float>(std::max<int64_t>(now_ms - last_ms_, 1)) / 1000};
   for (size_t i = 0; i < kSeries.size(); i++) {
     const Metric& metric = *metrics_[i];
     const MetricValue value = metric.get(now);
     if (metric.kind == MetricKind::kCounter) {
-      const uint64_t grown = growth(whole_number(metric.get(facts_)), whole_number(value));
+      const uint64_t grown = growth(whole_number(metric.get(stats_)), whole_number(value));
       sample.values[i] = static_cast<float>(grown) / sample.seconds;
     } else {
       sample.values[i] = gauge(value);
@@ -49,7 +49,7 @@ void Sampler::sample(int64_t now_ms) {
   add_commands(sample);
   mark_events(now);
   if (last_ms_ != 0) history_.add(std::move(sample));
-  facts_ = std::move(now);
+  stats_ = std::move(now);
   last_ms_ = now_ms;
 }
 
@@ -86,14 +86,14 @@ void Sampler::add_commands(Sample& sample) {
   sample.durations.shrink_to_fit();
 }
 
-void Sampler::mark_events(const MetricFacts& now) {
+void Sampler::mark_events(const ServerStats& now) {
   const auto mark = [&](std::string text) { history_.mark({now.wall_us / 1000, std::move(text)}); };
   const std::string options = changed_options();
   if (last_ms_ == 0) return mark("start");
   if (!options.empty()) mark("changed: " + options);
-  if (now.saves > facts_.saves) mark("saved");
-  if (now.log_cycles > facts_.log_cycles) mark("log written anew");
-  if (now.replica.has_value() != facts_.replica.has_value())
+  if (now.saves > stats_.saves) mark("saved");
+  if (now.log_compactions > stats_.log_compactions) mark("log written anew");
+  if (now.replica.has_value() != stats_.replica.has_value())
     mark(now.replica ? "became a replica" : "became a master");
 }
 

@@ -1,5 +1,5 @@
 // Reads the server's counters once a second, and puts the differences into the history. It runs no
-// command and enters no shard, so the console does not show up in its own plots.
+// command and locks no shard, so the console does not show up in its own plots.
 // Owner: the thread of the HTTP port.
 #pragma once
 
@@ -16,11 +16,11 @@ namespace cobnut::http {
 
 class Sampler {
  public:
-  Sampler(Server& server, History& history);
+  Sampler(Server& server, SampleHistory& history);
 
   // The first call only notes where the counters stand. REQUIRES: the thread may read the options.
   void sample(int64_t now_ms);
-  const MetricFacts& facts() const { return facts_; }  // of the last call
+  const ServerStats& stats() const { return stats_; }  // of the last call
 
  private:
   static constexpr size_t kRows = DurationHistogram::kBuckets / kBucketsPerRow;
@@ -30,14 +30,14 @@ class Sampler {
   };
 
   void add_commands(Sample& sample);
-  void mark_events(const MetricFacts& now);
+  void mark_events(const ServerStats& now);
   std::string changed_options();
 
   Server& server_;
-  History& history_;
+  SampleHistory& history_;
   std::array<const Metric*, kSeries.size()> metrics_{};
   int64_t last_ms_ = 0;  // monotonic; 0: there was no call yet
-  MetricFacts facts_;
+  ServerStats stats_;
   std::map<uint16_t, Counted> commands_;  // by number; only those that ran
   uint64_t options_version_ = 0;
   Options options_;  // of that version

@@ -7,28 +7,28 @@
 namespace cobnut::http {
 namespace {
 
-ScrapeFacts gather_scrape_facts(Server& server) {
-  ScrapeFacts facts;
-  if (server.cluster.enabled()) facts.cluster_info = cluster_info_text(server);
-  for (const BackupStats::Copy& copy : server.backups.facts().copies)
-    facts.copies_behind[copy.id] = copy.behind_bytes;
-  facts.slow_commands = server.command_logs.slow.size();
+ScrapeStats gather_scrape_stats(Server& server) {
+  ScrapeStats stats;
+  if (server.cluster.enabled()) stats.cluster_info = cluster_info_text(server);
+  for (const BackupStats::Copy& copy : server.backups.stats().copies)
+    stats.copies_behind[copy.id] = copy.behind_bytes;
+  stats.slow_commands = server.command_logs.slow.size();
   for (LoggedCommand& last : server.command_logs.slow.latest(1))
-    facts.last_slow_command = std::move(last);
-  facts.latency_events = server.latency.events();
+    stats.last_slow_command = std::move(last);
+  stats.latency_events = server.latency.events();
   for (const CommandSpec* spec : used_commands(server)) {
     DurationCounts counts;
     if (gather_durations(server, *spec, counts))
-      facts.durations.emplace(spec->name, DurationSteps(counts));
+      stats.durations.emplace(spec->name, DurationSteps(counts));
   }
-  return facts;
+  return stats;
 }
 
 }  // namespace
 
-HttpAnswer answer_metrics(Server& server) {
-  const MetricFacts facts = gather_metric_facts(server, info_section::kAll);
-  return {.body = prometheus_text(facts, gather_scrape_facts(server)),
+HttpResponse answer_metrics(Server& server) {
+  const ServerStats stats = gather_server_stats(server, info_section::kAll);
+  return {.body = prometheus_text(stats, gather_scrape_stats(server)),
           .type = "text/plain; version=0.0.4; charset=utf-8"};
 }
 

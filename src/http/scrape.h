@@ -6,7 +6,7 @@
 
 namespace cobnut::http {
 
-// It enters no shard. Any thread that may read server.options.
-HttpAnswer answer_metrics(Server& server);
+// It locks no shard. Any thread that may read server.options.
+HttpResponse answer_metrics(Server& server);
 
 }  // namespace cobnut::http

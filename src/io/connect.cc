@@ -78,7 +78,7 @@ class Attempts {
   Attempts(const Attempts&) = delete;
   Attempts& operator=(const Attempts&) = delete;
 
-  bool begin(const std::string& address, const ConnectTo& to) {
+  bool begin(const std::string& address, const ConnectOptions& to) {
     Result<int> socket = begin_connecting({.host = address, .port = to.port, .from = to.from});
     if (socket.ok()) open_.push_back({.fd = *socket, .events = POLLOUT});
     if (!socket.ok()) error_ = socket.error();
@@ -116,13 +116,13 @@ class Attempts {
 
 }  // namespace
 
-Result<int> connect_tcp(const ConnectTo& to) {
+Result<int> connect_tcp(const ConnectOptions& to) {
   auto addresses = addresses_of(to.host);
   return addresses.ok() ? connect_to_any(*addresses, to) : Error{addresses.error()};
 }
 
 // An address that drops packets must not use up the time of the others (RFC 8305).
-Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectTo& to) {
+Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectOptions& to) {
   const int64_t until_ms = monotonic_clock_ms() + to.timeout_ms;
   const int64_t head_start_ms =
       std::min(kHeadStartMs, to.timeout_ms / std::max<int64_t>(std::ssize(addresses), 1));
@@ -135,7 +135,7 @@ Result<int> connect_to_any(std::span<const std::string> addresses, const Connect
   return Error{attempts.error()};
 }
 
-Result<int> begin_connecting(const ConnectTo& to) {
+Result<int> begin_connecting(const ConnectOptions& to) {
   auto addresses = look_up(to.host, std::to_string(to.port), AI_NUMERICHOST);
   if (!addresses.ok()) return Error{addresses.error()};
   const int connecting = connecting_socket(**addresses, to.from);

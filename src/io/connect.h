@@ -13,7 +13,7 @@ namespace cobnut {
 
 class TlsContext;
 
-struct ConnectTo {
+struct ConnectOptions {
   std::string host;  // a name or an address
   int64_t port = 0;
   std::string from;  // the local address to use; empty: the system's choice
@@ -23,13 +23,13 @@ struct ConnectTo {
 
 // Looks the name up, which may take long whatever the timeout says, and connects to one of its
 // addresses. Returns a socket that does not block.
-Result<int> connect_tcp(const ConnectTo& to);
+Result<int> connect_tcp(const ConnectOptions& to);
 // The same with these addresses in place of the host. Each one is tried when the one before has
 // failed, or has not answered for a moment. The first connection wins.
-Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectTo& to);
+Result<int> connect_to_any(std::span<const std::string> addresses, const ConnectOptions& to);
 // Returns at once, with a socket that becomes writable when it is connected or has failed. The
 // host must be an address, and the timeout is left to the caller.
-Result<int> begin_connecting(const ConnectTo& to);
+Result<int> begin_connecting(const ConnectOptions& to);
 bool is_address(const std::string& host);  // false: it is a name
 // The addresses of a name, as text. This may take long.
 Result<std::vector<std::string>> addresses_of(const std::string& host);

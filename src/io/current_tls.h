@@ -18,7 +18,7 @@ struct TlsContexts {
   std::shared_ptr<const TlsContext> cluster;      // tls-cluster: the bus, and keys that move
 };
 
-class TlsInForce {
+class CurrentTls {
  public:
   TlsContexts get() const {
     const MutexLock lock(mutex_);

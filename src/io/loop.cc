@@ -19,7 +19,7 @@ struct Loop::Handles {
   uv_async_t async;
   uv_timer_t timer;
   uv_timer_t alarm;
-  std::optional<TlsTurns> tls;  // there once the loop is
+  std::optional<TlsScheduler> tls;  // there once the loop is
   int64_t alarm_ms = INT64_MAX;
   bool spinning = false;
 
@@ -118,7 +118,7 @@ void Loop::set_alarm(int64_t at_ms) {
 
 int64_t Loop::now_ms() const { return static_cast<int64_t>(uv_now(&handles_->loop)); }
 
-TlsTurns& Loop::tls_turns() { return *handles_->tls; }
+TlsScheduler& Loop::tls_scheduler() { return *handles_->tls; }
 
 uv_loop_s* Loop::uv() const { return &handles_->loop; }
 

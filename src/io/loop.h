@@ -1,8 +1,8 @@
-// An event loop over libuv; only this folder includes uv.h. Each loop thread has one Loop. A turn
-// of it goes through these steps:
+// An event loop over libuv; only this directory includes uv.h. Each loop thread has one Loop. A
+// turn of it goes through these steps:
 //
 //   on_timer, on_alarm   timers that are due
-//   TlsTurns             handshakes, if there are any (tls_stream.h)
+//   TlsScheduler             handshakes, if there are any (tls_stream.h)
 //   before_poll          says whether the poll may block (libuv's prepare)
 //   poll                 sockets are read, accepted and written
 //   after_poll           the work of the turn (libuv's check)
@@ -20,7 +20,7 @@ struct uv_loop_s;
 
 namespace cobnut {
 
-class TlsTurns;
+class TlsScheduler;
 
 class Loop {
  public:
@@ -46,7 +46,7 @@ class Loop {
   void set_alarm(int64_t at_ms);      // calls on_alarm once, at this now_ms(); INT64_MAX: never
 
   uv_loop_s* uv() const;
-  TlsTurns& tls_turns();
+  TlsScheduler& tls_scheduler();
 
  private:
   struct Handles;

@@ -180,7 +180,7 @@ void accept_waiting(int listener, std::vector<int>& connections) {
   }
 }
 
-Peer peer_of(int fd, bool unix_socket) {
+SocketAddresses peer_of(int fd, bool unix_socket) {
   sockaddr_storage local{}, remote{};
   socklen_t local_size = sizeof local, remote_size = sizeof remote;
   getsockname(fd, reinterpret_cast<sockaddr*>(&local), &local_size);

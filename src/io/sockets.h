@@ -22,12 +22,12 @@ Result<int> listen_unix(const std::string& path, int64_t mode, const std::string
 // Adds what has connected to a TCP listener and was not accepted: non-blocking, close-on-exec.
 void accept_waiting(int listener, std::vector<int>& connections);
 
-struct Peer {
+struct SocketAddresses {
   std::string address;  // "127.0.0.1:53412", "[::1]:53412", "/run/cobnut.sock:0"
   std::string local_address;
   bool loopback = false;  // of this machine: 127.0.0.0/8, ::1, unix
 };
-Peer peer_of(int fd, bool unix_socket);
+SocketAddresses peer_of(int fd, bool unix_socket);
 void tune_tcp(int fd, int64_t keepalive_seconds);  // TCP_NODELAY, SO_KEEPALIVE
 void delay_small_packets(int fd);                  // no TCP_NODELAY any more
 

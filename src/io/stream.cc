@@ -65,7 +65,7 @@ bool Stream::open(Loop& loop, ConnectedSocket socket) {
   }
   uv(handle_)->data = this;
   if (socket.tls != nullptr)
-    uv(handle_)->data = new TlsStream(*this, loop.tls_turns(), std::move(socket.tls));
+    uv(handle_)->data = new TlsStream(*this, loop.tls_scheduler(), std::move(socket.tls));
   fd_ = socket.fd;
   reading_ = true;
   poll();
@@ -74,7 +74,7 @@ bool Stream::open(Loop& loop, ConnectedSocket socket) {
 
 void Stream::poll() {
   if (has_tls()) return tls()->poll();
-  const int events = (reading_ && !resting_ ? UV_READABLE : 0) | (writing_ ? UV_WRITABLE : 0);
+  const int events = (reading_ && !is_paused_ ? UV_READABLE : 0) | (writing_ ? UV_WRITABLE : 0);
   if (events == 0) {
     uv_poll_stop(uv(handle_));
   } else {
@@ -89,7 +89,7 @@ void Stream::read() {
     if (n > 0) {
       owner_.on_read(static_cast<size_t>(n));
       // Less than there was room for: the socket is empty (epoll(7), question 9).
-      if (static_cast<size_t>(n) < room.size || closing_ || resting_) return;
+      if (static_cast<size_t>(n) < room.size || closing_ || is_paused_) return;
     } else if (n == 0) {
       return end(0);
     } else if (errno != EINTR) {
@@ -100,7 +100,7 @@ void Stream::read() {
 }
 
 int64_t Stream::try_read(Owner::Room room) const {
-  ASSERT(resting_ && !has_tls());
+  ASSERT(is_paused_ && !has_tls());
   const ssize_t n = recv(fd_, room.data, room.size, MSG_DONTWAIT);
   if (n > 0) return n;
   return n < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -1;
@@ -139,16 +139,16 @@ void Stream::await_writable() {
   poll();
 }
 
-void Stream::rest(bool rests) {
-  if (rests == resting_ || closing_) return;
-  resting_ = rests;
+void Stream::pause_reading(bool pauses) {
+  if (pauses == is_paused_ || closing_) return;
+  is_paused_ = pauses;
   poll();
 }
 
 void Stream::close() {
   if (closing_) return;
   const ConnectedSocket socket = release();
-  if (socket.tls != nullptr) socket.tls->say_goodbye();
+  if (socket.tls != nullptr) socket.tls->send_close_notify();
   ::close(socket.fd);
 }
 

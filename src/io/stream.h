@@ -57,7 +57,7 @@ class Stream {
   void await_writable();
   bool awaits_writable() const { return writing_; }
   // Leaves what comes in the kernel, so that the peer has to wait.
-  void rest(bool rests);
+  void pause_reading(bool pauses);
   // Reads once, and leaves the loop alone. Returns the bytes, or -1 if the socket has ended, which
   // on_end() reports after the rest. REQUIRES: it rests, and has no TLS.
   int64_t try_read(Owner::Room room) const;
@@ -76,7 +76,7 @@ class Stream {
   struct Callbacks;
   friend struct Callbacks;
   friend class TlsStream;
-  friend class TlsTurns;
+  friend class TlsScheduler;
   // Reads of one socket before the next one's turn: one that sends faster than we read would hold
   // up the others.
   static constexpr int kReadsMax = 32;
@@ -92,7 +92,7 @@ class Stream {
   int fd_ = -1;
   bool reading_ = false;
   bool writing_ = false;  // awaits on_writable()
-  bool resting_ = false;
+  bool is_paused_ = false;
   bool closing_ = false;
 };
 

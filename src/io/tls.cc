@@ -37,7 +37,7 @@ Error wrong_tls_option(const std::string& option, const std::string& value,
   return {option + " " + value + ": " + why};
 }
 
-// OpenSSL would wait for ever at a pipe, and takes a folder that does not exist.
+// OpenSSL would wait for ever at a pipe, and takes a directory that does not exist.
 Status check_tls_path(const std::string& option, const std::string& path, mode_t kind) {
   struct stat about {};
   if (stat(path.c_str(), &about) != 0) return wrong_tls_option(option, path, strerror(errno));
@@ -81,10 +81,10 @@ Status use_authorities(SSL_CTX* context, const TlsSettings& settings) {
     if (SSL_CTX_load_verify_file(context, file.c_str()) != 1)
       return wrong_tls_option("tls-ca-cert-file", file, take_tls_reason());
   }
-  if (const std::string& folder = settings.ca_folder; !folder.empty()) {
-    if (Status found = check_tls_path("tls-ca-cert-dir", folder, S_IFDIR); !found) return found;
-    if (SSL_CTX_load_verify_dir(context, folder.c_str()) != 1)
-      return wrong_tls_option("tls-ca-cert-dir", folder, take_tls_reason());
+  if (const std::string& directory = settings.ca_directory; !directory.empty()) {
+    if (Status found = check_tls_path("tls-ca-cert-dir", directory, S_IFDIR); !found) return found;
+    if (SSL_CTX_load_verify_dir(context, directory.c_str()) != 1)
+      return wrong_tls_option("tls-ca-cert-dir", directory, take_tls_reason());
   }
   return Ok{};
 }
@@ -297,7 +297,7 @@ ConnectedSocket with_tls(int fd, const std::shared_ptr<const TlsContext>& contex
 ConnectedSocket with_tls_to(const std::string& host, int fd,
                             const std::shared_ptr<const TlsContext>& context) {
   ConnectedSocket socket = with_tls(fd, context, TlsRole::kConnects);
-  if (socket.tls != nullptr) socket.tls->name_server(host);
+  if (socket.tls != nullptr) socket.tls->set_server_name(host);
   return socket;
 }
 
@@ -344,13 +344,13 @@ TlsSession::Outcome TlsSession::outcome_of(int returned) {
 }
 
 // RFC 6066 allows no address here, and no dot at the end.
-void TlsSession::name_server(const std::string& host) {
+void TlsSession::set_server_name(const std::string& host) {
   const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
   if (error_ != 0 || name.empty() || is_address(name)) return;
   if (SSL_set_tlsext_host_name(ssl_, name.c_str()) != 1) fail(EINVAL, take_tls_reason());
 }
 
-TlsSession::Outcome TlsSession::shake_hands() {
+TlsSession::Outcome TlsSession::handshake() {
   if (error_ != 0) return Outcome::kFailed;
   const int returned = SSL_do_handshake(ssl_);
   is_established_ = returned == 1;
@@ -397,7 +397,7 @@ std::vector<std::string> TlsSession::peer_names() const {
   return names;
 }
 
-void TlsSession::say_goodbye() {
+void TlsSession::send_close_notify() {
   if (!is_established_ || error_ != 0) return;
   SSL_shutdown(ssl_);
   ERR_clear_error();

@@ -28,7 +28,7 @@ enum class TlsNameField : uint8_t { kNone, kCommonName, kUri };
 
 struct TlsSettings {
   TlsIdentity server, client;  // of connections that are accepted, and of those that are opened
-  std::string ca_file, ca_folder;
+  std::string ca_file, ca_directory;
   bool asks_clients = true, requires_clients = true;  // for a certificate
   TlsNameField client_names = TlsNameField::kNone;    // for TlsSession::peer_names()
   bool allows_1_2 = true, allows_1_3 = true;
@@ -88,8 +88,8 @@ class TlsSession {
 
   // Tells the server by which name it is reached (SNI). An address is not told. REQUIRES:
   // connects(), and the handshake has not begun.
-  void name_server(const std::string& host);
-  Outcome shake_hands();
+  void set_server_name(const std::string& host);
+  Outcome handshake();
   // -- REQUIRES: is_established()
   Step read(char* room, size_t size);  // at most one record
   // Takes bytes until the socket is full. After kWantsWrite the next kRecordBytes are encrypted
@@ -99,7 +99,7 @@ class TlsSession {
   // What the peer's verified certificate has in the field TlsSettings::client_names.
   std::vector<std::string> peer_names() const;
 
-  void say_goodbye();                        // before the socket closes; it does not wait
+  void send_close_notify();                  // before the socket closes; it does not wait
   Outcome fail(int error, std::string why);  // returns kFailed
 
   bool is_established() const { return is_established_; }

@@ -10,10 +10,10 @@ namespace cobnut {
 
 // ---- one stream
 
-TlsStream::TlsStream(Stream& stream, TlsTurns& turns, std::shared_ptr<TlsSession> session)
+TlsStream::TlsStream(Stream& stream, TlsScheduler& scheduler, std::shared_ptr<TlsSession> session)
     : stream_(stream),
-      turns_(turns),
-      number_(turns.next_number_++),
+      scheduler_(scheduler),
+      number_(scheduler.next_number_++),
       session_(std::move(session)),
       wants_write_(!session_->is_established() && session_->connects()),
       has_unread_(session_->is_established() && session_->has_unread()) {
@@ -22,11 +22,11 @@ TlsStream::TlsStream(Stream& stream, TlsTurns& turns, std::shared_ptr<TlsSession
 
 // The time of a client counts from its first byte: some libraries connect long before they begin.
 void TlsStream::start_clock() {
-  if (turns_.shaking_.contains(number_)) return;
-  number_ = turns_.next_number_++;
-  began_ms_ = turns_.now_ms();
-  turns_.shaking_.emplace(number_, this);
-  if (turns_.shaking_.size() == 1) turns_.end_late_handshakes();  // it sets the timer
+  if (scheduler_.handshaking_.contains(number_)) return;
+  number_ = scheduler_.next_number_++;
+  began_ms_ = scheduler_.now_ms();
+  scheduler_.handshaking_.emplace(number_, this);
+  if (scheduler_.handshaking_.size() == 1) scheduler_.end_late_handshakes();  // it sets the timer
 }
 
 void TlsStream::poll() {
@@ -34,10 +34,10 @@ void TlsStream::poll() {
   const int for_session = wants_write_ ? UV_WRITABLE : UV_READABLE;
   int events = 0;
   if (session_->is_established()) {
-    const bool reads = stream_.reading_ && !stream_.resting_;
+    const bool reads = stream_.reading_ && !stream_.is_paused_;
     events = (reads ? for_session : 0) | (stream_.writing_ ? UV_WRITABLE : 0);
-    if (reads && has_unread_) turns_.add(turns_.reads_, *this);
-  } else if (stream_.reading_ && !turns_.steps_.contains(number_)) {
+    if (reads && has_unread_) scheduler_.add(scheduler_.reads_, *this);
+  } else if (stream_.reading_ && !scheduler_.steps_.contains(number_)) {
     events = for_session;
   }
   auto* const handle = reinterpret_cast<uv_poll_t*>(stream_.handle_.bytes);
@@ -53,7 +53,7 @@ void TlsStream::polled(uv_poll_t* handle, int status, int events) {
   Stream& stream = self.stream_;
   if (!self.session_->is_established()) {  // if the socket has failed, the step finds the reason
     self.start_clock();
-    self.turns_.add(self.turns_.steps_, self);
+    self.scheduler_.add(self.scheduler_.steps_, self);
     return self.poll();
   }
   if (status < 0) events = UV_READABLE | UV_WRITABLE;
@@ -62,12 +62,12 @@ void TlsStream::polled(uv_poll_t* handle, int status, int events) {
   stream.after_read(status < 0, (events & UV_WRITABLE) != 0);
 }
 
-void TlsStream::shake_hands() {
-  const TlsSession::Outcome outcome = session_->shake_hands();
+void TlsStream::handshake() {
+  const TlsSession::Outcome outcome = session_->handshake();
   if (outcome == TlsSession::Outcome::kFailed) return fail_handshake(session_->error(), "");
   wants_write_ = outcome == TlsSession::Outcome::kWantsWrite;
   if (session_->is_established()) {
-    turns_.shaking_.erase(number_);
+    scheduler_.handshaking_.erase(number_);
     has_unread_ = session_->has_unread();
     stream_.owner_.on_handshake(*session_);
   }
@@ -76,7 +76,7 @@ void TlsStream::shake_hands() {
 
 void TlsStream::fail_handshake(int error, const char* why) {
   session_->fail(error, why);
-  turns_.forget(*this);
+  scheduler_.forget(*this);
   stream_.end(error);
   if (std::exchange(stream_.writing_, false)) stream_.owner_.on_writable();
 }
@@ -95,7 +95,7 @@ void TlsStream::read() {
     stream_.owner_.on_read(step.bytes);
     if (stream_.closing_) return;
     // After a short record the socket is most likely empty. If it is not, the poll says so.
-    if (stream_.resting_ || (!has_unread_ && step.bytes < TlsSession::kRecordBytes)) break;
+    if (stream_.is_paused_ || (!has_unread_ && step.bytes < TlsSession::kRecordBytes)) break;
   }
   if (has_unread_ || wants_write_ != wanted_write) poll();
 }
@@ -110,7 +110,7 @@ int64_t TlsStream::try_write(std::span<const iovec> pieces, int* error) {
 }
 
 std::shared_ptr<TlsSession> TlsStream::close() {
-  turns_.forget(*this);
+  scheduler_.forget(*this);
   uv_close(reinterpret_cast<uv_handle_t*>(stream_.handle_.bytes), [](uv_handle_t* handle) {
     const std::unique_ptr<TlsStream> self(static_cast<TlsStream*>(handle->data));
     handle->data = &self->stream_;
@@ -121,57 +121,57 @@ std::shared_ptr<TlsSession> TlsStream::close() {
 
 // ---- all streams of a loop
 
-TlsTurns::TlsTurns(uv_loop_t* loop) {
+TlsScheduler::TlsScheduler(uv_loop_t* loop) {
   uv_idle_init(loop, &idle_);
   uv_timer_init(loop, &timer_);
   idle_.data = timer_.data = this;
 }
 
-bool TlsTurns::has_stopped() const {
+bool TlsScheduler::has_stopped() const {
   return uv_is_closing(reinterpret_cast<const uv_handle_t*>(&idle_)) != 0;
 }
 
-void TlsTurns::stop() {
+void TlsScheduler::stop() {
   if (has_stopped()) return;
   uv_close(reinterpret_cast<uv_handle_t*>(&idle_), nullptr);
   uv_close(reinterpret_cast<uv_handle_t*>(&timer_), nullptr);
 }
 
-void TlsTurns::add(Streams& queue, TlsStream& stream) {
+void TlsScheduler::add(Streams& queue, TlsStream& stream) {
   queue.emplace(stream.number_, &stream);
   if (has_stopped()) return;
-  uv_idle_start(&idle_, [](uv_idle_t* idle) { static_cast<TlsTurns*>(idle->data)->run(); });
+  uv_idle_start(&idle_, [](uv_idle_t* idle) { static_cast<TlsScheduler*>(idle->data)->run(); });
 }
 
-void TlsTurns::forget(const TlsStream& stream) {
-  for (Streams* streams : {&shaking_, &steps_, &reads_}) streams->erase(stream.number_);
+void TlsScheduler::forget(const TlsStream& stream) {
+  for (Streams* streams : {&handshaking_, &steps_, &reads_}) streams->erase(stream.number_);
 }
 
 // A turn in which something was done does not block either: owners act on it after the poll.
-void TlsTurns::run() {
+void TlsScheduler::run() {
   if (steps_.empty() && reads_.empty()) uv_idle_stop(&idle_);
   for (int64_t done = 0; !steps_.empty(); done++) {
     TlsStream& stream = *steps_.begin()->second;
     if (done >= stream.session_->handshakes_per_turn()) break;
     steps_.erase(steps_.begin());
-    stream.shake_hands();
+    stream.handshake();
   }
   // A read may close other streams, and may put its own into the queue again.
   for (auto next = reads_.begin(); next != reads_.end();) {
     const auto [number, stream] = *next;
     reads_.erase(next);
-    if (stream->stream_.reading_ && !stream->stream_.resting_) stream->read();
+    if (stream->stream_.reading_ && !stream->stream_.is_paused_) stream->read();
     next = reads_.upper_bound(number);
   }
 }
 
-void TlsTurns::end_late_handshakes() {
-  while (!shaking_.empty() && !has_stopped()) {
-    TlsStream& oldest = *shaking_.begin()->second;
+void TlsScheduler::end_late_handshakes() {
+  while (!handshaking_.empty() && !has_stopped()) {
+    TlsStream& oldest = *handshaking_.begin()->second;
     const int64_t left_ms = oldest.began_ms_ + kHandshakeMs - now_ms();
     if (left_ms > 0) {
       const auto look = [](uv_timer_t* timer) {
-        static_cast<TlsTurns*>(timer->data)->end_late_handshakes();
+        static_cast<TlsScheduler*>(timer->data)->end_late_handshakes();
       };
       uv_timer_start(&timer_, look, static_cast<uint64_t>(left_ms), 0);
       return;

@@ -3,7 +3,7 @@
 // own, so a plain Stream reads without asking for TLS.
 //
 // The owner of the Stream hears nothing before the handshake has ended or failed. What it wants to
-// write waits until then. Only this folder includes this file. Owner: the loop's thread.
+// write waits until then. Only this directory includes this file. Owner: the loop's thread.
 #pragma once
 
 #include <uv.h>
@@ -19,7 +19,7 @@ namespace cobnut {
 
 class TlsStream {
  public:
-  TlsStream(Stream& stream, TlsTurns& turns, std::shared_ptr<TlsSession> session);
+  TlsStream(Stream& stream, TlsScheduler& scheduler, std::shared_ptr<TlsSession> session);
 
   void poll();  // asks the poll for what the Stream and the session want
   int64_t try_write(std::span<const iovec> pieces, int* error);
@@ -28,15 +28,15 @@ class TlsStream {
   std::shared_ptr<TlsSession> close();
 
  private:
-  friend class TlsTurns;
+  friend class TlsScheduler;
   static void polled(uv_poll_t* handle, int status, int events);
   void start_clock();
-  void shake_hands();
+  void handshake();
   void fail_handshake(int error, const char* why);
   void read();
 
   Stream& stream_;
-  TlsTurns& turns_;
+  TlsScheduler& scheduler_;
   uint64_t
       number_;  // streams of one loop are numbered as they come, and as they begin to shake hands
   int64_t began_ms_ = 0;  // the handshake; monotonic
@@ -51,11 +51,11 @@ class TlsStream {
 //               connected clients are served in between. The oldest connection goes first: in a
 //               rush some finish then, and not all run out of time
 //   reads       of bytes that wait inside of a session
-class TlsTurns {
+class TlsScheduler {
  public:
   static constexpr int64_t kHandshakeMs = 10'000;  // then the connection is closed
 
-  explicit TlsTurns(uv_loop_t* loop);
+  explicit TlsScheduler(uv_loop_t* loop);
   void stop();  // the loop has to run once more before this object is destroyed
 
  private:
@@ -72,8 +72,8 @@ class TlsTurns {
   uv_idle_t idle_;    // active: the poll does not block
   uv_timer_t timer_;  // for the oldest handshake
   uint64_t next_number_ = 0;
-  Streams shaking_;  // all whose handshake has begun, and has not ended
-  Streams steps_;    // those of them whose socket is ready
+  Streams handshaking_;  // all whose handshake has begun, and has not ended
+  Streams steps_;        // those of them whose socket is ready
   Streams reads_;
 };
 

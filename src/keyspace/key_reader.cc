@@ -12,11 +12,11 @@ constexpr size_t kForEachCount = 4096;  // keys asked of scan() at once
 
 const Entry* KeyReader::find(const Key& key) const {
   const Entry* const entry = table_ == nullptr ? nullptr : table_->peek(key).entry;
-  return entry != nullptr && is_due(*entry) ? nullptr : entry;
+  return entry != nullptr && is_expired(*entry) ? nullptr : entry;
 }
 
 bool KeyReader::has_idled_too_long(const Entry& entry) const {
-  return now_ms_ != kNothingDue && now_ms_ > keyspace_.maps().idle_deadline_ms(db_, entry);
+  return now_ms_ != kBeforeAllExpiry && now_ms_ > keyspace_.maps().idle_deadline_ms(db_, entry);
 }
 
 uint64_t KeyReader::end_cursor() const {
@@ -26,7 +26,7 @@ uint64_t KeyReader::end_cursor() const {
 uint64_t KeyReader::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   if (table_ == nullptr || table_->keys() == 0) return end_cursor();
   return table_->scan(cursor, count, [&](const Entry& entry) {
-    if (!is_due(entry)) visit(entry.key(), entry);
+    if (!is_expired(entry)) visit(entry.key(), entry);
   });
 }
 
@@ -40,7 +40,7 @@ void KeyReader::for_each(const Visit& visit) const {
 void KeyReader::for_each_at(Position position, const Visit& visit) const {
   if (table_ == nullptr) return;
   table_->visit_position(position, [&](Found found) {
-    if (!is_due(*found.entry)) visit(found->key(), *found.entry);
+    if (!is_expired(*found.entry)) visit(found->key(), *found.entry);
   });
 }
 

@@ -17,16 +17,16 @@ namespace cobnut {
 class Keyspace;
 
 // The Unix time at which no key and no member has expired.
-constexpr int64_t kNothingDue = 0;
+constexpr int64_t kBeforeAllExpiry = 0;
 
 class KeyReader {
  public:
   // The same view, which also shows the keys that have expired and are still there.
-  KeyReader with_expired() const { return {keyspace_, table_, db_, kNothingDue}; }
+  KeyReader with_expired() const { return {keyspace_, table_, db_, kBeforeAllExpiry}; }
 
   const Entry* find(const Key& key) const;  // nullptr: there is no such key
   // As on Redis, a key lives through the millisecond of its deadline.
-  bool is_due(const Entry& entry) const {
+  bool is_expired(const Entry& entry) const {
     return (entry.has_expiry() && now_ms_ > entry.expiry_ms()) ||
            (entry.map() != kNoMap && has_idled_too_long(entry));
   }

@@ -8,9 +8,9 @@ namespace cobnut::testing {
 namespace {
 
 TEST_CASE("key reader: it hides a key that has expired, and neither removes nor counts") {
-  MapStore store({{.name = "idle:*", .max_idle_s = 5}});
+  MapFixture store({{.name = "idle:*", .max_idle_s = 5}});
   store.set("stays");
-  store.set("expires", MapStore::kStartMs + 1000);
+  store.set("expires", MapFixture::kStartMs + 1000);
   store.set("idle:1");
   store.pass(10'000);
   const KeyReader reader = store.keyspace.reader(0);

@@ -55,7 +55,7 @@ Value string_value(Bytes bytes) {
 Value integer_value(int64_t integer) { return {.encoding = Encoding::kInt, .integer = integer}; }
 
 // With many shards, nearly each visit brings a new time. Without maps the parts need only seconds.
-void Keyspace::change_time(const Moment& now) {
+void Keyspace::change_time(const Timestamp& now) {
   now_ms_ = now.unix_ms;
   clock_ms_ = std::max(now.clock_ms, reader_clock_ms_.load(std::memory_order_relaxed));
   if (has_maps_ || clock_ms_ / 1000 != parts_->entries.clock_s()) pass_time_to_parts();
@@ -85,15 +85,15 @@ uint32_t Keyspace::raise_reader_clock(uint32_t clock_s) {
 
 void Keyspace::toggle(Mode mode) {
   modes_ ^= mode;
-  if (mode == kUntouched) parts_->entries.set_touching(!is_in(kUntouched));
-  if (mode == kUnheard) look_for_listeners();
+  if (mode == kNoTouch) parts_->entries.set_touching(!is_in(kNoTouch));
+  if (mode == kSilent) look_for_listeners();
 }
 
 // -- listeners
 
 [[gnu::always_inline]] inline void Keyspace::before_change(int db, const Key& key) {
   if (has_listeners_) [[unlikely]]
-    tell_before(db, key, ChangedBy::kCaller);
+    notify_before(db, key, ChangedBy::kCaller);
 }
 
 // -- reads
@@ -107,7 +107,7 @@ Found Keyspace::stored(int db, const Key& key) {
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
-  if (found && found->may_expire() && reader(db).is_due(*found.entry)) [[unlikely]] {
+  if (found && found->may_expire() && reader(db).is_expired(*found.entry)) [[unlikely]] {
     if (!expiry_paused()) drop(*t, key, found, Event::kExpired);
     return {};
   }
@@ -115,7 +115,7 @@ Found Keyspace::stored(int db, const Key& key) {
 }
 
 // What live() left because expiry is paused must not stay beside a new entry of the key.
-void Keyspace::remove_due(int db, const Key& key) {
+void Keyspace::remove_expired(int db, const Key& key) {
   if (const Found found = stored(db, key)) drop(*table(db), key, found, Event::kExpired);
 }
 
@@ -127,7 +127,7 @@ void Keyspace::remove_due(int db, const Key& key) {
     const bool is_hit = loaded.empty() || !loaded.contains(Key(found->key()).position);
     (is_hit ? stats_.hits : stats_.misses).add(1);
     if (map != kNoMap) {
-      MapStats& stats = parts_->maps.own_stats(map);
+      MapCounters& stats = parts_->maps.own_stats(map);
       (is_hit ? stats.hits : stats.misses).add();
     }
   }
@@ -159,7 +159,7 @@ bool Keyspace::counts_uses(const Entry& entry) const { return parts_->entries.co
 
 uint32_t Keyspace::frequency(const Entry& entry) const { return parts_->entries.frequency(entry); }
 
-void Keyspace::set_past_use(Found found, const PastUse& use) {
+void Keyspace::set_access_history(Found found, const AccessHistory& use) {
   constexpr int64_t kIdleMax = (1u << 24) - 1;  // what an entry can tell
   const Spot spot = Spot::of(found.slot);
   uint8_t& byte = spot.line->eviction[spot.index];
@@ -178,20 +178,21 @@ void Keyspace::set_past_use(Found found, const PastUse& use) {
   }
 }
 
-void Keyspace::set_stays(int db, const Key& key, Found found, bool stays) {
+void Keyspace::set_sticky(int db, const Key& key, Found found, bool is_sticky) {
   before_change(db, key);
   {
     const Reweigh reweigh(*this, *table(db), found);
-    parts_->entries.set_stays(*found.slot, stays);
+    parts_->entries.set_sticky(*found.slot, is_sticky);
   }
-  committed(db, key, stays ? Event::kBless : Event::kUnbless);
+  committed(db, key, is_sticky ? Event::kBless : Event::kUnbless);
 }
 
-void Keyspace::tell_outdated(int db, const Key& key) {
-  if (heard_) tell({Mutation::Kind::kRemoved, Event::kOutdated, static_cast<uint16_t>(db), key});
+void Keyspace::notify_outdated(int db, const Key& key) {
+  if (is_observed_)
+    notify({Mutation::Kind::kRemoved, Event::kOutdated, static_cast<uint16_t>(db), key});
 }
 
-void Keyspace::tell_miss(int db, const Key& key) {
+void Keyspace::notify_miss(int db, const Key& key) {
   if (has_maps_) parts_->maps.own_stats(map_table().match(db, key.bytes)).misses.add();
   if (recorder_ == nullptr) return;
   recorder_->on_mutation(
@@ -202,8 +203,8 @@ Found Keyspace::find(int db, const Key& key) {
   const Found found = live(db, key);
   if (!found) {
     stats_.misses.add(1);
-    if (heard_) [[unlikely]]
-      tell_miss(db, key);
+    if (is_observed_) [[unlikely]]
+      notify_miss(db, key);
     return found;
   }
   note_use(found, false);
@@ -222,7 +223,7 @@ Found Keyspace::edit(int db, const Key& key) {
   if (t == nullptr) return {};
   const Found found = t->find(key);
   if (!found) return found;
-  if (found->may_be_due() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
+  if (found->may_hold_expired() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
     return {};
   note_use(found, true);
   return found;
@@ -231,7 +232,7 @@ Found Keyspace::edit(int db, const Key& key) {
 // Removes what is due before a write. False: the key is gone, or counts as gone.
 [[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
                                                       const Found& found) {
-  if (reader(t.db()).is_due(*found.entry)) {
+  if (reader(t.db()).is_expired(*found.entry)) {
     if (!expiry_paused()) drop(t, key, found, Event::kExpired);
     return false;
   }
@@ -247,7 +248,7 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   constexpr size_t kReapedAtOnce = 256;
   Collection* collection = found->collection();
   if (has_listeners_ && collection->next_expiry_ms() < now_ms_)
-    tell_before(t.db(), key, ChangedBy::kKeyspace);
+    notify_before(t.db(), key, ChangedBy::kKeyspace);
   std::vector<std::string> members;
   Collection::Reaped note;
   if (recorder_ != nullptr) note = [&](Bytes member) { members.emplace_back(member); };
@@ -258,12 +259,12 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   if (event == Event::kNone) return true;  // a stream has only freed memory
   DEBUG_ASSERT(may_change());
   stats_.dirty.add(1);
-  if (heard_) {
-    tell({.kind = Mutation::Kind::kPut,
-          .event = event,
-          .db = static_cast<uint16_t>(t.db()),
-          .key = key,
-          .members = members});
+  if (is_observed_) {
+    notify({.kind = Mutation::Kind::kPut,
+            .event = event,
+            .db = static_cast<uint16_t>(t.db()),
+            .key = key,
+            .members = members});
   }
   if (collection->elements() > 0) return true;
   drop(t, key, found, Event::kDel);
@@ -277,11 +278,11 @@ Found Keyspace::peek(int db, const Key& key) { return live(db, key); }
 void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
   DEBUG_ASSERT(may_change());
   if (event != Event::kExpired && event != Event::kEvicted) stats_.dirty.add(1);
-  if (heard_) [[unlikely]]
-    tell({kind, event, static_cast<uint16_t>(db), key});
+  if (is_observed_) [[unlikely]]
+    notify({kind, event, static_cast<uint16_t>(db), key});
 }
 
-[[gnu::cold]] void Keyspace::tell(Mutation mutation) {
+[[gnu::cold]] void Keyspace::notify(Mutation mutation) {
   if (mutation.kind != Mutation::Kind::kNotice)
     mutation.made = std::exchange(inserted_, std::nullopt) == mutation.key.position;
   if (mutation.kind != Mutation::Kind::kRemoved) {
@@ -291,7 +292,7 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
   }
   const bool is_change =
       mutation.kind == Mutation::Kind::kPut || mutation.kind == Mutation::Kind::kExpiry;
-  if (has_places_ && is_change) note_change_of_place(mutation);
+  if (has_locations_ && is_change) note_change_of_location(mutation);
   if (recorder_ != nullptr) recorder_->on_mutation(mutation);
   if (has_listeners_ && is_change) mutation.entry = stored(mutation.db, mutation.key).entry;
   for (MutationListener* listener : listeners_) listener->on_mutation(mutation);
@@ -321,25 +322,25 @@ void Keyspace::publish_counts(int db) {
 
 // For expiry and eviction.
 void Keyspace::drop(Table& t, const Key& key, const Found& found, Event event) {
-  if (has_listeners_) tell_before(t.db(), key, ChangedBy::kKeyspace);
+  if (has_listeners_) notify_before(t.db(), key, ChangedBy::kKeyspace);
   take_out(t, key, found, event);
 }
 
-[[gnu::noinline]] Written Keyspace::insert(int db, const Key& key, Found* found,
-                                           const EntryContent& content) {
+[[gnu::noinline]] WriteResult Keyspace::insert(int db, const Key& key, Found* found,
+                                               const EntryContent& content) {
   if (has_maps_) [[unlikely]]
     return insert_with_maps(db, key, found, content);
   return insert_entry(db, key, found, content, kNoMap);
 }
 
-Written Keyspace::insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
-                               MapNumber map) {
+WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
+                                   const EntryContent& content, MapNumber map) {
   if (expiry_paused()) [[unlikely]]
-    remove_due(db, key);
+    remove_expired(db, key);
   Table& t = table_for_write(db);
   t.charge();
   const Handle handle = parts_->entries.create(content);
-  if (handle == kNoHandle) return Written::kNoMemory;
+  if (handle == kNoHandle) return WriteResult::kNoMemory;
   if (map != kNoMap) [[unlikely]] {
     parts_->entries.set_map(parts_->entries.at(handle), map);
     parts_->entries.begin_use(parts_->entries.at(handle));
@@ -350,35 +351,36 @@ Written Keyspace::insert_entry(int db, const Key& key, Found* found, const Entry
       parts_->entries.forget_value(handle);
     parts_->entries.destroy(handle);
     *found = {};
-    return Written::kNoMemory;
+    return WriteResult::kNoMemory;
   }
   stats_.keys.add(1);
   if (stats_.keys.get() % kKeysPerLookAtSizes == 1)
     parts_->entries.look_at_sizes(stats_.keys.get());
-  if (heard_) [[unlikely]] {
+  if (is_observed_) [[unlikely]] {
     inserted_ = key.position;
-    if (has_listeners_) tell_inserted(db, key);
+    if (has_listeners_) notify_inserted(db, key);
   }
   publish_counts(db);
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
-Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryContent& content,
-                            Event event) {
+WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const EntryContent& content,
+                                Event event) {
   Table& t = *table(db);
   int64_t deadline_ms = content.expiry_ms != kNoExpiry ? content.expiry_ms : INT64_MAX;
   if (content.collection != nullptr)
     deadline_ms = std::min(deadline_ms, content.collection->next_expiry_ms());
-  if (deadline_ms != INT64_MAX && !t.arm(key.position, deadline_ms)) return Written::kNoMemory;
+  if (deadline_ms != INT64_MAX && !t.arm(key.position, deadline_ms)) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
-  const bool has_timer = deadline_ms != INT64_MAX || found->may_be_due();  // before or afterwards
+  const bool has_timer =
+      deadline_ms != INT64_MAX || found->may_hold_expired();  // before or afterwards
   t.charge();
   const Handle old = t.handle_of(found);
   Handle now = old;
   if (!parts_->entries.overwrite(old, content)) {
     const Reweigh reweigh(*this, t, found);
     now = parts_->entries.create_successor(old, content);
-    if (now == kNoHandle) return Written::kNoMemory;
+    if (now == kNoHandle) return WriteResult::kNoMemory;
     t.replace(&found, now);
   }
   if (has_timer) {
@@ -387,31 +389,32 @@ Written Keyspace::overwrite(int db, const Key& key, Found found, const EntryCont
   }
   emit(Mutation::Kind::kPut, event, db, key);
   if (now != old) parts_->entries.destroy(old);
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
-[[gnu::always_inline]] inline Written Keyspace::store(int db, const Key& key, Found found,
-                                                      const EntryContent& content, Event event) {
-  Written written = Written::kOk;
+[[gnu::always_inline]] inline WriteResult Keyspace::store(int db, const Key& key, Found found,
+                                                          const EntryContent& content,
+                                                          Event event) {
+  WriteResult written = WriteResult::kOk;
   if (found) {
     written = overwrite(db, key, found, content, event);
-  } else if (written = insert(db, key, &found, content); written == Written::kOk) {
+  } else if (written = insert(db, key, &found, content); written == WriteResult::kOk) {
     emit(Mutation::Kind::kPut, event, db, key);
   }
   return written;
 }
 
-Written Keyspace::put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-                      Event event) {
+WriteResult Keyspace::put(int db, const Key& key, Found found, const Value& value,
+                          int64_t expiry_ms, Event event) {
   DEBUG_ASSERT(value.encoding > Encoding::kCompressed);
   if (!is_put_plain_) [[unlikely]]
     return put_by_policy(db, key, found, value, expiry_ms, event);
   return store(db, key, found, content_to_put(key, found, value, expiry_ms), event);
 }
 
-[[gnu::noinline]] Written Keyspace::put_by_policy(int db, const Key& key, Found found,
-                                                  const Value& value, int64_t expiry_ms,
-                                                  Event event) {
+[[gnu::noinline]] WriteResult Keyspace::put_by_policy(int db, const Key& key, Found found,
+                                                      const Value& value, int64_t expiry_ms,
+                                                      Event event) {
   before_change(db, key);
   const int64_t final_ms = has_maps_ ? expiry_with_maps(db, found.entry, expiry_ms) : expiry_ms;
   EntryContent content = content_to_put(key, found, value, final_ms);
@@ -420,7 +423,7 @@ Written Keyspace::put(int db, const Key& key, Found found, const Value& value, i
   if (compresses_) compress_content(db, found.entry, content, compressed);
   const Handle old = tier() != nullptr && changes_shape(found, value) ? *found.slot : kNoHandle;
   const bool was_tierable = old != kNoHandle && parts_->entries.is_tierable(*found.entry);
-  const Written written = store(db, key, found, content, event);
+  const WriteResult written = store(db, key, found, content, event);
   if (old != kNoHandle && *found.slot == old) reweigh_in_place(db, found, was_tierable);
   map_ttl_ = Mutation::MapTtl::kNone;  // a write that has failed is not told
   sets_expiry_ = false;
@@ -432,7 +435,7 @@ char* Keyspace::resize_string(int db, const Key& key, Found& found, size_t bytes
   EntryStore& entries = parts_->entries;
   if (!found) {
     const EntryContent content{.key = key.bytes, .value_bytes = bytes};
-    if (insert(db, key, &found, content) != Written::kOk) return nullptr;
+    if (insert(db, key, &found, content) != WriteResult::kOk) return nullptr;
     return const_cast<char*>(found->bytes().data());
   }
   Table& t = *table(db);
@@ -465,7 +468,7 @@ char* Keyspace::resize_blob(int db, const Key& key, Found& found, Type type, Enc
   if (!found) {
     const EntryContent content{
         .type = type, .encoding = encoding, .key = key.bytes, .value_bytes = bytes};
-    if (insert(db, key, &found, content) != Written::kOk) return nullptr;
+    if (insert(db, key, &found, content) != WriteResult::kOk) return nullptr;
     return const_cast<char*>(found->bytes().data());
   }
   DEBUG_ASSERT(found->type() == type);
@@ -478,7 +481,7 @@ char* Keyspace::resize_blob(int db, const Key& key, Found& found, Type type, Enc
   return blob;
 }
 
-Written Keyspace::reform(int db, const Key& key, Found& found, const Value& value) {
+WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& value) {
   Table& t = *table(db);
   const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
@@ -491,25 +494,25 @@ Written Keyspace::reform(int db, const Key& key, Found& found, const Value& valu
                              .has_map_ttl = found->has_map_ttl(),
                              .collection = value.collection};
   const Handle now = parts_->entries.create_successor(old, content);
-  if (now == kNoHandle) return Written::kNoMemory;
+  if (now == kNoHandle) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
   t.replace(&found, now);
   t.note_expiry(found, had_expiry);
   parts_->entries.destroy(old);
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
 CollectionHeap& Keyspace::heap() { return parts_->entries.heap(); }
 
-Written Keyspace::arm_members(int db, const Key& key, Found found) {
+WriteResult Keyspace::arm_members(int db, const Key& key, Found found) {
   ASSERT(found->collection() != nullptr);
   const int64_t next_ms = found->collection()->next_expiry_ms();
-  if (next_ms == INT64_MAX) return Written::kOk;
+  if (next_ms == INT64_MAX) return WriteResult::kOk;
   Table& t = *table(db);
-  if (!t.arm(key.position, next_ms)) return Written::kNoMemory;
+  if (!t.arm(key.position, next_ms)) return WriteResult::kNoMemory;
   parts_->entries.note_members_expire(t.handle_of(found));
   t.note_expiry(found, found->has_expiry());
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
 void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, Event event) {
@@ -520,39 +523,39 @@ void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, E
 void Keyspace::committed(int db, const Key& key, Event event) {
   DEBUG_ASSERT(may_change());
   stats_.dirty.add(1);
-  if (heard_) [[unlikely]]
-    tell_committed(Mutation::Kind::kPut, event, db, key);
+  if (is_observed_) [[unlikely]]
+    notify_committed(Mutation::Kind::kPut, event, db, key);
 }
 
 void Keyspace::announce(int db, const Key& key, Event event) {
-  if (heard_) [[unlikely]]
-    tell_committed(Mutation::Kind::kNotice, event, db, key);
+  if (is_observed_) [[unlikely]]
+    notify_committed(Mutation::Kind::kNotice, event, db, key);
 }
 
-[[gnu::noinline]] void Keyspace::tell_committed(Mutation::Kind kind, Event event, int db,
-                                                const Key& key) {
+[[gnu::noinline]] void Keyspace::notify_committed(Mutation::Kind kind, Event event, int db,
+                                                  const Key& key) {
   if (has_maps_) commit_with_maps(db, key, kind == Mutation::Kind::kPut);
-  tell({kind, event, static_cast<uint16_t>(db), key});
+  notify({kind, event, static_cast<uint16_t>(db), key});
 }
 
-Written Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
-                             bool is_map_ttl) {
+WriteResult Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms,
+                                 Event event, bool is_map_ttl) {
   ASSERT(found);
   before_change(db, key);
   Table& t = *table(db);
-  if (expiry_ms != kNoExpiry && !t.arm(key.position, expiry_ms)) return Written::kNoMemory;
+  if (expiry_ms != kNoExpiry && !t.arm(key.position, expiry_ms)) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
   const Handle old = t.handle_of(found);
   {
     const Reweigh reweigh(*this, t, found);
     const Handle now = parts_->entries.with_expiry(old, expiry_ms, is_map_ttl);
-    if (now == kNoHandle) return Written::kNoMemory;
+    if (now == kNoHandle) return WriteResult::kNoMemory;
     if (now != old) t.replace(&found, now);
   }
   t.note_expiry(found, had_expiry);
   publish_counts(db);
   emit(Mutation::Kind::kExpiry, event, db, key);
-  return Written::kOk;
+  return WriteResult::kOk;
 }
 
 void Keyspace::remove(int db, const Key& key, Found found, Event event) {

@@ -4,7 +4,8 @@
 //
 //   KeyReader    looks at keys without any effect     Upkeep     expires, frees and defragments
 //   SlicedWalk   visits all keys in steps             Evictor    chooses and removes victims
-//   MapSorter    follows a change of the maps         Repacker   follows one of the dictionaries
+//   MapReassigner    follows a change of the maps         Repacker   follows one of the
+//                    dictionaries
 //   Reading      reads keys beside other threads      ColdValues demotes and promotes values
 //
 // Owner: the thread that holds the shard (I1). Nothing here waits, and the only system calls are
@@ -78,12 +79,12 @@ Value integer_value(int64_t integer);
 
 // How a key was used that comes from elsewhere, by RESTORE or from a file. The keyspace keeps the
 // one of both that its policy goes by.
-struct PastUse {
+struct AccessHistory {
   int64_t idle_seconds = -1;  // since the last use; -1: not known
   int frequency = -1;         // 0 to 255 (frequency.h); -1: not known
 };
 
-enum class Written : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed; reply -OOM
+enum class WriteResult : uint8_t { kOk, kNoMemory };  // kNoMemory: nothing changed; reply -OOM
 
 constexpr size_t kDatabasesInline = 16;  // the default of `databases`
 
@@ -100,7 +101,7 @@ struct KeyspaceStats {
     Counter expiring;  // Keyspace::expiring_size()
   };
   InlineArray<Database, kDatabasesInline> databases;
-  Counter pool_used, pool_held;  // bytes, as of the last defragment(): blocks, and their spans
+  Counter pool_used, pool_committed;  // bytes, as of the last defragment(): blocks, and their spans
 };
 
 class Keyspace {
@@ -139,8 +140,8 @@ class Keyspace {
   }
 
   enum Mode : uint8_t {  // for a ModeScope (scopes.h)
-    kUnheard = 1,        // nobody hears of changes. They must be undone before the shard is left
-    kUntouched = 2,      // CLIENT NO-TOUCH: find() and edit() do not count as a use of the key
+    kSilent = 1,   // nobody hears of changes. They must be undone before the shard is unlocked
+    kNoTouch = 2,  // CLIENT NO-TOUCH: find() and edit() do not count as a use of the key
     // No key gets the TTL of its map. Keys that come from a file, a master or a slot migration have
     // the expiry that they had there, or none.
     kWithoutMapTtl = 4,
@@ -155,7 +156,7 @@ class Keyspace {
   int64_t clock_ms() const {
     return std::max(clock_ms_, reader_clock_ms_.load(std::memory_order_relaxed));
   }
-  void set_time(const Moment& now) {
+  void set_time(const Timestamp& now) {
     if (now.clock_ms != clock_ms_ || now.unix_ms != now_ms_ ||
         now.clock_ms < reader_clock_ms_.load(std::memory_order_relaxed))
       change_time(now);
@@ -205,8 +206,8 @@ class Keyspace {
   // have no expiry gets the TTL of its map, unless it only keeps that state. A string is compressed
   // if its map asks for that. REQUIRES: `value` itself is not compressed.
   static constexpr int64_t kKeepExpiry = -2;
-  Written put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
-              Event event);
+  WriteResult put(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+                  Event event);
   // Resizes a string value to `bytes` and returns where they are. The old content is kept, an
   // integer or a compressed string as its text; the rest is zero. The encoding becomes raw, the
   // expiry stays, and a missing key is created. The caller writes into the bytes, then calls
@@ -222,12 +223,12 @@ class Keyspace {
                     size_t bytes);
   // Stores the same content in another form (blob or Collection). The expiry stays, and no listener
   // is told.
-  Written reform(int db, const Key& key, Found& found, const Value& value);
+  WriteResult reform(int db, const Key& key, Found& found, const Value& value);
   // The memory for new Collections.
   CollectionHeap& heap();
   // To be called when a member of the Collection got a deadline. When the time comes,
   // Collection::reap() removes the members that have expired, and the key goes with the last one.
-  Written arm_members(int db, const Key& key, Found found);
+  WriteResult arm_members(int db, const Key& key, Found found);
   // For Value::block_bytes, uninitialized. nullptr: no memory.
   char* new_block(size_t bytes);
   // Whether the put() that has just returned kOk took the block. It does not if it compresses.
@@ -242,22 +243,22 @@ class Keyspace {
   // One more event for a change that was already told: SET with EX is "set", then "expire".
   void announce(int db, const Key& key, Event event);
   // kNoExpiry: persist.
-  Written set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
-                     bool is_map_ttl = false);
+  WriteResult set_expiry(int db, const Key& key, Found found, int64_t expiry_ms, Event event,
+                         bool is_map_ttl = false);
   void remove(int db, const Key& key, Found found, Event event);
   // For RENAME and MOVE: another entry has taken over the Collection or the block of this one.
   void remove_moved(int db, const Key& key, Found found, Event event);
   // Tells the listeners that an absent key may have a new row in its store.
-  void tell_outdated(int db, const Key& key);
-  void remove_due(int db, const Key& key);  // one that is left because expiry is paused
+  void notify_outdated(int db, const Key& key);
+  void remove_expired(int db, const Key& key);  // one that is left because expiry is paused
   // Notes how the key was used before it came here: for eviction, and for OBJECT.
-  void set_past_use(Found found, const PastUse& use);
+  void set_access_history(Found found, const AccessHistory& use);
   // Whether the policy of the key goes by how often it is used, and not by when.
   bool counts_uses(const Entry& entry) const;
   // How often the key is used, 0 to 255, as Redis counts it (frequency.h). REQUIRES: counts_uses().
   uint32_t frequency(const Entry& entry) const;
   // Whether eviction spares the key.
-  void set_stays(int db, const Key& key, Found found, bool stays);
+  void set_sticky(int db, const Key& key, Found found, bool is_sticky);
 
   // -- whole databases
   size_t size(int db) const;           // keys, those included that have expired and are still there
@@ -286,11 +287,11 @@ class Keyspace {
   void pause_expiry(int64_t until_ms) { expiry_paused_until_ms_ = until_ms; }
   // A replica: the same, until its master removes them, or until this is set to false. No key idles
   // meanwhile.
-  void hold_expiry(bool holds);
+  void leave_expiry_to_master(bool is_on);
   // import-mode: the same, until this is set to false. Keys go on idling.
-  void set_import_mode(bool is_on) { set_hold(kForImport, is_on); }
-  bool is_in_import_mode() const { return (expiry_holds_ & kForImport) != 0; }
-  bool expiry_paused() const { return expiry_holds_ != 0 || clock_ms_ < expiry_paused_until_ms_; }
+  void set_import_mode(bool is_on) { set_expiry_pause(kForImport, is_on); }
+  bool is_in_import_mode() const { return (expiry_pauses_ & kForImport) != 0; }
+  bool expiry_paused() const { return expiry_pauses_ != 0 || clock_ms_ < expiry_paused_until_ms_; }
 
   // -- maps (shard_maps.h)
   // REQUIRES: all shards are held, and all get this table.
@@ -298,10 +299,10 @@ class Keyspace {
   const MapTable& map_table() const;
   ShardMaps& maps();
   const ShardMaps& maps() const;
-  // For MapSorter: gives the key the number and the timer that its map asks for. True: it had
+  // For MapReassigner: gives the key the number and the timer that its map asks for. True: it had
   // another number.
-  bool sort_into_map(int db, Found found);
-  void end_sorting();
+  bool reassign_map(int db, Found found);
+  void end_reassigning();
   // Gives the key the TTL of its map, after a change with Mutation::MapTtl::kOwed.
   void restart_ttl(int db, const Key& key);
   // Sets Entry::has_map_ttl() of a key that has just got its expiry from another key, a file or
@@ -326,11 +327,11 @@ class Keyspace {
 
   // -- places in the log (log_location.h). While they are kept, new entries have room for one, and
   // each change of a key marks its place as changed.
-  void keep_places(bool keeps);
-  bool has_places() const { return has_places_; }
-  LogPlaces& places() { return places_; }
+  void keep_locations(bool keeps);
+  bool has_locations() const { return has_locations_; }
+  LogLocations& locations() { return locations_; }
   // Sets the place, also of an entry that has no room for it yet. That entry may move.
-  void place(int db, Found& found, LogPlace place);
+  void set_location(int db, Found& found, LogLocation location);
 
   // -- memory
   // What a key takes: its block, the parts outside of the block, and its place in the table.
@@ -346,50 +347,51 @@ class Keyspace {
   size_t committed_bytes() const;  // what is taken from PagePool, LargeAllocator and the heap
 
  private:
-  friend class AtTime;
+  friend class TimeOverride;
   friend class Evictor;
   friend class ModeScope;
-  friend class Reading;
+  friend class ReadContext;
   friend class Upkeep;
   class Reweigh;
 
-  enum ExpiryHold : uint8_t { kForReplication = 1, kForImport = 2 };
-  void set_hold(ExpiryHold hold, bool holds) {
-    expiry_holds_ = holds ? expiry_holds_ | hold : expiry_holds_ & ~hold;
+  enum ExpiryPause : uint8_t { kForReplication = 1, kForImport = 2 };
+  void set_expiry_pause(ExpiryPause reason, bool is_on) {
+    expiry_pauses_ = is_on ? expiry_pauses_ | reason : expiry_pauses_ & ~reason;
   }
   bool is_in(Mode mode) const { return (modes_ & mode) != 0; }
   void toggle(Mode mode);
   void look_for_listeners();
   bool may_change() const { return has_recorder() || is_in(kPermitted) || !requires_permit_(); }
-  void change_time(const Moment& now);
+  void change_time(const Timestamp& now);
   void pass_time_to_parts();
   void set_unix_time(int64_t unix_ms);
   uint32_t raise_reader_clock(uint32_t clock_s);
   void before_change(int db, const Key& key);
-  void tell_before(int db, const Key& key, ChangedBy by);
-  void tell_inserted(int db, const Key& key);
+  void notify_before(int db, const Key& key, ChangedBy by);
+  void notify_inserted(int db, const Key& key);
   Found live(int db, const Key& key);
   bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
-  Written put_by_policy(int db, const Key& key, Found found, const Value& value, int64_t expiry_ms,
+  WriteResult put_by_policy(int db, const Key& key, Found found, const Value& value,
+                            int64_t expiry_ms, Event event);
+  WriteResult store(int db, const Key& key, Found found, const EntryContent& content, Event event);
+  WriteResult insert(int db, const Key& key, Found* found, const EntryContent& content);
+  WriteResult insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
+                           MapNumber map);
+  WriteResult overwrite(int db, const Key& key, Found found, const EntryContent& content,
                         Event event);
-  Written store(int db, const Key& key, Found found, const EntryContent& content, Event event);
-  Written insert(int db, const Key& key, Found* found, const EntryContent& content);
-  Written insert_entry(int db, const Key& key, Found* found, const EntryContent& content,
-                       MapNumber map);
-  Written overwrite(int db, const Key& key, Found found, const EntryContent& content, Event event);
   void note_use(Found found, bool write);
-  [[gnu::cold, gnu::noinline]] void tell_miss(int db, const Key& key);
+  [[gnu::cold, gnu::noinline]] void notify_miss(int db, const Key& key);
   void count_use(Found found, bool write);
   void note_hit(Found found, bool write) const;
   void take_out(Table& table, const Key& key, const Found& found, Event event);
   void drop(Table& table, const Key& key, const Found& found, Event event);
   void publish_counts(int db);
   void emit(Mutation::Kind kind, Event event, int db, const Key& key);
-  void tell(Mutation mutation);
-  void tell_committed(Mutation::Kind kind, Event event, int db, const Key& key);
-  void note_change_of_place(const Mutation& mutation);
+  void notify(Mutation mutation);
+  void notify_committed(Mutation::Kind kind, Event event, int db, const Key& key);
+  void note_change_of_location(const Mutation& mutation);
   void drop_keys(int db);
   void retire_table(int db);
   size_t all_metadata_bytes() const;
@@ -399,7 +401,7 @@ class Keyspace {
   // -- keyspace_maps.cc
   void follow_maps();
   int64_t expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms);
-  Written insert_with_maps(int db, const Key& key, Found* found, EntryContent content);
+  WriteResult insert_with_maps(int db, const Key& key, Found* found, EntryContent content);
   void commit_with_maps(int db, const Key& key, bool is_write);
   MapWeight weight_of(const Found& found) const;
   void add_weight(Table& table, MapNumber map, const MapWeight& difference);
@@ -408,7 +410,7 @@ class Keyspace {
   void reweigh_in_place(int db, const Found& found, bool was_tierable);
   void count_removal(Table& table, const Found& found, Event event);
   void subtract_weights(const Table& table);
-  void begin_sorting();
+  void begin_reassigning();
 
   // One cache line with the first of the stats. Every batch writes to this line, to the lock, and
   // else only to what its commands change.
@@ -422,26 +424,27 @@ class Keyspace {
   int64_t clock_ms_ = 0;
   std::atomic<int64_t> reader_clock_ms_{0};  // a whole second
   int64_t expiry_paused_until_ms_ = 0;       // by clock_ms_
-  uint8_t expiry_holds_ = 0;
+  uint8_t expiry_pauses_ = 0;
   bool has_maps_ = false;  // or entries that still hold the number of one
   bool compresses_ = false;
-  bool has_places_ = false;
+  bool has_locations_ = false;
   uint8_t modes_ = 0;
   // look_for_listeners() derives these three, so that a write tests one flag.
   bool has_listeners_ = false;
-  bool heard_ = false;        // has_listeners_, has_maps_ or has_places_, or there is a recorder
+  bool is_observed_ = false;  // has_listeners_, has_maps_ or has_locations_, or there is a recorder
   bool is_put_plain_ = true;  // neither has_listeners_, has_maps_ nor compresses_
   InlineArray<std::unique_ptr<Table>, kDatabasesInline> tables_;  // by database; nullptr: no keys
 
   // One cache line, for changes that somebody hears of.
   alignas(64) std::vector<MutationListener*> listeners_;
   MutationListener* recorder_ = nullptr;
-  std::optional<Position> inserted_;  // a new key whose change is not told yet; only if heard_
+  std::optional<Position>
+      inserted_;  // a new key whose change is not told yet; only if is_observed_
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
   bool sets_expiry_ = false;                            // the same
   uint64_t swaps_ = 0;
 
-  LogPlaces places_;
+  LogLocations locations_;
   std::function<bool()> requires_permit_ = [] { return false; };
   InPlace<KeyspaceParts, 4352> parts_;
 };

@@ -69,7 +69,7 @@ struct Server {
       Keyspace& shard = at(key);
       const int64_t expiry = ttl ? kNow + kDay + static_cast<int64_t>(mix(i) % kDay) : kNoExpiry;
       const Value v{.encoding = Encoding::kEmbstr, .bytes = value};
-      REQUIRE(shard.put(0, key, shard.edit(0, key), v, expiry, Event::kSet) == Written::kOk);
+      REQUIRE(shard.put(0, key, shard.edit(0, key), v, expiry, Event::kSet) == WriteResult::kOk);
     }
   }
   double per_key(size_t (Keyspace::*bytes)() const) {

@@ -88,8 +88,8 @@ void Keyspace::swap(int db_a, int db_b) {
   parts_->maps.logged_whole.clear();
   // Clients may not swap the map of a database, but a master or an old log may.
   const MapTable& maps = map_table();
-  if (parts_->maps.is_sorting() || maps.of_database(db_a) != maps.of_database(db_b))
-    begin_sorting();
+  if (parts_->maps.is_reassigning() || maps.of_database(db_a) != maps.of_database(db_b))
+    begin_reassigning();
 }
 
 void Keyspace::pin_tables() { parts_->retired.pin(tables_); }
@@ -110,10 +110,10 @@ Position Keyspace::visit_segment(int db, Position from, const std::function<void
   return table(db) == nullptr ? 0 : table(db)->visit_segment(from, visit);
 }
 
-void Keyspace::hold_expiry(bool holds) {
-  if (((expiry_holds_ & kForReplication) != 0) == holds) return;
-  set_hold(kForReplication, holds);
-  holds ? parts_->maps.pause_idling() : parts_->maps.resume_idling();
+void Keyspace::leave_expiry_to_master(bool is_on) {
+  if (((expiry_pauses_ & kForReplication) != 0) == is_on) return;
+  set_expiry_pause(kForReplication, is_on);
+  is_on ? parts_->maps.pause_idling() : parts_->maps.resume_idling();
 }
 
 Upkeep& Keyspace::upkeep() const { return parts_->upkeep; }

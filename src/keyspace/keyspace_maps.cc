@@ -8,7 +8,7 @@ namespace cobnut {
 namespace {
 
 // Whether some entry may need another number, or an earlier timer.
-bool needs_sorting(const MapTable& before, const MapTable& after) {
+bool needs_reassigning(const MapTable& before, const MapTable& after) {
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     if (before[map].name != after[map].name || before[map].max_idle_s != after[map].max_idle_s)
       return true;
@@ -24,7 +24,7 @@ const ShardMaps& Keyspace::maps() const { return parts_->maps; }
 
 void Keyspace::set_maps(MapTablePointer table) {
   pass_time_to_parts();
-  if (needs_sorting(map_table(), *table)) begin_sorting();
+  if (needs_reassigning(map_table(), *table)) begin_reassigning();
   parts_->maps.set_table(std::move(table));
   parts_->compressor.follow(map_table());
   follow_maps();
@@ -32,7 +32,7 @@ void Keyspace::set_maps(MapTablePointer table) {
 
 void Keyspace::follow_maps() {
   const MapTable::Sets& sets = map_table().sets();
-  has_maps_ = sets.all != 0 || parts_->maps.is_sorting();
+  has_maps_ = sets.all != 0 || parts_->maps.is_reassigning();
   compresses_ = sets.compressed != 0;
   look_for_listeners();
   Eviction& eviction = parts_->eviction;
@@ -56,14 +56,14 @@ int64_t Keyspace::expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms
   return now_ms_ + policy.ttl_ms;
 }
 
-Written Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryContent content) {
+WriteResult Keyspace::insert_with_maps(int db, const Key& key, Found* found, EntryContent content) {
   const MapNumber map = map_table().match(db, key.bytes);
   const int64_t ttl_ms = map_table()[map].ttl_ms;
   const bool gets_ttl = ttl_ms > 0 && !is_in(kWithoutMapTtl) && content.expiry_ms == kNoExpiry;
   if (gets_ttl) content.expiry_ms = now_ms_ + ttl_ms;
   content.has_map_ttl |= gets_ttl;
-  const Written written = insert_entry(db, key, found, content, map);
-  if (written != Written::kOk || map == kNoMap) return written;
+  const WriteResult written = insert_entry(db, key, found, content, map);
+  if (written != WriteResult::kOk || map == kNoMap) return written;
   if (gets_ttl) map_ttl_ = Mutation::MapTtl::kApplied;
   if (map_table().sets().own_hand & map_bit(map))
     parts_->hands[map].note_use(Spot::of(found->slot));
@@ -98,7 +98,7 @@ void Keyspace::restart_ttl(int db, const Key& key) {
   const int64_t ttl_ms = map_table()[parts_->maps.of(db, *found.entry)].ttl_ms;
   map_ttl_ = Mutation::MapTtl::kApplied;
   // Without memory for the expiry, the key keeps the one that it has.
-  if (set_expiry(db, key, found, now_ms_ + ttl_ms, Event::kNone, true) != Written::kOk)
+  if (set_expiry(db, key, found, now_ms_ + ttl_ms, Event::kNone, true) != WriteResult::kOk)
     map_ttl_ = Mutation::MapTtl::kNone;
 }
 
@@ -119,7 +119,7 @@ size_t Keyspace::weight_for(const Key& key, size_t value_bytes, bool will_grow) 
 MapWeight Keyspace::weight_of(const Found& found) const {
   Collection* const collection = found->collection();
   if (collection != nullptr && collection->counted_bytes() == 0) collection->count_bytes();
-  const bool is_evictable = !found->stays();
+  const bool is_evictable = !found->is_sticky();
   MapWeight weight{.keys = 1,
                    .bytes = kPlaceBytes + parts_->entries.own_bytes_of(*found.slot) +
                             (collection == nullptr ? 0 : collection->counted_bytes()),
@@ -164,7 +164,7 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
 
 void Keyspace::count_removal(Table& t, const Found& found, Event event) {
   add_weight(t, found->map(), MapWeight{} - weight_of(found));
-  MapStats& stats = parts_->maps.own_stats(found->map());
+  MapCounters& stats = parts_->maps.own_stats(found->map());
   if (event == Event::kExpired) stats.expired.add();
   if (event == Event::kEvicted) stats.evicted.add();
 }
@@ -177,17 +177,17 @@ void Keyspace::subtract_weights(const Table& t) {
 
 // ---- M1
 
-void Keyspace::begin_sorting() {
-  parts_->maps.sortings++;
-  parts_->maps.keys_to_sort.set(stats_.keys.get());
+void Keyspace::begin_reassigning() {
+  parts_->maps.reassignments++;
+  parts_->maps.keys_to_reassign.set(stats_.keys.get());
 }
 
-void Keyspace::end_sorting() {
-  parts_->maps.keys_to_sort.set(0);
+void Keyspace::end_reassigning() {
+  parts_->maps.keys_to_reassign.set(0);
   follow_maps();
 }
 
-bool Keyspace::sort_into_map(int db, Found found) {
+bool Keyspace::reassign_map(int db, Found found) {
   Table& t = *table(db);
   const MapNumber before = found->map(), map = map_table().match(db, found->key());
   const bool idles = (map_table().sets().idling & map_bit(map)) != 0;

@@ -18,7 +18,7 @@ MapPolicy idling_map(EvictionOrder order = EvictionOrder::kLru) {
 void check_idle_time(EvictionOrder order, int64_t late_ms, int64_t used_at_ms, bool by_wheel) {
   CAPTURE(used_at_ms);
   CAPTURE(by_wheel);
-  MapStore store({idling_map(order)});
+  MapFixture store({idling_map(order)});
   store.set("i:read");
   store.set("i:written");
   store.set("other");
@@ -54,10 +54,10 @@ TEST_CASE("max-idle: a key goes never early, and at most one unit late") {
 }
 
 TEST_CASE("max-idle: the earlier of TTL and idle time counts, and PERSIST keeps the timer") {
-  MapStore store({idling_map()});
-  store.set("i:soon", MapStore::kStartMs + 10);
-  store.set("i:late", MapStore::kStartMs + 10 * kMaxIdleMs);
-  store.set("i:persisted", MapStore::kStartMs + 10);
+  MapFixture store({idling_map()});
+  store.set("i:soon", MapFixture::kStartMs + 10);
+  store.set("i:late", MapFixture::kStartMs + 10 * kMaxIdleMs);
+  store.set("i:persisted", MapFixture::kStartMs + 10);
   const Key key("i:persisted");
   store.keyspace.set_expiry(0, key, store.keyspace.edit(0, key), kNoExpiry, Event::kPersist);
   store.pass(kMaxIdleMs / 2);
@@ -69,13 +69,13 @@ TEST_CASE("max-idle: the earlier of TTL and idle time counts, and PERSIST keeps 
 }
 
 TEST_CASE("max-idle: a promotion, a new max-idle and a new order restart the idle time") {
-  MapStore store({idling_map(EvictionOrder::kLfu)});
+  MapFixture store({idling_map(EvictionOrder::kLfu)});
   store.set("i:a");
   SUBCASE("a replica") {
-    store.keyspace.hold_expiry(true);
+    store.keyspace.leave_expiry_to_master(true);
     store.pass(10 * kMaxIdleMs);
     CHECK(store.has("i:a"));
-    store.keyspace.hold_expiry(false);
+    store.keyspace.leave_expiry_to_master(false);
   }
   SUBCASE("a map that had no max-idle") {
     store.define({{.name = "i:*", .names_eviction = true, .order = EvictionOrder::kLfu}});
@@ -96,7 +96,7 @@ TEST_CASE("max-idle: a promotion, a new max-idle and a new order restart the idl
   SUBCASE("a key from a file") {
     store.pass(kMaxIdleMs - 1000);
     store.define({idling_map(EvictionOrder::kLru)});
-    store.keyspace.set_past_use(store.keyspace.peek(0, Key("i:a")), {.idle_seconds = 5000});
+    store.keyspace.set_access_history(store.keyspace.peek(0, Key("i:a")), {.idle_seconds = 5000});
   }
   store.run_background();
   store.pass(kMaxIdleMs);
@@ -108,7 +108,7 @@ TEST_CASE("max-idle: a promotion, a new max-idle and a new order restart the idl
 }
 
 TEST_CASE("max-idle: a shorter time reaches the timers of existing keys") {
-  MapStore store({idling_map()});
+  MapFixture store({idling_map()});
   store.fill("i:", 100);
   store.define({{.name = "i:*", .max_idle_s = 5, .order = EvictionOrder::kLru}});
   store.run_background();
@@ -118,7 +118,7 @@ TEST_CASE("max-idle: a shorter time reaches the timers of existing keys") {
 }
 
 TEST_CASE("max-idle: timers outlive tables that grow and shrink") {
-  MapStore store({idling_map()});
+  MapFixture store({idling_map()});
   store.fill("i:", 500);
   store.pass(kMaxIdleMs / 2);
   store.fill("other", 20'000);
@@ -137,15 +137,15 @@ TEST_CASE("max-idle: timers outlive tables that grow and shrink") {
 }
 
 TEST_CASE("sorting: the walk reaches every key, while keys come and go") {
-  MapStore store({{.name = "a*"}});
+  MapFixture store({{.name = "a*"}});
   store.fill("a", 2000);
   store.fill("ab", 2000);
   store.fill("c", 2000, 1);
   store.define({{.name = "a*"}, {.name = "ab*"}, {.name = "db:1"}});
-  const Counter& left = store.keyspace.maps().keys_to_sort;
+  const Counter& left = store.keyspace.maps().keys_to_reassign;
   CHECK(left.get() == 6000);
   int slices = 0;
-  for (; store.sorter.run(0); slices++) {
+  for (; store.reassigner.run(0); slices++) {
     if (slices >= 5) continue;
     store.fill("ab-" + std::to_string(slices) + "-", 1000);
     store.remove("a" + std::to_string(slices));
@@ -164,7 +164,7 @@ TEST_CASE("sorting: the walk reaches every key, while keys come and go") {
 }
 
 TEST_CASE("sorting: a key has the policy of its new map before the walk has come") {
-  MapStore store({idling_map()});
+  MapFixture store({idling_map()});
   store.set("i:a");
   store.set("i:b");
   store.define({idling_map(), {.name = "i:a*", .ttl_ms = 10 * kMaxIdleMs}});
@@ -176,7 +176,7 @@ TEST_CASE("sorting: a key has the policy of its new map before the walk has come
 }
 
 TEST_CASE("sorting: the weight follows databases that are swapped and flushed") {
-  MapStore store({{.name = "db:0"}, {.name = "p*"}});
+  MapFixture store({{.name = "db:0"}, {.name = "p*"}});
   store.fill("a", 30, 0);
   store.fill("b", 7, 1);
   store.fill("p", 5, 1);

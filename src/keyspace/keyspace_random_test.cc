@@ -139,7 +139,7 @@ class World {
     return now_ms_ + std::vector<int64_t>{0, 40, 1000, 20000, 3'000'000}[pick(5)] + pick(200);
   }
 
-  bool due(const Held& held) const {
+  bool expired(const Held& held) const {
     return held.expiry_ms != kNoExpiry && now_ms_ > held.expiry_ms;
   }
 
@@ -147,7 +147,7 @@ class World {
   Held* expected(int db, const std::string& key) {
     auto it = model_[db].find(key);
     if (it == model_[db].end()) return nullptr;
-    if (!due(it->second)) return &it->second;
+    if (!expired(it->second)) return &it->second;
     model_[db].erase(it);
     expired_++;
     return nullptr;
@@ -180,12 +180,13 @@ class World {
         append(db, key, found, held);
       } else if (what % 10 == 1 && held != nullptr) {
         held->expiry_ms = expiry();
-        REQUIRE(shard.set_expiry(db, key, found, held->expiry_ms, Event::kExpire) == Written::kOk);
+        REQUIRE(shard.set_expiry(db, key, found, held->expiry_ms, Event::kExpire) ==
+                WriteResult::kOk);
         note_gone(db, text, held->expiry_ms);
       } else {
         const Held now{value_text(), expiry()};
         REQUIRE(shard.put(db, key, found, string_value(now.value), now.expiry_ms, Event::kSet) ==
-                Written::kOk);
+                WriteResult::kOk);
         model_[db][text] = now;
         note_gone(db, text, now.expiry_ms);
       }
@@ -235,7 +236,7 @@ class World {
     for (int db = 0; db < kDatabases; db++) {
       size_t live = 0, may_be_left = 0;  // what fell due within the running tick may be there
       for (const auto& [text, held] : model_[db]) {
-        if (!due(held)) {
+        if (!expired(held)) {
           live++;
         } else if (now_ms_ <= held.expiry_ms + kExpiryTickMs) {
           may_be_left++;
@@ -295,7 +296,7 @@ class World {
       size_t live = 0;
       std::unordered_map<uint32_t, uint32_t> slots;
       for (const auto& [text, held] : model_[db]) {
-        if (due(held)) continue;
+        if (expired(held)) continue;
         live++;
         const Key key(text);
         slots[slot_of(key.position)]++;

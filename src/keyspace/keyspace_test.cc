@@ -38,7 +38,7 @@ struct Store {
   Recorder recorder;
   Store() { keyspace.add_listener(&recorder); }
 
-  Written set(Bytes key, Bytes value, int64_t expiry_ms = kNoExpiry, int db = 0) {
+  WriteResult set(Bytes key, Bytes value, int64_t expiry_ms = kNoExpiry, int db = 0) {
     const Key k(key);
     return keyspace.put(db, k, keyspace.edit(db, k), string_value(value), expiry_ms, Event::kSet);
   }
@@ -56,7 +56,7 @@ struct Store {
   bool expire(Bytes key, int64_t expiry_ms) {
     const Key k(key);
     return keyspace.set_expiry(0, k, keyspace.edit(0, k), expiry_ms, Event::kExpire) ==
-           Written::kOk;
+           WriteResult::kOk;
   }
 };
 
@@ -71,7 +71,7 @@ TEST_CASE("4096 databases, each with keys that expire and are told with their da
   const Key key("a");
   for (int db = 0; db < kDatabases; db++) {
     CHECK(keyspace.put(db, key, keyspace.edit(db, key), string_value("1"), kNow + 10,
-                       Event::kSet) == Written::kOk);
+                       Event::kSet) == WriteResult::kOk);
   }
   REQUIRE(recorder.seen.size() == kDatabases);
   CHECK(recorder.seen.back().db == kDatabases - 1);
@@ -83,12 +83,12 @@ TEST_CASE("4096 databases, each with keys that expire and are told with their da
 TEST_CASE("set, get, overwrite, remove") {
   Store s;
   CHECK(s.get("a") == "(nil)");
-  CHECK(s.set("a", "1") == Written::kOk);
-  CHECK(s.set("b", "two") == Written::kOk);
+  CHECK(s.set("a", "1") == WriteResult::kOk);
+  CHECK(s.set("b", "two") == WriteResult::kOk);
   CHECK(s.get("a") == "1");
   CHECK(s.get("b") == "two");
   CHECK(s.keyspace.size(0) == 2);
-  CHECK(s.set("a", std::string(100, 'x')) == Written::kOk);
+  CHECK(s.set("a", std::string(100, 'x')) == WriteResult::kOk);
   CHECK(s.get("a") == std::string(100, 'x'));
   CHECK(s.keyspace.size(0) == 2);
   CHECK(s.remove("a"));
@@ -127,7 +127,7 @@ TEST_CASE("keys and values of every layout") {
       std::string last;
       for (size_t value_bytes : sizes) {
         const std::string value(value_bytes, static_cast<char>('a' + value_bytes % 26));
-        REQUIRE(s.set(key, value, expiry) == Written::kOk);
+        REQUIRE(s.set(key, value, expiry) == WriteResult::kOk);
         REQUIRE(s.get(key) == value);
         const Found found = s.keyspace.peek(0, Key(key));
         REQUIRE(found->key() == key);
@@ -223,8 +223,8 @@ TEST_CASE("expiry moves with the key's deadline: later, sooner, away, kept") {
   CHECK(s.expire("later", kNow + 50'000));
   CHECK(s.expire("sooner", kNow + 1000));
   CHECK(s.expire("away", kNoExpiry));
-  CHECK(s.set("kept", std::string(500, 'x'), Keyspace::kKeepExpiry) == Written::kOk);
-  CHECK(s.set("overwritten", "w") == Written::kOk);
+  CHECK(s.set("kept", std::string(500, 'x'), Keyspace::kKeepExpiry) == WriteResult::kOk);
+  CHECK(s.set("overwritten", "w") == WriteResult::kOk);
   CHECK(s.keyspace.expiring_size(0) == 3);
   s.keyspace.set_now_ms(kNow + 2000);
   s.keyspace.upkeep().run(1'000'000);
@@ -302,12 +302,13 @@ TEST_CASE("put takes bytes that lie in this keyspace, in the very entry even") {
         // The key is a view into the entry, too.
         const Key own(found->key());
         const Value value{.bytes = part};
-        REQUIRE(s.keyspace.put(0, own, found, value, expiry, Event::kSet) == Written::kOk);
+        REQUIRE(s.keyspace.put(0, own, found, value, expiry, Event::kSet) == WriteResult::kOk);
         REQUIRE(s.get("k") == text.substr(from));
         // From one key to another.
         found = s.keyspace.edit(0, Key("other"));
         const Value copy{.bytes = s.keyspace.peek(0, Key("k"))->bytes()};
-        REQUIRE(s.keyspace.put(0, Key("other"), found, copy, expiry, Event::kSet) == Written::kOk);
+        REQUIRE(s.keyspace.put(0, Key("other"), found, copy, expiry, Event::kSet) ==
+                WriteResult::kOk);
         REQUIRE(s.get("other") == text.substr(from));
       }
     }
@@ -403,7 +404,7 @@ TEST_CASE(
   CHECK(s.keyspace.size(0) == 2);
   CHECK(s.keyspace.stats().expired.get() == 0);
   CHECK(s.recorder.seen.empty());
-  CHECK(s.set("due", "3") == Written::kOk);
+  CHECK(s.set("due", "3") == WriteResult::kOk);
   CHECK(s.get("due") == "3");
   CHECK(s.keyspace.size(0) == 2);
   CHECK(s.keyspace.stats().expired.get() == 1);
@@ -438,7 +439,7 @@ TEST_CASE("flush takes a database away at once, frees it in slices, leaves the o
   CHECK(s.keyspace.stats().keys.get() == 10'000);
   CHECK(s.keyspace.stats().dirty.get() == 30'000);
   CHECK(s.get("k0") == "(nil)");
-  CHECK(s.set("k0", "again", kNow + 5000) == Written::kOk);
+  CHECK(s.set("k0", "again", kNow + 5000) == WriteResult::kOk);
   CHECK(s.keyspace.upkeep().run(0));  // more is due
   CHECK(s.keyspace.used_bytes() < full * 3 / 4);
   CHECK(s.keyspace.committed_bytes() >= committed);
@@ -509,7 +510,7 @@ TEST_CASE("a scan goes shard by shard and ends behind the last slot") {
     const std::string text = "k" + std::to_string(i);
     const Key key(text);
     Keyspace& shard = shard_of(slot_of(key.position));
-    REQUIRE(shard.put(0, key, {}, string_value("v"), kNoExpiry, Event::kSet) == Written::kOk);
+    REQUIRE(shard.put(0, key, {}, string_value("v"), kNoExpiry, Event::kSet) == WriteResult::kOk);
   }
   size_t seen = 0, calls = 0, most = 0;
   uint64_t cursor = 0;
@@ -575,20 +576,23 @@ TEST_CASE("without memory nothing changes") {
   const std::string big(10'000, 'b'), long_key(5000, 'k');
   large.bytes_max = 4000;
   CHECK(keyspace.put(0, key, {}, Value{.bytes = big}, kNoExpiry, Event::kSet) ==
-        Written::kNoMemory);
-  CHECK(keyspace.put(0, Key(long_key), {}, Value{}, kNoExpiry, Event::kSet) == Written::kNoMemory);
+        WriteResult::kNoMemory);
+  CHECK(keyspace.put(0, Key(long_key), {}, Value{}, kNoExpiry, Event::kSet) ==
+        WriteResult::kNoMemory);
   CHECK(keyspace.size(0) == 0);
   CHECK(keyspace.stats().keys.get() == 0);
-  CHECK(keyspace.put(0, key, {}, Value{.bytes = "small"}, kNoExpiry, Event::kSet) == Written::kOk);
+  CHECK(keyspace.put(0, key, {}, Value{.bytes = "small"}, kNoExpiry, Event::kSet) ==
+        WriteResult::kOk);
   Found found = keyspace.edit(0, key);
   CHECK(keyspace.put(0, key, found, Value{.bytes = big}, kNoExpiry, Event::kSet) ==
-        Written::kNoMemory);
+        WriteResult::kNoMemory);
   CHECK(keyspace.peek(0, key)->bytes() == "small");
   CHECK(keyspace.resize_string(0, key, found, 20'000) == nullptr);
   CHECK(keyspace.peek(0, key)->bytes() == "small");
   // Where there is no room to grow for the future, there may be for now.
   large.bytes_max = 12'000;
-  CHECK(keyspace.put(0, key, found, Value{.bytes = big}, kNoExpiry, Event::kSet) == Written::kOk);
+  CHECK(keyspace.put(0, key, found, Value{.bytes = big}, kNoExpiry, Event::kSet) ==
+        WriteResult::kOk);
   found = keyspace.edit(0, key);
   CHECK(keyspace.resize_string(0, key, found, 11'000) != nullptr);
   CHECK(keyspace.resize_string(0, key, found, 13'000) == nullptr);

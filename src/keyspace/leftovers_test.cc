@@ -24,7 +24,7 @@ struct Store {
   void set(const std::string& name, int64_t expiry_ms, int db = 0) {
     const Key key(name);
     REQUIRE(keyspace.put(db, key, keyspace.edit(db, key), string_value("x"), expiry_ms,
-                         Event::kSet) == Written::kOk);
+                         Event::kSet) == WriteResult::kOk);
   }
   void run_background() {
     while (keyspace.upkeep().run(1000)) {

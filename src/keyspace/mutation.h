@@ -150,7 +150,7 @@ enum class ChangedBy : uint8_t {
   kKeyspace,  // expiry or eviction
 };
 
-// Is called while the shard is held. It may not wait, enter a shard or change the keyspace. It
+// Is called while the shard is held. It may not wait, lock a shard or change the keyspace. It
 // looks keys up by Keyspace::reader(), which removes none.
 class MutationListener {
  public:

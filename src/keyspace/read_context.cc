@@ -15,15 +15,17 @@ namespace cobnut {
 
 static_assert(ReaderCounters::kMaps == kMapNumbers);
 
-[[gnu::flatten]] Reading::Met Reading::prepare(const Keyspace& keyspace, int db, const Key& key) {
+[[gnu::flatten]] ReadContext::Lookup ReadContext::prepare(const Keyspace& keyspace, int db,
+                                                          const Key& key) {
   const Table* const table = keyspace.table(db);
   const Found found = table != nullptr ? table->peek(key) : Found();
   if (prepared_count_ < kPreparedMax) prepared_[prepared_count_++] = {key.bytes, found};
-  if (!found) return Met::kAbsent;
-  return found->may_be_due() && is_due(keyspace, db, *found.entry) ? Met::kDue : Met::kThere;
+  if (!found) return Lookup::kAbsent;
+  return found->may_hold_expired() && is_expired(keyspace, db, *found.entry) ? Lookup::kExpired
+                                                                             : Lookup::kFound;
 }
 
-bool Reading::has_met_stub(const Keyspace& keyspace, int db, const Key& key) const {
+bool ReadContext::has_found_stub(const Keyspace& keyspace, int db, const Key& key) const {
   const bool is_kept = prepared_count_ < kPreparedMax;
   return (is_kept ? prepared_[prepared_count_ - 1].found : keyspace.table(db)->peek(key))
       ->is_cold();
@@ -31,18 +33,19 @@ bool Reading::has_met_stub(const Keyspace& keyspace, int db, const Key& key) con
 
 // A reader whose clock is ahead may have used the key. Its idle time then counts by that clock. If
 // that use comes between the two loads, the key seems idle for long, and the command runs alone.
-bool Reading::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {
+bool ReadContext::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {
   return entry.map() != kNoMap &&
          keyspace.maps().has_idled_out(db, entry, std::max(now_.clock_ms, keyspace.clock_ms()));
 }
 
-[[gnu::noinline]] bool Reading::is_due(const Keyspace& keyspace, int db, const Entry& entry) const {
+[[gnu::noinline]] bool ReadContext::is_expired(const Keyspace& keyspace, int db,
+                                               const Entry& entry) const {
   return entry.next_deadline_ms() < now_.unix_ms || has_idled_out(keyspace, db, entry);
 }
 
 // A search cannot run again alone, so it asks twice. The second time it sees that reader's clock.
-void Reading::visit_position(Keyspace& keyspace, int db, Position position,
-                             const std::function<void(const Entry&)>& visit) const {
+void ReadContext::visit_position(Keyspace& keyspace, int db, Position position,
+                                 const std::function<void(const Entry&)>& visit) const {
   const auto visit_living = [&](Found found) {
     const Entry& entry = *found.entry;
     if (entry.has_expiry() && entry.expiry_ms() < now_.unix_ms) return;
@@ -56,8 +59,8 @@ void Reading::visit_position(Keyspace& keyspace, int db, Position position,
     table->visit_position(position, std::cref(visit_living));
 }
 
-[[gnu::always_inline]] inline Found Reading::take(const Keyspace& keyspace, int db,
-                                                  const Key& key) {
+[[gnu::always_inline]] inline Found ReadContext::take(const Keyspace& keyspace, int db,
+                                                      const Key& key) {
   if (next_ < prepared_count_) [[likely]] {
     const Bytes name = prepared_[next_].name;
     if (name.data() == key.bytes.data() && name.size() == key.bytes.size())
@@ -67,11 +70,11 @@ void Reading::visit_position(Keyspace& keyspace, int db, Position position,
   return table != nullptr ? table->peek(key) : Found();
 }
 
-const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
+const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key) {
   return take(keyspace, db, key).entry;
 }
 
-[[gnu::noinline]] const Entry* Reading::read(Keyspace& keyspace, int db, const Key& key) {
+[[gnu::noinline]] const Entry* ReadContext::read(Keyspace& keyspace, int db, const Key& key) {
   const Found found = take(keyspace, db, key);
   if (!found) {
     count_miss(keyspace, db, key);
@@ -84,7 +87,7 @@ const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
   return found.entry;
 }
 
-[[gnu::noinline]] void Reading::count_miss(const Keyspace& keyspace, int db, const Key& key) {
+[[gnu::noinline]] void ReadContext::count_miss(const Keyspace& keyspace, int db, const Key& key) {
   counters_.misses.add();
   if (keyspace.first_slot() % (kSlots / 2) == 0)
     counters_.duel_misses[keyspace.first_slot() / (kSlots / 2)].add();
@@ -96,7 +99,7 @@ const Entry* Reading::look(const Keyspace& keyspace, int db, const Key& key) {
 //
 // Only max-idle needs a time that never falls, and only a map has that. Other keys get a plain
 // store, which does not wait until the other cores have given up the cache line.
-[[gnu::noinline]] void Reading::note_use(Keyspace& keyspace, Found found) const {
+[[gnu::noinline]] void ReadContext::note_use(Keyspace& keyspace, Found found) const {
   Entry before, after;
   do {
     after = before = found->header();

@@ -29,16 +29,16 @@ namespace cobnut {
 
 class Keyspace;
 
-class Reading {
+class ReadContext {
  public:
-  explicit Reading(LoopCounters& counters) : counters_(counters.readers) {}
+  explicit ReadContext(LoopCounters& counters) : counters_(counters.readers) {}
 
   // -- for a batch. REQUIRES: `now` is not before the time of any of its shards.
-  void begin(const Moment& now) {
+  void begin(const Timestamp& now) {
     now_ = now;
     clock_s_ = static_cast<uint32_t>(now.clock_ms / 1000);
   }
-  void end() { prepared_count_ = next_ = 0; }  // before the shards are left (I14)
+  void end() { prepared_count_ = next_ = 0; }  // before the shards are unlocked (I14)
   int64_t clock_ms() const { return now_.clock_ms; }
 
   // -- for Call. It forgets the keys of the command before, since the batch may have changed them.
@@ -47,14 +47,14 @@ class Reading {
     prepared_count_ = next_ = 0;
     touches_ = touches;
   }
-  enum class Met : uint8_t {
-    kThere,
+  enum class Lookup : uint8_t {
+    kFound,
     kAbsent,
-    kDue,  // the key, or perhaps one of its members. Only a holder of the shard may act on that
+    kExpired,  // the key, or perhaps one of its members. Only a holder of the shard may act on that
   };
-  Met prepare(const Keyspace& keyspace, int db, const Key& key);
+  Lookup prepare(const Keyspace& keyspace, int db, const Key& key);
   // REQUIRES: prepare() has just met the key, and it was there.
-  bool has_met_stub(const Keyspace& keyspace, int db, const Key& key) const;
+  bool has_found_stub(const Keyspace& keyspace, int db, const Key& key) const;
 
   // -- for Keys, in place of Keyspace::find() and peek(). nullptr: there is no such key.
   // REQUIRES: prepare() has met the key for this command, and it was not due.
@@ -74,14 +74,14 @@ class Reading {
     Found found;
   };
 
-  bool is_due(const Keyspace& keyspace, int db, const Entry& entry) const;
+  bool is_expired(const Keyspace& keyspace, int db, const Entry& entry) const;
   bool has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const;
   Found take(const Keyspace& keyspace, int db, const Key& key);
   void count_miss(const Keyspace& keyspace, int db, const Key& key);
   void note_use(Keyspace& keyspace, Found found) const;
 
   ReaderCounters& counters_;
-  Moment now_{};
+  Timestamp now_{};
   uint32_t clock_s_ = 0;  // monotonic
   bool touches_ = true;
   size_t prepared_count_ = 0;

@@ -27,7 +27,7 @@ TEST_CASE("a recorder hears changes until it is reset, and which keys are new") 
   Keyspace keyspace(0, kSlots, 1, pages, large_allocator(AllocatorKind::kPooled), 0);
   const auto set = [&](const Key& key) {
     CHECK(keyspace.put(0, key, keyspace.edit(0, key), string_value("1"), kNoExpiry, Event::kSet) ==
-          Written::kOk);
+          WriteResult::kOk);
   };
   const Key a("a"), b("b");
   Recorder recorder;

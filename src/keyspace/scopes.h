@@ -53,14 +53,15 @@ class ChangePermit {
 };
 
 // The keyspace goes by another Unix time, such as that of a record in the log.
-class AtTime {
+class TimeOverride {
  public:
-  AtTime(Keyspace& keyspace, int64_t unix_ms) : keyspace_(keyspace), before_ms_(keyspace.now_ms()) {
+  TimeOverride(Keyspace& keyspace, int64_t unix_ms)
+      : keyspace_(keyspace), before_ms_(keyspace.now_ms()) {
     keyspace.set_unix_time(unix_ms);
   }
-  ~AtTime() { keyspace_.set_unix_time(before_ms_); }
-  AtTime(const AtTime&) = delete;
-  AtTime& operator=(const AtTime&) = delete;
+  ~TimeOverride() { keyspace_.set_unix_time(before_ms_); }
+  TimeOverride(const TimeOverride&) = delete;
+  TimeOverride& operator=(const TimeOverride&) = delete;
 
  private:
   Keyspace& keyspace_;
@@ -69,9 +70,9 @@ class AtTime {
 
 // Lookups find what has expired and is still there, and they remove nothing. Unless it `applies`,
 // the scope has no effect. A caller that changes nothing takes KeyReader::with_expired() instead.
-struct NothingDue : AtTime {
-  explicit NothingDue(Keyspace& keyspace, bool applies = true)
-      : AtTime(keyspace, applies ? kNothingDue : keyspace.now_ms()) {}
+struct IgnoreExpiry : TimeOverride {
+  explicit IgnoreExpiry(Keyspace& keyspace, bool applies = true)
+      : TimeOverride(keyspace, applies ? kBeforeAllExpiry : keyspace.now_ms()) {}
 };
 
 }  // namespace cobnut

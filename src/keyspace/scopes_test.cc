@@ -8,8 +8,8 @@ namespace cobnut::testing {
 namespace {
 
 TEST_CASE("scopes: a mode lasts until the outermost scope ends, in each of its keyspaces") {
-  MapStore a({{.name = "k*", .ttl_ms = 1000}}), b({{.name = "k*", .ttl_ms = 1000}});
-  const auto gets_ttl = [](MapStore& store) {
+  MapFixture a({{.name = "k*", .ttl_ms = 1000}}), b({{.name = "k*", .ttl_ms = 1000}});
+  const auto gets_ttl = [](MapFixture& store) {
     store.set("k");
     return store.keyspace.peek(0, Key("k"))->has_expiry();
   };
@@ -24,13 +24,13 @@ TEST_CASE("scopes: a mode lasts until the outermost scope ends, in each of its k
 }
 
 TEST_CASE("scopes: another time hides and shows keys, and ends with its scope") {
-  MapStore store;
-  store.set("k", MapStore::kStartMs + 1000);
+  MapFixture store;
+  store.set("k", MapFixture::kStartMs + 1000);
   store.pass(2000);
   {
-    const NothingDue still(store.keyspace);
+    const IgnoreExpiry still(store.keyspace);
     CHECK(store.has("k"));
-    const AtTime before_deadline(store.keyspace, MapStore::kStartMs + 1000);
+    const TimeOverride before_deadline(store.keyspace, MapFixture::kStartMs + 1000);
     CHECK(store.has("k"));
   }
   CHECK(!store.has("k"));

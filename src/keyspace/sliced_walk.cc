@@ -14,7 +14,7 @@ bool SlicedWalk::step(const std::function<void(Found)>& visit) {
     if (!from_ || keyspace_.size(db_) == 0) continue;
     const KeyReader reader = keyspace_.reader(db_);
     const Position next = keyspace_.visit_segment(db_, *from_, [&](Found found) {
-      if (expired_ == Expired::kVisited || !reader.is_due(*found.entry)) visit(found);
+      if (expired_ == Expired::kVisited || !reader.is_expired(*found.entry)) visit(found);
     });
     from_ = next == 0 ? std::nullopt : std::optional(next);
     return true;

@@ -12,7 +12,7 @@ namespace {
 
 TEST_CASE("sliced walk: it visits each key that stays once, while the tables grow and shrink") {
   constexpr int kKeysEach = 3000;
-  MapStore store;
+  MapFixture store;
   store.fill("old-a", kKeysEach, 0);
   store.fill("old-b", kKeysEach, 1);
   std::map<std::string, int> visits;
@@ -35,10 +35,10 @@ TEST_CASE("sliced walk: it visits each key that stays once, while the tables gro
 }
 
 TEST_CASE("sliced walk: it keeps to its databases, and visits expired keys only if asked") {
-  MapStore store;
+  MapFixture store;
   store.set("other", kNoExpiry, 0);
   store.set("stays", kNoExpiry, 1);
-  store.set("expires", MapStore::kStartMs + 1, 1);
+  store.set("expires", MapFixture::kStartMs + 1, 1);
   store.pass(2);
   for (const auto expired : {SlicedWalk::Expired::kSkipped, SlicedWalk::Expired::kVisited}) {
     SlicedWalk walk(store.keyspace, expired, 1, 2);

@@ -32,13 +32,13 @@ bool Upkeep::expire_slice(int64_t deadline_us) {
   constexpr size_t kFiresPerBatch = 64;  // wheel items between two looks at the clock, about 20 us
   if (!active_expire_ || keyspace_.expiry_paused()) return false;
   drop_needless_items();
-  const auto fire = [this](uint64_t item, Tick tick) {
+  const auto fire = [this](uint64_t item, WheelTick tick) {
     const uint32_t id = item_table(item);
     Table* t = id < parts_.table_by_id.size() ? parts_.table_by_id[id] : nullptr;
     if (t == nullptr) return;
     t->fire(item_start(item), tick, keyspace_.now_ms(), [&](Position position, const Found& found) {
       const Key key(found->key(), position);
-      if (!keyspace_.reader(t->db()).is_due(*found.entry))
+      if (!keyspace_.reader(t->db()).is_expired(*found.entry))
         return keyspace_.reap_members(*t, key, found);
       keyspace_.drop(*t, key, found, Event::kExpired);
       return false;
@@ -60,7 +60,7 @@ void Upkeep::expire_key(const Key& key) {
   }
 }
 
-void Upkeep::expire_due(int64_t budget_us) {
+void Upkeep::remove_expired_keys(int64_t budget_us) {
   if (next_expiry_ms() <= keyspace_.now_ms()) expire_slice(monotonic_clock_us() + budget_us);
 }
 
@@ -69,12 +69,12 @@ int64_t Upkeep::next_expiry_ms() const {
 }
 
 // Only a holder of the shard can end a hold of expiry.
-int64_t Upkeep::watch_deadlines(NewsFlag* flag) {
-  const bool expires = flag != nullptr && active_expire_ && keyspace_.expiry_holds_ == 0;
+int64_t Upkeep::watch_deadlines(WorkFlag* flag) {
+  const bool expires = flag != nullptr && active_expire_ && keyspace_.expiry_pauses_ == 0;
   const int64_t expiry_ms = expires ? parts_.wheel.next_ms() : INT64_MAX;
   parts_.wheel.report_item_before(expires ? parts_.wheel.tick_of(expiry_ms) : 0, flag);
-  const bool rests = parts_.defrag.rest().is_on() || parts_.value_defrag.rest().is_on();
-  return rests ? std::min(expiry_ms, defrag_retry_ms_) : expiry_ms;
+  const bool backs_off = parts_.defrag.backoff().is_on() || parts_.value_defrag.backoff().is_on();
+  return backs_off ? std::min(expiry_ms, defrag_retry_ms_) : expiry_ms;
 }
 
 uint64_t Upkeep::changes() const {
@@ -106,20 +106,20 @@ bool Upkeep::shrink_slice(int64_t deadline_us) {
 }
 
 // A round may have failed because keys changed during it. So one more follows the last change.
-void Upkeep::shorten_defrag_rest() {
+void Upkeep::shorten_defrag_backoff() {
   constexpr int64_t kDefragRetryMs = 60'000;
-  const auto rests = {&parts_.defrag.rest(), &parts_.value_defrag.rest()};
+  const auto backoffs = {&parts_.defrag.backoff(), &parts_.value_defrag.backoff()};
   if (const uint64_t now = changes(); std::exchange(defrag_changes_, now) != now) {
     defrag_retry_ms_ = keyspace_.now_ms() + kDefragRetryMs;
-    for (DefragRest* rest : rests) rest->shorten();
+    for (DefragBackoff* backoff : backoffs) backoff->shorten();
   } else if (keyspace_.now_ms() >= defrag_retry_ms_) {
     defrag_retry_ms_ = INT64_MAX;
-    for (DefragRest* rest : rests) rest->set(0);
+    for (DefragBackoff* backoff : backoffs) backoff->set(0);
   }
 }
 
 bool Upkeep::defragment(const DefragLimits& limits, int64_t budget_us) {
-  shorten_defrag_rest();
+  shorten_defrag_backoff();
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const auto run = [&](auto& defrag) {
     bool more = defrag.due(limits);
@@ -132,7 +132,7 @@ bool Upkeep::defragment(const DefragLimits& limits, int64_t budget_us) {
   };
   const bool more = run(parts_.defrag) || run(parts_.value_defrag);
   keyspace_.stats().pool_used.set(keyspace_.pool().used_bytes());
-  keyspace_.stats().pool_held.set(keyspace_.pool().committed_bytes());
+  keyspace_.stats().pool_committed.set(keyspace_.pool().committed_bytes());
   return more;
 }
 

@@ -8,7 +8,7 @@
 
 namespace cobnut {
 
-class NewsFlag;
+class WorkFlag;
 struct DefragCounts;
 struct DefragLimits;
 
@@ -19,14 +19,15 @@ class Upkeep {
   // All of it except defragment(), for about `budget_us`. True: more is due.
   bool run(int64_t budget_us);
 
-  void expire_due(int64_t budget_us);  // removes keys that have expired, if there may be some
+  void remove_expired_keys(
+      int64_t budget_us);  // removes keys that have expired, if there may be some
   // Removes what has expired of this key and its members, in all databases. REQUIRES: expiry is not
   // paused.
   void expire_key(const Key& key);
   int64_t next_expiry_ms() const;  // when run() has to look for those, or INT64_MAX
   // Returns when work becomes due although nobody holds the shard: Unix ms, or INT64_MAX. The flag
   // is raised once if a key gets an earlier deadline. nullptr: nobody watches any more.
-  int64_t watch_deadlines(NewsFlag* flag);
+  int64_t watch_deadlines(WorkFlag* flag);
   uint64_t changes() const;  // of keys, with expiry and eviction. Any thread
   // DEBUG SET-ACTIVE-EXPIRE. Lookups still remove keys that have expired.
   void set_active_expire(bool active) { active_expire_ = active; }
@@ -47,7 +48,7 @@ class Upkeep {
   bool expire_slice(int64_t deadline_us);
   bool free_slice(int64_t deadline_us);
   bool shrink_slice(int64_t deadline_us);
-  void shorten_defrag_rest();
+  void shorten_defrag_backoff();
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;

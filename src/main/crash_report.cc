@@ -90,7 +90,7 @@ ReportLine thread_line() {
   ReportLine line;
   line << "thread '" << name << "' (" << decimal(thread_id()) << ") of process "
        << decimal(getpid());
-  return Fiber::is_on_one() ? line << ", in " << Fiber::work() : line;
+  return Fiber::is_current() ? line << ", in " << Fiber::work() : line;
 }
 
 [[noreturn]] void end_report() {

@@ -22,10 +22,10 @@ namespace {
 
 constexpr char kDefaultPidfile[] = "/run/cobnut.pid";  // of a daemon; Redis has /var/run/redis.pid
 
-// Where the process's number is written; the working folder may change later.
+// Where the process's number is written; the working directory may change later.
 std::string pidfile_path(const Options& options, bool daemon) {
   const std::string path = options.pidfile.empty() && daemon ? kDefaultPidfile : options.pidfile;
-  return path.empty() || path[0] == '/' ? path : current_folder() + "/" + path;
+  return path.empty() || path[0] == '/' ? path : current_directory() + "/" + path;
 }
 
 // 0: the file names no process. Anything but a regular file could block a read.
@@ -83,7 +83,7 @@ void notify(const std::string& path, Bytes state) {
 
 }  // namespace
 
-Background::Background(const Options& options)
+Daemon::Daemon(const Options& options)
     : supervised_(!notify_path(options).empty()),
       fork_(options.daemonize && !supervised_),
       pidfile_(pidfile_path(options, fork_)),
@@ -92,7 +92,7 @@ Background::Background(const Options& options)
     log::warning("server", "supervised is systemd, but NOTIFY_SOCKET is not set: nobody to tell");
 }
 
-Status Background::start() {
+Status Daemon::start() {
   if (Status checked = check_pidfile_is_free(pidfile_); !checked.ok()) return checked;
   if (!fork_) return Ok{};
   int ends[2];
@@ -111,7 +111,7 @@ Status Background::start() {
 }
 
 // As on Redis, that it cannot be written is no reason to stay down.
-void Background::write_pidfile() {
+void Daemon::write_pidfile() {
   if (pidfile_.empty()) return;
   FILE* file = fopen(pidfile_.c_str(), "we");
   if (file == nullptr) {
@@ -123,7 +123,7 @@ void Background::write_pidfile() {
   pidfile_written_ = true;
 }
 
-void Background::ready() {
+void Daemon::ready() {
   if (supervised_) notify(notify_path_, "READY=1\nSTATUS=Ready to accept connections\n");
   if (!fork_) return;
   fflush(nullptr);
@@ -136,11 +136,11 @@ void Background::ready() {
   close(parent_);
 }
 
-void Background::stopping() const {
+void Daemon::stopping() const {
   if (supervised_) notify(notify_path_, "STOPPING=1\n");
 }
 
-void Background::remove_pidfile() const {
+void Daemon::remove_pidfile() const {
   if (pidfile_written_ && pid_in(pidfile_) == getpid()) unlink(pidfile_.c_str());
 }
 

@@ -11,12 +11,12 @@ namespace cobnut {
 
 // `daemonize`: forks, before any thread exists. The parent waits until ready() and ends with status
 // 0, or with 1 when the child ends before; the child goes on in a session of its own.
-class Background {
+class Daemon {
  public:
-  explicit Background(const Options& options);
-  ~Background() { remove_pidfile(); }
-  Background(const Background&) = delete;
-  Background& operator=(const Background&) = delete;
+  explicit Daemon(const Options& options);
+  ~Daemon() { remove_pidfile(); }
+  Daemon(const Daemon&) = delete;
+  Daemon& operator=(const Daemon&) = delete;
 
   Status start();         // refuses the pidfile of a running Redis, and forks a daemon
   void write_pidfile();   // once nothing can fail any more: another server's file is left alone

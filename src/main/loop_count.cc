@@ -23,14 +23,14 @@ double cpus_of(const std::string& quota, const std::string& period) {
 }  // namespace
 
 double cgroup_cpus(const std::string& root) {
-  const CgroupFolders folders = cgroup_folders(root, "cpu");
+  const CgroupDirectories directories = cgroup_directories(root, "cpu");
   double least = INFINITY;
-  for (const std::string& folder : folders.version1) {
-    least = std::min(least, cpus_of(first_word_in(folder + "/cpu.cfs_quota_us"),
-                                    first_word_in(folder + "/cpu.cfs_period_us")));
+  for (const std::string& directory : directories.version1) {
+    least = std::min(least, cpus_of(first_word_in(directory + "/cpu.cfs_quota_us"),
+                                    first_word_in(directory + "/cpu.cfs_period_us")));
   }
-  for (const std::string& folder : folders.version2) {
-    std::ifstream file(folder + "/cpu.max");
+  for (const std::string& directory : directories.version2) {
+    std::ifstream file(directory + "/cpu.max");
     std::string quota, period;
     file >> quota >> period;
     least = std::min(least, cpus_of(quota, period));

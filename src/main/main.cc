@@ -40,9 +40,9 @@ int refuse_configuration(const std::string& problems) {
   return 1;
 }
 
-void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
-  for (std::string& doubt : doubts_about_rules(users, catalog_of(commands())))
-    line.notes.push_back(std::move(doubt));
+void note_warnings_of_users(CommandLine& line, const acl::UserList& users) {
+  for (std::string& warning : warnings_about_rules(users, catalog_of(commands())))
+    line.notes.push_back(std::move(warning));
   const std::string& password = line.options.requirepass;
   const acl::User& user = *users.find(acl::kDefaultUser)->second;
   if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
@@ -56,11 +56,11 @@ void note_doubts_of_users(CommandLine& line, const acl::UserList& users) {
 // A store that is away does not stop the server, so that is only a note. After a problem, stdout
 // has nothing but SQL.
 int check_configuration(CommandLine& line) {
-  const StartObstacles obstacles = find_start_obstacles(line.options);
+  const PreflightReport obstacles = run_preflight_checks(line.options);
   if (!obstacles.certain.empty()) return refuse_configuration(join(obstacles.certain, "\n"));
   for (const std::string& obstacle : obstacles.of_this_user)
     line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
-  for (const std::string& doubt : obstacles.doubts) line.notes.push_back(doubt);
+  for (const std::string& warning : obstacles.warnings) line.notes.push_back(warning);
   const store::StoresVerdict stores =
       store::check_all_stores(line.options.maps, line.options.cluster_enabled);
   const bool has_script = !stores.problems.empty() && !stores.scripts.empty();
@@ -76,12 +76,12 @@ int check_configuration(CommandLine& line) {
                "the configuration is good\n");
 }
 
-int run(std::span<const char* const> words) {
-  Result<CommandLine> line = parse_command_line(words, rename_command);
+int run(std::span<const char* const> arguments) {
+  Result<CommandLine> line = parse_command_line(arguments, rename_command);
   if (!line.ok()) return refuse_configuration(line.error());
   Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
   if (!users.ok()) return refuse_configuration(users.error());
-  note_doubts_of_users(*line, *users);
+  note_warnings_of_users(*line, *users);
   apply_cpu_lists(line->options, line->notes);
   switch (line->action) {
     case CommandLine::Action::kHelp:
@@ -96,9 +96,9 @@ int run(std::span<const char* const> words) {
     case CommandLine::Action::kTryCluster:
       return try_cluster(line->trial);
     case CommandLine::Action::kCheckLog:
-      return data_log::check_log(line->path, stdout) ? 0 : 1;
+      return aof::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:
-      return data_log::dump_log(line->path, stdout) ? 0 : 1;
+      return aof::dump_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kPrintManPage:
       return print(manual_page());
     case CommandLine::Action::kPrintCompletion:

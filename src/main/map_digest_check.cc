@@ -6,14 +6,14 @@
 
 namespace cobnut {
 
-void MapTender::tick() {
+void MapDigestCheck::tick() {
   const std::string digest = server_.maps.digest();
   const ReplicationState& replication = server_.replication;
   if (digest == server_.group_records.get(Maps::kDigestRecord)) {
     has_warned_ = false;
   } else if (!replication.is_replica.load()) {
     publish(digest);
-  } else if (!has_warned_ && replication.replication->facts().link == LinkState::kConnected) {
+  } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected) {
     has_warned_ = true;
     log::warning("maps",
                  "the maps of this replica differ from those of its master, so a failover would "
@@ -22,11 +22,11 @@ void MapTender::tick() {
 }
 
 // A busy shard, or a pause of writes, puts it off until the next tick.
-void MapTender::publish(const std::string& digest) {
-  HeldShards held(server_, server_.shards.all().first(1), nullptr);  // I20
+void MapDigestCheck::publish(const std::string& digest) {
+  ShardGuard guard(server_, server_.shards.all().first(1), nullptr);  // I20
   const int64_t now_ms = monotonic_clock_ms();
-  if (held.entered() && server_.leads(now_ms) && !server_.holds_writes(now_ms))
-    server_.group_records.set(held.effects(), Maps::kDigestRecord, digest);
+  if (guard.locked() && server_.leads(now_ms) && !server_.pauses_writes(now_ms))
+    server_.group_records.set(guard.effects(), Maps::kDigestRecord, digest);
 }
 
 }  // namespace cobnut

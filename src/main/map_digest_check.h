@@ -6,9 +6,9 @@
 
 namespace cobnut {
 
-class MapTender {
+class MapDigestCheck {
  public:
-  explicit MapTender(Server& server) : server_(server) {}
+  explicit MapDigestCheck(Server& server) : server_(server) {}
   void tick();
 
  private:

@@ -10,7 +10,7 @@
 
 namespace cobnut {
 
-void MemoryTender::tick() {
+void MemoryTrimmer::tick() {
   const size_t used = server_.budget.used();
   const size_t limit = limit_if_near();
   const QueryBudget::Stats queries = server_.query_budget.stats();
@@ -21,9 +21,9 @@ void MemoryTender::tick() {
   // A look at the heap takes 15 us, and more with many threads. It has much free memory only in
   // these two cases.
   if (limit > 0) {
-    relieve_heap(std::max(kHeapRests / 4, limit / 64));
+    relieve_heap(std::max(kHeapDirtyMax / 4, limit / 64));
   } else if (data_has_shrunk(used)) {
-    relieve_heap(std::max(kHeapRests, used / 20));
+    relieve_heap(std::max(kHeapDirtyMax, used / 20));
   }
   withhold(limit, queries.bytes - queries.cursor_bytes);
   if (!ends_second) return;
@@ -31,39 +31,39 @@ void MemoryTender::tick() {
   heap_stats();  // for heap_gaps(), by which long values are moved
 }
 
-bool MemoryTender::is_quiet(size_t used, size_t query_bytes) {
+bool MemoryTrimmer::is_quiet(size_t used, size_t query_bytes) {
   const std::pair<size_t, uint64_t> seen{used, server_.sums.sizes().changes};
   if (std::exchange(seen_, seen) != seen || query_bytes > 0) quiet_from_ = ticks_ + kTicksOfFreeing;
   return ticks_ >= quiet_from_;
 }
 
-size_t MemoryTender::limit_if_near() {
-  const ReadsOptions reads(server_.options);
+size_t MemoryTrimmer::limit_if_near() {
+  const OptionsReadGuard reads(server_.options);
   return is_nearly_full(server_) ? server_.options.current().maxmemory : 0;
 }
 
-bool MemoryTender::data_has_shrunk(size_t used) {
+bool MemoryTrimmer::data_has_shrunk(size_t used) {
   used_most_ = std::max(used_most_, used);
-  if (used + PagePool::kRestingMost < used_most_) {
+  if (used + PagePool::kDirtyBytesMax < used_most_) {
     used_most_ = used;
     look_until_ = ticks_ + kTicksOfFreeing;
   }
   return ticks_ < look_until_;
 }
 
-size_t MemoryTender::wasted() const {
+size_t MemoryTrimmer::wasted() const {
   const HeapStats heap = heap_stats();
   const auto sizes = server_.sums.sizes();
   // On average half of a shard's newest span was never written, so it is not resident.
   const size_t unwritten = server_.pages.has_sheets() ? 0 : server_.shards.size() * kSpanBytes / 2;
   return heap.resident - std::min(heap.resident, heap.allocated) +
-         (sizes.pool_held - std::min(sizes.pool_held, sizes.pool_used + unwritten)) +
-         server_.pages.resting_bytes() + server_.pages.resting_sheet_bytes();
+         (sizes.pool_committed - std::min(sizes.pool_committed, sizes.pool_used + unwritten)) +
+         server_.pages.dirty_bytes() + server_.pages.dirty_sheet_bytes();
 }
 
 // In small steps: what was evicted leaves a gap first, and the heap gives it back later. The data
 // get memory back more slowly than they lose it, because gaps come in waves of some seconds.
-void MemoryTender::withhold(size_t limit, size_t query_bytes) {
+void MemoryTrimmer::withhold(size_t limit, size_t query_bytes) {
   const size_t most = withheld_most(limit);
   const size_t withheld = std::min(server_.budget.withheld(), most);
   if (server_.budget.withheld() > most) server_.budget.withhold(most);

@@ -16,16 +16,16 @@
 
 namespace cobnut {
 
-class MemoryTender {
+class MemoryTrimmer {
  public:
-  explicit MemoryTender(Server& server) : server_(server) {}
+  explicit MemoryTrimmer(Server& server) : server_(server) {}
 
   void tick();  // every 100 ms
 
  private:
   static constexpr uint64_t kTicksPerSecond = 10;
-  static constexpr uint64_t kTicksOfFreeing = 20;  // what was deleted is freed in slices
-  static constexpr size_t kHeapRests = 32 << 20;   // bytes that may be free in the heap
+  static constexpr uint64_t kTicksOfFreeing = 20;    // what was deleted is freed in slices
+  static constexpr size_t kHeapDirtyMax = 32 << 20;  // bytes that may be free in the heap
 
   // Nothing has changed for a while, so one look in a second will do.
   bool is_quiet(size_t used, size_t query_bytes);

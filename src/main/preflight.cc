@@ -113,8 +113,8 @@ Status try_unixsocket(const Options& options) {
 }
 
 Status try_tls(const Options& options) {
-  TlsInForce unused;
-  return TlsKeeper(unused).follow(options);
+  CurrentTls unused;
+  return TlsReloader(unused).follow(options);
 }
 
 Status try_nodes_file(const Options& options) {
@@ -157,16 +157,16 @@ bool belongs_to_other_user(const std::string& path) {
 
 }  // namespace
 
-StartObstacles find_start_obstacles(Options options) {
+PreflightReport run_preflight_checks(Options options) {
   if (options.dir.empty()) options.dir = ".";
   const bool is_other_user = belongs_to_other_user(options.dir);
-  StartObstacles found;
+  PreflightReport found;
   const auto add = [&](const std::string& obstacle) {
     const bool lacks_rights = obstacle.find(strerror(EACCES)) != std::string::npos;
     (is_other_user && lacks_rights ? found.of_this_user : found.certain)
         .push_back(printable(obstacle));
   };
-  if (const Status entered = enter_folder(options); !entered.ok()) {
+  if (const Status entered = enter_directory(options); !entered.ok()) {
     add("dir " + options.dir + ": " + entered.error());
     return found;
   }
@@ -175,7 +175,8 @@ StartObstacles find_start_obstacles(Options options) {
                           try_tls, try_nodes_file, try_log_directory, try_tier_directory}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
-  if (const auto doubt = tier::file_system_doubt(options.tier_dir)) found.doubts.push_back(*doubt);
+  if (const auto warning = tier::file_system_warning(options.tier_dir))
+    found.warnings.push_back(*warning);
   return found;
 }
 

@@ -10,14 +10,14 @@
 
 namespace cobnut {
 
-struct StartObstacles {
+struct PreflightReport {
   std::vector<std::string> certain;
   // Rights that this user lacks while `dir` belongs to another, who is likely to run the server.
   std::vector<std::string> of_this_user;
-  std::vector<std::string> doubts;  // a start only warns of these
+  std::vector<std::string> warnings;  // a start only warns of these
 };
 
 // Enters `dir`, as a start does.
-StartObstacles find_start_obstacles(Options options);
+PreflightReport run_preflight_checks(Options options);
 
 }  // namespace cobnut

@@ -2,7 +2,7 @@
 //
 // run_server() starts in this order:
 //
-//   1  working folder, log, daemon: before there is any thread
+//   1  working directory, log, daemon: before there is any thread
 //   2  shards and loops are built, and the sockets listen. So a second server on the same port
 //      fails before it reads or writes any data
 //   3  the loops run, and the HTTP port answers. Clients get -LOADING, or wait if the load is short
@@ -11,11 +11,11 @@
 //
 // It ends in this order:
 //
-//   1  Ending::attempt() takes all shards, syncs the data log and saves. If that fails, the server
+//   1  Shutdown::attempt() takes all shards, syncs the AOF and saves. If that fails, the server
 //      goes on
 //   2  the sockets stop listening, and all connections close: no command begins any more. The
 //      cluster bus ends
-//   3  the shards are free again, and the threads of saves and of the log's collector end
+//   3  the shards are free again, and the threads of saves and of the log's compactor end
 //   4  the loops end, and the log's writer last, since it gets what they still had to say
 #include "main/run_server.h"
 
@@ -93,12 +93,12 @@ struct Services {
   }
 
   std::optional<TierCollector> tier_collector;
-  TlsKeeper tls;
+  TlsReloader tls;
   DumpSaver saver;
-  data_log::ChangeFeed feed;
-  data_log::LogKeeper keeper;
+  aof::ChangeFeed feed;
+  aof::AofManager keeper;
   replication::Replicator replicator;
-  Migrator migrator;
+  KeyMigrator migrator;
   std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
   http::HttpPort http;
 };
@@ -132,7 +132,7 @@ void explain_threads(const Options& options, size_t threads, size_t cpus) {
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
-  AppendOnlyLog& data_log = services.keeper;
+  AppendOnlyLog& aof = services.keeper;
   if (const Bytes name = backups_without_cluster(after); !name.empty())
     return config_set_failed(name, kBackupsNeedCluster);
   if (!after.cluster_seeds.empty() && !after.cluster_enabled)
@@ -148,7 +148,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   }
   if (const Status loaded = services.tls.follow(after); !loaded.ok())
     return Error{"ERR CONFIG SET failed - Unable to update TLS configuration: " + loaded.error()};
-  if (Status followed = data_log.follow(before, after); !followed.ok()) {
+  if (Status followed = aof.follow(before, after); !followed.ok()) {
     services.tls.undo();
     return followed;
   }
@@ -160,7 +160,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     if (services.bus != nullptr) services.bus->follow_options(before, after);
     return Ok{};
   }
-  static_cast<void>(data_log.follow(after, before));
+  static_cast<void>(aof.follow(after, before));
   services.tls.undo();
   log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
   const Bytes port = after.port != before.port ? "port" : "tls-port";
@@ -170,7 +170,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
 
 // Before the first key is hashed. A log keeps its seed over restarts.
 void take_seed_of_log(const Options& options) {
-  const std::optional<uint64_t> seed = data_log::seed_of_log(options.dir + "/log");
+  const std::optional<uint64_t> seed = aof::seed_of_log(options.dir + "/log");
   if (seed) set_hash_seed(*seed);
 }
 
@@ -183,8 +183,8 @@ void add_side_data(Server& server) {
 
 Status open_tier(Server& server, const Options& options) {
   if (options.tier_dir.empty()) return Ok{};
-  if (const auto doubt = tier::file_system_doubt(options.tier_dir))
-    log::warning("config", "%s", doubt->c_str());
+  if (const auto warning = tier::file_system_warning(options.tier_dir))
+    log::warning("config", "%s", warning->c_str());
   const tier::Geometry geometry{options.tier_segment_size,
                                 options.tier_size / options.tier_segment_size};
   auto file = tier::open_direct_file(options.tier_dir, geometry.file_bytes());
@@ -208,7 +208,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .large = large_allocator(options.allocator == Allocator::kPooled ? AllocatorKind::kPooled
                                                                        : AllocatorKind::kStandard),
       .budget = server.budget,
-      .now_ms = moment_at(monotonic_clock_ms()).unix_ms};
+      .now_ms = timestamp_at(monotonic_clock_ms()).unix_ms};
   static_assert(kShardsMax <= ShardMap::kCountMax);
   server.pages.set_shards(count);
   server.shards.build(count, setup);
@@ -217,7 +217,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
   if (Status opened = open_tier(server, options); !opened.ok()) return opened;
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
-  indexing::install(server);
+  search_service::install(server);
   const auto tenure = std::make_shared<store::Tenure>(server, options);
   server.stores.open = [&server, tenure](const MapDefinition& map) {
     return store::open_store(server, *tenure, map);
@@ -251,11 +251,11 @@ void print_start(const Options& options, const Server& server, size_t threads) {
   }
   if (!options.unixsocket.empty()) where += (where.empty() ? "" : ", ") + options.unixsocket;
   if (is_output_structured(options)) {
-    const std::string facts =
+    const std::string stats =
         std::string("Cobnut ") + kCobnutVersion + ", PID: " + std::to_string(getpid()) +
         ", listening: " + where + ", loops: " + std::to_string(threads) +
         ", shards: " + std::to_string(server.shards.size()) + ", memory: " + memory;
-    for (const char* text : {facts.c_str(), "Server initialized", "Ready to accept connections"})
+    for (const char* text : {stats.c_str(), "Server initialized", "Ready to accept connections"})
       log::always(log::Level::kNotice, "server", text);
     return;
   }
@@ -285,10 +285,10 @@ int fail_start(const Options& options, const std::string& reason) {
 }
 
 // What the configuration asks of the process before anything is built. False: said on stderr.
-bool prepare_process(const CommandLine& line, const Options& options, Background& background) {
+bool prepare_process(const CommandLine& line, const Options& options, Daemon& daemon) {
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
   Status prepared = log::open_file(options.logfile);
-  if (prepared.ok()) prepared = background.start();
+  if (prepared.ok()) prepared = daemon.start();
   if (!prepared.ok()) {
     fail_start(options, prepared.error());
     return false;
@@ -299,9 +299,9 @@ bool prepare_process(const CommandLine& line, const Options& options, Background
 }
 
 // What the main thread looks after ten times a second.
-class Tender {
+class ServerCron {
  public:
-  Tender(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper, TlsKeeper& tls)
+  ServerCron(Server& server, DumpSaver& saver, aof::AofManager& keeper, TlsReloader& tls)
       : server_(server),
         saver_(saver),
         keeper_(keeper),
@@ -330,20 +330,20 @@ class Tender {
  private:
   Server& server_;
   DumpSaver& saver_;
-  data_log::LogKeeper& keeper_;
-  TlsKeeper& tls_;
-  MemoryTender memory_;
-  MapTender maps_;
+  aof::AofManager& keeper_;
+  TlsReloader& tls_;
+  MemoryTrimmer memory_;
+  MapDigestCheck maps_;
 };
 
 // Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.
-Ending::Outcome serve_until_stop(const sigset_t& signals, Tender& tender, Ending& ending) {
+Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Shutdown& shutdown) {
   constexpr int64_t kTickNs = 100'000'000;
   for (;;) {
     int signal = 0;
-    while ((signal = next_stop(signals, kTickNs)) == 0) tender.tick();
-    const Ending::Outcome outcome = ending.attempt(signal);
-    if (outcome != Ending::Outcome::kGoesOn) return outcome;
+    while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
+    const Shutdown::Outcome outcome = shutdown.attempt(signal);
+    if (outcome != Shutdown::Outcome::kGoesOn) return outcome;
   }
 }
 
@@ -358,22 +358,22 @@ void await_stopped(Loops loops, int64_t most_ms) {
 }
 
 // From here there is no way back. A second Ctrl-C ends the process at once.
-void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
+void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdown,
                Services& services) {
-  const OnInterrupt exits(nullptr);
+  const InterruptHandler exits(nullptr);
   services.http.stop();
   loops[0]->begin_stop();
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
-  if (services.bus != nullptr) services.bus->stop(ending.has_stored_all());
+  if (services.bus != nullptr) services.bus->stop(shutdown.has_stored_all());
   if (server.lifecycle.has_data()) server.stores.save_tenure();
   server.search->stop();
   server.stores.stop();
-  ending.finish();
+  shutdown.finish();
   server.stores.await_stop();
   if (services.tier_collector) services.tier_collector->stop();
-  if (services.bus != nullptr) services.bus->end_moves();
+  if (services.bus != nullptr) services.bus->end_migrations();
   if (services.bus != nullptr) services.bus->await_jobs();
   services.migrator.end();
   services.replicator.stop_syncs();
@@ -386,24 +386,24 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Ending& ending,
 
 // Without the loops, on which the scripts still run. What was answered is in the log; what these
 // scripts have changed is not.
-[[noreturn]] void end_amid_scripts(const Options& options, const Background& background,
-                                   Loops loops, data_log::LogKeeper& keeper) {
+[[noreturn]] void end_amid_scripts(const Options& options, const Daemon& daemon, Loops loops,
+                                   aof::AofManager& keeper) {
   constexpr int64_t kMostMs = 5000;  // one long step of a script keeps its loop from looking
   log::warning("server", "scripts or transactions still run: nothing is kept of them");
   for (const auto& loop : loops) loop->begin_stop();
   await_stopped(loops, kMostMs);
   keeper.end();
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
-  background.remove_pidfile();
+  daemon.remove_pidfile();
   log::info("server", "stopped: ready to exit, bye bye");  // tools wait for Redis's words
   _exit(0);
 }
 
-Status load_at_start(const sigset_t& signals, const Background& background, const Options& options,
+Status load_at_start(const sigset_t& signals, const Daemon& daemon, const Options& options,
                      Services& services) {
-  const StopsWhileLoading stops(signals, [&] {
-    background.stopping();
-    background.remove_pidfile();
+  const LoadingSignalHandler stops(signals, [&] {
+    daemon.stopping();
+    daemon.remove_pidfile();
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   });
   const Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
@@ -412,7 +412,7 @@ Status load_at_start(const sigset_t& signals, const Background& background, cons
 
 // Replication and the bus begin when the data are loaded.
 Status start_with_data(Services& services) {
-  Status started = services.replicator.start(services.keeper.bookmark());
+  Status started = services.replicator.start(services.keeper.checkpoint());
   if (started.ok() && services.bus != nullptr)
     started = services.bus->start(services.keeper.is_snapshot());
   if (started.ok()) services.keeper.unmark_snapshot();
@@ -435,7 +435,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
   saver.end_loading();
   for (size_t i = 0; i < server.shards.size(); i++)
     with_shard(server, i, [&] { server.shards[i]->keyspace.maps().resume_idling(); });
-  server.stores.first_role = server.replication.epoch.load();
+  server.stores.first_role_epoch = server.replication.role_epoch.load();
   if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
     log::warning("store",
                  "%lld writes are set aside, since no map has their store now. Define the map "
@@ -460,11 +460,11 @@ std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count
   loops.reserve(count);
   for (size_t i = 0; i < count; i++) loops.push_back(std::make_unique<LoopThread>(server, i));
   for (const auto& loop : loops) {
-    loop->add_on_tick(tidy_interpreters);
+    loop->add_on_tick(trim_interpreters);
     loop->background().add(drop_keys_of_lost_slots);
     server.loops.push_back(loop.get());
   }
-  loops[0]->work_watch().add(  // for tidy_interpreters()
+  loops[0]->work_watch().add(  // for trim_interpreters()
       [] { return script_store().generation() + function_store().generation(); });
   server.kick = [](ClientInfo& client) {  // the replication thread looks by itself
     if (client.loop != nullptr) static_cast<LoopThread*>(client.loop)->kick();
@@ -473,13 +473,13 @@ std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count
 }
 
 // If there is no thread for a loop, the process ends: others may run already. Nothing was read yet.
-void start_loops(Loops loops, const Options& options, const Background& background) {
+void start_loops(Loops loops, const Options& options, const Daemon& daemon) {
   for (const auto& loop : loops) {
     const Status started = loop->start();
     if (started.ok()) continue;
     fail_start(options, started.error());
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
-    background.remove_pidfile();
+    daemon.remove_pidfile();
     _exit(1);
   }
 }
@@ -490,10 +490,10 @@ int fail_listening(const Options& options, const std::string& reason) {
   return fail_start(options, reason);
 }
 
-void announce_ready(const Options& options, Server& server, Background& background) {
+void announce_ready(const Options& options, Server& server, Daemon& daemon) {
   print_start(options, server, server.loops.size());
   if (!options.logfile.empty()) log::info("server", "ready to accept connections");
-  background.ready();
+  daemon.ready();
 }
 
 }  // namespace
@@ -509,10 +509,10 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   apply_log_options(options);
   set_redis_version(options.redis_version);
   if (options.dir.empty()) options.dir = ".";
-  if (Status entered = enter_folder(options); !entered.ok())
+  if (Status entered = enter_directory(options); !entered.ok())
     return fail_start({}, "dir " + options.dir + ": " + entered.error());
-  Background background(options);
-  if (!prepare_process(line, options, background)) return 1;
+  Daemon daemon(options);
+  if (!prepare_process(line, options, daemon)) return 1;
   const size_t cpus = available_cpus();
   const size_t threads = loop_count(options.threads, cpus, options.maxmemory);
   if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
@@ -522,10 +522,10 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   set_command_table(&commands);
   set_min_block_bytes(options.memory_min_block_size);
   Server server(options, threads);
-  server.lifecycle.enter(Phase::kReading);  // before the threads of stores begin
+  server.lifecycle.enter(Phase::kLoading);  // before the threads of stores begin
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
-  server.supervised = background.supervised();
+  server.supervised = daemon.supervised();
   if (Status built = prepare_shards(server, options, threads); !built.ok())
     return fail_start(options, built.error());
   const std::vector<std::unique_ptr<LoopThread>> loops = make_loops(server, threads);
@@ -537,34 +537,35 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
     return fail_start(options, taken.error());
   }
-  Ending ending(server, services.saver, services.keeper, services.replicator, services.bus.get());
+  Shutdown shutdown(server, services.saver, services.keeper, services.replicator,
+                    services.bus.get());
   server.apply = [&, threads](const Options& before, const Options& after) {
     const Lifecycle::LongStep step(server.lifecycle);
     return apply_options(before, after, acceptor, services, threads);
   };
-  background.write_pidfile();
+  daemon.write_pidfile();
   if (extend) extend(server);
   acceptor.start();
-  start_loops(loops, options, background);
+  start_loops(loops, options, daemon);
   services.http.start(options);
   const bool accepts_early = is_load_long(options);
   if (accepts_early) acceptor.begin_accepting();
-  Ending::Outcome outcome = Ending::Outcome::kEnds;
-  Status loaded = load_at_start(signals, background, options, services);
+  Shutdown::Outcome outcome = Shutdown::Outcome::kEnds;
+  Status loaded = load_at_start(signals, daemon, options, services);
   if (loaded.ok()) loaded = start_with_data(services);
   if (!loaded.ok()) {
-    server.lifecycle.enter(Phase::kUnreadable);
+    server.lifecycle.enter(Phase::kLoadFailed);
   } else {
     begin_serving(server, services.saver);
     if (!accepts_early) acceptor.begin_accepting();
-    announce_ready(options, server, background);
-    Tender tender(server, services.saver, services.keeper, services.tls);
-    outcome = serve_until_stop(signals, tender, ending);
+    announce_ready(options, server, daemon);
+    ServerCron cron(server, services.saver, services.keeper, services.tls);
+    outcome = serve_until_stop(signals, cron, shutdown);
   }
-  background.stopping();
-  if (outcome == Ending::Outcome::kEndsAmidScripts)
-    end_amid_scripts(options, background, loops, services.keeper);
-  end_loops(server, loops, acceptor, ending, services);
+  daemon.stopping();
+  if (outcome == Shutdown::Outcome::kEndsAmidScripts)
+    end_amid_scripts(options, daemon, loops, services.keeper);
+  end_loops(server, loops, acceptor, shutdown, services);
   if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   if (!loaded.ok()) return fail_start(options, loaded.error());
   services.keeper.end();

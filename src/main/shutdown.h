@@ -1,5 +1,5 @@
 // The end of the process up to the moment from which it can't go on any more: waits for scripts and
-// transactions, syncs the data log, and saves if there are save points (server_state/lifecycle.h).
+// transactions, syncs the AOF, and saves if there are save points (server_state/lifecycle.h).
 // Clients without a key are served meanwhile. Main thread, except where it says otherwise.
 #pragma once
 
@@ -14,20 +14,20 @@
 
 namespace cobnut {
 
-class ShardsHold;
+class AllShardsLock;
 namespace cluster {
 class BusThread;
 }
 
-class Ending {
+class Shutdown {
  public:
-  Ending(Server& server, DumpSaver& saver, data_log::LogKeeper& keeper,
-         replication::Replicator& replicator, cluster::BusThread* bus);
+  Shutdown(Server& server, DumpSaver& saver, aof::AofManager& keeper,
+           replication::Replicator& replicator, cluster::BusThread* bus);
 
   // -- any thread
   using Done = std::function<void(bool ends)>;
-  void ask(const StopWish& wish, Done done);  // Server::shutdown
-  bool abort();                               // Server::abort_shutdown
+  void ask(const ShutdownFlags& flags, Done done);  // Server::shutdown
+  bool abort();                                     // Server::abort_shutdown
 
   enum class Outcome : uint8_t {
     kGoesOn,  // the server, as if nothing had been
@@ -46,7 +46,7 @@ class Ending {
 
  private:
   Outcome try_to_end();
-  StopWish wish();
+  ShutdownFlags flags();
   bool is_unsafe();
   void hand_over();
   Status await_log();
@@ -67,13 +67,13 @@ class Ending {
   bool is_last_copy_ = false;    // the same: no other node of the cluster is known to have the keys
   Server& server_;
   DumpSaver& saver_;
-  data_log::LogKeeper& keeper_;
+  aof::AofManager& keeper_;
   replication::Replicator& replicator_;
-  cluster::BusThread* const bus_;  // nullptr: cluster-enabled no
-  ShardsHold* hold_ = nullptr;     // deletes itself after it was let go
+  cluster::BusThread* const bus_;        // nullptr: cluster-enabled no
+  AllShardsLock* all_shards_ = nullptr;  // deletes itself after it was let go
 
   Mutex mutex_;
-  StopWish wish_ GUARDED_BY(mutex_);  // of all who have asked
+  ShutdownFlags flags_ GUARDED_BY(mutex_);  // of all who have asked
   std::vector<Done> asked_ GUARDED_BY(mutex_);
   bool runs_ GUARDED_BY(mutex_) = false;  // attempt()
   bool over_ GUARDED_BY(mutex_) = false;  // the process ends

@@ -55,7 +55,7 @@ int next_stop(const sigset_t& signals, int64_t within_ns) {
   return signal;
 }
 
-OnInterrupt::OnInterrupt(Lifecycle* hurried)
+InterruptHandler::InterruptHandler(Lifecycle* hurried)
     : before_(hurried_by_interrupt.exchange(hurried)), mask_before_() {
   signal(SIGINT, on_interrupt);
   sigset_t interrupt;
@@ -64,12 +64,12 @@ OnInterrupt::OnInterrupt(Lifecycle* hurried)
   pthread_sigmask(SIG_UNBLOCK, &interrupt, &mask_before_);
 }
 
-OnInterrupt::~OnInterrupt() {
+InterruptHandler::~InterruptHandler() {
   pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr);
   hurried_by_interrupt.store(before_);
 }
 
-StopsWhileLoading::StopsWhileLoading(const sigset_t& signals, std::function<void()> clean_up)
+LoadingSignalHandler::LoadingSignalHandler(const sigset_t& signals, std::function<void()> clean_up)
     : signals_(signals), clean_up_(std::move(clean_up)) {
   sigset_t loaded;
   sigemptyset(&loaded);
@@ -83,13 +83,13 @@ StopsWhileLoading::StopsWhileLoading(const sigset_t& signals, std::function<void
     log::warning("server", "%s: a stop waits until the keys are loaded", started.error().c_str());
 }
 
-StopsWhileLoading::~StopsWhileLoading() {
+LoadingSignalHandler::~LoadingSignalHandler() {
   if (!thread_.joinable()) return;
   pthread_kill(thread_.handle(), kLoaded);
   thread_.join();
 }
 
-void StopsWhileLoading::run() {
+void LoadingSignalHandler::run() {
   for (;;) {
     const int signal = sigwaitinfo(&signals_, nullptr);
     if (signal == kLoaded) return;

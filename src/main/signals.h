@@ -18,12 +18,12 @@ int next_stop(const sigset_t& signals, int64_t within_ns);
 
 // While it lives, Ctrl-C makes the end of the process hurry. nullptr: it ends the process at once,
 // which the system's own action would not do for process 1 of a container. Main thread.
-class OnInterrupt {
+class InterruptHandler {
  public:
-  explicit OnInterrupt(Lifecycle* hurried);
-  ~OnInterrupt();  // as before
-  OnInterrupt(const OnInterrupt&) = delete;
-  OnInterrupt& operator=(const OnInterrupt&) = delete;
+  explicit InterruptHandler(Lifecycle* hurried);
+  ~InterruptHandler();  // as before
+  InterruptHandler(const InterruptHandler&) = delete;
+  InterruptHandler& operator=(const InterruptHandler&) = delete;
 
  private:
   Lifecycle* const before_;
@@ -32,13 +32,13 @@ class OnInterrupt {
 
 // While it lives, a stop ends the process at once, with status 0: it is loading, and has changed
 // nothing that could be saved. Main thread.
-class StopsWhileLoading {
+class LoadingSignalHandler {
  public:
   // `clean_up` runs on another thread than the one that loads.
-  StopsWhileLoading(const sigset_t& signals, std::function<void()> clean_up);
-  ~StopsWhileLoading();
-  StopsWhileLoading(const StopsWhileLoading&) = delete;
-  StopsWhileLoading& operator=(const StopsWhileLoading&) = delete;
+  LoadingSignalHandler(const sigset_t& signals, std::function<void()> clean_up);
+  ~LoadingSignalHandler();
+  LoadingSignalHandler(const LoadingSignalHandler&) = delete;
+  LoadingSignalHandler& operator=(const LoadingSignalHandler&) = delete;
 
  private:
   void run();

@@ -21,7 +21,7 @@ int end_of_interrupted(bool as_process_1) {
     const pid_t inner = fork();
     if (inner == 0) {
       block_signals();
-      const OnInterrupt interrupt(nullptr);
+      const InterruptHandler interrupt(nullptr);
       kill(getpid(), SIGINT);
       _exit(kSurvived);
     }

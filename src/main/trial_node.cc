@@ -27,16 +27,16 @@ constexpr size_t kLogLinesShown = 10;
 
 // Runs in the child. A process group of its own keeps the terminal's Ctrl-C from it: together with
 // the parent's SIGTERM that would make it hurry.
-[[noreturn]] void become_node(std::vector<std::string>& words, int log_fd, pid_t parent) {
+[[noreturn]] void become_node(std::vector<std::string>& arguments, int log_fd, pid_t parent) {
   setpgid(0, 0);
   prctl(PR_SET_PDEATHSIG, SIGTERM);
   if (getppid() != parent) _exit(1);
   dup2(log_fd, STDOUT_FILENO);
   dup2(log_fd, STDERR_FILENO);
-  std::vector<char*> argv(words.size() + 1, nullptr);
-  for (size_t i = 0; i < words.size(); i++) argv[i] = words[i].data();
-  execve(words[0].c_str(), argv.data(), environ);
-  perror(words[0].c_str());
+  std::vector<char*> argv(arguments.size() + 1, nullptr);
+  for (size_t i = 0; i < arguments.size(); i++) argv[i] = arguments[i].data();
+  execve(arguments[0].c_str(), argv.data(), environ);
+  perror(arguments[0].c_str());
   _exit(1);
 }
 
@@ -54,25 +54,25 @@ std::string read_until_closed(int fd) {
 
 }  // namespace
 
-TrialNode::TrialNode(int64_t port, const std::filesystem::path& parent_folder)
-    : port_(port), folder_(parent_folder / to_text(port)) {}
+TrialNode::TrialNode(int64_t port, const std::filesystem::path& parent_directory)
+    : port_(port), directory_(parent_directory / to_text(port)) {}
 
 Status TrialNode::start(const std::vector<std::string>& flags) {
   Result<std::string> program = own_program_path();
   if (!program) return Error{program.error()};
   std::error_code error;
-  std::filesystem::create_directories(folder_, error);
-  if (error) return Error{"cannot make the folder " + folder_.string() + ": " + error.message()};
-  const std::string log = folder_ / kLogName;
+  std::filesystem::create_directories(directory_, error);
+  if (error) return Error{"cannot make the folder " + directory_.string() + ": " + error.message()};
+  const std::string log = directory_ / kLogName;
   const int log_fd = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (log_fd < 0) return Error{"cannot write " + log + ": " + strerror(errno)};
 
-  std::vector<std::string> words = {*program, "--cluster-enabled", "yes",   "--bind", kHost,
-                                    "--port", to_text(port_),      "--dir", folder_};
-  words.insert(words.end(), flags.begin(), flags.end());
+  std::vector<std::string> arguments = {*program, "--cluster-enabled", "yes",   "--bind",  kHost,
+                                        "--port", to_text(port_),      "--dir", directory_};
+  arguments.insert(arguments.end(), flags.begin(), flags.end());
   const pid_t parent = getpid();
   pid_ = fork();
-  if (pid_ == 0) become_node(words, log_fd, parent);
+  if (pid_ == 0) become_node(arguments, log_fd, parent);
   const int why = errno;
   close(log_fd);
   if (!runs()) return Error{std::string("cannot start a process: ") + strerror(why)};
@@ -102,7 +102,7 @@ std::string TrialNode::ask(const std::string& command) const {
 }
 
 std::string TrialNode::end_of_log() const {
-  std::ifstream file(folder_ / kLogName);
+  std::ifstream file(directory_ / kLogName);
   std::deque<std::string> lines;
   for (std::string line; std::getline(file, line);) {
     lines.push_back(line);

@@ -18,10 +18,10 @@ namespace cobnut {
 class TrialNode {
  public:
   static constexpr const char* kHost = "127.0.0.1";
-  static constexpr const char* kLogName = "cobnut.log";  // in the node's folder
+  static constexpr const char* kLogName = "cobnut.log";  // in the node's directory
 
-  // The node's folder is named after its port, and lies in `parent_folder`.
-  TrialNode(int64_t port, const std::filesystem::path& parent_folder);
+  // The node's directory is named after its port, and lies in `parent_directory`.
+  TrialNode(int64_t port, const std::filesystem::path& parent_directory);
 
   Status start(const std::vector<std::string>& flags);
   void signal(int number) const;  // does nothing once the node has ended
@@ -38,11 +38,11 @@ class TrialNode {
   int64_t port() const { return port_; }
   pid_t pid() const { return pid_; }
   bool runs() const { return pid_ > 0; }
-  const std::filesystem::path& folder() const { return folder_; }
+  const std::filesystem::path& directory() const { return directory_; }
 
  private:
   int64_t port_;
-  std::filesystem::path folder_;
+  std::filesystem::path directory_;
   pid_t pid_ = 0;
 };
 

@@ -58,7 +58,7 @@ Status check_ports(const ClusterTrial& asked) {
   return Ok{};
 }
 
-Result<fs::path> temporary_folder() {
+Result<fs::path> temporary_directory() {
   std::error_code error;
   std::string path = fs::temp_directory_path(error) / "cobnut-cluster-XXXXXX";
   if (!error && mkdtemp(path.data()) != nullptr) return fs::path(path);
@@ -79,7 +79,7 @@ class Trial {
 
   Status start() {
     if (Status checked = check_ports(asked_); !checked) return checked;
-    if (Status opened = open_folder(); !opened) return opened;
+    if (Status opened = open_directory(); !opened) return opened;
     if (Status started = start_nodes(); !started) return started;
     if (Status formed = is_new_ ? form() : Ok{}; !formed) return formed;
     for (const TrialNode& node : nodes_) {
@@ -94,7 +94,7 @@ class Trial {
       printf("  %s:%s  %-7s  pid %d\n", TrialNode::kHost, to_text(node.port()).c_str(),
              node.says("INFO replication", "role:master") ? "master" : "replica", node.pid());
     }
-    printf("\nEach node logs to %s.\n", (folder_ / "PORT" / TrialNode::kLogName).c_str());
+    printf("\nEach node logs to %s.\n", (directory_ / "PORT" / TrialNode::kLogName).c_str());
     printf("Ctrl-C ends them. %s\n", asked_.dir.empty()
                                          ? "Their data go with them: --dir FOLDER keeps the data."
                                          : "Their data stay for the next start.");
@@ -129,13 +129,14 @@ class Trial {
     return good;
   }
 
-  // Removes only what this run has made: a temporary folder, or nodes that never became a cluster.
+  // Removes only what this run has made: a temporary directory, or nodes that never became a
+  // cluster.
   void clean_up() const {
     std::error_code ignored;
-    if (asked_.dir.empty() && !folder_.empty()) {
-      fs::remove_all(folder_, ignored);
+    if (asked_.dir.empty() && !directory_.empty()) {
+      fs::remove_all(directory_, ignored);
     } else if (is_new_) {
-      for (const TrialNode& node : nodes_) fs::remove_all(node.folder(), ignored);
+      for (const TrialNode& node : nodes_) fs::remove_all(node.directory(), ignored);
     }
   }
 
@@ -145,29 +146,29 @@ class Trial {
            " --port " + to_text(asked_.first_port);
   }
 
-  Status open_folder() {
-    Result<fs::path> folder = asked_.dir.empty() ? temporary_folder() : fs::path(asked_.dir);
-    if (!folder) return Error{folder.error()};
-    folder_ = *folder;
+  Status open_directory() {
+    Result<fs::path> directory = asked_.dir.empty() ? temporary_directory() : fs::path(asked_.dir);
+    if (!directory) return Error{directory.error()};
+    directory_ = *directory;
     for (int64_t i = 0; i < asked_.nodes(); i++)
-      nodes_.emplace_back(asked_.first_port + i, folder_);
-    if (std::string kept; std::getline(std::ifstream(folder_ / kShapeFile), kept)) {
+      nodes_.emplace_back(asked_.first_port + i, directory_);
+    if (std::string kept; std::getline(std::ifstream(directory_ / kShapeFile), kept)) {
       if (kept == shape()) return Ok{};
-      return Error{folder_.string() + " holds another cluster: start it with " +
+      return Error{directory_.string() + " holds another cluster: start it with " +
                    printable(kept, 80) + ", or name another folder"};
     }
     for (const TrialNode& node : nodes_) {
-      if (std::error_code ignored; fs::exists(fs::symlink_status(node.folder(), ignored)))
-        return Error{node.folder().string() + " exists already: name another folder with --dir"};
+      if (std::error_code ignored; fs::exists(fs::symlink_status(node.directory(), ignored)))
+        return Error{node.directory().string() + " exists already: name another folder with --dir"};
     }
     is_new_ = true;
     return Ok{};
   }
 
   Status write_shape() {
-    std::ofstream file(folder_ / kShapeFile);
+    std::ofstream file(directory_ / kShapeFile);
     file << shape() << '\n' << std::flush;
-    if (!file) return Error{"cannot write " + (folder_ / kShapeFile).string()};
+    if (!file) return Error{"cannot write " + (directory_ / kShapeFile).string()};
     is_new_ = false;
     return Ok{};
   }
@@ -182,7 +183,7 @@ class Trial {
                                       "0",
                                       "--appendonly",
                                       asked_.dir.empty() ? "no" : "yes"};
-    flags.insert(flags.end(), asked_.node_words.begin(), asked_.node_words.end());
+    flags.insert(flags.end(), asked_.node_args.begin(), asked_.node_args.end());
     for (TrialNode& node : nodes_) {
       if (Status started = node.start(flags); !started) return started;
     }
@@ -254,9 +255,10 @@ class Trial {
 
   const ClusterTrial& asked_;
   const sigset_t signals_;
-  fs::path folder_;
+  fs::path directory_;
   std::vector<TrialNode> nodes_;
-  bool is_new_ = false;  // this run makes the nodes' folders, and the cluster is not complete yet
+  bool is_new_ =
+      false;  // this run makes the nodes' directories, and the cluster is not complete yet
 };
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace {
 
 // All replicas get the command, and those of Redis or an older Valkey would fail on it.
 std::vector<ReplicaStats> valkey_candidates(const Server& server) {
-  std::vector<ReplicaStats> replicas = server.replication.replication->facts().replicas;
+  std::vector<ReplicaStats> replicas = server.replication.replication->stats().replicas;
   std::erase_if(replicas, [](const ReplicaStats& replica) { return replica.is_cobnut; });
   if (std::ranges::any_of(replicas, [](const auto& replica) { return replica.node_id.empty(); }))
     return {};
@@ -26,7 +26,7 @@ std::vector<ReplicaStats> valkey_candidates(const Server& server) {
 }
 
 int64_t failover_timeout_ms(Server& server) {
-  const ReadsOptions reads(server.options);
+  const OptionsReadGuard reads(server.options);
   return server.options.current().cluster_manual_failover_timeout;
 }
 
@@ -38,11 +38,11 @@ bool owns_slots(const Server& server) {
 
 void hand_over_to_valkey(Server& server, replication::Replicator& replicator) {
   constexpr std::chrono::milliseconds kPause{5};
-  const auto goes_on = [&] { return server.lifecycle.is_patient() && owns_slots(server); };
+  const auto goes_on = [&] { return server.lifecycle.shutdown_may_wait() && owns_slots(server); };
   if (valkey_candidates(server).empty()) return;
   const int64_t timeout_ms = failover_timeout_ms(server);
   replicator.await_replicas(timeout_ms, goes_on);
-  if (!goes_on() || !server.holds.has(Hold::kFailover)) return;
+  if (!goes_on() || !server.pauses.has(PauseReason::kFailover)) return;
 
   const std::vector<ReplicaStats> replicas = valkey_candidates(server);
   const auto heir = std::ranges::max_element(replicas, {}, &ReplicaStats::position);

@@ -1,5 +1,5 @@
 // How many bytes all shards use together: what maxmemory limits. A thread adds the difference that
-// its commands made when it leaves a shard. So the check against maxmemory reads one word.
+// its commands made when it unlocks a shard. So the check against maxmemory reads one word.
 //
 // With several threads a shard may use slack() bytes more than it has published, but never less. So
 // few batches write to that word, and no key is evicted or refused too early. Background work

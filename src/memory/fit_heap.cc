@@ -63,9 +63,9 @@ struct alignas(16) FitHeap::Region {
   static constexpr size_t kWords = kRegionBytes / 4096 / 64;  // no system has smaller pages
 
   FitHeap* heap;
-  size_t resting_pages = 0;
-  uint64_t resting[kWords] = {};  // a bit for each page
-  uint64_t rested[kWords] = {};   // of these, the pages that the last give_back() has seen
+  size_t dirty_pages = 0;
+  uint64_t dirty[kWords] = {};    // a bit for each page
+  uint64_t decayed[kWords] = {};  // of these, the pages that the last purge() has seen
 
   char* memory() { return reinterpret_cast<char*>(this); }
   Chunk* first() { return Chunk::of(memory() + sizeof(Region) + 2 * Chunk::kHeaderBytes); }
@@ -125,25 +125,25 @@ bool FitHeap::should_move(const char* block) const {
   return target != before && target->bytes < beside->bytes + chunk->bytes;
 }
 
-FitHeap::Use FitHeap::use() const {
+FitHeap::Usage FitHeap::usage() const {
   const MutexLock lock(mutex_);
   const size_t mapped = regions_.size() * kRegionBytes;
   return {.allocated = allocated_bytes_,
           .active = mapped - (free_pages_ << page_bits_),
-          .resting = resting_pages_ << page_bits_,
+          .dirty = dirty_pages_ << page_bits_,
           .mapped = mapped};
 }
 
 // Other threads get the mutex between two words. If one of them removes a region meanwhile, this
 // call may miss some pages.
-void FitHeap::give_back(Pages pages) {
-  for (size_t index = use().mapped / kRegionBytes; index-- > 0;) {
+void FitHeap::purge(Pages pages) {
+  for (size_t index = usage().mapped / kRegionBytes; index-- > 0;) {
     for (size_t word = 0; word < Region::kWords; word++) {
       const MutexLock lock(mutex_);
       if (index >= regions_.size()) break;
       Region& region = *regions_[index];
-      give_back_word(region, word, pages);
-      if (region.resting_pages > 0) continue;
+      purge_word(region, word, pages);
+      if (region.dirty_pages > 0) continue;
       if (region.is_empty()) remove_region(index);
       break;
     }
@@ -172,7 +172,7 @@ void FitHeap::grow_into(Chunk* chunk, Chunk* hole, size_t bytes) {
     add_hole(rest);
     taken.end = std::min(taken.end, free_pages_of(*rest).begin);
   }
-  set_resting(chunk->region(), taken, false);
+  set_dirty(chunk->region(), taken, false);
   allocated_bytes_ += bytes - had;
 }
 
@@ -194,8 +194,8 @@ void FitHeap::release_chunk(Chunk* chunk) {
   }
   add_hole(chunk);
   const PageRange all = free_pages_of(*chunk);
-  set_resting(chunk->region(), {std::max(all.begin, freed.begin), std::min(all.end, freed.end)},
-              true);
+  set_dirty(chunk->region(), {std::max(all.begin, freed.begin), std::min(all.end, freed.end)},
+            true);
 }
 
 // -- holes
@@ -259,29 +259,29 @@ FitHeap::PageRange FitHeap::free_pages_of(const Chunk& hole) const {
   return {begin, std::max(begin, end >> page_bits_)};
 }
 
-void FitHeap::set_resting(Region& region, PageRange pages, bool rests) {
+void FitHeap::set_dirty(Region& region, PageRange pages, bool is_dirty) {
   for (size_t page = pages.begin; page < pages.end;) {
     const size_t word = page / 64, count = std::min(64 - page % 64, pages.end - page);
     const uint64_t bits = UINT64_MAX >> (64 - count) << page % 64;
-    const uint64_t before = region.resting[word];
-    region.resting[word] = rests ? before | bits : before & ~bits;
-    region.rested[word] &= ~bits;
-    const int added = std::popcount(region.resting[word]) - std::popcount(before);
-    region.resting_pages += added;
-    resting_pages_ += added;
+    const uint64_t before = region.dirty[word];
+    region.dirty[word] = is_dirty ? before | bits : before & ~bits;
+    region.decayed[word] &= ~bits;
+    const int added = std::popcount(region.dirty[word]) - std::popcount(before);
+    region.dirty_pages += added;
+    dirty_pages_ += added;
     page += count;
   }
 }
 
-void FitHeap::give_back_word(Region& region, size_t word, Pages pages) {
-  const uint64_t& due = pages == Pages::kAllResting ? region.resting[word] : region.rested[word];
+void FitHeap::purge_word(Region& region, size_t word, Pages pages) {
+  const uint64_t& due = pages == Pages::kAllDirty ? region.dirty[word] : region.decayed[word];
   while (due != 0) {
     const size_t page = word * 64 + std::countr_zero(due);
     const size_t count = std::countr_one(due >> page % 64);
     madvise(region.memory() + (page << page_bits_), count << page_bits_, MADV_DONTNEED);
-    set_resting(region, {page, page + count}, false);
+    set_dirty(region, {page, page + count}, false);
   }
-  region.rested[word] = region.resting[word];
+  region.decayed[word] = region.dirty[word];
 }
 
 // Returns its only hole. nullptr: no memory.

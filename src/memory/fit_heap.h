@@ -44,16 +44,16 @@ class alignas(64) FitHeap {
   // moves to a new block. Neither can go on for ever, so defragmentation ends.
   bool should_move(const char* block) const;
 
-  struct Use {  // bytes
+  struct Usage {  // bytes
     size_t allocated = 0;
     size_t active = 0;  // in pages that are not free
-    size_t resting = 0;
+    size_t dirty = 0;
     size_t mapped = 0;
   };
-  Use use() const;
+  Usage usage() const;
 
-  enum class Pages : uint8_t { kAllResting, kRestingSinceLastCall };
-  void give_back(Pages pages);  // also unmaps the empty regions that have no resting page
+  enum class Pages : uint8_t { kAllDirty, kDirtySinceLastCall };
+  void purge(Pages pages);  // also unmaps the empty regions that have no resting page
 
  private:
   struct Chunk;
@@ -72,8 +72,8 @@ class alignas(64) FitHeap {
   void release_chunk(Chunk* chunk) NEEDS(mutex_);
   void add_hole(Chunk* hole) NEEDS(mutex_);
   void remove_hole(Chunk* hole) NEEDS(mutex_);
-  void set_resting(Region& region, PageRange pages, bool rests) NEEDS(mutex_);
-  void give_back_word(Region& region, size_t word, Pages pages) NEEDS(mutex_);
+  void set_dirty(Region& region, PageRange pages, bool is_dirty) NEEDS(mutex_);
+  void purge_word(Region& region, size_t word, Pages pages) NEEDS(mutex_);
   // These let go of the mutex for their system call.
   Chunk* add_region() NEEDS(mutex_);
   void remove_region(size_t index) NEEDS(mutex_);
@@ -82,7 +82,7 @@ class alignas(64) FitHeap {
   mutable Mutex mutex_;
   size_t allocated_bytes_ GUARDED_BY(mutex_) = 0;
   size_t free_pages_ GUARDED_BY(mutex_) = 0;
-  size_t resting_pages_ GUARDED_BY(mutex_) = 0;
+  size_t dirty_pages_ GUARDED_BY(mutex_) = 0;
   std::vector<Region*> regions_ GUARDED_BY(mutex_);
   uint64_t has_holes_[kDoublings] GUARDED_BY(mutex_) = {};                // a bit for each list
   Chunk* holes_[kDoublings * kListsPerDoubling] GUARDED_BY(mutex_) = {};  // the latest first

@@ -58,7 +58,7 @@ class FilledBlocks {
   void random_step(bool grows) {
     const size_t bytes = any_size(below(100) == 0 ? 10 : 3);
     if (count() == 0 || below(10) < (grows ? 6u : 2u)) return add(bytes);
-    if (below(50) == 0) heap_.give_back(grows ? Pages::kAllResting : Pages::kRestingSinceLastCall);
+    if (below(50) == 0) heap_.purge(grows ? Pages::kAllDirty : Pages::kDirtySinceLastCall);
     below(3) == 0 ? resize_one(bytes) : remove_one();
   }
 
@@ -87,14 +87,14 @@ class FilledBlocks {
 };
 
 size_t gap_percent(const FitHeap& heap) {
-  const FitHeap::Use use = heap.use();
-  return (use.active - use.allocated) * 100 / use.allocated;
+  const FitHeap::Usage usage = heap.usage();
+  return (usage.active - usage.allocated) * 100 / usage.allocated;
 }
 
 void check_all_goes_back(FitHeap& heap) {
-  heap.give_back(Pages::kAllResting);
-  const FitHeap::Use use = heap.use();
-  CHECK((use.allocated == 0 && use.active == 0 && use.resting == 0 && use.mapped == 0));
+  heap.purge(Pages::kAllDirty);
+  const FitHeap::Usage usage = heap.usage();
+  CHECK((usage.allocated == 0 && usage.active == 0 && usage.dirty == 0 && usage.mapped == 0));
 }
 
 TEST_CASE("fit heap: blocks keep their bytes through random changes, and all is counted") {
@@ -103,9 +103,9 @@ TEST_CASE("fit heap: blocks keep their bytes through random changes, and all is 
     FilledBlocks blocks(heap, 1);
     for (int step = 0; step < 40'000; step++) {
       blocks.random_step(step / 10'000 % 2 == 0);
-      const FitHeap::Use use = heap.use();
-      REQUIRE(use.allocated == blocks.held());
-      REQUIRE((use.allocated <= use.active && use.active + use.resting <= use.mapped));
+      const FitHeap::Usage usage = heap.usage();
+      REQUIRE(usage.allocated == blocks.held());
+      REQUIRE((usage.allocated <= usage.active && usage.active + usage.dirty <= usage.mapped));
     }
   }
   check_all_goes_back(heap);
@@ -131,15 +131,15 @@ TEST_CASE("fit heap: a page rests for one call, and a new use begins that time a
   REQUIRE(heap.allocate(kBytes) != nullptr);  // keeps the region
   memset(block, 'x', kBytes);
   heap.release(block);
-  heap.give_back(Pages::kRestingSinceLastCall);
+  heap.purge(Pages::kDirtySinceLastCall);
   REQUIRE(heap.allocate(kBytes) == block);
-  CHECK(heap.use().resting == 0);
+  CHECK(heap.usage().dirty == 0);
   heap.release(block);
-  heap.give_back(Pages::kRestingSinceLastCall);
-  CHECK(heap.use().resting == kBytes - system_page_bytes());
+  heap.purge(Pages::kDirtySinceLastCall);
+  CHECK(heap.usage().dirty == kBytes - system_page_bytes());
   CHECK(block[kBytes / 2] == 'x');
-  heap.give_back(Pages::kRestingSinceLastCall);
-  CHECK(heap.use().resting == 0);
+  heap.purge(Pages::kDirtySinceLastCall);
+  CHECK(heap.usage().dirty == 0);
 }
 
 TEST_CASE("fit heap: a full cache has few gaps, and defragmentation mends those of deletes") {

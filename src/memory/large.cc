@@ -178,14 +178,14 @@ struct SlabUse {
 };
 
 // False: it does not tell.
-bool look_at_slab(const char* block, SlabUse* use) {
+bool look_at_slab(const char* block, SlabUse* usage) {
   struct Query {
     size_t path[3] = {}, length = 3;
     bool works = mallctlnametomib("experimental.utilization.query", path, &length) == 0;
   };
   static const Query query{};
-  size_t bytes = sizeof(*use);
-  return query.works && mallctlbymib(query.path, query.length, use, &bytes,
+  size_t bytes = sizeof(*usage);
+  return query.works && mallctlbymib(query.path, query.length, usage, &bytes,
                                      static_cast<void*>(&block), sizeof(block)) == 0;
 }
 
@@ -240,13 +240,13 @@ class PooledAllocator final : public LargeAllocator {
   }
   bool should_move(const char* block, size_t bytes) const override {
     if (is_fitted(bytes)) return FitHeap::of(block).should_move(block);
-    SlabUse use;
-    if (is_mapped(bytes) || !look_at_slab(block, &use)) return false;
-    if (use.free == 0 || use.next_slab == nullptr) return false;
-    if (block >= use.next_slab && block < use.next_slab + use.bytes) return false;
+    SlabUse usage;
+    if (is_mapped(bytes) || !look_at_slab(block, &usage)) return false;
+    if (usage.free == 0 || usage.next_slab == nullptr) return false;
+    if (block >= usage.next_slab && block < usage.next_slab + usage.bytes) return false;
     // Not worth it while slabs of this size are nearly full, or for one that is fuller than most.
-    return use.free_in_all > use.blocks_in_all / 32 &&
-           use.free * use.blocks_in_all >= use.free_in_all * use.blocks / 8 * 7;
+    return usage.free_in_all > usage.blocks_in_all / 32 &&
+           usage.free * usage.blocks_in_all >= usage.free_in_all * usage.blocks / 8 * 7;
   }
 
  private:
@@ -291,11 +291,11 @@ HeapStats recent_heap_stats() {
   stats.resident = heap_stat("stats.resident");
   stats.retained = heap_stat("stats.retained");
   for (const FitHeap& heap : fit_heaps()) {
-    const FitHeap::Use use = heap.use();
-    stats.allocated += use.allocated;
-    stats.active += use.active;
-    stats.resident += use.active + use.resting;
-    stats.retained += use.mapped - use.active - use.resting;
+    const FitHeap::Usage usage = heap.usage();
+    stats.allocated += usage.allocated;
+    stats.active += usage.active;
+    stats.resident += usage.active + usage.dirty;
+    stats.retained += usage.mapped - usage.active - usage.dirty;
   }
   allocated_seen.store(stats.allocated, std::memory_order_relaxed);
   active_seen.store(stats.active, std::memory_order_relaxed);
@@ -325,20 +325,20 @@ std::string heap_report() {
 void decay_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("decay");
-  for (FitHeap& heap : fit_heaps()) heap.give_back(FitHeap::Pages::kRestingSinceLastCall);
+  for (FitHeap& heap : fit_heaps()) heap.purge(FitHeap::Pages::kDirtySinceLastCall);
   spare_mappings().decay();
 #endif
 }
 
-void relieve_heap([[maybe_unused]] size_t rest) {
+void relieve_heap([[maybe_unused]] size_t dirty_max) {
 #if !defined(COBNUT_NO_JEMALLOC)
   heap_stats();  // brings the statistics up to date
   char name[48];
   snprintf(name, sizeof name, "stats.arenas.%u.pdirty", MALLCTL_ARENAS_ALL);
-  size_t resting = heap_stat(name) * heap_page_bytes();
-  for (const FitHeap& heap : fit_heaps()) resting += heap.use().resting;
-  if (resting > rest) return purge_heap();
-  spare_mappings().shrink_to(rest - resting);
+  size_t dirty = heap_stat(name) * heap_page_bytes();
+  for (const FitHeap& heap : fit_heaps()) dirty += heap.usage().dirty;
+  if (dirty > dirty_max) return purge_heap();
+  spare_mappings().shrink_to(dirty_max - dirty);
 #endif
 }
 
@@ -351,7 +351,7 @@ void flush_thread_cache() {
 void purge_heap() {
 #if !defined(COBNUT_NO_JEMALLOC)
   for_all_arenas("purge");
-  for (FitHeap& heap : fit_heaps()) heap.give_back(FitHeap::Pages::kAllResting);
+  for (FitHeap& heap : fit_heaps()) heap.purge(FitHeap::Pages::kAllDirty);
   spare_mappings().shrink_to(0);
 #endif
 }

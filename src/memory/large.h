@@ -90,8 +90,8 @@ std::string heap_report();  // the allocator's own, some 20 KB of text; empty wi
 // Gives back pages that have been free for some seconds. jemalloc does this by itself while threads
 // allocate, but not for the memory of a thread that sleeps.
 void decay_heap();
-// Gives back all pages without an allocation if they are more than `rest` bytes.
-void relieve_heap(size_t rest);
+// Gives back all pages without an allocation if they are more than `dirty_max` bytes.
+void relieve_heap(size_t dirty_max);
 void flush_thread_cache();  // gives the heap the free blocks that it keeps for this thread
 void purge_heap();          // gives pages without an allocation back to the system; milliseconds
 

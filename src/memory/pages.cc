@@ -29,10 +29,10 @@ struct PagePool::Page {
   bool candidate = false;  // it is in that list
   bool huge = false;       // it lies on huge pages, as far as the kernel had some
   uint64_t hollow = 0;     // spans: see set_hollow()
-  uint64_t resting = 0;    // free spans whose memory is still resident
-  uint64_t rested = 0;     // of these, those that rested at the last look too
+  uint64_t dirty = 0;      // free spans whose memory is still resident
+  uint64_t decayed = 0;    // of these, those that rested at the last look too
   uint64_t looked_at = 0;  // the tick of that
-  Page *previous_resting = nullptr, *next_resting = nullptr;
+  Page *previous_dirty = nullptr, *next_dirty = nullptr;
 
   bool is_full() const { return free == 0 && hollow == 0; }
   size_t free_count() const { return static_cast<size_t>(std::popcount(free)); }
@@ -90,7 +90,7 @@ bool allows_huge_pages(const std::string& setting) {
 }
 
 // The spans are free and stay mapped: they read as zero from here on.
-void give_back(char* page, size_t page_bytes, uint64_t spans, bool huge) {
+void purge(char* page, size_t page_bytes, uint64_t spans, bool huge) {
   if (huge) madvise(page, page_bytes, MADV_NOHUGEPAGE);
   while (spans != 0) {
     const auto first = static_cast<size_t>(std::countr_zero(spans));
@@ -162,7 +162,7 @@ char* PagePool::allocate_from_pages(size_t spans) {
     unlist(page);
     page->free &= ~span_bits(first, spans);
     list(page);
-    wake(page, span_bits(first, spans));
+    clear_dirty(page, span_bits(first, spans));
     spans_free_ -= spans;
     offer_candidate(page);
     return page->memory + first * kSpanBytes;
@@ -183,7 +183,7 @@ void PagePool::release(char* memory, size_t spans) {
   unlist(page);
   page->free |= span_bits(first, spans);
   list(page);
-  rest(page, span_bits(first, spans));
+  mark_dirty(page, span_bits(first, spans));
   spans_free_ += spans;
 }
 
@@ -197,9 +197,9 @@ size_t PagePool::free_bytes() const {
   return spans_free_ * kSpanBytes;
 }
 
-size_t PagePool::resting_bytes() const {
+size_t PagePool::dirty_bytes() const {
   MutexLock lock(mutex_);
-  return spans_resting_ * kSpanBytes;
+  return spans_dirty_ * kSpanBytes;
 }
 
 uint64_t PagePool::pages_moved() const {
@@ -230,30 +230,30 @@ void PagePool::trim() {
 
 void PagePool::tend() {
   const int64_t deadline_us = monotonic_clock_us() + kTendUs;
-  for (Sheets& each : sheets_) each.give_back(deadline_us);
+  for (Sheets& each : sheets_) each.purge(deadline_us);
   MutexLock lock(mutex_);
   ticks_++;
-  give_back_rested(deadline_us, false);
+  purge_decayed(deadline_us, false);
   move_full_page();
 }
 
 void PagePool::relieve() {
   MutexLock lock(mutex_);
-  give_back_rested(monotonic_clock_us() + kRelieveUs, true);
+  purge_decayed(monotonic_clock_us() + kRelieveUs, true);
 }
 
 // This also breaks up huge pages for a few spans.
-void PagePool::give_back_resting(size_t kept) {
+void PagePool::purge_dirty(size_t kept) {
   const int64_t deadline_us = monotonic_clock_us() + kTendUs;
-  if (resting_sheet_bytes() > kept) {
-    for (Sheets& each : sheets_) each.give_back(deadline_us);
+  if (dirty_sheet_bytes() > kept) {
+    for (Sheets& each : sheets_) each.purge(deadline_us);
   }
   MutexLock lock(mutex_);
-  while (spans_resting_ * kSpanBytes > kept) {
-    Page* const page = resting_first_;
-    const uint64_t spans = page->resting;
-    wake(page, spans);
-    give_back_spans(page, spans);
+  while (spans_dirty_ * kSpanBytes > kept) {
+    Page* const page = dirty_first_;
+    const uint64_t spans = page->dirty;
+    clear_dirty(page, spans);
+    purge_spans(page, spans);
     if (monotonic_clock_us() >= deadline_us) return;
   }
 }
@@ -266,9 +266,9 @@ Sheets& PagePool::sheets(size_t bytes) {
   return sheets_[index];
 }
 
-size_t PagePool::resting_sheet_bytes() const {
+size_t PagePool::dirty_sheet_bytes() const {
   size_t bytes = 0;
-  for (const Sheets& each : sheets_) bytes += each.resting_bytes();
+  for (const Sheets& each : sheets_) bytes += each.dirty_bytes();
   return bytes;
 }
 
@@ -285,81 +285,81 @@ void PagePool::set_hollow(char* span, bool hollow) {
 
 // -- memory that is given back
 
-void PagePool::rest(Page* page, uint64_t spans) {
-  if (page->resting == 0) {
+void PagePool::mark_dirty(Page* page, uint64_t spans) {
+  if (page->dirty == 0) {
     page->looked_at = ticks_;
-    queue_resting(page);
+    queue_dirty(page);
   }
-  page->resting |= spans;
-  spans_resting_ += static_cast<size_t>(std::popcount(spans));
+  page->dirty |= spans;
+  spans_dirty_ += static_cast<size_t>(std::popcount(spans));
   note_surplus();
 }
 
-void PagePool::wake(Page* page, uint64_t spans) {
-  spans &= page->resting;
+void PagePool::clear_dirty(Page* page, uint64_t spans) {
+  spans &= page->dirty;
   if (spans == 0) return;
-  spans_resting_ -= static_cast<size_t>(std::popcount(spans));
-  page->resting &= ~spans;
-  page->rested &= ~spans;
-  if (page->resting == 0) unqueue_resting(page);
+  spans_dirty_ -= static_cast<size_t>(std::popcount(spans));
+  page->dirty &= ~spans;
+  page->decayed &= ~spans;
+  if (page->dirty == 0) unqueue_dirty(page);
   note_surplus();
 }
 
-void PagePool::queue_resting(Page* page) {
-  page->previous_resting = resting_last_;
-  page->next_resting = nullptr;
-  (resting_last_ == nullptr ? resting_first_ : resting_last_->next_resting) = page;
-  resting_last_ = page;
+void PagePool::queue_dirty(Page* page) {
+  page->previous_dirty = dirty_last_;
+  page->next_dirty = nullptr;
+  (dirty_last_ == nullptr ? dirty_first_ : dirty_last_->next_dirty) = page;
+  dirty_last_ = page;
 }
 
-void PagePool::unqueue_resting(Page* page) {
-  Page* const previous = page->previous_resting;
-  Page* const next = page->next_resting;
-  (previous == nullptr ? resting_first_ : previous->next_resting) = next;
-  (next == nullptr ? resting_last_ : next->previous_resting) = previous;
+void PagePool::unqueue_dirty(Page* page) {
+  Page* const previous = page->previous_dirty;
+  Page* const next = page->next_dirty;
+  (previous == nullptr ? dirty_first_ : previous->next_dirty) = next;
+  (next == nullptr ? dirty_last_ : next->previous_dirty) = previous;
 }
 
 // Returns the spans whose memory is to go back now.
-uint64_t PagePool::look_at_resting(Page* page, bool hurry) {
+uint64_t PagePool::look_at_dirty(Page* page, bool hurry) {
   const bool keeps = page->huge && page->free_count() < spans_per_page_ / kHugeFreeShare;
-  const uint64_t due = keeps ? 0 : hurry ? page->resting : page->rested;
-  page->rested = page->resting;
+  const uint64_t due = keeps ? 0 : hurry ? page->dirty : page->decayed;
+  page->decayed = page->dirty;
   page->looked_at = ticks_;
-  unqueue_resting(page);
-  queue_resting(page);
-  wake(page, due);
+  unqueue_dirty(page);
+  queue_dirty(page);
+  clear_dirty(page, due);
   return due;
 }
 
 void PagePool::note_surplus() {
   const size_t used = pages_ * spans_per_page_ - spans_free_;
-  const bool surplus = spans_resting_ > std::max(kRestingMost / kSpanBytes, used / 20);
+  const bool surplus = spans_dirty_ > std::max(kDirtyBytesMax / kSpanBytes, used / 20);
   if (surplus != has_surplus()) has_surplus_.store(surplus, std::memory_order_relaxed);
 }
 
-void PagePool::give_back_rested(int64_t deadline_us, bool only_surplus) {
+void PagePool::purge_decayed(int64_t deadline_us, bool only_surplus) {
   int fruitless = 0;
-  while (Page* const page = resting_first_) {
+  while (Page* const page = dirty_first_) {
     const bool hurry = has_surplus();
     if (!hurry && (only_surplus || ticks_ - page->looked_at < kTicksBetweenLooks)) return;
-    const uint64_t due = look_at_resting(page, hurry);
+    const uint64_t due = look_at_dirty(page, hurry);
     if (due == 0) {
       if (hurry && ++fruitless == kFruitlessLooksMax) return;
       continue;
     }
-    give_back_spans(page, due);
+    purge_spans(page, due);
     if (monotonic_clock_us() >= deadline_us) return;
   }
 }
 
-void PagePool::give_back_spans(Page* page, uint64_t spans) {
+void PagePool::purge_spans(Page* page, uint64_t spans) {
   const bool huge = std::exchange(page->huge, false);
   // Nobody may take the spans meanwhile, nor unmap the page.
   unlist(page);
   page->free &= ~spans;
   list(page);
   mutex_.unlock();
-  give_back(page->memory, page_bytes_, spans, huge);
+  purge(page->memory, page_bytes_, spans, huge);
   mutex_.lock();
   unlist(page);
   page->free |= spans;
@@ -369,8 +369,8 @@ void PagePool::give_back_spans(Page* page, uint64_t spans) {
 // -- huge pages
 
 void PagePool::move_full_page() {
-  if (rest_ticks_ > 0) {
-    rest_ticks_--;
+  if (backoff_ticks_ > 0) {
+    backoff_ticks_--;
     return;
   }
   if (candidates_ == nullptr) return;
@@ -378,7 +378,7 @@ void PagePool::move_full_page() {
   const bool allowed = allows_huge_pages(huge_pages_);
   mutex_.lock();
   if (!allowed) {
-    rest_ticks_ = kTicksBeforeMove;  // the setting may change
+    backoff_ticks_ = kTicksBeforeMove;  // the setting may change
     return;
   }
   for (Page *page = candidates_, *next = nullptr; page != nullptr; page = next) {
@@ -392,7 +392,7 @@ void PagePool::move_full_page() {
     const int64_t begin_us = monotonic_clock_us();
     move_to_huge_pages(memory, page_bytes_);  // were it unmapped meanwhile: advice about nothing
     mutex_.lock();
-    rest_ticks_ = (monotonic_clock_us() - begin_us) * kMovesShare / kTickUs;
+    backoff_ticks_ = (monotonic_clock_us() - begin_us) * kMovesShare / kTickUs;
     pages_moved_++;
     return;
   }
@@ -439,7 +439,7 @@ void PagePool::remove_page(Page* page) {
   *link = page->next_in_bucket;
   unlist(page);
   if (page->candidate) drop_candidate(page);
-  wake(page, page->resting);
+  clear_dirty(page, page->dirty);
   pages_--;
   spans_free_ -= spans_per_page_;
 }

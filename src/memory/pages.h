@@ -5,9 +5,9 @@
 // A span that is released rests first: its memory stays resident for one to two seconds, since most
 // spans are taken again at once. Then the memory goes back to the operating system. The span stays
 // mapped, so taking it again costs page faults, but no system call. At most 5 % of what is in use
-// may rest, or kRestingMost if that is more.
+// may rest, or kDirtyBytesMax if that is more.
 //
-// Any thread; one mutex guards it. No shard is entered (I17) and no memory is mapped while it is
+// Any thread; one mutex guards it. No shard is locked (I17) and no memory is mapped while it is
 // held. Cost: about 50 ns a call. Nothing in a page is touched here, so memory becomes resident
 // only when its owner writes to it. For the same reason a page gets no transparent huge pages
 // before it is full: the first write to a span would make 2 MiB resident. tend() moves full pages
@@ -46,7 +46,7 @@ class PagePool {
   void release(char* memory, size_t spans);  // all of an allocation or a part of it
   size_t mapped_bytes() const;               // taken from the operating system
   size_t free_bytes() const;                 // mapped, in no shard's hands
-  size_t resting_bytes() const;              // of these, not yet given back
+  size_t dirty_bytes() const;                // of these, not yet given back
   size_t page_bytes() const { return page_bytes_; }
   // Unmaps whole free pages (all but one, against thrashing). Outside of any shard.
   void trim();
@@ -64,7 +64,7 @@ class PagePool {
   bool has_surplus() const { return has_surplus_.load(std::memory_order_relaxed); }
   void relieve();
   // Gives back what rests, however briefly, until at most `kept` bytes do. Outside of any shard.
-  void give_back_resting(size_t kept);
+  void purge_dirty(size_t kept);
 
   // -- sheets. With few shards, whole spans waste little, and are faster to allocate from.
   void set_shards(size_t shards) { shards_ = shards; }  // REQUIRES: no shard exists yet
@@ -72,12 +72,12 @@ class PagePool {
   bool has_sheets() const { return shards_ > 16; }
   // REQUIRES: `bytes` is a power of two from 2 to 32 KiB, or kOddSheetBytes.
   Sheets& sheets(size_t bytes);
-  size_t resting_sheet_bytes() const;
+  size_t dirty_sheet_bytes() const;
   // Parts of a hollow span are not resident, so its page must stay off huge pages.
   void set_hollow(char* span, bool hollow);
 
   static constexpr size_t kOddSheetBytes = 93 * 64;  // the largest segment of a table
-  static constexpr size_t kRestingMost = 32 * 1024 * 1024;
+  static constexpr size_t kDirtyBytesMax = 32 * 1024 * 1024;
   static constexpr const char* kHugePagesSetting = "/sys/kernel/mm/transparent_hugepage/enabled";
 
  private:
@@ -93,15 +93,15 @@ class PagePool {
   void offer_candidate(Page* page) NEEDS(mutex_);
   void drop_candidate(Page* page) NEEDS(mutex_);
   void note_surplus() NEEDS(mutex_);
-  void rest(Page* page, uint64_t spans) NEEDS(mutex_);
-  void wake(Page* page, uint64_t spans) NEEDS(mutex_);
-  void queue_resting(Page* page) NEEDS(mutex_);
-  void unqueue_resting(Page* page) NEEDS(mutex_);
-  uint64_t look_at_resting(Page* page, bool hurry) NEEDS(mutex_);
+  void mark_dirty(Page* page, uint64_t spans) NEEDS(mutex_);
+  void clear_dirty(Page* page, uint64_t spans) NEEDS(mutex_);
+  void queue_dirty(Page* page) NEEDS(mutex_);
+  void unqueue_dirty(Page* page) NEEDS(mutex_);
+  uint64_t look_at_dirty(Page* page, bool hurry) NEEDS(mutex_);
 
   // These let go of the mutex for their system calls.
-  void give_back_rested(int64_t deadline_us, bool only_surplus) NEEDS(mutex_);
-  void give_back_spans(Page* page, uint64_t spans) NEEDS(mutex_);
+  void purge_decayed(int64_t deadline_us, bool only_surplus) NEEDS(mutex_);
+  void purge_spans(Page* page, uint64_t spans) NEEDS(mutex_);
   void move_full_page() NEEDS(mutex_);
 
   // Pages lie in lists by their number of free spans and by their longest stretch of adjacent free
@@ -127,13 +127,13 @@ class PagePool {
   mutable Mutex mutex_;
   Page** buckets_ GUARDED_BY(mutex_);
   Fill fills_[kSpansPerPage + 1] GUARDED_BY(mutex_) = {};
-  Page* resting_first_ GUARDED_BY(mutex_) =
+  Page* dirty_first_ GUARDED_BY(mutex_) =
       nullptr;  // pages with resting spans, looked at longest ago first
-  Page* resting_last_ GUARDED_BY(mutex_) = nullptr;
-  size_t spans_resting_ GUARDED_BY(mutex_) = 0;
+  Page* dirty_last_ GUARDED_BY(mutex_) = nullptr;
+  size_t spans_dirty_ GUARDED_BY(mutex_) = 0;
   Page* candidates_ GUARDED_BY(mutex_) = nullptr;  // for huge pages: those that became full since
   uint64_t ticks_ GUARDED_BY(mutex_) = 0;          // calls of tend()
-  int64_t rest_ticks_ GUARDED_BY(mutex_) = 0;      // in which no page is moved
+  int64_t backoff_ticks_ GUARDED_BY(mutex_) = 0;   // in which no page is moved
   uint64_t pages_moved_ GUARDED_BY(mutex_) = 0;
   size_t pages_ GUARDED_BY(mutex_) = 0;
   size_t spans_free_ GUARDED_BY(mutex_) = 0;

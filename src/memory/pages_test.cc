@@ -99,10 +99,10 @@ TEST_CASE("released memory goes back at once if the process is short of it") {
   std::vector<Piece> pieces;
   for (size_t i = 0; i < 10; i++) fill(pieces.emplace_back(take(pages, 1, 'a')));
   for (size_t i = 0; i < 4; i++) give(pages, pieces[i]);
-  pages.give_back_resting(4 * kSpanBytes);
-  CHECK(pages.resting_bytes() == 4 * kSpanBytes);
-  pages.give_back_resting(0);
-  CHECK(pages.resting_bytes() == 0);
+  pages.purge_dirty(4 * kSpanBytes);
+  CHECK(pages.dirty_bytes() == 4 * kSpanBytes);
+  pages.purge_dirty(0);
+  CHECK(pages.dirty_bytes() == 0);
   for (size_t i = 0; i < 10; i++) CHECK(resident_bytes(pieces[i]) == (i < 4 ? 0 : kSpanBytes));
   for (size_t i = 4; i < 10; i++) give(pages, pieces[i]);
 }
@@ -115,15 +115,15 @@ TEST_CASE("released memory rests, then goes back to the system; what is in use s
     fill(pieces.back());
   }
   for (size_t i = 0; i < 10; i++) give(pages, pieces[i]);
-  CHECK(pages.resting_bytes() == 10 * kSpanBytes);
+  CHECK(pages.dirty_bytes() == 10 * kSpanBytes);
   for (int tick = 0; tick < 10; tick++) pages.tend();
-  CHECK(pages.resting_bytes() == 10 * kSpanBytes);
+  CHECK(pages.dirty_bytes() == 10 * kSpanBytes);
   for (size_t i = 0; i < 3; i++) pieces[i] = take(pages, 1, 'A');  // three are taken again ...
   for (size_t i = 0; i < 3; i++) give(pages, pieces[i]);           // ... and rest anew
   for (int tick = 0; tick < 10; tick++) pages.tend();
-  CHECK(pages.resting_bytes() == 3 * kSpanBytes);
+  CHECK(pages.dirty_bytes() == 3 * kSpanBytes);
   for (int tick = 0; tick < 10; tick++) pages.tend();
-  CHECK(pages.resting_bytes() == 0);
+  CHECK(pages.dirty_bytes() == 0);
   CHECK(pages.free_bytes() == 10 * kSpanBytes);
   for (size_t i = 0; i < kSpansPerPage; i++)
     CHECK(resident_bytes(pieces[i]) == (i < 10 ? 0 : kSpanBytes));
@@ -134,7 +134,7 @@ TEST_CASE("released memory rests, then goes back to the system; what is in use s
 
 TEST_CASE("much released memory goes back at once, that of huge pages too") {
   PagePool pages;
-  constexpr size_t kPages = 4 * PagePool::kRestingMost / kPageBytes;
+  constexpr size_t kPages = 4 * PagePool::kDirtyBytesMax / kPageBytes;
   std::vector<Piece> pieces;
   for (size_t i = 0; i < kPages * kSpansPerPage; i++) {
     pieces.push_back(take(pages, 1, 'a'));
@@ -143,16 +143,16 @@ TEST_CASE("much released memory goes back at once, that of huge pages too") {
   for (int tick = 0; tick < 500; tick++) pages.tend();  // some are moved onto huge pages
   for (const Piece& piece : pieces) give(pages, piece);
   // A call may end on its time limit: it has gone on by then.
-  for (size_t before = SIZE_MAX; pages.resting_bytes() > PagePool::kRestingMost;) {
-    REQUIRE(pages.resting_bytes() < before);
-    before = pages.resting_bytes();
+  for (size_t before = SIZE_MAX; pages.dirty_bytes() > PagePool::kDirtyBytesMax;) {
+    REQUIRE(pages.dirty_bytes() < before);
+    before = pages.dirty_bytes();
     pages.tend();
   }
   size_t resident = 0;
   for (const Piece& piece : pieces) resident += resident_bytes(piece);
-  CHECK(resident <= PagePool::kRestingMost);
+  CHECK(resident <= PagePool::kDirtyBytesMax);
   pages.trim();
-  CHECK(pages.resting_bytes() <= kPageBytes);
+  CHECK(pages.dirty_bytes() <= kPageBytes);
 }
 
 TEST_CASE("a page holds 64 spans, and is mapped when needed") {

@@ -508,7 +508,7 @@ Handle Pool::move(Handle handle) {
   return to;
 }
 
-void Pool::add_use(std::span<ClassUse, kSizeClasses> classes) const {
+void Pool::add_usage(std::span<ClassUsage, kSizeClasses> classes) const {
   for (uint32_t span = 0; heap_ == nullptr && span < span_limit_; span++) {
     if (!has_runs(span)) {
       sheets_.visit_blocks(span, [&](size_t bytes) {
@@ -519,9 +519,9 @@ void Pool::add_use(std::span<ClassUse, kSizeClasses> classes) const {
     for (uint32_t frame = 0; infos_[span] != nullptr && frame < kFramesPerSpan; frame++) {
       const Run& run = infos_[span]->runs[frame];
       if (run.size_class == kFrameFree || run.first_frame != frame) continue;
-      ClassUse& use = classes[run.size_class % kSizeClasses];
-      use.blocks += run.allocated;
-      use.run_bytes += kSizeClass[run.size_class].frames() * kFrameBytes;
+      ClassUsage& usage = classes[run.size_class % kSizeClasses];
+      usage.blocks += run.allocated;
+      usage.run_bytes += kSizeClass[run.size_class].frames() * kFrameBytes;
     }
   }
 }

@@ -100,12 +100,12 @@ class Pool {
   bool can_defrag() const { return heap_ == nullptr; }
 
   // -- for reports and tests
-  struct ClassUse {
+  struct ClassUsage {
     size_t blocks = 0;
     size_t run_bytes = 0;  // held for them; in a sheet, just the block
   };
   // Adds up all runs: about 50 us for 1000 spans.
-  void add_use(std::span<ClassUse, kSizeClasses> classes) const;
+  void add_usage(std::span<ClassUsage, kSizeClasses> classes) const;
 
  private:
   static constexpr uint32_t kNone = UINT32_MAX;  // of run numbers and span indexes

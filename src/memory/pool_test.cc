@@ -101,7 +101,7 @@ TEST_CASE("random sizes against a model, growing and shrinking") {
         }
         if (i % 20'000 == 19'999) check_spans(pool, model);
       }
-      REQUIRE(pages.mapped_bytes() - pages.free_bytes() - pages.resting_sheet_bytes() ==
+      REQUIRE(pages.mapped_bytes() - pages.free_bytes() - pages.dirty_sheet_bytes() ==
               pool.committed_bytes());
       while (!model.handles.empty()) release(pool, model, random() % model.handles.size());
       CHECK(pool.used_bytes() == 0);
@@ -222,10 +222,10 @@ TEST_CASE("retired spans take no blocks, and go with their last one") {
   for (const Handle handle : model.handles) REQUIRE(!pool.is_retired(handle));
   for (int i = 0; i < 5'000; i++) allocate(pool, model, random_size(random), 'z');
   check_spans(pool, model);
-  Pool::ClassUse classes[kSizeClasses];
-  pool.add_use(classes);
+  Pool::ClassUsage classes[kSizeClasses];
+  pool.add_usage(classes);
   size_t blocks = 0;
-  for (const Pool::ClassUse& use : classes) blocks += use.blocks;
+  for (const Pool::ClassUsage& usage : classes) blocks += usage.blocks;
   CHECK(blocks == model.handles.size());
   while (!model.handles.empty()) release(pool, model, model.handles.size() - 1);
   CHECK(pool.committed_bytes() == 0);

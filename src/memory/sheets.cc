@@ -23,23 +23,23 @@ Sheets::Sheets(PagePool& pages, size_t sheet_bytes)
 // Sheets are taken from the first spans and given back from the last.
 char* Sheets::allocate() {
   const MutexLock lock(mutex_, MutexLock::Spinning{});
-  if (resting_.empty()) {
-    if (given_back_.empty()) {
+  if (dirty_.empty()) {
+    if (purged_.empty()) {
       char* const span = pages_.allocate(1);
       if (span == nullptr) return nullptr;
       poison(span, kSpanBytes);
-      resting_.emplace(span, all_sheets_);
+      dirty_.emplace(span, all_sheets_);
     } else {
-      resting_.insert(given_back_.extract(given_back_.begin()));
-      pages_.set_hollow(resting_.begin()->first, false);
+      dirty_.insert(purged_.extract(purged_.begin()));
+      pages_.set_hollow(dirty_.begin()->first, false);
     }
-    sheets_resting_ = std::popcount(resting_.begin()->second);
+    sheets_dirty_ = std::popcount(dirty_.begin()->second);
   }
-  auto& [span, free] = *resting_.begin();
+  auto& [span, free] = *dirty_.begin();
   char* const sheet = span + std::countr_zero(free) * sheet_bytes_;
   free &= free - 1;
-  if (free == 0) resting_.erase(resting_.begin());
-  sheets_resting_--;
+  if (free == 0) dirty_.erase(dirty_.begin());
+  sheets_dirty_--;
   sheets_used_++;
   unpoison(sheet, sheet_bytes_);
   return sheet;
@@ -51,40 +51,40 @@ void Sheets::release(char* sheet) {
   const uint64_t bit = uint64_t{1} << offset / sheet_bytes_;
   poison(sheet, sheet_bytes_);
   const MutexLock lock(mutex_, MutexLock::Spinning{});
-  if (auto hollow = given_back_.extract(span)) {
-    sheets_resting_ += std::popcount(hollow.mapped());
-    resting_.insert(std::move(hollow));
+  if (auto hollow = purged_.extract(span)) {
+    sheets_dirty_ += std::popcount(hollow.mapped());
+    dirty_.insert(std::move(hollow));
     pages_.set_hollow(span, false);
   }
-  uint64_t& free = resting_[span];
+  uint64_t& free = dirty_[span];
   ASSERT_EQ(free & bit, 0u);  // else released twice
   free |= bit;
-  sheets_resting_++;
+  sheets_dirty_++;
   sheets_used_--;
   if (free != all_sheets_) return;
-  resting_.erase(span);
-  sheets_resting_ -= std::popcount(all_sheets_);
+  dirty_.erase(span);
+  sheets_dirty_ -= std::popcount(all_sheets_);
   pages_.release(span, 1);
 }
 
-size_t Sheets::resting_bytes() const {
+size_t Sheets::dirty_bytes() const {
   const MutexLock lock(mutex_);
-  return sheets_resting_ * sheet_bytes_;
+  return sheets_dirty_ * sheet_bytes_;
 }
 
-void Sheets::give_back(int64_t deadline_us) {
-  while (give_back_span() && monotonic_clock_us() < deadline_us) {
+void Sheets::purge(int64_t deadline_us) {
+  while (purge_span() && monotonic_clock_us() < deadline_us) {
   }
 }
 
 // False: no more sheets rest than may. That is 1/128 of those in use, and always 512 KiB.
-bool Sheets::give_back_span() {
+bool Sheets::purge_span() {
   const MutexLock lock(mutex_);
-  if (sheets_resting_ <= std::max(8 * kSpanBytes / sheet_bytes_, sheets_used_ / 128)) return false;
-  char* const span = resting_.rbegin()->first;
-  uint64_t free = resting_.rbegin()->second;
-  given_back_.insert(resting_.extract(span));
-  sheets_resting_ -= std::popcount(free);
+  if (sheets_dirty_ <= std::max(8 * kSpanBytes / sheet_bytes_, sheets_used_ / 128)) return false;
+  char* const span = dirty_.rbegin()->first;
+  uint64_t free = dirty_.rbegin()->second;
+  purged_.insert(dirty_.extract(span));
+  sheets_dirty_ -= std::popcount(free);
   pages_.set_hollow(span, true);
   const size_t page = system_page_bytes();
   while (free != 0) {

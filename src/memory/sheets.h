@@ -3,7 +3,7 @@
 // their pages fill up, and move onto huge pages.
 //
 // A span goes back to the PagePool with its last sheet. The free sheets of other spans stay
-// resident until give_back().
+// resident until purge().
 //
 // Any thread. Its mutex may be taken while a shard is held (I17), and before that of the PagePool.
 #pragma once
@@ -27,23 +27,23 @@ class Sheets {
   char* allocate();  // at a multiple of sheet_bytes() in its span. nullptr: no memory
   void release(char* sheet);
 
-  size_t resting_bytes() const;  // of free sheets that may be resident
+  size_t dirty_bytes() const;  // of free sheets that may be resident
   // Gives back the memory of the free sheets, except for a few. Outside of any shard.
-  void give_back(int64_t deadline_us);
+  void purge(int64_t deadline_us);
 
  private:
   using Spans = std::map<char*, uint64_t>;  // by address: a bit for each free sheet
 
-  bool give_back_span();
+  bool purge_span();
 
   PagePool& pages_;
   const size_t sheet_bytes_;
   const uint64_t all_sheets_;  // of a span
   mutable Mutex mutex_;
   // A span without a free sheet is in neither.
-  Spans resting_ GUARDED_BY(mutex_);
-  Spans given_back_ GUARDED_BY(mutex_);
-  size_t sheets_resting_ GUARDED_BY(mutex_) = 0;
+  Spans dirty_ GUARDED_BY(mutex_);
+  Spans purged_ GUARDED_BY(mutex_);
+  size_t sheets_dirty_ GUARDED_BY(mutex_) = 0;
   size_t sheets_used_ GUARDED_BY(mutex_) = 0;
 };
 

@@ -18,9 +18,9 @@ TEST_CASE("free sheets are given back without harm to their neighbours, and are 
     for (char*& sheet : all) sheet = static_cast<char*>(memset(sheets.allocate(), 'x', bytes));
     CHECK(pages.free_bytes() == 0);
     for (size_t i = 0; i < all.size(); i += 2) sheets.release(all[i]);
-    CHECK(sheets.resting_bytes() == all.size() / 2 * bytes);
-    sheets.give_back(INT64_MAX);
-    CHECK(sheets.resting_bytes() <= 512 << 10);
+    CHECK(sheets.dirty_bytes() == all.size() / 2 * bytes);
+    sheets.purge(INT64_MAX);
+    CHECK(sheets.dirty_bytes() <= 512 << 10);
     const std::string content(bytes, 'x');
     for (size_t i = 1; i < all.size(); i += 2) REQUIRE(memcmp(all[i], content.data(), bytes) == 0);
     for (int tick = 0; tick < 200; tick++) pages.tend();

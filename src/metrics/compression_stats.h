@@ -5,7 +5,7 @@
 
 namespace cobnut {
 
-struct CompressionFacts {
+struct CompressionStats {
   uint64_t values = 0;
   uint64_t stored_bytes = 0, saved_bytes = 0;  // their sum is the plain size of the values
   uint64_t dictionaries = 0;

@@ -13,24 +13,24 @@
 namespace cobnut {
 namespace {
 
-using Facts = MetricFacts;
+using Stats = ServerStats;
 
 // INFO's headings in order. Those with a function have a line for each module, command,
 // error, map or database.
 struct Section {
   std::string_view name;
   InfoSections bit;
-  std::string (*lines)(const Facts&) = nullptr;
+  std::string (*lines)(const Stats&) = nullptr;
 };
-std::string hotkeys_lines(const Facts& facts);
-std::string module_lines(const Facts&);
-std::string command_lines(const Facts& facts);
-std::string error_lines(const Facts& facts);
-std::string latency_lines(const Facts& facts);
-std::string map_lines(const Facts& facts);
-std::string index_lines(const Facts& facts);
-std::string keyspace_lines(const Facts& facts);
-std::string replica_lines(const Facts& facts);
+std::string hotkeys_lines(const Stats& stats);
+std::string module_lines(const Stats&);
+std::string command_lines(const Stats& stats);
+std::string error_lines(const Stats& stats);
+std::string latency_lines(const Stats& stats);
+std::string map_lines(const Stats& stats);
+std::string index_lines(const Stats& stats);
+std::string keyspace_lines(const Stats& stats);
+std::string replica_lines(const Stats& stats);
 constexpr Section kSections[] = {
     {"Server", info_section::kServer},
     {"Clients", info_section::kClients},
@@ -99,13 +99,13 @@ void append_info_line(std::string& text, const Metric& metric, const MetricValue
 }
 
 // These are no rows of the table, because Prometheus allows no hyphen in a name.
-std::string hotkeys_lines(const Facts& facts) {
-  if (!facts.hotkeys_overhead_ms) return {};
-  return "hotkeys-tracking-active:" + std::to_string(int{facts.hotkeys_active}) +
-         "\r\nhotkeys-cmd-cpu-time:" + std::to_string(*facts.hotkeys_overhead_ms) + "\r\n";
+std::string hotkeys_lines(const Stats& stats) {
+  if (!stats.hotkeys_overhead_ms) return {};
+  return "hotkeys-tracking-active:" + std::to_string(int{stats.hotkeys_active}) +
+         "\r\nhotkeys-cmd-cpu-time:" + std::to_string(*stats.hotkeys_overhead_ms) + "\r\n";
 }
 
-std::string module_lines(const Facts&) {
+std::string module_lines(const Stats&) {
   std::string lines;
   for (const BuiltInModule& module : kBuiltInModules) {
     lines += "module:name=" + std::string(module.name) + ",ver=" + std::to_string(kModuleVersion) +
@@ -114,9 +114,9 @@ std::string module_lines(const Facts&) {
   return lines;
 }
 
-std::string command_lines(const Facts& facts) {
+std::string command_lines(const Stats& stats) {
   std::string lines;
-  for (const Facts::Command& command : facts.commands_run) {
+  for (const Stats::Command& command : stats.commands_run) {
     const uint64_t usec = command.nanoseconds / 1000;
     const double each =
         command.calls == 0 ? 0 : static_cast<double>(usec) / static_cast<double>(command.calls);
@@ -128,20 +128,20 @@ std::string command_lines(const Facts& facts) {
   return lines;
 }
 
-std::string error_lines(const Facts& facts) {
+std::string error_lines(const Stats& stats) {
   std::string lines;
-  for (const auto& [code, count] : facts.errors_by_code)
+  for (const auto& [code, count] : stats.errors_by_code)
     lines += "errorstat_" + code + ":count=" + std::to_string(count) + "\r\n";
   return lines;
 }
 
-std::string latency_lines(const Facts& facts) {
+std::string latency_lines(const Stats& stats) {
   std::string lines;
-  for (const Facts::Command& command : facts.commands_run) {
+  for (const Stats::Command& command : stats.commands_run) {
     if (command.percentiles_ns.empty()) continue;
     lines += "latency_percentiles_usec_" + command.name + ":";
-    for (size_t i = 0; i < facts.percentiles.size(); i++) {
-      lines += (i == 0 ? "p" : ",p") + format_double(facts.percentiles[i]) + "=" +
+    for (size_t i = 0; i < stats.percentiles.size(); i++) {
+      lines += (i == 0 ? "p" : ",p") + format_double(stats.percentiles[i]) + "=" +
                fixed_point_text(command.percentiles_ns[i] / 1000, 3);
     }
     lines += "\r\n";
@@ -149,10 +149,10 @@ std::string latency_lines(const Facts& facts) {
   return lines;
 }
 
-std::string replica_lines(const MetricFacts& facts) {
+std::string replica_lines(const ServerStats& stats) {
   std::string lines;
-  for (size_t i = 0; i < facts.replicas.size(); i++) {
-    const MetricFacts::OwnReplica& replica = facts.replicas[i];
+  for (size_t i = 0; i < stats.replicas.size(); i++) {
+    const ServerStats::OwnReplica& replica = stats.replicas[i];
     lines += "slave" + std::to_string(i) + ":ip=" + replica.address +
              ",port=" + std::to_string(replica.port) + ",state=" + replica.state +
              ",offset=" + std::to_string(replica.offset) + ",lag=" + std::to_string(replica.lag_s) +
@@ -175,36 +175,36 @@ std::string percent_encoded(Bytes text) {
   return encoded;
 }
 
-std::string map_lines(const MetricFacts& facts) {
+std::string map_lines(const ServerStats& stats) {
   std::string lines;
-  for (size_t i = 0; i < facts.maps.size(); i++) {
-    lines += "map" + std::to_string(i) + ":name=" + percent_encoded(facts.maps[i].name);
-    for (const MapFigure& figure : map_figures()) {
-      if (const std::optional<uint64_t> value = figure.get(facts.maps[i]))
-        lines.append(",").append(figure.name).append("=").append(std::to_string(*value));
+  for (size_t i = 0; i < stats.maps.size(); i++) {
+    lines += "map" + std::to_string(i) + ":name=" + percent_encoded(stats.maps[i].name);
+    for (const MapMetric& metric : map_metrics()) {
+      if (const std::optional<uint64_t> value = metric.get(stats.maps[i]))
+        lines.append(",").append(metric.name).append("=").append(std::to_string(*value));
     }
     lines += "\r\n";
   }
   return lines;
 }
 
-std::string index_lines(const MetricFacts& facts) {
+std::string index_lines(const ServerStats& stats) {
   std::string lines;
-  for (size_t i = 0; i < facts.indexes.size(); i++) {
-    const IndexFacts& index = facts.indexes[i];
+  for (size_t i = 0; i < stats.indexes.size(); i++) {
+    const SearchIndexStats& index = stats.indexes[i];
     lines += "index" + std::to_string(i) + ":name=" + percent_encoded(index.name);
-    for (const IndexFigure& figure : kIndexFigures)
-      lines.append(",").append(figure.name).append("=").append(std::to_string(index.*figure.field));
+    for (const IndexMetric& metric : kIndexMetrics)
+      lines.append(",").append(metric.name).append("=").append(std::to_string(index.*metric.field));
     lines += "\r\n";
   }
   return lines;
 }
 
 // A key's time to live is not sampled: avg_ttl is 0, Redis's "not known".
-std::string keyspace_lines(const MetricFacts& facts) {
+std::string keyspace_lines(const ServerStats& stats) {
   std::string lines;
-  for (size_t db = 0; db < facts.databases.size(); db++) {
-    const MetricFacts::Database& database = facts.databases[db];
+  for (size_t db = 0; db < stats.databases.size(); db++) {
+    const ServerStats::Database& database = stats.databases[db];
     if (database.keys == 0) continue;
     lines += "db" + std::to_string(db) + ":keys=" + std::to_string(database.keys) +
              ",expires=" + std::to_string(database.expiring) + ",avg_ttl=0\r\n";
@@ -220,7 +220,7 @@ InfoSections info_sections(std::span<const std::string_view> names) {
   return sections;
 }
 
-std::string info_text(const MetricFacts& facts, InfoSections sections) {
+std::string info_text(const ServerStats& stats, InfoSections sections) {
   constexpr size_t kUsualBytes = 8000;
   std::string text;
   text.reserve(kUsualBytes);
@@ -229,8 +229,8 @@ std::string info_text(const MetricFacts& facts, InfoSections sections) {
     if ((sections & section.bit) == 0) continue;
     text.append(text.empty() ? "# " : "\r\n# ").append(section.name).append("\r\n");
     for (const Metric* metric : rows_of_section(i))
-      append_info_line(text, *metric, metric->get(facts));
-    if (section.lines != nullptr) text += section.lines(facts);
+      append_info_line(text, *metric, metric->get(stats));
+    if (section.lines != nullptr) text += section.lines(stats);
   }
   return text;
 }

@@ -21,7 +21,7 @@ std::string age_label(int64_t age_s) {
 
 }  // namespace
 
-void LatencyMonitor::add(Bytes name, const Moment& now, int64_t took_ms) {
+void LatencyMonitor::add(Bytes name, const Timestamp& now, int64_t took_ms) {
   MutexLock guard(mutex_);
   auto found = events_.find(name);
   if (found == events_.end()) found = events_.emplace(std::string(name), LatencyEvent{}).first;

@@ -30,7 +30,7 @@ struct LatencyEvent {
 
 class LatencyMonitor {
  public:
-  void add(Bytes name, const Moment& now, int64_t took_ms);
+  void add(Bytes name, const Timestamp& now, int64_t took_ms);
   std::map<std::string, LatencyEvent, std::less<>> events() const;
   LatencyEvent event(Bytes name) const;  // no spikes: never happened
   bool forget(Bytes name);               // false: there was none

@@ -7,7 +7,7 @@
 namespace cobnut {
 namespace {
 
-Moment at(int64_t s) { return {s * 1000, s * 1000}; }
+Timestamp at(int64_t s) { return {s * 1000, s * 1000}; }
 
 }  // namespace
 

@@ -11,13 +11,13 @@
 
 namespace cobnut {
 
-struct MapFigure {
+struct MapMetric {
   const char* name;  // /metrics puts `cobnut_map_` before it, and `_total` after a counter
   MetricKind kind;
-  std::optional<uint64_t> (*get)(const MapFacts&);  // nothing: this map has no such figure
+  std::optional<uint64_t> (*get)(const MapStats&);  // nothing: this map has no such figure
   const char* doc;
 };
 
-std::span<const MapFigure> map_figures();  // in INFO's order
+std::span<const MapMetric> map_metrics();  // in INFO's order
 
 }  // namespace cobnut

@@ -14,16 +14,16 @@
 
 namespace cobnut {
 
-struct MapFacts {
+struct MapStats {
   std::string name;
   uint64_t keys = 0, bytes = 0;
   uint64_t max_keys = 0, max_bytes = 0;  // 0: no limit
   uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
-  uint64_t refused = 0;       // writes, because the map was full
-  uint64_t keys_to_sort = 0;  // of all maps: the walk after a change has yet to look at so many
-  std::optional<CompressionFacts> compression;  // while it is on, or a dictionary is left
-  std::optional<StoreFacts> store;
-  std::optional<MapTierFacts> tier;  // while it is on, or a value is still cold
+  uint64_t refused = 0;           // writes, because the map was full
+  uint64_t keys_to_reassign = 0;  // of all maps: the walk after a change has yet to look at so many
+  std::optional<CompressionStats> compression;  // while it is on, or a dictionary is left
+  std::optional<StoreStats> store;
+  std::optional<MapTierStats> tier;  // while it is on, or a value is still cold
 };
 
 }  // namespace cobnut

@@ -10,19 +10,19 @@
 namespace cobnut::metric_rows {
 
 using enum MetricKind;
-using Facts = MetricFacts;
+using Stats = ServerStats;
 using Value = MetricValue;
 
-inline Value zero(const Facts&) { return uint64_t{0}; }
+inline Value zero(const Stats&) { return uint64_t{0}; }
 
 template <auto kField>
-Value field(const Facts& facts) {
-  return facts.*kField;
+Value field(const Stats& stats) {
+  return stats.*kField;
 }
 
 template <auto kField>
-Value flag(const Facts& facts) {
-  return uint64_t{facts.*kField};
+Value flag(const Stats& stats) {
+  return uint64_t{stats.*kField};
 }
 
 template <typename T>

@@ -1,5 +1,5 @@
-// The table of metrics: one row for each, from which INFO is made. Rows read MetricFacts, which
-// commands/server/server_stats.cc fills each time, since this folder knows no server, shards or
+// The table of metrics: one row for each, from which INFO is made. Rows read ServerStats, which
+// commands/server/server_stats.cc fills each time, since this directory knows no server, shards or
 // clients. src/NEW_OPTION.md shows how to add a metric.
 //
 // There are no rows for features that do not exist, except where clients and tools expect the
@@ -22,7 +22,7 @@
 namespace cobnut {
 
 // Bytes unless the name says otherwise.
-struct MetricFacts {
+struct ServerStats {
   // the process
   std::string os, executable, config_file, run_id, build_id;
   std::string availability_zone;
@@ -52,18 +52,18 @@ struct MetricFacts {
   uint64_t keyspace_bytes = 0;
   // The general heap and the pools' pages together: in blocks, in spans that have blocks, resident.
   uint64_t allocator_allocated = 0, allocator_active = 0, allocator_resident = 0;
-  uint64_t pages_mapped = 0, pages_free = 0, pages_resting = 0;
-  uint64_t pool_used = 0, pool_held = 0;  // blocks of entries, and the spans for them
+  uint64_t pages_mapped = 0, pages_free = 0, pages_dirty = 0;
+  uint64_t pool_used = 0, pool_committed = 0;  // blocks of entries, and the spans for them
   double metadata_percent_allowed = 0;
   uint64_t process_resident = 0, process_resident_peak = 0;
   uint64_t machine_bytes = 0;
   uint64_t maxmemory = 0, withheld_bytes = 0;
   uint64_t memory_at_start = 0, memory_peak = 0;  // of keyspace_bytes
   uint64_t entry_bytes = 0;                       // of keyspace_bytes: keys and values
-  CompressionFacts compression;
+  CompressionStats compression;
   uint64_t compression_overhead = 0;  // of keyspace_bytes: dictionaries, contexts and samples
   uint64_t shards_repacking = 0;
-  TierFacts tier;
+  TierStats tier;
   uint64_t query_bytes = 0, query_bytes_peak = 0, query_bytes_limit = 0, cursor_bytes = 0;
   uint64_t queries_waiting = 0, query_waits = 0;
   uint64_t client_buffer_bytes = 0;  // of all clients, input and output
@@ -110,14 +110,14 @@ struct MetricFacts {
   uint64_t last_load_keys = 0, last_load_expired = 0;
   int64_t last_save_s = 0, last_save_took_s = -1, save_takes_s = -1;
 
-  // the data log, and its cycles, which write all keys anew
+  // the AOF, and its compactions, which write all keys anew
   bool log_on = false, log_write_ok = true;
   uint64_t log_bytes = 0, log_base_bytes = 0, log_base_entry_bytes = 0, log_waiting_bytes = 0;
   uint64_t log_files = 0, log_kept_files = 0, log_slow_syncs = 0;
-  uint64_t log_written = 0, log_copied = 0, log_cycle_copied = 0;  // bytes since the start
-  bool log_cycle_runs = false, log_cycle_scheduled = false, log_cycle_ok = true;
-  uint64_t log_cycles = 0;
-  int64_t log_cycle_took_s = -1, log_cycle_takes_s = -1;
+  uint64_t log_written = 0, log_copied = 0, log_compaction_copied = 0;  // bytes since the start
+  bool log_compaction_runs = false, log_compaction_scheduled = false, log_compaction_ok = true;
+  uint64_t log_compactions = 0;
+  int64_t log_compaction_took_s = -1, log_compaction_takes_s = -1;
 
   // replication; times in seconds, -1: there is none
   std::string replication_id, second_replication_id;
@@ -150,12 +150,12 @@ struct MetricFacts {
   int64_t stop_left_ms = -1;
 
   // maps, in the order of their definitions
-  std::vector<MapFacts> maps;
+  std::vector<MapStats> maps;
   std::string maps_digest;
   bool maps_differ_from_master = false;
 
   // search indexes, by name
-  std::vector<IndexFacts> indexes;
+  std::vector<SearchIndexStats> indexes;
   // databases, by number
   struct Database {
     uint64_t keys = 0, expiring = 0;
@@ -187,7 +187,7 @@ struct Metric {
   std::string_view section;  // of INFO, as its heading is printed
   std::string_view name;     // in INFO
   MetricKind kind;
-  MetricValue (*get)(const MetricFacts&);
+  MetricValue (*get)(const ServerStats&);
   std::string_view doc;
   int digits = 2;  // after the point, of a double
 };
@@ -209,7 +209,7 @@ constexpr InfoSections kDefault = kAll & ~(kCommandstats | kLatencystats);
 // The sections with these names ("server", "clients", ..., any case). "all" and "everything" stand
 // for kAll. "default", or no name at all, stands for kDefault. Unknown names are ignored.
 InfoSections info_sections(std::span<const std::string_view> names);
-std::string info_text(const MetricFacts& facts, InfoSections sections);
+std::string info_text(const ServerStats& stats, InfoSections sections);
 
 // As printf's "%.*f".
 std::string fixed_point_text(double value, int digits);

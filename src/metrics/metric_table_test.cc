@@ -14,17 +14,17 @@ TEST_CASE("every metric has a name of its own, a section and a meaning") {
     CHECK(names.insert(metric.name).second);
     CHECK_FALSE(metric.section.empty());
     CHECK_FALSE(metric.doc.empty());
-    const MetricValue value = metric.get(MetricFacts{});
+    const MetricValue value = metric.get(ServerStats{});
     CHECK((metric.kind == MetricKind::kInfo || !std::holds_alternative<std::string>(value)));
   }
 }
 
 TEST_CASE("every metric stands in INFO, once, in its section") {
   // Some are there only for a replica whose keys arrive, and if writes depend on replicas.
-  MetricFacts facts{.replica = MetricFacts::Replica{.syncs = true}, .replicas_wanted = 1};
-  facts.cluster_enabled = true;
-  facts.stop_left_ms = 0;  // and one while the server stops
-  const std::string all = info_text(facts, info_sections({}));
+  ServerStats stats{.replica = ServerStats::Replica{.syncs = true}, .replicas_wanted = 1};
+  stats.cluster_enabled = true;
+  stats.stop_left_ms = 0;  // and one while the server stops
+  const std::string all = info_text(stats, info_sections({}));
   for (const Metric& metric : metric_table()) {
     const std::string line = "\r\n" + std::string(metric.name) + ":";
     const size_t at = all.find(line);
@@ -32,9 +32,9 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
     CHECK(at != std::string::npos);
     CHECK(all.find(line, at + 1) == std::string::npos);
     const std::string_view sections[] = {metric.section};
-    CHECK(info_text(facts, info_sections(sections)).find(line) != std::string::npos);
+    CHECK(info_text(stats, info_sections(sections)).find(line) != std::string::npos);
   }
-  CHECK(info_text(MetricFacts{}, info_sections({})).find("master_host") == std::string::npos);
+  CHECK(info_text(ServerStats{}, info_sections({})).find("master_host") == std::string::npos);
 }
 
 TEST_CASE("sizes for people") {
@@ -47,57 +47,57 @@ TEST_CASE("sizes for people") {
   CHECK_EQ(human_bytes(UINT64_MAX), "16384.00P");
 }
 
-std::string persistence(const MetricFacts& facts) {
+std::string persistence(const ServerStats& stats) {
   const std::string_view sections[] = {"persistence"};
-  return info_text(facts, info_sections(sections));
+  return info_text(stats, info_sections(sections));
 }
 
 TEST_CASE("INFO tells how far the start has read") {
-  MetricFacts facts;
-  facts.wall_us = 1'010'000'000;
-  facts.loading = true;
-  facts.loading_began_s = 1000;
-  facts.loading_bytes = 4000;
-  facts.loaded_bytes = 1000;
-  facts.loading_used_memory = 5000;
-  std::string text = persistence(facts);
+  ServerStats stats;
+  stats.wall_us = 1'010'000'000;
+  stats.loading = true;
+  stats.loading_began_s = 1000;
+  stats.loading_bytes = 4000;
+  stats.loaded_bytes = 1000;
+  stats.loading_used_memory = 5000;
+  std::string text = persistence(stats);
   CHECK(text.find("\r\nloading_loaded_perc:25.00\r\n") != std::string::npos);
   CHECK(text.find("\r\nloading_eta_seconds:29\r\n") != std::string::npos);
   CHECK(text.find("\r\nloading_rdb_used_mem:5000\r\n") != std::string::npos);
-  facts.loading_began_s = 1010;
-  CHECK(persistence(facts).find("\r\nloading_eta_seconds:1\r\n") != std::string::npos);
-  facts.loading = false;
-  CHECK(persistence(facts).find("\r\nloading_eta_seconds:0\r\n") != std::string::npos);
+  stats.loading_began_s = 1010;
+  CHECK(persistence(stats).find("\r\nloading_eta_seconds:1\r\n") != std::string::npos);
+  stats.loading = false;
+  CHECK(persistence(stats).find("\r\nloading_eta_seconds:0\r\n") != std::string::npos);
 }
 
 TEST_CASE("INFO tells what the data log holds and costs") {
-  MetricFacts facts;
-  facts.log_on = true;
-  facts.log_bytes = 1000;
-  facts.entry_bytes = 300;
-  facts.databases = {{5, 0}, {0, 0}, {7, 0}};
-  facts.log_written = 3000;
-  facts.log_copied = 1000;
-  std::string text = persistence(facts);
+  ServerStats stats;
+  stats.log_on = true;
+  stats.log_bytes = 1000;
+  stats.entry_bytes = 300;
+  stats.databases = {{5, 0}, {0, 0}, {7, 0}};
+  stats.log_written = 3000;
+  stats.log_copied = 1000;
+  std::string text = persistence(stats);
   CHECK(text.find("\r\ncobnut_log_living_bytes:396\r\n") != std::string::npos);
   CHECK(text.find("\r\ncobnut_log_dead_bytes:604\r\n") != std::string::npos);
   CHECK(text.find("\r\ncobnut_log_write_amplification:1.50\r\n") != std::string::npos);
-  facts.log_bytes = 350;  // the first cycle has not ended, or large values are smaller on disk
-  text = persistence(facts);
+  stats.log_bytes = 350;  // the first compaction has not ended, or large values are smaller on disk
+  text = persistence(stats);
   CHECK(text.find("\r\ncobnut_log_living_bytes:350\r\n") != std::string::npos);
   CHECK(text.find("\r\ncobnut_log_dead_bytes:0\r\n") != std::string::npos);
 }
 
 TEST_CASE("numbers in INFO") {
-  MetricFacts facts;
-  facts.cpu_user_s = 1.5;
-  facts.keyspace_bytes = 100;
-  facts.process_resident = 250;
-  facts.allocator_resident = 200;
-  facts.log_waiting_bytes = 30;
-  facts.databases = {{1, 0}, {0, 0}, {5, 2}};
+  ServerStats stats;
+  stats.cpu_user_s = 1.5;
+  stats.keyspace_bytes = 100;
+  stats.process_resident = 250;
+  stats.allocator_resident = 200;
+  stats.log_waiting_bytes = 30;
+  stats.databases = {{1, 0}, {0, 0}, {5, 2}};
   const std::string_view sections[] = {"cpu", "memory", "keyspace"};
-  const std::string text = info_text(facts, info_sections(sections));
+  const std::string text = info_text(stats, info_sections(sections));
   CHECK(text.starts_with("# Memory\r\nused_memory:100\r\n"));
   CHECK(text.find("\r\nused_cpu_user:1.500000\r\n") != std::string::npos);
   CHECK(text.find("\r\nmem_fragmentation_ratio:2.50\r\n") != std::string::npos);

@@ -81,13 +81,13 @@ std::optional<double> number_of_value(const MetricValue& value, int digits) {
   return number ? std::optional(static_cast<double>(*number)) : std::nullopt;
 }
 
-std::string master_labels(const MetricFacts& facts) {
-  if (!facts.replica) return {};
-  return labels_of({{"master_host", facts.replica->master_host},
-                    {"master_port", to_text(facts.replica->master_port)}});
+std::string master_labels(const ServerStats& stats) {
+  if (!stats.replica) return {};
+  return labels_of({{"master_host", stats.replica->master_host},
+                    {"master_port", to_text(stats.replica->master_port)}});
 }
 
-void add_field(Exposition& out, const MetricFacts& facts, const Metric& metric,
+void add_field(Exposition& out, const ServerStats& stats, const Metric& metric,
                const MetricValue& value) {
   const std::optional<PrometheusName> name = prometheus_name(metric.name, metric.kind);
   std::optional<double> number = number_of_value(value, metric.digits);
@@ -97,52 +97,52 @@ void add_field(Exposition& out, const MetricFacts& facts, const Metric& metric,
   if (!name || !number) return;
   out.begin(name->name, name->is_counter ? "counter" : "gauge",
             std::string(metric.name) + ": " + std::string(metric.doc));
-  out.sample(*number / name->divisor, name->names_master ? master_labels(facts) : "");
+  out.sample(*number / name->divisor, name->names_master ? master_labels(stats) : "");
   if (metric.name == "mem_fragmentation_ratio")
     out.gauge("redis_memory_fragmentation_ratio", "the same, as some dashboards call it", *number);
 }
 
 // A field that INFO has too is there already.
-void add_cluster_info(Exposition& out, const MetricFacts& facts, Bytes text) {
+void add_cluster_info(Exposition& out, const ServerStats& stats, Bytes text) {
   for (size_t end = 0; (end = text.find("\r\n")) != Bytes::npos; text.remove_prefix(end + 2)) {
     const Bytes line = text.substr(0, end);
     const Bytes field = line.substr(0, line.find(':'));
     if (std::ranges::count(metric_table(), field, &Metric::name) > 0) continue;
     const MetricKind kind = field.starts_with("total_") ? MetricKind::kCounter : MetricKind::kGauge;
-    add_field(out, facts, {.name = field, .kind = kind, .doc = "as in CLUSTER INFO"},
+    add_field(out, stats, {.name = field, .kind = kind, .doc = "as in CLUSTER INFO"},
               std::string(line.substr(line.find(':') + 1)));
   }
 }
 
-void add_instance(Exposition& out, const MetricFacts& facts) {
+void add_instance(Exposition& out, const ServerStats& stats) {
   out.gauge("redis_up", "1, since the server answers", 1);
-  out.gauge("redis_start_time_seconds", "Unix time of the start", facts.started_s);
+  out.gauge("redis_start_time_seconds", "Unix time of the start", stats.started_s);
   out.gauge("redis_instance_info", "what this server is", 1,
-            labels_of({{"maxmemory_policy", facts.maxmemory_policy},
-                       {"os", facts.os},
-                       {"process_id", to_text(facts.process_id)},
-                       {"redis_build_id", facts.build_id},
-                       {"redis_mode", facts.cluster_enabled ? "cluster" : "standalone"},
+            labels_of({{"maxmemory_policy", stats.maxmemory_policy},
+                       {"os", stats.os},
+                       {"process_id", to_text(stats.process_id)},
+                       {"redis_build_id", stats.build_id},
+                       {"redis_mode", stats.cluster_enabled ? "cluster" : "standalone"},
                        {"redis_version", redis_version()},
-                       {"role", facts.replica ? "slave" : "master"},
-                       {"run_id", facts.run_id},
-                       {"tcp_port", to_text(facts.tcp_port)}}));
+                       {"role", stats.replica ? "slave" : "master"},
+                       {"run_id", stats.run_id},
+                       {"tcp_port", to_text(stats.tcp_port)}}));
   out.gauge("cobnut_build_info", "this program's own version", 1,
             labels_of({{"version", kCobnutVersion}}));
-  out.gauge("redis_config_io_threads", "threads that serve connections", facts.loops);
-  out.gauge("redis_config_maxclients", "option maxclients", facts.clients_max);
-  out.gauge("redis_config_maxmemory", "option maxmemory", facts.maxmemory);
+  out.gauge("redis_config_io_threads", "threads that serve connections", stats.loops);
+  out.gauge("redis_config_maxclients", "option maxclients", stats.clients_max);
+  out.gauge("redis_config_maxmemory", "option maxmemory", stats.maxmemory);
 }
 
-void add_replicas(Exposition& out, const MetricFacts& facts) {
-  if (facts.replica) {
+void add_replicas(Exposition& out, const ServerStats& stats) {
+  if (stats.replica) {
     out.gauge("redis_slave_info", "whose replica this server is", 1,
-              master_labels(facts) + "," +
-                  labels_of({{"read_only", facts.replica->read_only ? "1" : "0"}}));
+              master_labels(stats) + "," +
+                  labels_of({{"read_only", stats.replica->read_only ? "1" : "0"}}));
   }
   // Two replicas may announce the same address, and Prometheus takes a series only once.
-  std::map<std::string, const MetricFacts::OwnReplica*> replicas;
-  for (const MetricFacts::OwnReplica& replica : facts.replicas) {
+  std::map<std::string, const ServerStats::OwnReplica*> replicas;
+  for (const ServerStats::OwnReplica& replica : stats.replicas) {
     replicas[labels_of({{"slave_ip", replica.address},
                         {"slave_port", to_text(replica.port)},
                         {"slave_state", replica.state}})] = &replica;
@@ -153,20 +153,20 @@ void add_replicas(Exposition& out, const MetricFacts& facts) {
   for (const auto& [labels, replica] : replicas) out.sample(replica->offset, labels);
 }
 
-void add_copies(Exposition& out, const ScrapeFacts& more) {
+void add_copies(Exposition& out, const ScrapeStats& more) {
   out.begin("cobnut_copy_behind_bytes", "gauge", "what a copy of this master has not acknowledged");
   for (const auto& [id, bytes] : more.copies_behind) out.sample(bytes, labels_of({{"node", id}}));
 }
 
-void add_databases(Exposition& out, const MetricFacts& facts) {
+void add_databases(Exposition& out, const ServerStats& stats) {
   const auto add = [&](const char* name, Bytes help, size_t always, auto value_of) {
     out.begin(name, "gauge", help);
-    for (size_t db = 0; db < facts.databases.size(); db++) {
-      if (db >= always && facts.databases[db].keys == 0) continue;
-      out.sample(value_of(facts.databases[db]), labels_of({{"db", "db" + std::to_string(db)}}));
+    for (size_t db = 0; db < stats.databases.size(); db++) {
+      if (db >= always && stats.databases[db].keys == 0) continue;
+      out.sample(value_of(stats.databases[db]), labels_of({{"db", "db" + std::to_string(db)}}));
     }
   };
-  const size_t always = facts.cluster_enabled ? 1 : kDatabasesShown;
+  const size_t always = stats.cluster_enabled ? 1 : kDatabasesShown;
   add("redis_db_keys", "keys of the database", always, [](const auto& db) { return db.keys; });
   add("redis_db_keys_expiring", "of these, keys with an expiry", always,
       [](const auto& db) { return db.expiring; });
@@ -175,24 +175,24 @@ void add_databases(Exposition& out, const MetricFacts& facts) {
 
 // printable() spells a line break as \n. The name's own backslashes are doubled, so that two maps
 // never share a series.
-std::string map_label(const MapFacts& map) {
+std::string map_label(const MapStats& map) {
   std::string name;
   for (const char c : map.name) name.append(c == '\\' ? 2 : 1, c);
   return labels_of({{"map", name}});
 }
 
-void add_maps(Exposition& out, const MetricFacts& facts) {
-  for (const MapFigure& figure : map_figures()) {
-    const bool is_counter = figure.kind == MetricKind::kCounter;
-    out.begin(std::string("cobnut_map_") + figure.name + (is_counter ? "_total" : ""),
-              is_counter ? "counter" : "gauge", figure.doc);
-    for (const MapFacts& map : facts.maps) {
-      if (const std::optional<uint64_t> value = figure.get(map)) out.sample(*value, map_label(map));
+void add_maps(Exposition& out, const ServerStats& stats) {
+  for (const MapMetric& metric : map_metrics()) {
+    const bool is_counter = metric.kind == MetricKind::kCounter;
+    out.begin(std::string("cobnut_map_") + metric.name + (is_counter ? "_total" : ""),
+              is_counter ? "counter" : "gauge", metric.doc);
+    for (const MapStats& map : stats.maps) {
+      if (const std::optional<uint64_t> value = metric.get(map)) out.sample(*value, map_label(map));
     }
   }
 }
 
-void add_tier_state(Exposition& out, const TierFacts& tier) {
+void add_tier_state(Exposition& out, const TierStats& tier) {
   if (tier.state == TierState::kOff) return;
   out.begin("redis_tier_state", "gauge", "1 for the state that the tier is in");
   for (const Bytes name : std::span(kTierStateNames).subspan(1))
@@ -200,15 +200,15 @@ void add_tier_state(Exposition& out, const TierFacts& tier) {
 }
 
 // Scripts choose their own codes, so a code may be any bytes.
-void add_errors(Exposition& out, const MetricFacts& facts) {
+void add_errors(Exposition& out, const ServerStats& stats) {
   std::map<std::string, uint64_t> counts;
-  for (const auto& [code, count] : facts.errors_by_code)
+  for (const auto& [code, count] : stats.errors_by_code)
     counts[labels_of({{"err", counts.size() < kErrorCodesMax ? Bytes(code) : "other"}})] += count;
   out.begin("redis_errors_total", "counter", "error replies by their code");
   for (const auto& [labels, count] : counts) out.sample(count, labels);
 }
 
-void add_slow_events(Exposition& out, const ScrapeFacts& more) {
+void add_slow_events(Exposition& out, const ScrapeStats& more) {
   const LoggedCommand last = more.last_slow_command.value_or(LoggedCommand{});
   out.gauge("redis_slowlog_length", "commands in SLOWLOG", more.slow_commands);
   out.gauge("redis_slowlog_last_id", "of the latest one", last.id);
@@ -227,17 +227,17 @@ void add_slow_events(Exposition& out, const ScrapeFacts& more) {
       [](const LatencySpike& spike) { return static_cast<double>(spike.took_ms) / 1e3; });
 }
 
-using CommandRun = MetricFacts::Command;
+using CommandRun = ServerStats::Command;
 
 uint64_t microseconds_of(const CommandRun& command) { return command.nanoseconds / 1000; }
 double seconds_of(const CommandRun& command) {
   return static_cast<double>(microseconds_of(command)) / 1e6;
 }
 
-void add_commands(Exposition& out, const MetricFacts& facts) {
+void add_commands(Exposition& out, const ServerStats& stats) {
   const auto add = [&](const char* name, Bytes help, auto value_of) {
     out.begin(name, "counter", help);
-    for (const CommandRun& command : facts.commands_run)
+    for (const CommandRun& command : stats.commands_run)
       out.sample(std::invoke(value_of, command), labels_of({{"cmd", command.name}}));
   };
   add("redis_commands_total", "calls of the command", &CommandRun::calls);
@@ -246,11 +246,11 @@ void add_commands(Exposition& out, const MetricFacts& facts) {
   add("redis_commands_rejected_calls_total", "calls that were refused", &CommandRun::rejected);
 
   out.begin("redis_latency_percentiles_usec", "summary", "as in INFO latencystats");
-  for (const CommandRun& command : facts.commands_run) {
+  for (const CommandRun& command : stats.commands_run) {
     if (command.percentiles_ns.empty()) continue;
     std::map<double, double> percentiles;  // the option may name one twice
-    for (size_t i = 0; i < facts.percentiles.size(); i++)
-      percentiles[facts.percentiles[i]] = command.percentiles_ns[i];
+    for (size_t i = 0; i < stats.percentiles.size(); i++)
+      percentiles[stats.percentiles[i]] = command.percentiles_ns[i];
     const std::string labels = labels_of({{"cmd", command.name}});
     for (const auto& [percent, ns] : percentiles)
       out.sample(ns / 1000, labels + ",quantile=\"" + format_double(percent) + "\"");
@@ -259,13 +259,13 @@ void add_commands(Exposition& out, const MetricFacts& facts) {
   }
 }
 
-void add_histograms(Exposition& out, const MetricFacts& facts, const ScrapeFacts& more) {
+void add_histograms(Exposition& out, const ServerStats& stats, const ScrapeStats& more) {
   std::vector<std::string> limits;
   limits.reserve(DurationSteps::kLimitsUs.size());
   for (const uint64_t us : DurationSteps::kLimitsUs)
     limits.push_back(",le=\"" + format_double(static_cast<double>(us) / 1e6) + "\"");
   out.begin("cobnut_command_seconds", "histogram", "how long calls of the command took");
-  for (const CommandRun& command : facts.commands_run) {
+  for (const CommandRun& command : stats.commands_run) {
     const auto found = more.durations.find(command.name);
     if (found == more.durations.end()) continue;
     const DurationSteps& steps = found->second;
@@ -291,20 +291,20 @@ DurationSteps::DurationSteps(const DurationCounts& counts) : total(counts.total(
   }
 }
 
-std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more) {
+std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more) {
   Exposition out;
-  add_instance(out, facts);
-  for (const Metric& metric : metric_table()) add_field(out, facts, metric, metric.get(facts));
-  add_cluster_info(out, facts, more.cluster_info);
-  add_replicas(out, facts);
+  add_instance(out, stats);
+  for (const Metric& metric : metric_table()) add_field(out, stats, metric, metric.get(stats));
+  add_cluster_info(out, stats, more.cluster_info);
+  add_replicas(out, stats);
   add_copies(out, more);
-  add_databases(out, facts);
-  add_maps(out, facts);
-  add_tier_state(out, facts.tier);
-  add_errors(out, facts);
+  add_databases(out, stats);
+  add_maps(out, stats);
+  add_tier_state(out, stats.tier);
+  add_errors(out, stats);
   add_slow_events(out, more);
-  add_commands(out, facts);
-  add_histograms(out, facts, more);
+  add_commands(out, stats);
+  add_histograms(out, stats, more);
   return out.take();
 }
 

@@ -31,7 +31,7 @@ struct DurationSteps {
 };
 
 // What redis_exporter reads by other commands than INFO, and our histograms.
-struct ScrapeFacts {
+struct ScrapeStats {
   std::string cluster_info;  // the text of CLUSTER INFO; empty: this is no cluster
   std::map<std::string, uint64_t> copies_behind;  // bytes, by the id of the node
   uint64_t slow_commands = 0;
@@ -40,6 +40,6 @@ struct ScrapeFacts {
   std::map<std::string, DurationSteps> durations;  // by the name of the command
 };
 
-std::string prometheus_text(const MetricFacts& facts, const ScrapeFacts& more);
+std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more);
 
 }  // namespace cobnut

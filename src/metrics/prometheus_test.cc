@@ -23,20 +23,20 @@ TEST_CASE("prometheus: a new row gets its name by the rule") {
 }
 
 TEST_CASE("prometheus: every number of the table is there, and no series twice") {
-  MetricFacts facts{.cluster_enabled = true,
+  ServerStats stats{.cluster_enabled = true,
                     .replica = {{.master_host = "master", .master_port = 1, .syncs = true}}};
-  facts.replicas.assign(2, {.address = "10.0.0.1", .state = "online"});
-  facts.percentiles = {99, 99};
-  facts.commands_run.push_back({.name = "get", .calls = 1, .percentiles_ns = {1500, 1500}});
+  stats.replicas.assign(2, {.address = "10.0.0.1", .state = "online"});
+  stats.percentiles = {99, 99};
+  stats.commands_run.push_back({.name = "get", .calls = 1, .percentiles_ns = {1500, 1500}});
   const std::string text = prometheus_text(
-      facts,
+      stats,
       {.cluster_info = "cluster_state:ok\r\ncluster_enabled:1\r\n", .copies_behind = {{"ab", 7}}});
   std::set<std::string> seen;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);)
     CHECK_MESSAGE(seen.insert(line.substr(0, line.rfind(' '))).second, line);
   for (const Metric& metric : metric_table()) {
-    if (metric.kind == MetricKind::kInfo || metric.get(facts).index() == 0) continue;
+    if (metric.kind == MetricKind::kInfo || metric.get(stats).index() == 0) continue;
     const std::string name = prometheus_name(metric.name, metric.kind)->name;
     CHECK_MESSAGE(seen.contains("# TYPE " + name), name);
   }
@@ -47,19 +47,19 @@ TEST_CASE("prometheus: every number of the table is there, and no series twice")
 }
 
 TEST_CASE("prometheus: a label may hold any bytes") {
-  MetricFacts facts;
-  facts.errors_by_code = {{"A\"} 1\nb\\", 1}, {"\xff", 2}, {"\\xff", 3}};
-  const std::string text = prometheus_text(facts, {});
+  ServerStats stats;
+  stats.errors_by_code = {{"A\"} 1\nb\\", 1}, {"\xff", 2}, {"\\xff", 3}};
+  const std::string text = prometheus_text(stats, {});
   CHECK(exposes(text, R"(redis_errors_total{err="A\"} 1\\nb\\"} 1)"));
   CHECK(exposes(text, R"(redis_errors_total{err="\\xff"} 5)"));
 }
 
 TEST_CASE("prometheus: error codes and empty databases are limited") {
-  MetricFacts facts;
-  for (int i = 0; i < 200; i++) facts.errors_by_code["E" + std::to_string(i)] = 1;
-  facts.databases.resize(100);
-  facts.databases[50].keys = 7;
-  const std::string text = prometheus_text(facts, {});
+  ServerStats stats;
+  for (int i = 0; i < 200; i++) stats.errors_by_code["E" + std::to_string(i)] = 1;
+  stats.databases.resize(100);
+  stats.databases[50].keys = 7;
+  const std::string text = prometheus_text(stats, {});
   CHECK(exposes(text, R"(redis_errors_total{err="other"} 72)"));
   CHECK(exposes(text, R"(redis_db_keys{db="db15"} 0)"));
   CHECK(!exposes(text, R"(redis_db_keys{db="db16"} 0)"));
@@ -73,9 +73,9 @@ TEST_CASE("prometheus: the buckets of a histogram add up") {
   histogram.add(5'000'000'000);
   DurationCounts counts;
   counts.add(histogram);
-  MetricFacts facts;
-  facts.commands_run.push_back({.name = "get", .calls = 8, .nanoseconds = 5'000'064'500});
-  const std::string text = prometheus_text(facts, {.durations = {{"get", DurationSteps(counts)}}});
+  ServerStats stats;
+  stats.commands_run.push_back({.name = "get", .calls = 8, .nanoseconds = 5'000'064'500});
+  const std::string text = prometheus_text(stats, {.durations = {{"get", DurationSteps(counts)}}});
   CHECK(exposes(text, R"(cobnut_command_seconds_bucket{cmd="get",le="0.000025"} 5)"));
   CHECK(exposes(text, R"(cobnut_command_seconds_bucket{cmd="get",le="0.00005"} 7)"));
   CHECK(exposes(text, R"(cobnut_command_seconds_bucket{cmd="get",le="1"} 7)"));

@@ -7,26 +7,26 @@ namespace cobnut::metric_rows {
 namespace {
 
 // Of a replica, and while all keys of its master arrive. Else there is no such line.
-using Replica = Facts::Replica;
+using Replica = Stats::Replica;
 template <auto kField>
-Value of_replica(const Facts& facts) {
-  return facts.replica ? value_of(*facts.replica.*kField) : Value();
+Value of_replica(const Stats& stats) {
+  return stats.replica ? value_of(*stats.replica.*kField) : Value();
 }
 template <auto kField>
-Value of_sync(const Facts& facts) {
-  return facts.replica && facts.replica->syncs ? of_replica<kField>(facts) : Value();
+Value of_sync(const Stats& stats) {
+  return stats.replica && stats.replica->syncs ? of_replica<kField>(stats) : Value();
 }
 
 constexpr Metric kReplicationRows[] = {
     {"Replication", "role", kInfo,
-     [](const Facts& facts) -> Value { return std::string(facts.replica ? "slave" : "master"); },
+     [](const Stats& stats) -> Value { return std::string(stats.replica ? "slave" : "master"); },
      "master, or slave for a replica"},
     {"Replication", "master_host", kInfo, of_replica<&Replica::master_host>, "of a replica"},
     {"Replication", "master_port", kInfo, of_replica<&Replica::master_port>, "of a replica"},
     {"Replication", "master_link_status", kInfo,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica) return {};
-       return std::string(facts.replica->link_is_up ? "up" : "down");
+     [](const Stats& stats) -> Value {
+       if (!stats.replica) return {};
+       return std::string(stats.replica->link_is_up ? "up" : "down");
      },
      "up: the changes of the master arrive"},
     {"Replication", "master_last_io_seconds_ago", kGauge, of_replica<&Replica::master_silent_s>,
@@ -36,9 +36,9 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "slave_read_repl_offset", kGauge, of_replica<&Replica::read_offset>,
      "bytes of the stream of changes that have arrived"},
     {"Replication", "slave_repl_offset", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica) return {};
-       return facts.replication_offset;
+     [](const Stats& stats) -> Value {
+       if (!stats.replica) return {};
+       return stats.replication_offset;
      },
      "bytes of the stream of changes that are applied"},
     {"Replication", "master_sync_total_bytes", kGauge, of_sync<&Replica::sync_bytes>,
@@ -46,24 +46,24 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "master_sync_read_bytes", kGauge, of_sync<&Replica::sync_read_bytes>,
      "of these, received"},
     {"Replication", "master_sync_left_bytes", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || !facts.replica->syncs) return {};
-       return std::max<int64_t>(facts.replica->sync_bytes - facts.replica->sync_read_bytes, 0);
+     [](const Stats& stats) -> Value {
+       if (!stats.replica || !stats.replica->syncs) return {};
+       return std::max<int64_t>(stats.replica->sync_bytes - stats.replica->sync_read_bytes, 0);
      },
      "of these, to come"},
     {"Replication", "master_sync_perc", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || !facts.replica->syncs) return {};
-       const auto all = static_cast<double>(facts.replica->sync_bytes);
-       return all > 0 ? static_cast<double>(facts.replica->sync_read_bytes) / all * 100 : 0.0;
+     [](const Stats& stats) -> Value {
+       if (!stats.replica || !stats.replica->syncs) return {};
+       const auto all = static_cast<double>(stats.replica->sync_bytes);
+       return all > 0 ? static_cast<double>(stats.replica->sync_read_bytes) / all * 100 : 0.0;
      },
      "the same in percent"},
     {"Replication", "master_sync_last_io_seconds_ago", kGauge, of_sync<&Replica::sync_silent_s>,
      "since some of the keys came"},
     {"Replication", "master_link_down_since_seconds", kGauge,
-     [](const Facts& facts) -> Value {
-       if (!facts.replica || facts.replica->link_is_up) return {};
-       return facts.replica->link_down_s;
+     [](const Stats& stats) -> Value {
+       if (!stats.replica || stats.replica->link_is_up) return {};
+       return stats.replica->link_down_s;
      },
      "since the link broke; -1: there was none yet"},
     {"Replication", "slave_priority", kGauge, of_replica<&Replica::priority>, "replica-priority"},
@@ -74,37 +74,37 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "cobnut_master_link_errors", kCounter, of_replica<&Replica::link_errors>,
      "attempts to connect that failed, and links that broke"},
     {"Replication", "cobnut_master_commands_failed", kCounter,
-     field<&Facts::master_commands_failed>,
+     field<&Stats::master_commands_failed>,
      "changes of a master that this server could not repeat; it stays after a promotion"},
     {"Replication", "connected_slaves", kGauge,
-     [](const Facts& facts) -> Value { return uint64_t{facts.replicas.size()}; },
+     [](const Stats& stats) -> Value { return uint64_t{stats.replicas.size()}; },
      "replicas of this server"},
     {"Replication", "replicas_waiting_psync", kGauge, zero,
      "they get their keys and changes over one connection"},
     {"Replication", "min_slaves_good_slaves", kGauge,
-     [](const Facts& facts) -> Value {
-       if (facts.replicas_wanted == 0) return {};
-       return facts.replicas_good;
+     [](const Stats& stats) -> Value {
+       if (stats.replicas_wanted == 0) return {};
+       return stats.replicas_good;
      },
      "replicas that count for min-replicas-to-write"},
-    {"Replication", "master_failover_state", kInfo, field<&Facts::failover_state>,
+    {"Replication", "master_failover_state", kInfo, field<&Stats::failover_state>,
      "how far FAILOVER has come"},
-    {"Replication", "master_replid", kInfo, field<&Facts::replication_id>,
+    {"Replication", "master_replid", kInfo, field<&Stats::replication_id>,
      "names the history of the data"},
-    {"Replication", "master_replid2", kInfo, field<&Facts::second_replication_id>,
+    {"Replication", "master_replid2", kInfo, field<&Stats::second_replication_id>,
      "names the history before; zeros: there was none"},
-    {"Replication", "master_repl_offset", kGauge, field<&Facts::replication_offset>,
+    {"Replication", "master_repl_offset", kGauge, field<&Stats::replication_offset>,
      "bytes of the stream of changes"},
-    {"Replication", "second_repl_offset", kGauge, field<&Facts::second_replication_offset>,
+    {"Replication", "second_repl_offset", kGauge, field<&Stats::second_replication_offset>,
      "where the history before has ended; -1: there was none"},
-    {"Replication", "repl_backlog_active", kGauge, flag<&Facts::has_backlog>,
+    {"Replication", "repl_backlog_active", kGauge, flag<&Stats::has_backlog>,
      "1: changes are kept for replicas"},
-    {"Replication", "repl_backlog_size", kGauge, field<&Facts::backlog_size>, "repl-backlog-size"},
-    {"Replication", "repl_backlog_first_byte_offset", kGauge, field<&Facts::backlog_begin>,
+    {"Replication", "repl_backlog_size", kGauge, field<&Stats::backlog_size>, "repl-backlog-size"},
+    {"Replication", "repl_backlog_first_byte_offset", kGauge, field<&Stats::backlog_begin>,
      "of what is kept"},
-    {"Replication", "repl_backlog_histlen", kGauge, field<&Facts::backlog_bytes>,
+    {"Replication", "repl_backlog_histlen", kGauge, field<&Stats::backlog_bytes>,
      "bytes that are kept"},
-    {"Replication", "cobnut_repl_backlog_disk_bytes", kGauge, field<&Facts::backlog_disk_bytes>,
+    {"Replication", "cobnut_repl_backlog_disk_bytes", kGauge, field<&Stats::backlog_disk_bytes>,
      "the part of them that is in a file; see repl-backlog-disk-limit"},
 };
 

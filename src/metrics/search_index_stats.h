@@ -6,7 +6,7 @@
 
 namespace cobnut {
 
-struct IndexFacts {
+struct SearchIndexStats {
   std::string name;
   uint64_t documents = 0;
   uint64_t bytes = 0;  // under maxmemory, the queue included
@@ -16,15 +16,18 @@ struct IndexFacts {
   uint64_t backfilling = 0;  // 0 or 1
 };
 
-struct IndexFigure {
+struct IndexMetric {
   const char* name;
-  uint64_t IndexFacts::*field;
+  uint64_t SearchIndexStats::*field;
 };
 
-inline constexpr IndexFigure kIndexFigures[] = {
-    {"documents", &IndexFacts::documents},       {"bytes", &IndexFacts::bytes},
-    {"failures", &IndexFacts::failures},         {"queue_bytes", &IndexFacts::queue_bytes},
-    {"tail_vectors", &IndexFacts::tail_vectors}, {"backfilling", &IndexFacts::backfilling},
+inline constexpr IndexMetric kIndexMetrics[] = {
+    {"documents", &SearchIndexStats::documents},
+    {"bytes", &SearchIndexStats::bytes},
+    {"failures", &SearchIndexStats::failures},
+    {"queue_bytes", &SearchIndexStats::queue_bytes},
+    {"tail_vectors", &SearchIndexStats::tail_vectors},
+    {"backfilling", &SearchIndexStats::backfilling},
 };
 
 }  // namespace cobnut

@@ -7,14 +7,14 @@
 
 namespace cobnut {
 
-struct FollowFacts {
+struct FollowStats {
   bool has_stream = false;
   uint64_t stale_ms = 0;  // memory shows each commit that is older
   uint64_t invalidations = 0, resets = 0;
   std::string reset_cause, stream_error;  // the last of each
 };
 
-struct StoreFacts {
+struct StoreStats {
   bool is_up = true;        // its last question or batch has worked
   bool is_fenced = false;   // another server writes under its name, so this one has stopped
   bool is_filling = false;  // MAP.LOAD
@@ -22,8 +22,8 @@ struct StoreFacts {
   uint64_t loads = 0, rows_written = 0, rows_refused = 0, failures = 0;
   uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0;
   uint64_t oldest_ms = 0;  // how long the store has lacked its oldest change that is not set aside
-  uint64_t questions = 0, questions_us = 0, batches = 0, batches_us = 0;
-  std::optional<FollowFacts> follow;
+  uint64_t queries = 0, queries_us = 0, batches = 0, batches_us = 0;
+  std::optional<FollowStats> follow;
 };
 
 }  // namespace cobnut

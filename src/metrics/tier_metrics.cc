@@ -4,41 +4,41 @@
 namespace cobnut::metric_rows {
 namespace {
 
-template <uint64_t TierFacts::*kField>
-Value of_tier(const Facts& facts) {
-  return facts.tier.*kField;
+template <uint64_t TierStats::*kField>
+Value of_tier(const Stats& stats) {
+  return stats.tier.*kField;
 }
 
 const Metric kTierMetrics[] = {
     {"Tier", "tier_state", kInfo,
-     [](const Facts& f) -> Value { return std::string(f.tier.state_name()); },
+     [](const Stats& f) -> Value { return std::string(f.tier.state_name()); },
      "off, ok, full, write-error, read-error or read-timeout"},
-    {"Tier", "tier_size_bytes", kGauge, of_tier<&TierFacts::size_bytes>, "of the file in tier-dir"},
-    {"Tier", "tier_live_bytes", kGauge, of_tier<&TierFacts::live_bytes>,
+    {"Tier", "tier_size_bytes", kGauge, of_tier<&TierStats::size_bytes>, "of the file in tier-dir"},
+    {"Tier", "tier_live_bytes", kGauge, of_tier<&TierStats::live_bytes>,
      "the part of the file that is in use: keys are evicted above 80 %, and it is full at 90 %"},
-    {"Tier", "tier_cold_keys", kGauge, of_tier<&TierFacts::cold_keys>,
+    {"Tier", "tier_cold_keys", kGauge, of_tier<&TierStats::cold_keys>,
      "keys whose value is in the tier"},
-    {"Tier", "tier_cold_bytes", kGauge, of_tier<&TierFacts::cold_bytes>,
+    {"Tier", "tier_cold_bytes", kGauge, of_tier<&TierStats::cold_bytes>,
      "the size of these values"},
-    {"Tier", "tier_memory_bytes", kGauge, of_tier<&TierFacts::memory_bytes>,
+    {"Tier", "tier_memory_bytes", kGauge, of_tier<&TierStats::memory_bytes>,
      "buffers for writes and reads, which maxmemory does not count"},
-    {"Tier", "tier_reads", kCounter, of_tier<&TierFacts::reads>,
+    {"Tier", "tier_reads", kCounter, of_tier<&TierStats::reads>,
      "values that were read from the disk"},
-    {"Tier", "tier_reads_in_place", kCounter, of_tier<&TierFacts::reads_in_place>,
+    {"Tier", "tier_reads_in_place", kCounter, of_tier<&TierStats::reads_in_place>,
      "reads during which a shard was held, so that its other clients waited"},
-    {"Tier", "tier_read_bytes", kCounter, of_tier<&TierFacts::read_bytes>,
+    {"Tier", "tier_read_bytes", kCounter, of_tier<&TierStats::read_bytes>,
      "read for values, in whole blocks"},
-    {"Tier", "tier_read_usec", kCounter, of_tier<&TierFacts::read_us>,
+    {"Tier", "tier_read_usec", kCounter, of_tier<&TierStats::read_us>,
      "microseconds that these reads took together"},
-    {"Tier", "tier_written_bytes", kCounter, of_tier<&TierFacts::written_bytes>,
+    {"Tier", "tier_written_bytes", kCounter, of_tier<&TierStats::written_bytes>,
      "written to the file, with padding and copies"},
-    {"Tier", "tier_copied_bytes", kCounter, of_tier<&TierFacts::copied_bytes>,
+    {"Tier", "tier_copied_bytes", kCounter, of_tier<&TierStats::copied_bytes>,
      "the part of that which was copied to free segments"},
-    {"Tier", "tier_read_errors", kCounter, of_tier<&TierFacts::read_errors>,
+    {"Tier", "tier_read_errors", kCounter, of_tier<&TierStats::read_errors>,
      "reads that failed or had a wrong checksum; a value is tried twice"},
-    {"Tier", "tier_read_timeouts", kCounter, of_tier<&TierFacts::read_timeouts>,
+    {"Tier", "tier_read_timeouts", kCounter, of_tier<&TierStats::read_timeouts>,
      "reads that the disk did not answer in time"},
-    {"Tier", "tier_write_errors", kCounter, of_tier<&TierFacts::write_errors>,
+    {"Tier", "tier_write_errors", kCounter, of_tier<&TierStats::write_errors>,
      "writes that failed"},
 };
 

@@ -13,7 +13,7 @@ enum class TierState : uint8_t { kOff, kOk, kFull, kWriteError, kReadError, kRea
 constexpr std::array<std::string_view, 6> kTierStateNames = {
     "off", "ok", "full", "write-error", "read-error", "read-timeout"};
 
-struct TierFacts {
+struct TierStats {
   TierState state = TierState::kOff;
   uint64_t size_bytes = 0, live_bytes = 0;
   uint64_t cold_keys = 0, cold_bytes = 0;
@@ -25,7 +25,7 @@ struct TierFacts {
   std::string_view state_name() const { return kTierStateNames[static_cast<size_t>(state)]; }
 };
 
-struct MapTierFacts {
+struct MapTierStats {
   uint64_t cold_keys = 0, cold_bytes = 0, tierable_bytes = 0;
 };
 

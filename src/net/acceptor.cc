@@ -30,12 +30,12 @@ constexpr char kProtectedText[] =
 }  // namespace
 
 // The listeners that bound_ replaces, on their way to the first loop.
-class Acceptor::Move final : public Message {
+class Acceptor::Rebind final : public Message {
  public:
   struct Waiting {
     std::vector<int> plain, tls;
   };
-  Move(Acceptor& acceptor, std::vector<Bound> added, std::vector<Bound> removed, Waiting waiting)
+  Rebind(Acceptor& acceptor, std::vector<Bound> added, std::vector<Bound> removed, Waiting waiting)
       : acceptor_(acceptor),
         added_(std::move(added)),
         removed_(std::move(removed)),
@@ -120,7 +120,7 @@ Status Acceptor::listen(const Options& options) {
 // their clients have seen them succeed, so they are accepted here.
 Status Acceptor::move(const Options& options) {
   std::vector<Bound> removed;
-  Move::Waiting waiting;
+  Rebind::Waiting waiting;
   const std::vector<Bound> wanted = wanted_by(options);
   for (const Bound& bound : bound_) {
     if (std::ranges::any_of(wanted, [&](const Bound& one) { return one.is_like(bound); })) continue;
@@ -135,7 +135,7 @@ Status Acceptor::move(const Options& options) {
         log::warning("net", "cannot listen on %s port %lld again: %s", bound.address.c_str(),
                      static_cast<long long>(bound.port), strerror(errno));
     }
-    loops_[0]->post(new Move(*this, {}, {}, std::move(waiting)));
+    loops_[0]->post(new Rebind(*this, {}, {}, std::move(waiting)));
     return opened;
   }
   const auto without = [](const std::vector<Bound>& all, const std::vector<Bound>& others) {
@@ -145,7 +145,8 @@ Status Acceptor::move(const Options& options) {
     }
     return left;
   };
-  loops_[0]->post(new Move(*this, without(now, bound_), without(bound_, now), std::move(waiting)));
+  loops_[0]->post(
+      new Rebind(*this, without(now, bound_), without(bound_, now), std::move(waiting)));
   bound_ = std::move(now);
   return Ok{};
 }
@@ -213,7 +214,7 @@ void Acceptor::admit(int fd, bool unix_socket, bool tls) {
   }
   if (total >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd))
     return refuse(fd, tls ? "" : kTooManyText);
-  Peer peer = peer_of(fd, unix_socket);
+  SocketAddresses peer = peer_of(fd, unix_socket);
   const bool is_denied =
       !peer.loopback && options.protected_mode && !server_.users.default_needs_password();
   if (is_denied && !tls) return refuse(fd, kProtectedText);

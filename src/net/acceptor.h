@@ -33,7 +33,7 @@ class Acceptor final : public Listener::Owner {
   void wait_closed() { closed_.wait(); }
 
  private:
-  class Move;
+  class Rebind;
   // A TCP socket that listens, by the address and port that it was asked for.
   struct Bound {
     std::string address;

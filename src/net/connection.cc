@@ -43,18 +43,18 @@ bool Connection::open(Loop& loop) {
 
 void Connection::refuse(Bytes reply) {
   closing = true;
-  stream_.rest(true);
+  stream_.pause_reading(true);
   output.open(nullptr);
   output.append(reply);
   output.close();
   loop_.home().sessions.touch(*this);
 }
 
-// What the parser knows to be missing of the word that is arriving, with its line end.
+// What the parser knows to be missing of the argument that is arriving, with its line end.
 size_t Connection::missing_bytes() const {
   const size_t have = input.unread().size();
   if (have == 0 || parser.wanted() <= have) return 0;
-  return input.long_word_missing() + parser.wanted() - have;
+  return input.big_arg_missing() + parser.wanted() - have;
 }
 
 Stream::Owner::Room Connection::on_room() {
@@ -62,8 +62,8 @@ Stream::Owner::Room Connection::on_room() {
   const Arena::Window window =
       input.window(loop_.home().arena, std::clamp(missing, kReadLeast, kRoomMost));
   const auto room = static_cast<size_t>(window.end - window.begin);
-  // What comes with the header of a long word has to be copied into its block.
-  if (expects_long_word_ && missing <= kReadLeast) [[unlikely]]
+  // What comes with the header of a big argument has to be copied into its block.
+  if (expects_big_arg_ && missing <= kReadLeast) [[unlikely]]
     return {window.begin, std::min(room, kReadLeast)};
   return {window.begin, std::min(room, kReadMost)};
 }
@@ -76,22 +76,22 @@ void Connection::on_read(size_t bytes) {
   info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
   home.sessions.ready(*this);
   if (bytes >= kReadLeast) [[unlikely]]
-    look_for_long_word();
+    look_for_big_arg();
   if (home.arena.used() > Executor::kTurnBytes) loop_.run_early_turn();
 }
 
-// A long word gets its block at the end of a turn. Without an early turn, the next reads would take
-// all of the word into the input.
-void Connection::look_for_long_word() {
-  const bool may_have_begun = expects_long_word_ || input.unread().size() >= kReadMost;
+// A big argument gets its block at the end of a turn. Without an early turn, the next reads would
+// take all of the argument into the input.
+void Connection::look_for_big_arg() {
+  const bool may_have_begun = expects_big_arg_ || input.unread().size() >= kReadMost;
   if (may_have_begun && missing_bytes() == 0 && state() == State::kReady) loop_.run_early_turn();
-  expects_long_word_ = input.has_long_words();
+  expects_big_arg_ = input.has_big_args();
 }
 
 void Connection::on_end(int error) {
   if (error != 0) {
     log::verbose("net", "client %s: %s", info().address.c_str(), stream_.reason(error).c_str());
-    if (state() == State::kIdle || (state() == State::kHeldBack && !outlives_peer()))
+    if (state() == State::kIdle || (state() == State::kPostponed && !outlives_peer()))
       return close();
     // What it sent before still runs.
   }
@@ -109,11 +109,12 @@ bool Connection::done() const {
 // A client may send a pipeline and leave without reading. Redis runs all that it has received, so
 // a wait for a shard, a value or back-pressure must not cut the pipeline short.
 bool Connection::outlives_peer() const {
-  constexpr HoldSet kPauses = {Hold::kClientPause, Hold::kFailover, Hold::kClusterFailover,
-                               Hold::kClosedSlots, Hold::kLeaseLapsed};
+  constexpr PauseSet kPauses = {PauseReason::kClientPause, PauseReason::kFailover,
+                                PauseReason::kClusterFailover, PauseReason::kClosedSlots,
+                                PauseReason::kLeaseLapsed};
   if (closing) return false;
-  if (state() == State::kHeldBack) return !loop_.home().server.holds.now().has_any_of(kPauses);
-  return state() == State::kReady || state() == State::kAwaitsLetter;
+  if (state() == State::kPostponed) return !loop_.home().server.pauses.now().has_any_of(kPauses);
+  return state() == State::kReady || state() == State::kDeferred;
 }
 
 // True: the replies are dropped, and the commands go on.
@@ -152,7 +153,7 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
-  if (loop_.home().gate.holds(*this)) [[unlikely]]
+  if (loop_.home().gate.withholds(*this)) [[unlikely]]
     return keep_unwritten();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
   if (stream_.closing()) return output.clear();  // writing failed; what is left lies in the arena
@@ -231,7 +232,7 @@ void Connection::on_handshake(const TlsSession& tls) {
 void Connection::on_closed() {
   handle_closed_ = true;
   output.clear();
-  if (state() == State::kAwaitsLetter) return;
+  if (state() == State::kDeferred) return;
   if (state() == State::kBlocked && !loop_.home().blocked.end_block(*this)) return;
   loop_.destroy(*this);
 }
@@ -254,8 +255,8 @@ void Connection::on_pushed() {
 }
 
 bool Connection::idle_since(int64_t monotonic_ms) {
-  const bool waits = state() == State::kAwaitsLetter || state() == State::kBlocked ||
-                     state() == State::kHeldBack || state() == State::kAwaitsLog;
+  const bool waits = state() == State::kDeferred || state() == State::kBlocked ||
+                     state() == State::kPostponed || state() == State::kAwaitsLog;
   const int64_t active_ms = info().last_active_ms.load(std::memory_order_relaxed);
   return active_ms <= monotonic_ms && !waits && !client.monitor && !subscribed();
 }

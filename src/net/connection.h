@@ -35,8 +35,8 @@ class Connection final : private Stream::Owner, public Session {
   void check_output_limits();  // client-output-buffer-limit; also called once a second
 
  private:
-  bool handle_closed_ : 1 = false;      // it exists only until a letter has arrived
-  bool expects_long_word_ : 1 = false;  // its last long read was part of one
+  bool handle_closed_ : 1 = false;    // it exists only until a letter has arrived
+  bool expects_big_arg_ : 1 = false;  // its last long read was part of one
 
  public:
   Connection* previous = nullptr;  // links of the loop's list
@@ -55,7 +55,7 @@ class Connection final : private Stream::Owner, public Session {
   void on_pushed() override;
 
   size_t missing_bytes() const;
-  void look_for_long_word();
+  void look_for_big_arg();
   bool done() const;
   bool outlives_peer() const;
   bool on_write_error(int error);

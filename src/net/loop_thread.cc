@@ -15,7 +15,7 @@ namespace {
 
 constexpr int64_t kIdleCheckMs = 1000;  // how often `timeout` is looked at
 constexpr int64_t kLoopTickMs = period_ms_of(NextSlice::kLater);
-constexpr int64_t kLoopRestMsMax = 10'000;  // /health/live wants to see each loop turn
+constexpr int64_t kLoopDormantMsMax = 10'000;  // /health/live wants to see each loop turn
 
 }  // namespace
 
@@ -88,13 +88,13 @@ bool LoopThread::before_poll() {
 
 void LoopThread::after_poll() {
   awake();
-  if (rests_.load(std::memory_order_relaxed)) end_rest();
+  if (is_dormant_.load(std::memory_order_relaxed)) end_dormancy();
   if (server_.pages.has_surplus()) server_.pages.relieve();
   if (!discarded_blocks().empty()) discarded_blocks().step();  // it goes as fast as more comes in
   if (executor_.run_turn(now_ms()) && server_.options.current().busy_poll_us > 0)
     last_work_us_ = monotonic_clock_us();
   if (background_.relieve_memory()) loop_.set_timer(period_ms_of(NextSlice::kOverdue));
-  background_.gaps.after_turn(now_ms());
+  background_.rss_guard.after_turn(now_ms());
 }
 
 void LoopThread::read_acks() {
@@ -115,7 +115,7 @@ void LoopThread::reap_reads() {
 
 void LoopThread::run_early_turn() {
   executor_.run_turn(now_ms());
-  background_.gaps.after_turn(
+  background_.rss_guard.after_turn(
       monotonic_clock_ms());  // the loop's time stands still during the poll
 }
 
@@ -123,42 +123,42 @@ void LoopThread::run_early_turn() {
 
 void LoopThread::on_timer() {
   server_.options.announce(index_);
-  if (index_ == 0) wake_loops_with_news();
+  if (index_ == 0) wake_loops_with_new_work();
   const int64_t work_ms = background_.on_timer(now_ms());
   if (index_ == 0) metadata_.look(server_, now_ms());
   if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) check_idleness();
   for (const std::function<void()>& call : on_tick_) call();
-  const int64_t wait_ms = std::min(work_ms, rest_ms_max());
+  const int64_t wait_ms = std::min(work_ms, dormant_ms_max());
   ticked_ms_ = now_ms();
   tick_due_ms_ = ticked_ms_ + wait_ms;
-  rests_.store(wait_ms > kLoopTickMs);
+  is_dormant_.store(wait_ms > kLoopTickMs);
   loop_.set_timer(wait_ms);
 }
 
 // No loop ends before the first one has stopped.
-void LoopThread::wake_loops_with_news() {
+void LoopThread::wake_loops_with_new_work() {
   if (stopping_ || now_ms() - watched_ms_ < period_ms_of(NextSlice::kSoon)) return;
   watched_ms_ = now_ms();
   const WorkWatch::Need need = work_watch_.look(server_);
-  for (LoopPort* port : server_.loops) {
-    auto& other = static_cast<LoopThread&>(*port);
-    ShardAgenda& agenda = other.background_.agenda;
-    if (need == WorkWatch::Need::kTick) agenda.ask_for_tick();
-    if (need == WorkWatch::Need::kAllShards) agenda.ask_for_all_shards();
-    if (agenda.has_news() && other.rests_.load()) other.post_call([] {});
+  for (Mailbox* mailbox : server_.loops) {
+    auto& other = static_cast<LoopThread&>(*mailbox);
+    ShardSchedule& schedule = other.background_.schedule;
+    if (need == WorkWatch::Need::kTick) schedule.ask_for_tick();
+    if (need == WorkWatch::Need::kAllShards) schedule.ask_for_all_shards();
+    if (schedule.has_new_work() && other.is_dormant_.load()) other.post_call([] {});
   }
 }
 
-int64_t LoopThread::rest_ms_max() {
-  if (index_ == 0 || stopping_ || !executor_.travelling().empty()) return kLoopTickMs;
+int64_t LoopThread::dormant_ms_max() {
+  if (index_ == 0 || stopping_ || !executor_.deferred().empty()) return kLoopTickMs;
   const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
   const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;
-  return checks ? idle_checked_ms_ + kIdleCheckMs - now_ms() : kLoopRestMsMax;
+  return checks ? idle_checked_ms_ + kIdleCheckMs - now_ms() : kLoopDormantMsMax;
 }
 
 // A timer that is due fires in this turn by itself.
-[[gnu::noinline]] void LoopThread::end_rest() {
-  rests_.store(false);
+[[gnu::noinline]] void LoopThread::end_dormancy() {
+  is_dormant_.store(false);
   if (now_ms() < tick_due_ms_)
     loop_.set_timer(std::max<int64_t>(ticked_ms_ + kLoopTickMs - now_ms(), 1));
 }
@@ -238,7 +238,7 @@ void LoopThread::stop_now() {
     connection->flush();
     connection->close();
   }
-  executor_.travelling().drop_queued();
+  executor_.deferred().drop_queued();
   executor_.home().signals.wake_due(INT64_MAX);
   stopped_.store(true);
 }
@@ -246,7 +246,7 @@ void LoopThread::stop_now() {
 // The loop's own handles go last: completions may still be on their way to connections that are
 // closing, and commands that were dropped still stand in the queues of shards.
 void LoopThread::finish_stop() {
-  if (first_ == nullptr && connections() == 0 && executor_.travelling().empty() &&
+  if (first_ == nullptr && connections() == 0 && executor_.deferred().empty() &&
       !executor_.has_work()) {
     backups_.close();
     cold_answers_.close();

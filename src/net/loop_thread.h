@@ -36,7 +36,7 @@
 
 namespace cobnut {
 
-class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
+class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
  public:
   LoopThread(Server& server, size_t index);
   ~LoopThread() override;
@@ -86,9 +86,9 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   void reap_reads();
   void stop_now();
   void finish_stop();
-  void wake_loops_with_news();
-  int64_t rest_ms_max();
-  void end_rest();
+  void wake_loops_with_new_work();
+  int64_t dormant_ms_max();
+  void end_dormancy();
   uint64_t traffic() const;
   void check_idleness();
   void close_idle();
@@ -100,7 +100,7 @@ class LoopThread final : public LoopPort, private Loop::Hooks, private Flusher {
   Executor executor_;
   Thread thread_;
   std::atomic<bool> stopped_{false};
-  std::atomic<bool> rests_{false};
+  std::atomic<bool> is_dormant_{false};
   std::atomic<bool> kicked_{false};     // a Kick is on its way
   std::atomic<size_t> connections_{0};  // assigned to this loop, on their way here too
 

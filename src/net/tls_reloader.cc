@@ -28,7 +28,7 @@ TlsSettings tls_settings_of(const Options& options) {
   return {.server = server,
           .client = client.cert_file.empty() || client.key_file.empty() ? server : client,
           .ca_file = options.tls_ca_cert_file,
-          .ca_folder = options.tls_ca_cert_dir,
+          .ca_directory = options.tls_ca_cert_dir,
           .asks_clients = options.tls_auth_clients != TlsAuth::kNo,
           .requires_clients = options.tls_auth_clients == TlsAuth::kYes,
           .client_names = name_field_of(options.tls_auth_clients_user),
@@ -45,11 +45,11 @@ TlsSettings tls_settings_of(const Options& options) {
 
 }  // namespace
 
-TlsKeeper::Stamps TlsKeeper::stamps_of(const TlsSettings& settings) {
+TlsReloader::Stamps TlsReloader::stamps_of(const TlsSettings& settings) {
   Stamps stamps;
   for (const std::string* path :
        {&settings.server.cert_file, &settings.server.key_file, &settings.client.cert_file,
-        &settings.client.key_file, &settings.ca_file, &settings.ca_folder}) {
+        &settings.client.key_file, &settings.ca_file, &settings.ca_directory}) {
     struct stat about {};
     static_cast<void>(stat(path->c_str(), &about));  // a missing file has zeros
     stamps.push_back({static_cast<int64_t>(about.st_ino), about.st_size, about.st_ctim.tv_sec,
@@ -59,7 +59,7 @@ TlsKeeper::Stamps TlsKeeper::stamps_of(const TlsSettings& settings) {
 }
 
 // The stamps are taken first, so that a change during the reading is found by the next look.
-Status TlsKeeper::load(State& state) {
+Status TlsReloader::load(State& state) {
   state.stamps = stamps_of(state.settings);
   Result<std::shared_ptr<const TlsContext>> made = TlsContext::make(state.settings);
   if (!made.ok()) return Error{printable(made.error())};
@@ -75,7 +75,7 @@ Status TlsKeeper::load(State& state) {
   return Ok{};
 }
 
-Status TlsKeeper::follow(const Options& options) {
+Status TlsReloader::follow(const Options& options) {
   const MutexLock lock(mutex_);
   before_ = state_;
   if (options.tls_version == state_.version) return Ok{};
@@ -100,7 +100,7 @@ Status TlsKeeper::follow(const Options& options) {
   return Ok{};
 }
 
-void TlsKeeper::undo() {
+void TlsReloader::undo() {
   const MutexLock lock(mutex_);
   if (state_.version == before_.version) return;
   state_ = before_;
@@ -109,7 +109,7 @@ void TlsKeeper::undo() {
 
 // Tools replace the certificate and its key one after the other. Until both fit, each look tries
 // again.
-void TlsKeeper::tick() {
+void TlsReloader::tick() {
   const MutexLock lock(mutex_);
   if (state_.reload_ms == 0 || monotonic_clock_ms() - looked_ms_ < state_.reload_ms) return;
   looked_ms_ = monotonic_clock_ms();

@@ -14,9 +14,9 @@
 
 namespace cobnut {
 
-class TlsKeeper {
+class TlsReloader {
  public:
-  explicit TlsKeeper(TlsInForce& in_force) : in_force_(in_force) {}
+  explicit TlsReloader(CurrentTls& in_force) : in_force_(in_force) {}
 
   // At the start, and for each CONFIG SET. After an error everything is as before.
   Status follow(const Options& options);
@@ -37,7 +37,7 @@ class TlsKeeper {
   static Stamps stamps_of(const TlsSettings& settings);
   static Status load(State& state);
 
-  TlsInForce& in_force_;
+  CurrentTls& in_force_;
   Mutex mutex_;
   State state_ GUARDED_BY(mutex_);
   State before_ GUARDED_BY(mutex_);

@@ -6,9 +6,9 @@
 
 #include "base/thread.h"
 
-namespace cobnut::replication {
+namespace cobnut {
 
-std::unique_ptr<Connecting> Connecting::begin(ConnectTo to, LoopPort& home, Done done) {
+std::unique_ptr<Connecting> Connecting::begin(ConnectOptions to, Mailbox& home, Done done) {
   auto shared = std::make_shared<Shared>();
   {
     const MutexLock lock(shared->mutex);
@@ -43,4 +43,4 @@ void Connecting::deliver(const std::shared_ptr<Shared>& shared, Result<int> conn
   });
 }
 
-}  // namespace cobnut::replication
+}  // namespace cobnut

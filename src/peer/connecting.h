@@ -9,14 +9,14 @@
 #include "io/connect.h"
 #include "shard/mailbox.h"
 
-namespace cobnut::replication {
+namespace cobnut {
 
 class Connecting {
  public:
   // Called on `home` with the socket, or with the reason why there is none.
   using Done = std::function<void(Result<int>)>;
 
-  static std::unique_ptr<Connecting> begin(ConnectTo to, LoopPort& home, Done done);
+  static std::unique_ptr<Connecting> begin(ConnectOptions to, Mailbox& home, Done done);
   // From here on `done` is not called any more. On the thread of `home`.
   ~Connecting();
   Connecting(const Connecting&) = delete;
@@ -25,8 +25,8 @@ class Connecting {
  private:
   struct Shared {
     Mutex mutex;
-    LoopPort* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
-    Done done;                                   // the thread of `home`; empty: the same
+    Mailbox* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
+    Done done;                                  // the thread of `home`; empty: the same
   };
   explicit Connecting(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
   static void deliver(const std::shared_ptr<Shared>& shared, Result<int> connected);
@@ -34,4 +34,4 @@ class Connecting {
   const std::shared_ptr<Shared> shared_;
 };
 
-}  // namespace cobnut::replication
+}  // namespace cobnut

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace cobnut::replication {
+namespace cobnut {
 
 PeerSocket* PeerSocket::open(Loop& loop, const ConnectedSocket& connected, Owner& owner) {
   auto* const socket = new PeerSocket(owner);
@@ -45,4 +45,4 @@ void PeerSocket::close() {
   if (std::exchange(owner_, nullptr) != nullptr) stream_.close();
 }
 
-}  // namespace cobnut::replication
+}  // namespace cobnut

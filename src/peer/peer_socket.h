@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "io/stream.h"
 
-namespace cobnut::replication {
+namespace cobnut {
 
 class PeerSocket final : private Stream::Owner {
  public:
@@ -26,7 +26,7 @@ class PeerSocket final : private Stream::Owner {
   static PeerSocket* open(Loop& loop, const ConnectedSocket& connected, Owner& owner);
   void send(Bytes bytes);
   bool is_backed_up() const { return !waiting_.empty(); }  // the socket has not taken all yet
-  void rest(bool rests) { stream_.rest(rests); }           // reads nothing meanwhile
+  void pause_reading(bool pauses) { stream_.pause_reading(pauses); }  // reads nothing meanwhile
   void close();  // the last call; the owner hears nothing more
 
  private:
@@ -47,4 +47,4 @@ class PeerSocket final : private Stream::Owner {
   std::string waiting_;
 };
 
-}  // namespace cobnut::replication
+}  // namespace cobnut

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 namespace {
 
@@ -43,15 +43,15 @@ void ChangeFeed::remove_reader(StreamReader& reader) {
     followed_ = nullptr;
   }
   if (stream_.readers().empty()) server_.change_listeners.remove(*this);
-  if (!server_.holds.has(reader.hold())) return;
-  server_.holds.end(reader.hold());
+  if (!server_.pauses.has(reader.pause_reason())) return;
+  server_.pauses.end(reader.pause_reason());
   server_.resume_clients();
 }
 
-void ChangeFeed::hear(const Effects& effects) {
-  const Bytes records = effects.records(), bookmark = effects.bookmark();
+void ChangeFeed::on_changes(const Effects& effects) {
+  const Bytes records = effects.records(), checkpoint = effects.checkpoint();
   if (records.empty()) return;
-  if (!bookmark.empty()) [[unlikely]]
+  if (!checkpoint.empty()) [[unlikely]]
     stream_.need_format(kSecondFormat);
   if (effects.has_outbox_records()) [[unlikely]]
     stream_.need_format(kOutboxFormat);
@@ -63,21 +63,21 @@ void ChangeFeed::hear(const Effects& effects) {
     stream_.need_format(kMapTtlFormat);
   if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);
   if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);
-  const bool changes = records.size() != bookmark.size();
+  const bool changes = records.size() != checkpoint.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        effects.keyless_format() == 0 &&
                        std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {
                          return is_expiry(change, effects.maps());
                        });
-  uint32_t flags = changes ? 0 : uint32_t{FrameHeader::kCollector};
-  if (effects.nothing_due()) flags |= FrameHeader::kNothingDue;
+  uint32_t flags = changes ? 0 : uint32_t{FrameHeader::kCompactor};
+  if (effects.ignores_expiry()) flags |= FrameHeader::kBeforeAllExpiry;
   uint32_t note = expired ? uint32_t{LogStream::kExpiry} : 0;
   if (effects.has_unlogged()) note |= LogStream::kHasUnlogged;
   uint32_t serial = 0;
   const uint64_t position =
       stream_.append(effects.buffer(), effects.now_ms(), flags, note, &serial);
-  if (!bookmark.empty()) [[unlikely]]
-    remember(bookmark, position);
+  if (!checkpoint.empty()) [[unlikely]]
+    remember(checkpoint, position);
   if (follower_ != nullptr) follower_->appended(effects, serial);
   if (server_.backups.replies_wait()) raise_needs(effects, position);
   if (stream_.has_reader_behind(position)) [[unlikely]]
@@ -108,9 +108,9 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
 
 uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
   if (!server_.group_records.set(nullptr, name, value)) return appended();
-  const Bytes words[] = {GroupRecords::kCommand, name, value};
+  const Bytes argv[] = {GroupRecords::kCommand, name, value};
   std::string record;
-  append_record(record, {.key_word = 0, .words = words});
+  append_record(record, {.key_index = 0, .argv = argv});
   const uint64_t position = stream_.append(record, wall_clock_ms(), 0);
   for (StreamReader* reader : stream_.readers()) reader->nudge();
   return position;
@@ -123,36 +123,36 @@ void ChangeFeed::write_for_log(Bytes records, uint16_t format) {
   for (StreamReader* reader : stream_.readers()) reader->nudge();
 }
 
-// ---- bookmarks
+// ---- checkpoints
 
-void ChangeFeed::remember(Bytes bookmark, uint64_t position) {
+void ChangeFeed::remember(Bytes checkpoint, uint64_t position) {
   const MutexLock guard(mutex_);
-  bookmark_ = bookmark;
-  bookmarked_ = position;
+  checkpoint_ = checkpoint;
+  checkpointed_ = position;
 }
 
-bool ChangeFeed::bookmark(const Bookmark& bookmark, uint64_t since) {
-  if (server_.data_log.lacks_keys.load()) return false;
+bool ChangeFeed::checkpoint(const ReplicationCheckpoint& checkpoint, uint64_t since) {
+  if (server_.aof.lacks_keys.load()) return false;
   stream_.need_format(kSecondFormat);
-  return append_bookmark(record_of(bookmark), since);
+  return append_checkpoint(record_of(checkpoint), since);
 }
 
-void ChangeFeed::repeat_bookmark() {
-  std::string bookmark;
+void ChangeFeed::repeat_checkpoint() {
+  std::string checkpoint;
   uint64_t since = 0;
   {
     const MutexLock guard(mutex_);
-    bookmark = bookmark_;
-    since = bookmarked_;
+    checkpoint = checkpoint_;
+    since = checkpointed_;
   }
-  if (!bookmark.empty() && !server_.data_log.lacks_keys.load()) append_bookmark(bookmark, since);
+  if (!checkpoint.empty() && !server_.aof.lacks_keys.load()) append_checkpoint(checkpoint, since);
 }
 
 // Nobody is woken for it: this thread may hold no shard, and the log's thread looks once a second.
-bool ChangeFeed::append_bookmark(const std::string& bookmark, uint64_t since) {
+bool ChangeFeed::append_checkpoint(const std::string& checkpoint, uint64_t since) {
   const uint64_t position =
-      stream_.append_unless_changed(since, bookmark, wall_clock_ms(), FrameHeader::kCollector);
-  if (position != 0) remember(bookmark, position);
+      stream_.append_unless_changed(since, checkpoint, wall_clock_ms(), FrameHeader::kCompactor);
+  if (position != 0) remember(checkpoint, position);
   return position != 0;
 }
 
@@ -162,15 +162,15 @@ bool ChangeFeed::append_bookmark(const std::string& bookmark, uint64_t since) {
 void ChangeFeed::pause_writes() {
   const bool refuses = server_.write_guards.has(WriteGuard::kLog);
   for (const StreamReader* reader : stream_.readers()) {
-    const bool waits = reader->hold() != Hold::kLogBehind || !refuses;
-    if (waits && reader->is_behind()) server_.holds.begin(reader->hold());
+    const bool waits = reader->pause_reason() != PauseReason::kLogBehind || !refuses;
+    if (waits && reader->is_behind()) server_.pauses.begin(reader->pause_reason());
   }
 }
 
 void ChangeFeed::end_pause(const StreamReader& reader) {
-  if (!server_.holds.has(reader.hold()) || !reader.has_caught_up()) return;
-  server_.holds.end(reader.hold());
+  if (!server_.pauses.has(reader.pause_reason()) || !reader.has_caught_up()) return;
+  server_.pauses.end(reader.pause_reason());
   server_.resume_clients();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,5 +1,5 @@
 // The one listener that writes down what commands change. It appends their records to a stream
-// (log/log_stream.h), from which the data log and the thread of replication read.
+// (log/log_stream.h), from which the AOF and the thread of replication read.
 //
 //   E1  It listens while the stream has a reader. So the log and the replicas can each be on
 //       without the other, and nothing is recorded while both are off.
@@ -7,7 +7,7 @@
 //       moment on, and what is in memory at that moment is all that happened before.
 //   E3  It never waits for a reader. If one is too far behind, commands that write pause
 //       (clients/pauses.h) until it has caught up.
-//   E4  A bookmark stands in the frame of the changes that it follows, or alone in a frame that
+//   E4  A checkpoint stands in the frame of the changes that it follows, or alone in a frame that
 //       counts as a copy, because nothing has changed.
 //
 // Any thread, except where it says otherwise.
@@ -22,7 +22,7 @@
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class ChangeFeed final : private ChangeListener {
  public:
@@ -52,17 +52,17 @@ class ChangeFeed final : private ChangeListener {
   // shards are held, and the stream has a reader.
   uint64_t write_group_record(Bytes name, Bytes value);
   // Appends records of format 2 that replicas pass over. They count as a change, so they void the
-  // bookmark before them. REQUIRES: the same.
+  // checkpoint before them. REQUIRES: the same.
   void write_for_log(Bytes records, uint16_t format);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
   // has changed since position `since`: that up to which the offset counts. False: something has,
-  // or the log lacks keys. A replica writes its bookmarks with its changes
-  // (Effects::write_bookmark).
-  bool bookmark(const Bookmark& bookmark, uint64_t since);
-  // The same once more, if nothing has changed since the last one. The collector calls it at the
-  // beginning of a cycle.
-  void repeat_bookmark();
+  // or the log lacks keys. A replica writes its checkpoints with its changes
+  // (Effects::write_checkpoint).
+  bool checkpoint(const ReplicationCheckpoint& checkpoint, uint64_t since);
+  // The same once more, if nothing has changed since the last one. The compactor calls it at the
+  // beginning of a compaction.
+  void repeat_checkpoint();
 
   // The reader's thread, after release(): commands that have paused for it go on if it has caught
   // up.
@@ -70,19 +70,19 @@ class ChangeFeed final : private ChangeListener {
 
  private:
   bool wants_records() const override { return true; }
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   void raise_needs(const Effects& effects, uint64_t position);
   void pause_writes();
-  void remember(Bytes bookmark, uint64_t position);
-  bool append_bookmark(const std::string& bookmark, uint64_t since);
+  void remember(Bytes checkpoint, uint64_t position);
+  bool append_checkpoint(const std::string& checkpoint, uint64_t since);
 
   Server& server_;
   LogStream stream_;
   Follower* follower_ = nullptr;  // written while all shards are held
   const StreamReader* followed_ = nullptr;
   Mutex mutex_;
-  std::string bookmark_ GUARDED_BY(mutex_);     // the last record; empty: there was none
-  uint64_t bookmarked_ GUARDED_BY(mutex_) = 0;  // the position after it
+  std::string checkpoint_ GUARDED_BY(mutex_);     // the last record; empty: there was none
+  uint64_t checkpointed_ GUARDED_BY(mutex_) = 0;  // the position after it
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -6,24 +6,24 @@
 #include "executor/testing/test_executor.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 using cobnut::testing::Harness;
 using cobnut::testing::make_session;
-using cobnut::testing::TestPort;
+using cobnut::testing::TestMailbox;
 
 // How many records are in the frames that a reader gets.
 size_t records_for(StreamReader& reader) {
   size_t count = 0;
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   std::vector<Chunk> chunks = reader.take();
   if (chunks.empty()) return 0;
   const uint64_t end = chunks.back().end;
   for (Chunk& chunk : chunks) {
     for (StreamFrame frame; take_frame(&chunk, &frame);) {
       for (Record record; !frame.records.empty(); count++)
-        REQUIRE(read_record(&frame.records, &words, &record));
+        REQUIRE(read_record(&frame.records, &argv, &record));
     }
   }
   chunks.clear();
@@ -43,11 +43,11 @@ struct Setup {
   Harness harness;
   std::unique_ptr<Session> session = make_session();
   ChangeFeed feed{harness.server};
-  TestPort port;
-  StreamReader log{feed.stream(), port, Hold::kLogBehind};
-  StreamReader replicas{feed.stream(), port, Hold::kReplicasBehind};
+  TestMailbox mailbox;
+  StreamReader log{feed.stream(), mailbox, PauseReason::kLogBehind};
+  StreamReader replicas{feed.stream(), mailbox, PauseReason::kReplicasBehind};
 
-  ~Setup() { harness.port.discard_all(); }  // clients that may write again are told by messages
+  ~Setup() { harness.mailbox.discard_all(); }  // clients that may write again are told by messages
 
   void put(const std::string& key, const std::string& value) {
     const std::string request = "*3\r\n$3\r\nput\r\n$" + std::to_string(key.size()) + "\r\n" + key +
@@ -86,9 +86,9 @@ TEST_CASE("change feed: it records while somebody reads, the log and replicas al
 
 TEST_CASE("change feed: commands that write pause for the reader that is behind") {
   Setup s;
-  const Holds& holds = s.harness.server.holds;
+  const Pauses& pauses = s.harness.server.pauses;
   const auto behind = [&] {
-    return std::pair(holds.has(s.log.hold()), holds.has(s.replicas.hold()));
+    return std::pair(pauses.has(s.log.pause_reason()), pauses.has(s.replicas.pause_reason()));
   };
   s.feed.add_reader(s.log);
   s.feed.add_reader(s.replicas);
@@ -107,20 +107,21 @@ TEST_CASE("change feed: commands that write pause for the reader that is behind"
   CHECK(behind() == std::pair(false, false));
 }
 
-const Bookmark kBookmark{.id = std::string(Bookmark::kIdDigits, 'a'), .offset = 5, .db = 1};
+const ReplicationCheckpoint kCheckpoint{
+    .id = std::string(ReplicationCheckpoint::kIdDigits, 'a'), .offset = 5, .db = 1};
 
 TEST_CASE("change feed: a bookmark is appended only if nothing has changed since") {
   Setup s;
-  CHECK_FALSE(s.feed.bookmark(kBookmark, 0));  // nobody reads
+  CHECK_FALSE(s.feed.checkpoint(kCheckpoint, 0));  // nobody reads
   s.feed.add_reader(s.log);
   s.put("a", "1");
   const uint64_t changed = s.feed.appended();
-  CHECK_FALSE(s.feed.bookmark(kBookmark, changed - 1));
-  CHECK(s.feed.bookmark(kBookmark, changed));
-  s.feed.repeat_bookmark();
+  CHECK_FALSE(s.feed.checkpoint(kCheckpoint, changed - 1));
+  CHECK(s.feed.checkpoint(kCheckpoint, changed));
+  s.feed.repeat_checkpoint();
   CHECK(records_for(s.log) == 3);
   s.put("a", "2");
-  s.feed.repeat_bookmark();
+  s.feed.repeat_checkpoint();
   CHECK(records_for(s.log) == 1);
 }
 
@@ -131,25 +132,25 @@ TEST_CASE("change feed: a replica's bookmark stands in the frame of its changes"
   s.put("a", "1");
   records_for(s.log);
   for (const bool has_changes : {true, false}) {
-    REQUIRE(try_enter_shards(server, server.shards.all()));
+    REQUIRE(try_lock_shards(server, server.shards.all()));
     Effects effects;
     effects.begin(server.change_listeners, server.shards.all());
     const Key key(Bytes("a"));
     Keyspace& keyspace = server.shards.of(key.position).keyspace;
     if (has_changes) keyspace.remove(0, key, keyspace.peek(0, key), Event::kDel);
-    effects.write_bookmark(kBookmark);
+    effects.write_checkpoint(kCheckpoint);
     effects.finish();
-    leave_shards(server, server.shards.all());
+    unlock_shards(server, server.shards.all());
     std::vector<Chunk> chunks = s.log.take();
     REQUIRE(chunks.size() == 1);
     StreamFrame frame;
     REQUIRE(take_frame(&chunks[0], &frame));
     CHECK(chunks[0].size == 0);
-    CHECK(((frame.flags & FrameHeader::kCollector) == 0) == has_changes);
-    CHECK(frame.records.ends_with(record_of(kBookmark)));
-    CHECK((frame.records.size() > kBookmarkRecordBytes) == has_changes);
+    CHECK(((frame.flags & FrameHeader::kCompactor) == 0) == has_changes);
+    CHECK(frame.records.ends_with(record_of(kCheckpoint)));
+    CHECK((frame.records.size() > kCheckpointRecordBytes) == has_changes);
   }
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -13,10 +13,10 @@ namespace {
 bool evict_if_unchanged(Server& server, const Key& key, uint64_t address) {
   const auto shard = server.shards.all().subspan(server.shards.index_of(key.position), 1);
   Keyspace& home = shard[0]->keyspace;
-  const ColdValues::Named named = home.cold_values().find_stub(key, address);
+  const ColdValues::FoundStub named = home.cold_values().find_stub(key, address);
   if (!named.stub) return false;
   if (home.has_recorder()) return home.evictor().evict_if_allowed(named.db, key);
-  Effects effects;  // the last save and the end of a cycle change no other key (I19)
+  Effects effects;  // the last save and the end of a compaction change no other key (I19)
   effects.begin(server.change_listeners, shard);
   const bool is_evicted = home.evictor().evict_if_allowed(named.db, key);
   effects.finish();

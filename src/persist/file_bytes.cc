@@ -26,10 +26,10 @@ Result<std::unique_ptr<FileBytes>> FileBytes::open(const std::string& path) {
 }
 
 Result<std::unique_ptr<FileBytes>> FileBytes::take(int file) {
-  struct stat facts {};
-  Status ready = fstat(file, &facts) == 0 ? Status(Ok{}) : file_error("look at it: ");
-  if (ready.ok() && !S_ISREG(facts.st_mode)) ready = Error{"it is no regular file"};
-  const auto size = static_cast<size_t>(facts.st_size);
+  struct stat file_stat {};
+  Status ready = fstat(file, &file_stat) == 0 ? Status(Ok{}) : file_error("look at it: ");
+  if (ready.ok() && !S_ISREG(file_stat.st_mode)) ready = Error{"it is no regular file"};
+  const auto size = static_cast<size_t>(file_stat.st_size);
   void* at = nullptr;
   if (ready.ok() && size > 0) {
     // Newer kernels align a mapping of this length for huge pages.

@@ -12,7 +12,7 @@ OutboxData::OutboxData(Server& server)
                 .command = kOutboxCommand,
                 .has_keys = true,
                 .belongs_to_group = true,
-                .log_format = data_log::kOutboxFormat}),
+                .log_format = aof::kOutboxFormat}),
       server_(server) {}
 
 SideData::Next OutboxData::records(size_t shard, const std::string& from, std::string& to) const {
@@ -24,8 +24,8 @@ SideData::Next OutboxData::records(size_t shard, const std::string& from, std::s
   return at == entries.end() ? std::nullopt : Next(at->first);
 }
 
-Status OutboxData::apply(std::span<const Bytes> words, Effects* effects) {
-  if (apply_outbox_record(server_, words, effects)) return Ok{};
+Status OutboxData::apply(std::span<const Bytes> argv, Effects* effects) {
+  if (apply_outbox_record(server_, argv, effects)) return Ok{};
   return Error{"a record of the outbox is malformed"};
 }
 

@@ -13,7 +13,7 @@ class OutboxData final : public SideData {
   explicit OutboxData(Server& server);
 
   Next records(size_t shard, const std::string& from, std::string& to) const override;
-  Status apply(std::span<const Bytes> words, Effects* effects) override;
+  Status apply(std::span<const Bytes> argv, Effects* effects) override;
   void clear(Effects* effects) override;
   bool empty() const override;
 

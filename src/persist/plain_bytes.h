@@ -17,7 +17,7 @@ inline uint64_t cold_value_bytes(const Server& server) {
 
 // The bytes of values that compression and the tier keep out of memory. Any thread.
 inline uint64_t bytes_spared(const Server& server) {
-  return server.compression.facts().saved_bytes + cold_value_bytes(server);
+  return server.compression.stats().saved_bytes + cold_value_bytes(server);
 }
 
 }  // namespace cobnut

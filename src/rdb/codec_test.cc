@@ -222,7 +222,7 @@ struct Shard {
     if (!load(body, Options(), loaded)) return false;
     const Key key("k");
     CHECK(keyspace.put(0, key, keyspace.peek(0, key), loaded.value, kNoExpiry, Event::kRestore) ==
-          Written::kOk);
+          WriteResult::kOk);
     loaded.stored();
     return true;
   }
@@ -256,7 +256,7 @@ TEST_CASE("codec: what redis-server dumped") {
   }
 }
 
-// A record of the data log has some zero bytes after the value. Without the field that says it, a
+// A record of the AOF has some zero bytes after the value. Without the field that says it, a
 // consumer was active when it was seen: so did older versions of this server write it.
 TEST_CASE("codec: when consumers of a stream were active") {
   Shard shard;
@@ -273,7 +273,7 @@ TEST_CASE("codec: when consumers of a stream were active") {
     CHECK(active_ms("idle") == Consumer::kNever);
     CHECK(active_ms("me") == me_ms);
   }
-  const size_t field = body.find(kActiveTimesFact) - 2;
+  const size_t field = body.find(kActiveTimesAux) - 2;
   REQUIRE(shard.restore(body.substr(0, field)));
   CHECK(active_ms("idle") > 0);
   CHECK(!shard.restore(body.substr(0, body.size() - 1)));

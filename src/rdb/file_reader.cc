@@ -24,17 +24,17 @@ constexpr size_t kModulesNamedMax = 64;
 class FileParser {
  public:
   FileParser(FileInput& file, const ReadKey& key,
-             const std::function<void(const FileFacts&)>& progress, Follows follows)
+             const std::function<void(const FileInfo&)>& progress, Follows follows)
       : file_(file), in_(file), read_key_(key), progress_(progress), follows_(follows) {}
 
-  Result<FileFacts> run() {
-    auto facts = read();
+  Result<FileInfo> run() {
+    auto info = read();
     if (const std::string problem = file_.problem(); !problem.empty()) return Error{problem};
-    return facts;
+    return info;
   }
 
  private:
-  Result<FileFacts> read() {
+  Result<FileInfo> read() {
     if (!read_header()) return Error{"it does not begin as a dump.rdb does"};
     if (!readable_version(version_))
       return Error{"it has version " + std::to_string(version_) + ", which is not known here"};
@@ -90,19 +90,19 @@ class FileParser {
                                  : Error{"its checksum is wrong: it is damaged or cut"};
   }
 
-  Result<FileFacts> end() {
+  Result<FileInfo> end() {
     if (version_ >= kVersionWithSum) in_.raw(sizeof(uint64_t));
     if (in_.failed()) return Error{"it is cut"};
-    facts_.bytes = offset();
+    info_.bytes = offset();
     if (follows_ == Follows::kOtherData) {
-      if (Status summed = check_sum(facts_.bytes); !summed.ok()) return Error{summed.error()};
+      if (Status summed = check_sum(info_.bytes); !summed.ok()) return Error{summed.error()};
     }
-    return facts_;
+    return info_;
   }
 
   Status key(uint8_t type) {
     next_.type = type;
-    next_.has_origin = facts_.origin.is_whole();
+    next_.has_origin = info_.origin.is_whole();
     next_.name = in_.text(&name_);
     if (in_.failed()) return Ok{};
     const bool has_template = refers_to_template(static_cast<ValueType>(type));
@@ -111,9 +111,9 @@ class FileParser {
       return Error{shown_key() + " can't be read"};
     next_ = {.db = next_.db};
     const size_t read = offset();
-    if (++facts_.keys % kKeysBetweenProgress == 0 || read - facts_.bytes >= kBytesBetweenProgress) {
-      facts_.bytes = read;
-      if (progress_) progress_(facts_);
+    if (++info_.keys % kKeysBetweenProgress == 0 || read - info_.bytes >= kBytesBetweenProgress) {
+      info_.bytes = read;
+      if (progress_) progress_(info_);
       file_.forget(file_.all().data() + read);
     }
     return Ok{};
@@ -172,8 +172,8 @@ class FileParser {
         in_.fail();
       }
     }
-    if (facts_.skipped_modules.size() < kModulesNamedMax)
-      facts_.skipped_modules.insert(std::move(module));
+    if (info_.skipped_modules.size() < kModulesNamedMax)
+      info_.skipped_modules.insert(std::move(module));
     return Ok{};
   }
 
@@ -214,9 +214,9 @@ class FileParser {
         for (int i = 0; i < 3; i++) in_.length();
         return Ok{};
       case Opcode::kAuxiliary:
-        return fact();
+        return aux_field();
       case Opcode::kFunctions:
-        facts_.libraries.emplace_back(in_.text(&name_));
+        info_.libraries.emplace_back(in_.text(&name_));
         return Ok{};
       case Opcode::kModuleData:
         return skip_module_data();
@@ -236,40 +236,39 @@ class FileParser {
     return Ok{};
   }
 
-  Status fact() {
+  Status aux_field() {
     std::string name_buffer, value_buffer;
     const Bytes name = in_.text(&name_buffer);
     const Bytes value = in_.text(&value_buffer);
-    if (name == "used-mem") facts_.used_memory = parse_uint(value).value_or(0);
-    facts_.is_of_valkey |= name == "valkey-ver";
-    if (name == kNoEvictFact) {
+    if (name == "used-mem") info_.used_memory = parse_uint(value).value_or(0);
+    info_.is_of_valkey |= name == "valkey-ver";
+    if (name == kNoEvictAux) {
       next_.stays = true;
-    } else if (name == kMapTtlFact) {
+    } else if (name == kMapTtlAux) {
       next_.has_map_ttl = true;
-    } else if (name.starts_with(kSideFactPrefix) && name != kActiveTimesFact) {
-      facts_.side_facts[std::string(name.substr(kSideFactPrefix.size()))] += value;
+    } else if (name.starts_with(kSideAuxPrefix) && name != kActiveTimesAux) {
+      info_.side_fields[std::string(name.substr(kSideAuxPrefix.size()))] += value;
     }
-    facts_.origin.read(name, value);
+    info_.origin.read(name, value);
     return Ok{};
   }
 
   FileInput& file_;
   Reader in_;
   const ReadKey& read_key_;
-  const std::function<void(const FileFacts&)>& progress_;
+  const std::function<void(const FileInfo&)>& progress_;
   const Follows follows_;
   uint16_t version_ = 0;
   FileKey next_;
   std::string name_;
   HashTemplates templates_;
-  FileFacts facts_;
+  FileInfo info_;
 };
 
 }  // namespace
 
-Result<FileFacts> read_file(FileInput& file, const ReadKey& key,
-                            const std::function<void(const FileFacts&)>& progress,
-                            Follows follows) {
+Result<FileInfo> read_file(FileInput& file, const ReadKey& key,
+                           const std::function<void(const FileInfo&)>& progress, Follows follows) {
   return FileParser(file, key, progress, follows).run();
 }
 

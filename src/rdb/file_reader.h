@@ -19,7 +19,7 @@
 namespace cobnut::rdb {
 
 // The bytes of a file, which come as they are read. So a file may be larger than the memory.
-class FileInput : public Arriving {
+class FileInput : public LazyBytes {
  public:
   // Bytes before `end` will not be read again, and give back their memory.
   virtual void forget(const char* end) = 0;
@@ -34,18 +34,18 @@ struct FileKey {
   Bytes name;              // a view, valid during the call
   uint8_t type = 0;        // of the value
   int64_t expiry_ms = -1;  // -1: none
-  PastUse use;
+  AccessHistory use;
   bool stays = false;  // eviction spares it
   bool has_map_ttl = false;
   bool has_origin = false;  // the file has named one before this key
 };
 
-struct FileFacts {
+struct FileInfo {
   uint64_t keys = 0;
   size_t bytes = 0;                    // of the file that were read
   uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
   std::vector<std::string> libraries;  // of functions: their codes
-  std::map<std::string, std::string, std::less<>> side_facts;  // by what follows kSideFactPrefix
+  std::map<std::string, std::string, std::less<>> side_fields;  // by what follows kSideAuxPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
   bool is_of_valkey = false;
   Origin origin;
@@ -59,8 +59,8 @@ enum class Follows : uint8_t {
   kNothing,    // the sum of the file is checked before anything is read
   kOtherData,  // the keys are the beginning of a file; their sum is checked after them
 };
-Result<FileFacts> read_file(FileInput& file, const ReadKey& key,
-                            const std::function<void(const FileFacts&)>& progress = {},
-                            Follows follows = Follows::kNothing);
+Result<FileInfo> read_file(FileInput& file, const ReadKey& key,
+                           const std::function<void(const FileInfo&)>& progress = {},
+                           Follows follows = Follows::kNothing);
 
 }  // namespace cobnut::rdb

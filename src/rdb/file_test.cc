@@ -25,9 +25,9 @@ std::string content_of(const std::string& path) {
   return text.str();
 }
 
-struct Folder {
-  Folder() { REQUIRE(mkdtemp(name) != nullptr); }
-  ~Folder() {
+struct Directory {
+  Directory() { REQUIRE(mkdtemp(name) != nullptr); }
+  ~Directory() {
     unlink(path().c_str());
     rmdir(name);  // fails, and shows, if a temporary file was left
   }
@@ -41,7 +41,7 @@ struct Keys {
   void set(Bytes name, Bytes value, int64_t expiry_ms = kNoExpiry) {
     const Key key(name);
     REQUIRE(keyspace.put(0, key, Found(), string_value(value), expiry_ms, Event::kSet) ==
-            Written::kOk);
+            WriteResult::kOk);
   }
   KeyRecords records(const FileForm& form) {
     KeyRecords records(form);
@@ -62,52 +62,52 @@ std::string read_keys(const std::string& bytes) {
     return true;
   };
   TestFile file(bytes);
-  const auto facts = read_file(file, key);
-  return facts.ok() ? text : "error: " + facts.error();
+  const auto info = read_file(file, key);
+  return info.ok() ? text : "error: " + info.error();
 }
 
 TEST_CASE("file: what is written is read again") {
-  const Folder folder;
+  const Directory directory;
   Keys keys;
   keys.set("a", "one");
   keys.set("b", "two", 5000);
   for (const FileForm& form : {FileForm{}, FileForm{.summed = false, .uses = true}}) {
-    auto file = FileWriter::create(folder.path(), form);
+    auto file = FileWriter::create(directory.path(), form);
     REQUIRE(file.ok());
     REQUIRE((*file)->add(3, keys.records(form)).ok());
     REQUIRE((*file)->finish().ok());
     REQUIRE((*file)->replace().ok());
-    const std::string text = read_keys(content_of(folder.path()));
+    const std::string text = read_keys(content_of(directory.path()));
     CHECK(text.find("3:a=one@-1 ") != std::string::npos);
     CHECK(text.find("3:b=two@5000 ") != std::string::npos);
   }
 }
 
 TEST_CASE("file: one that was not finished leaves nothing") {
-  const Folder folder;
+  const Directory directory;
   {
-    auto file = FileWriter::create(folder.path(), {});
+    auto file = FileWriter::create(directory.path(), {});
     REQUIRE(file.ok());
     Keys keys;
     keys.set("a", "one");
     REQUIRE((*file)->add(0, keys.records({})).ok());
   }
-  CHECK(access(folder.path().c_str(), F_OK) != 0);
+  CHECK(access(directory.path().c_str(), F_OK) != 0);
   CHECK_FALSE(FileWriter::create("/nonexistent/dump.rdb", {}).ok());
 }
 
 TEST_CASE("file: one without a name is read while it grows, and its header is final") {
-  const Folder folder;
+  const Directory directory;
   Keys keys;
   keys.set("a", "one");
-  for (const std::string& where : {std::string(folder.name), std::string()}) {
+  for (const std::string& where : {std::string(directory.name), std::string()}) {
     const FileForm form{.header = "REDIS0012"};
     auto file = FileWriter::create_unnamed(where, form);
     REQUIRE_MESSAGE(file.ok(), file.error());
     REQUIRE((*file)->add(0, keys.records(form)).ok());
     const uint64_t begun = (*file)->written();
     CHECK(begun > 0);
-    (*file)->add_fact("repl-offset", "12");
+    (*file)->add_aux_field("repl-offset", "12");
     REQUIRE((*file)->finish().ok());
     std::string text((*file)->written(), '\0');
     REQUIRE(pread((*file)->file(), text.data(), text.size(), 0) ==
@@ -131,7 +131,7 @@ TEST_CASE("file: what is known of it is told while it is read") {
     std::string buffer;
     return in.text(&buffer) == "v";
   };
-  const auto progress = [&](const FileFacts& so_far) {
+  const auto progress = [&](const FileInfo& so_far) {
     bytes = so_far.bytes;
     used_memory = so_far.used_memory;
   };
@@ -155,21 +155,21 @@ TEST_CASE("file: large keys that were read give back their memory, however few t
     most = std::max(most, file.held());
     return value.size() == kValue && value.find_first_not_of('v') == Bytes::npos;
   };
-  auto facts = read_file(file, key);
-  REQUIRE_MESSAGE(facts.ok(), facts.error());
-  CHECK(facts->keys == 16);
+  auto info = read_file(file, key);
+  REQUIRE_MESSAGE(info.ok(), info.error());
+  CHECK(info->keys == 16);
   CHECK(most < kHeldMost + kValue);
 }
 
 TEST_CASE("file: damage, and what could not be kept, is told") {
-  const Folder folder;
+  const Directory directory;
   Keys keys;
   keys.set("a", "a long text that is not compressed");
-  auto file = FileWriter::create(folder.path(), {});
+  auto file = FileWriter::create(directory.path(), {});
   REQUIRE((*file)->add(0, keys.records({})).ok());
   REQUIRE((*file)->finish().ok());
   REQUIRE((*file)->replace().ok());
-  const std::string good = content_of(folder.path());
+  const std::string good = content_of(directory.path());
   CHECK(read_keys("HELLO").find("does not begin") != std::string::npos);
   CHECK(read_keys("REDIS0099").find("version 99") != std::string::npos);
   for (size_t i = 9; i < good.size(); i++) {

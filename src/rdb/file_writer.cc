@@ -28,7 +28,7 @@ std::string header_of(uint16_t version) {
   return text;
 }
 
-std::string folder_of(const std::string& path) {
+std::string directory_of(const std::string& path) {
   const size_t slash = path.rfind('/');
   return slash == std::string::npos ? "." : path.substr(0, slash + 1);
 }
@@ -39,8 +39,8 @@ Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
                                                        const FileForm& form,
                                                        const std::string& who) {
   if (path.empty()) return Error{"there is no file to save to: `dbfilename` is empty"};
-  std::string temporary = folder_of(path) + "temp-" + who + std::to_string(getpid()) + ".rdb";
-  if (path.find('/') == std::string::npos) temporary.erase(0, 1);  // "." of the working folder
+  std::string temporary = directory_of(path) + "temp-" + who + std::to_string(getpid()) + ".rdb";
+  if (path.find('/') == std::string::npos) temporary.erase(0, 1);  // "." of the working directory
   const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
   if (file < 0) return Error{"cannot create " + temporary + ": " + strerror(errno)};
   std::unique_ptr<FileWriter> writer(new FileWriter(path, std::move(temporary), file, form));
@@ -48,11 +48,12 @@ Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
   return writer;
 }
 
-Result<std::unique_ptr<FileWriter>> FileWriter::create_unnamed(const std::string& folder,
+Result<std::unique_ptr<FileWriter>> FileWriter::create_unnamed(const std::string& directory,
                                                                const FileForm& form) {
-  const int file = folder.empty() ? memfd_create("cobnut", MFD_CLOEXEC) : open_unnamed_file(folder);
+  const int file =
+      directory.empty() ? memfd_create("cobnut", MFD_CLOEXEC) : open_unnamed_file(directory);
   if (file < 0)
-    return Error{"cannot create a file in " + (folder.empty() ? "memory" : folder) + ": " +
+    return Error{"cannot create a file in " + (directory.empty() ? "memory" : directory) + ": " +
                  strerror(errno)};
   std::unique_ptr<FileWriter> writer(new FileWriter("", "", file, form));
   writer->header();
@@ -72,7 +73,7 @@ Status FileWriter::failed(const char* what, const std::string& why) const {
   return Error{std::string("cannot ") + what + " " + name + ": " + why};
 }
 
-void FileWriter::add_fact(Bytes name, Bytes value) {
+void FileWriter::add_aux_field(Bytes name, Bytes value) {
   out_.fixed(Opcode::kAuxiliary);
   out_.text(name);
   out_.text(value);
@@ -81,10 +82,10 @@ void FileWriter::add_fact(Bytes name, Bytes value) {
 void FileWriter::header() {
   ASSERT(form_.header.empty() || form_.header.size() == kFileHeaderBytes);
   form_.header.empty() ? out_.raw(header_of(version_)) : out_.raw(form_.header);
-  add_fact("redis-ver", "7.2.4");  // what replicas read does not depend on redis-version
-  add_fact("redis-bits", "64");
-  add_fact("ctime", to_text(wall_clock_ms() / 1000));
-  add_fact("aof-base", "0");
+  add_aux_field("redis-ver", "7.2.4");  // what replicas read does not depend on redis-version
+  add_aux_field("redis-bits", "64");
+  add_aux_field("ctime", to_text(wall_clock_ms() / 1000));
+  add_aux_field("aof-base", "0");
 }
 
 void FileWriter::add_library(Bytes code) {
@@ -105,7 +106,7 @@ Status FileWriter::write_out(Bytes bytes) {
 }
 
 // The disk gets the file in pieces, without a wait for them. If it got all of it at the end, every
-// sync of the data log would wait behind that.
+// sync of the AOF would wait behind that.
 void FileWriter::begin_sync() {
   sync_file_range(file_, static_cast<off_t>(sync_begun_),
                   static_cast<off_t>(written_ - sync_begun_), SYNC_FILE_RANGE_WRITE);
@@ -171,8 +172,8 @@ Status FileWriter::replace() {
     unlink(temporary_.c_str());
     return status;
   }
-  // The new name is on disk only when its folder is.
-  if (const int error = sync_folder(folder_of(path_)); error != 0)
+  // The new name is on disk only when its directory is.
+  if (const int error = sync_directory(directory_of(path_)); error != 0)
     return Error{"cannot sync the folder of " + path_ + ": " + strerror(error)};
   return Ok{};
 }

@@ -22,9 +22,9 @@ class FileWriter {
   // `who`: a part of the name until then, since two files may be written at a time.
   static Result<std::unique_ptr<FileWriter>> create(const std::string& path, const FileForm& form,
                                                     const std::string& who = "");
-  // A file without a name in this folder: it is gone when nobody has it open any more. Empty: in
+  // A file without a name in this directory: it is gone when nobody has it open any more. Empty: in
   // memory. Whoever reads it meanwhile takes file() and written().
-  static Result<std::unique_ptr<FileWriter>> create_unnamed(const std::string& folder,
+  static Result<std::unique_ptr<FileWriter>> create_unnamed(const std::string& directory,
                                                             const FileForm& form);
   ~FileWriter();  // removes what is not finished
   FileWriter(const FileWriter&) = delete;
@@ -35,7 +35,7 @@ class FileWriter {
 
   // A text that servers read past if they do not know its name. Not between a key and what belongs
   // to it.
-  void add_fact(Bytes name, Bytes value);
+  void add_aux_field(Bytes name, Bytes value);
   void add_library(Bytes code);  // of functions; before all keys
   Status add(int db, const KeyRecords& records);
   uint64_t keys() const { return keys_; }

@@ -76,18 +76,18 @@ constexpr uint8_t kTypeOldModule = 6, kTypeArray = 28;
 constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a file
 
 // Facts that other servers read past. This one belongs to the next key: eviction spares it.
-constexpr char kNoEvictFact[] = "cobnut-no-evict";
+constexpr char kNoEvictAux[] = "cobnut-no-evict";
 // So does this one: its expiry is the TTL of a map. In a payload of MIGRATE, the same text follows
 // the value.
-constexpr std::string_view kMapTtlFact = "cobnut-map-ttl";
+constexpr std::string_view kMapTtlAux = "cobnut-map-ttl";
 // Facts with this prefix hold the kinds of server_state/side_data.h, except those that are named
 // here.
-constexpr std::string_view kSideFactPrefix = "cobnut-";
+constexpr std::string_view kSideAuxPrefix = "cobnut-";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
 // last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.
-constexpr char kActiveTimesFact[] = "cobnut-active-times";
+constexpr char kActiveTimesAux[] = "cobnut-active-times";
 // This one follows a stream whose producers look unused, although XCFGSET has set their limits.
-constexpr char kOwnLimitsFact[] = "cobnut-idmp-limits";
+constexpr char kOwnLimitsAux[] = "cobnut-idmp-limits";
 
 // "REDIS" and four digits.
 constexpr size_t kFileHeaderBytes = 9;

@@ -128,7 +128,7 @@ bool load_table(Reader& in, size_t fields, MemberTable& table) {
     const Bytes field = in.text(&field_scratch);
     const Bytes value = in.text(&value_scratch);
     if (in.failed()) return false;  // a value that does not decompress
-    const MemberPlace place = table.find(field);
+    const MemberLocation place = table.find(field);
     if (place) return false;
     table.insert(place, field, value);
   }

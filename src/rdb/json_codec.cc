@@ -25,7 +25,7 @@ bool load_json(Reader& in, ValueType, const Options& options, Loaded& loaded) {
   ModuleReader fields(in);
   const Bytes text = fields.text(&loaded.bytes);
   if (!fields.end()) return false;
-  const json::PackHow how{{options.json_shared_names, fast_random()}, json::kForeignDepthMax};
+  const json::PackOptions how{{options.json_shared_names, fast_random()}, json::kForeignDepthMax};
   json::Buffer packed;
   if (fields.id() == kJsonTextId ? !json::pack(text, how, packed)
                                  : !json::pack_cbor(text, how, packed))

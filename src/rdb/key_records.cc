@@ -6,10 +6,10 @@
 namespace cobnut::rdb {
 
 void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms) {
-  add(key, entry, uses_ ? use_of(home, entry) : PastUse(), now_ms);
+  add(key, entry, uses_ ? use_of(home, entry) : AccessHistory(), now_ms);
 }
 
-void KeyRecords::add(Bytes key, const Entry& entry, const PastUse& use, int64_t now_ms) {
+void KeyRecords::add(Bytes key, const Entry& entry, const AccessHistory& use, int64_t now_ms) {
   const size_t begin = size();
   begin_key(key, entry, use);
   if (codec_of(entry.type()).save(out_, entry, now_ms)) {
@@ -20,15 +20,15 @@ void KeyRecords::add(Bytes key, const Entry& entry, const PastUse& use, int64_t 
 }
 
 // Writes all that precedes the type of the value.
-void KeyRecords::begin_key(Bytes key, const Entry& entry, const PastUse& use) {
-  if (entry.stays()) {
+void KeyRecords::begin_key(Bytes key, const Entry& entry, const AccessHistory& use) {
+  if (entry.is_sticky()) {
     out_.fixed(Opcode::kAuxiliary);
-    out_.text(kNoEvictFact);
+    out_.text(kNoEvictAux);
     out_.text("yes");
   }
   if (entry.has_map_ttl()) {
     out_.fixed(Opcode::kAuxiliary);
-    out_.text(kMapTtlFact);
+    out_.text(kMapTtlAux);
     out_.text("yes");
   }
   if (entry.has_expiry()) {

@@ -30,7 +30,8 @@ class KeyRecords {
 
   // Nothing is added if all members of the value are due. REQUIRES: the entry is no stub.
   void add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms);
-  void add(Bytes key, const Entry& entry, const PastUse& use, int64_t now_ms);  // needs no shard
+  void add(Bytes key, const Entry& entry, const AccessHistory& use,
+           int64_t now_ms);  // needs no shard
   void clear() {
     out_.clear();
     keys_ = 0;
@@ -49,7 +50,7 @@ class KeyRecords {
  private:
   friend class SlicedRecord;
 
-  void begin_key(Bytes key, const Entry& entry, const PastUse& use);
+  void begin_key(Bytes key, const Entry& entry, const AccessHistory& use);
 
   bool uses_;
   bool is_cut_ = false;

@@ -1,4 +1,4 @@
-// How a key is used, as files keep it over a restart. Keyspace::set_past_use() takes it back.
+// How a key is used, as files keep it over a restart. Keyspace::set_access_history() takes it back.
 #pragma once
 
 #include "keyspace/keyspace.h"
@@ -6,6 +6,6 @@
 namespace cobnut::rdb {
 
 // How often if the policy is *-lfu, else how long ago. REQUIRES: the key's shard is held.
-PastUse use_of(const Keyspace& keyspace, const Entry& entry);
+AccessHistory use_of(const Keyspace& keyspace, const Entry& entry);
 
 }  // namespace cobnut::rdb

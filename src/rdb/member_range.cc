@@ -35,7 +35,7 @@ class RangeWriter {
   uint64_t scan(uint64_t cursor, size_t count) {
     if (type_ == Type::kZset) {
       return static_cast<const SortedSet&>(collection_)
-          .scan(cursor, count, [this](SortedSet::Place place) {
+          .scan(cursor, count, [this](SortedSet::Location place) {
             out_.text(place.member());
             out_.double_binary(place.score());
             end_member(place.deadline_ms());

@@ -39,7 +39,7 @@ class SortedSetWalk final : public MemberWalk {
 
   size_t living(int64_t now_ms) const override {
     const size_t all = set_.elements();
-    return set_.next_expiry_ms() >= now_ms ? all : all - set_.due_between(0, all, now_ms);
+    return set_.next_expiry_ms() >= now_ms ? all : all - set_.expired_between(0, all, now_ms);
   }
   // next_expiry_ms() alone does not tell, since it may be that of a member which is gone.
   bool has_deadlines(int64_t now_ms) const override {
@@ -47,7 +47,7 @@ class SortedSetWalk final : public MemberWalk {
     if (set_.next_expiry_ms() == INT64_MAX) return false;
     for (size_t begin = 0; begin < set_.elements(); begin += kRanksAtOnce) {
       const size_t end = std::min(begin + kRanksAtOnce, set_.elements());
-      if (set_.due_between(begin, end, INT64_MAX) > set_.due_between(begin, end, now_ms))
+      if (set_.expired_between(begin, end, INT64_MAX) > set_.expired_between(begin, end, now_ms))
         return true;
     }
     return false;
@@ -56,7 +56,7 @@ class SortedSetWalk final : public MemberWalk {
   bool step(size_t count, const Visit& visit) override {
     const size_t ahead = last_ ? set_.rank_of(last_->score, last_->name) : set_.elements();
     if (ahead == 0) return false;
-    SortedSet::Place place = set_.at_rank(ahead - 1);
+    SortedSet::Location place = set_.at_rank(ahead - 1);
     visit(place.view());
     for (size_t visited = 1; visited < std::min(count, ahead); visited++) {
       place = set_.previous(place);

@@ -20,7 +20,7 @@ struct Origin {
   bool is_whole() const { return !id.empty() && offset >= 0 && db >= 0; }
   // Takes a fact of a file. It passes over other names, and over values that can't be right.
   void read(Bytes name, Bytes value);
-  std::vector<std::pair<std::string, std::string>> facts() const;  // names and values
+  std::vector<std::pair<std::string, std::string>> aux_fields() const;  // names and values
 };
 
 }  // namespace cobnut::rdb

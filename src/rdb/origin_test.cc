@@ -9,7 +9,7 @@ const Origin kWritten{std::string(40, 'c'), 12345678901, 9};
 
 Origin read_with(Bytes other_name, Bytes other_value) {
   Origin origin;
-  for (const auto& [name, value] : kWritten.facts())
+  for (const auto& [name, value] : kWritten.aux_fields())
     origin.read(name, name == other_name ? other_value : Bytes(value));
   return origin;
 }
@@ -18,7 +18,7 @@ TEST_CASE("origin: its facts are read back, and later ones change nothing") {
   Origin origin = read_with("", "");
   origin.read("repl-offset", "1");
   CHECK(origin.is_whole());
-  CHECK(origin.facts() == kWritten.facts());
+  CHECK(origin.aux_fields() == kWritten.aux_fields());
 }
 
 TEST_CASE("origin: a fact that can't be right leaves it unknown") {

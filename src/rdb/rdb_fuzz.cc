@@ -29,7 +29,7 @@ struct Shard {
 std::string store(Shard& shard, Bytes name, Loaded& loaded) {
   const Key key(name);
   ASSERT(shard.keyspace.put(0, key, shard.keyspace.peek(0, key), loaded.value, kNoExpiry,
-                            Event::kRestore) == Written::kOk);
+                            Event::kRestore) == WriteResult::kOk);
   loaded.stored();
   const Found found = shard.keyspace.peek(0, key);
   return dump(*found.entry, shard.keyspace.now_ms()).value_or(std::string());

@@ -24,8 +24,8 @@ Bytes decimal(int64_t value, std::string* scratch) {
 }  // namespace
 
 bool Reader::bring(size_t bytes) {
-  if (arriving_ == nullptr || bytes > left()) return false;
-  const char* const end = arriving_->bring(rest_.data() + bytes);
+  if (lazy_ == nullptr || bytes > left()) return false;
+  const char* const end = lazy_->bring(rest_.data() + bytes);
   rest_ = {rest_.data(), static_cast<size_t>(end - rest_.data())};
   return bytes <= rest_.size();
 }

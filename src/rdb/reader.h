@@ -15,12 +15,12 @@ namespace cobnut::rdb {
 
 // Bytes that come into memory while they are read, as those of a large file. Each has its address
 // from the beginning.
-class Arriving {
+class LazyBytes {
  public:
-  Arriving() = default;
-  virtual ~Arriving() = default;
-  Arriving(const Arriving&) = delete;
-  Arriving& operator=(const Arriving&) = delete;
+  LazyBytes() = default;
+  virtual ~LazyBytes() = default;
+  LazyBytes(const LazyBytes&) = delete;
+  LazyBytes& operator=(const LazyBytes&) = delete;
 
   Bytes all() const { return all_; }  // also those that are not there yet
   // Returns where the bytes end that are there now: not before `end`, unless they can't be had.
@@ -33,17 +33,17 @@ class Arriving {
 class Reader {
  public:
   explicit Reader(Bytes bytes) : rest_(bytes) {}
-  explicit Reader(Arriving& bytes) : rest_(bytes.all().substr(0, 0)), arriving_(&bytes) {}
+  explicit Reader(LazyBytes& bytes) : rest_(bytes.all().substr(0, 0)), lazy_(&bytes) {}
 
   bool failed() const { return failed_; }
   void fail() {
     failed_ = true;
     rest_ = {};
-    arriving_ = nullptr;
+    lazy_ = nullptr;
   }
   size_t left() const {
-    if (arriving_ == nullptr) return rest_.size();
-    return static_cast<size_t>(arriving_->all().end() - rest_.begin());
+    if (lazy_ == nullptr) return rest_.size();
+    return static_cast<size_t>(lazy_->all().end() - rest_.begin());
   }
 
   Bytes raw(size_t bytes);
@@ -88,8 +88,8 @@ class Reader {
   // What follows kSpecialLzf; the text is of `text_bytes`. Empty: failed.
   Bytes compressed_text(uint64_t* text_bytes);
 
-  Bytes rest_;                    // what is there of it
-  Arriving* arriving_ = nullptr;  // nullptr: all is there
+  Bytes rest_;                 // what is there of it
+  LazyBytes* lazy_ = nullptr;  // nullptr: all is there
   bool failed_ = false;
 };
 

@@ -106,7 +106,7 @@ bool load_set_table(Reader& in, size_t members, MemberTable& table) {
   table.prepare(forecast);
   for (size_t i = 0; i < members; i++) {
     const Bytes member = in.text(&scratch);
-    const MemberPlace place = table.find(member);
+    const MemberLocation place = table.find(member);
     if (place) return false;
     table.insert(place, member);
   }

@@ -115,7 +115,7 @@ void save_producers(Writer& out, const StreamValue& stream) {
   out.length(producers.duplicates);
   if (stream.producers() == nullptr || !looks_unused(producers)) return;
   out.fixed(Opcode::kAuxiliary);
-  out.text(kOwnLimitsFact);
+  out.text(kOwnLimitsAux);
   out.text("yes");
 }
 
@@ -133,7 +133,7 @@ void save_active_times(Writer& out, const StreamValue& stream) {
   }
   if (!needed) return;
   out.fixed(Opcode::kAuxiliary);
-  out.text(kActiveTimesFact);
+  out.text(kActiveTimesAux);
   out.text(times);
 }
 
@@ -201,17 +201,17 @@ bool load_blocks(Reader& in, StreamValue& stream) {
   return !in.failed();
 }
 
-bool load_facts(Reader& in, ValueType type, StreamValue& stream) {
-  StreamValue::Facts facts;
-  facts.length = in.length();
-  facts.last_id = load_id(in);
-  facts.entries_added = facts.length;
+bool load_metadata(Reader& in, ValueType type, StreamValue& stream) {
+  StreamValue::Metadata metadata;
+  metadata.length = in.length();
+  metadata.last_id = load_id(in);
+  metadata.entries_added = metadata.length;
   if (type != ValueType::kStreamListpacks) {
     load_id(in);  // the first, which follows from the blocks
-    facts.max_deleted_id = load_id(in);
-    facts.entries_added = in.length();
+    metadata.max_deleted_id = load_id(in);
+    metadata.entries_added = in.length();
   }
-  return !in.failed() && stream.set_facts(facts);
+  return !in.failed() && stream.set_metadata(metadata);
 }
 
 // What a group says of a pending entry; whose it is comes later.
@@ -295,7 +295,7 @@ bool load_group(Reader& in, ValueType type, StreamValue& stream) {
 }
 
 // Takes the name of the fact, if it follows the value. Its text comes next.
-bool take_fact(Reader& in, Bytes name) {
+bool take_aux_field(Reader& in, Bytes name) {
   Reader ahead = in;
   std::string scratch;
   if (ahead.left() == 0 || ahead.byte() != static_cast<uint8_t>(Opcode::kAuxiliary) ||
@@ -325,7 +325,7 @@ bool load_producers(Reader& in, StreamValue& stream) {
   for (size_t left = in.count(2); left > 0 && !in.failed(); left--) load_producer(in, stream);
   producers.added = in.length();
   producers.duplicates = in.length();
-  if (take_fact(in, kOwnLimitsFact)) {
+  if (take_aux_field(in, kOwnLimitsAux)) {
     in.skip_text();
   } else if (looks_unused(producers)) {
     stream.drop_producers();
@@ -335,7 +335,7 @@ bool load_producers(Reader& in, StreamValue& stream) {
 
 // False: they are not those of this stream's consumers.
 bool load_active_times(Reader& in, StreamValue& stream) {
-  if (!take_fact(in, kActiveTimesFact)) return true;
+  if (!take_aux_field(in, kActiveTimesAux)) return true;
   std::string scratch;
   Reader times(in.text(&scratch));
   for (auto group = stream.groups().first(); group; group.next()) {
@@ -346,7 +346,7 @@ bool load_active_times(Reader& in, StreamValue& stream) {
 }
 
 bool read_stream(Reader& in, ValueType type, StreamValue& stream) {
-  if (!load_blocks(in, stream) || !load_facts(in, type, stream)) return false;
+  if (!load_blocks(in, stream) || !load_metadata(in, type, stream)) return false;
   const size_t groups = in.count(1 + kIdBytesMin + 2);
   for (size_t i = 0; i < groups; i++)
     if (!load_group(in, type, stream)) return false;

@@ -31,15 +31,15 @@ struct LinkedCopy {
   int64_t heard_ms;  // monotonic
 };
 
-class CopyKeeper {
+class BackupHooks {
  public:
-  virtual ~CopyKeeper() = default;
+  virtual ~BackupHooks() = default;
 
   virtual bool is_ruled() const = 0;  // false: a look ten times a second is enough
   // A look begins with this. Returns the number of the gate in force.
-  virtual uint64_t begin_look() = 0;
+  virtual uint64_t begin_update() = 0;
   // `offset`: nothing if the data belong to no history. `is_idle`: no change is on its way.
-  virtual void end_look(uint64_t gate, std::optional<int64_t> offset, bool is_idle) = 0;
+  virtual void end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) = 0;
 
   // -- a replica
   virtual bool may_follow() const = 0;

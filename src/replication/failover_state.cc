@@ -5,32 +5,35 @@
 
 namespace cobnut::replication {
 
-bool Handover::is_meant(const FailoverOrder& order, const ReplicaStats& replica) {
-  return order.host.empty() || (replica.address == order.host && replica.port == order.port);
+bool FailoverState::is_meant(const FailoverRequest& failover, const ReplicaStats& replica) {
+  return failover.host.empty() ||
+         (replica.address == failover.host && replica.port == failover.port);
 }
 
-Bytes Handover::refusal(const FailoverOrder& order, const std::vector<ReplicaStats>& replicas) {
+Bytes FailoverState::refusal(const FailoverRequest& failover,
+                             const std::vector<ReplicaStats>& replicas) {
   if (replicas.empty()) return err::kFailoverNoReplicas;
-  if (order.force && (order.timeout_ms == 0 || order.host.empty())) return err::kFailoverForce;
+  if (failover.force && (failover.timeout_ms == 0 || failover.host.empty()))
+    return err::kFailoverForce;
   const auto meant =
-      std::ranges::find_if(replicas, [&](const auto& each) { return is_meant(order, each); });
+      std::ranges::find_if(replicas, [&](const auto& each) { return is_meant(failover, each); });
   if (meant == replicas.end()) return err::kFailoverNoSuchReplica;
-  const bool is_online = order.host.empty() || meant->state == ReplicaState::kOnline;
+  const bool is_online = failover.host.empty() || meant->state == ReplicaState::kOnline;
   return is_online ? Bytes() : err::kFailoverNotOnline;
 }
 
-void Handover::begin(FailoverOrder order, int64_t now_ms) {
+void FailoverState::begin(FailoverRequest failover, int64_t now_ms) {
   state_ = State::kWaits;
-  order_ = std::move(order);
-  until_ms_ = order_.timeout_ms == 0 ? INT64_MAX : now_ms + order_.timeout_ms;
+  request_ = std::move(failover);
+  until_ms_ = request_.timeout_ms == 0 ? INT64_MAX : now_ms + request_.timeout_ms;
 }
 
-std::optional<ReplicaStats> Handover::choose(const std::vector<ReplicaStats>& replicas,
-                                             int64_t offset, int64_t now_ms) {
+std::optional<ReplicaStats> FailoverState::choose(const std::vector<ReplicaStats>& replicas,
+                                                  int64_t offset, int64_t now_ms) {
   if (state_ != State::kWaits) return std::nullopt;
-  const bool forces = order_.force && now_ms >= until_ms_;
+  const bool forces = request_.force && now_ms >= until_ms_;
   for (const ReplicaStats& replica : replicas) {
-    if (!is_meant(order_, replica) || replica.state != ReplicaState::kOnline) continue;
+    if (!is_meant(request_, replica) || replica.state != ReplicaState::kOnline) continue;
     if (replica.offset != offset && !forces) continue;
     state_ = State::kHandsOver;
     return replica;

@@ -17,14 +17,14 @@
 
 namespace cobnut::replication {
 
-class Handover {
+class FailoverState {
  public:
   enum class State : uint8_t { kNone, kWaits, kHandsOver };
   State state() const { return state_; }
 
   // Why it can't begin; empty: it can.
-  static Bytes refusal(const FailoverOrder& order, const std::vector<ReplicaStats>& replicas);
-  void begin(FailoverOrder order, int64_t now_ms);
+  static Bytes refusal(const FailoverRequest& failover, const std::vector<ReplicaStats>& replicas);
+  void begin(FailoverRequest failover, int64_t now_ms);
   void end() { state_ = State::kNone; }
 
   // The replica that is to take over now, once. `offset`: of the master.
@@ -34,10 +34,10 @@ class Handover {
   bool is_late(int64_t now_ms) const { return state_ == State::kWaits && now_ms >= until_ms_; }
 
  private:
-  static bool is_meant(const FailoverOrder& order, const ReplicaStats& replica);
+  static bool is_meant(const FailoverRequest& failover, const ReplicaStats& replica);
 
   State state_ = State::kNone;
-  FailoverOrder order_;
+  FailoverRequest request_;
   int64_t until_ms_ = 0;  // monotonic
 };
 

@@ -10,38 +10,39 @@ ReplicaStats replica(const char* address, int64_t offset) {
 }
 
 TEST_CASE("the first replica that has everything takes over") {
-  Handover handover;
+  FailoverState handover;
   handover.begin({}, 0);
   const std::vector<ReplicaStats> behind = {replica("a", 5), replica("b", 7)};
   CHECK(!handover.choose(behind, 9, 1));
   CHECK(!handover.is_late(1'000'000));
   CHECK(handover.choose(behind, 7, 1)->address == "b");
-  CHECK(handover.state() == Handover::State::kHandsOver);
+  CHECK(handover.state() == FailoverState::State::kHandsOver);
   CHECK(!handover.choose(behind, 7, 2));
 }
 
 TEST_CASE("one that is named, and only by force before it has everything") {
   const std::vector<ReplicaStats> both = {replica("a", 7), replica("b", 5)};
-  Handover handover;
-  FailoverOrder order{.host = "b", .port = 7001, .timeout_ms = 100};
-  handover.begin(order, 0);
+  FailoverState handover;
+  FailoverRequest failover{.host = "b", .port = 7001, .timeout_ms = 100};
+  handover.begin(failover, 0);
   CHECK(!handover.choose(both, 7, 100));
   CHECK(handover.is_late(100));
-  order.force = true;
-  handover.begin(order, 0);
+  failover.force = true;
+  handover.begin(failover, 0);
   CHECK(!handover.choose(both, 7, 99));
   CHECK(handover.choose(both, 7, 100)->address == "b");
 }
 
 TEST_CASE("what can't begin") {
   std::vector<ReplicaStats> replicas;
-  CHECK(Handover::refusal({}, replicas) == err::kFailoverNoReplicas);
+  CHECK(FailoverState::refusal({}, replicas) == err::kFailoverNoReplicas);
   replicas = {replica("a", 1)};
-  CHECK(Handover::refusal({}, replicas).empty());
-  CHECK(Handover::refusal({.force = true}, replicas) == err::kFailoverForce);
-  CHECK(Handover::refusal({.host = "b", .port = 7001}, replicas) == err::kFailoverNoSuchReplica);
+  CHECK(FailoverState::refusal({}, replicas).empty());
+  CHECK(FailoverState::refusal({.force = true}, replicas) == err::kFailoverForce);
+  CHECK(FailoverState::refusal({.host = "b", .port = 7001}, replicas) ==
+        err::kFailoverNoSuchReplica);
   replicas[0].state = ReplicaState::kWaits;
-  CHECK(Handover::refusal({.host = "a", .port = 7001}, replicas) == err::kFailoverNotOnline);
+  CHECK(FailoverState::refusal({.host = "a", .port = 7001}, replicas) == err::kFailoverNotOnline);
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 
 namespace cobnut::replication {
 
-struct History {
+struct ReplicationIds {
   std::string id;
   std::string second_id;    // empty: none
   uint64_t second_end = 0;  // the offset up to which the second one is the same

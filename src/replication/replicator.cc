@@ -15,27 +15,29 @@ namespace cobnut::replication {
 namespace {
 
 std::optional<MasterLink::Master> master_of(const Options& options) {
-  const std::vector<std::string> words = split_words(options.replicaof);
-  if (words.size() != 2) return std::nullopt;
-  return MasterLink::Master{words[0], parse_int(words[1]).value_or(0), 0};
+  const std::vector<std::string> argv = split_words(options.replicaof);
+  if (argv.size() != 2) return std::nullopt;
+  return MasterLink::Master{argv[0], parse_int(argv[1]).value_or(0), 0};
 }
 
 }  // namespace
 
-Replicator::Replicator(Server& server, data_log::ChangeFeed& feed, DumpSaver& saver)
+Replicator::Replicator(Server& server, aof::ChangeFeed& feed, DumpSaver& saver)
     : server_(server),
       feed_(feed),
       loop_(*this),
       applier_(server, *this, [this](Bytes bytes, int64_t end) { applied(bytes, end); }),
       loader_(
-          server, saver, *this, [this](const Bookmark& bookmark) { begin_history(bookmark); },
-          [this](uint64_t epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
-            if (link_ != nullptr && link_->master().epoch == epoch) link_->loaded(outcome, why);
+          server, saver, *this,
+          [this](const ReplicationCheckpoint& checkpoint) { begin_history(checkpoint); },
+          [this](uint64_t role_epoch, SnapshotLoader::Outcome outcome, const std::string& why) {
+            if (link_ != nullptr && link_->master().role_epoch == role_epoch)
+              link_->loaded(outcome, why);
           }),
-      sender_({server, feed, saver, applier_, loop_, *this, short_way_},
+      sender_({server, feed, saver, applier_, loop_, *this, inline_sender_},
               [this] { acknowledged(); }) {
-  facts_.id = random_hex(kIdDigits);
-  facts_.second_id = std::string(kIdDigits, '0');
+  stats_.id = random_hex(kIdDigits);
+  stats_.second_id = std::string(kIdDigits, '0');
   tell_history();
   server.replication.replication = this;
   loop_.set_timer(kTickMs);
@@ -49,23 +51,24 @@ Replicator::~Replicator() {
 // ---- main thread
 
 void Replicator::take_role() {
-  const ReadsOptions reads(server_.options);
+  const OptionsReadGuard reads(server_.options);
   const Options& options = server_.options.current();
   follow_options(options);
   const auto master = master_of(options);
   if (!master) return;
   {
     const MutexLock lock(mutex_);
-    facts_.link = LinkState::kConnect;
-    facts_.master_host = master->host;
-    facts_.master_port = master->port;
+    stats_.link = LinkState::kConnect;
+    stats_.master_host = master->host;
+    stats_.master_port = master->port;
   }
   change_role(true);
 }
 
-Status Replicator::start(const std::optional<Bookmark>& bookmark) {
+Status Replicator::start(const std::optional<ReplicationCheckpoint>& checkpoint) {
   sender_.set_limits(options());  // a replica may attach before the first tick
-  if (bookmark && bookmark->db < server_.shards[0]->keyspace.databases()) go_on_from(*bookmark);
+  if (checkpoint && checkpoint->db < server_.shards[0]->keyspace.databases())
+    go_on_from(*checkpoint);
   if (Status ready = applier_.start(); !ready.ok()) return ready;
   Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
@@ -76,8 +79,8 @@ Status Replicator::start(const std::optional<Bookmark>& bookmark) {
     master = followed();
   }
   if (master) post_role({std::move(master)});
-  const ReadsOptions reads(server_.options);
-  if (!server_.replication.is_replica.load()) release_expiry(bookmark.has_value());
+  const OptionsReadGuard reads(server_.options);
+  if (!server_.replication.is_replica.load()) release_expiry(checkpoint.has_value());
   return Ok{};
 }
 
@@ -87,7 +90,7 @@ void Replicator::stop_syncs() {
 
 void Replicator::end() {
   if (!thread_.joinable()) return;
-  server_.replication.epoch.fetch_add(1);  // no further change of the master is applied
+  server_.replication.role_epoch.fetch_add(1);  // no further change of the master is applied
   post_call([this] {
     loader_.end();
     sender_.stop_syncs();
@@ -111,13 +114,13 @@ bool Replicator::before_poll() {
       link_ == nullptr && !next_role_ && !with_final_offset_ && !ends_ && sender_.may_lend();
   if (!prepare_sleep()) return false;
   // With appendfsync always, each sync of the disk wakes this thread anyway.
-  if (lends && server_.backups.holds.load() && !server_.data_log.holds.load())
+  if (lends && server_.backups.gates_replies.load() && !server_.aof.gates_replies.load())
     sender_.acks().begin_if_due();
-  return short_way_.sleep(lends);
+  return inline_sender_.sleep(lends);
 }
 
 void Replicator::after_poll() {
-  short_way_.begin_turn();
+  inline_sender_.begin_turn();
   sender_.acks().end();
   awake();
   deliver_all();
@@ -126,15 +129,15 @@ void Replicator::after_poll() {
     sender_.read_changes();
     offset_.store(sender_.offset());
   }
-  if (looks_in_each_turn()) look_at_copy();
+  if (updates_in_each_turn()) update_copy();
 }
 
 // What a master's turn does for new changes, on the thread that has made them
 // (master/inline_sender.h).
 bool Replicator::borrowed_turn() {
   if (!sender_.is_traffic_light()) return false;
-  const bool looks = looks_in_each_turn();
-  const uint64_t gate = looks ? copy_keeper_->begin_look() : 0;
+  const bool looks = updates_in_each_turn();
+  const uint64_t gate = looks ? backup_hooks_->begin_update() : 0;
   if (server_.replication.is_replica.load() || !sender_.try_read_changes()) return false;
   offset_.store(sender_.offset());
   sender_.publish_counts();
@@ -147,7 +150,7 @@ void Replicator::on_timer() {
   if (link_ != nullptr) link_->tick(now_ms);
   const bool counted = sender_.counts();
   const Options now = options();
-  if (link_ == nullptr) tend_handover(now_ms);
+  if (link_ == nullptr) advance_failover(now_ms);
   sender_.tick(now, now_ms);
   if (counted && !sender_.counts()) {  // from here on changes are not counted
     {
@@ -157,25 +160,25 @@ void Replicator::on_timer() {
     tell_history();
   }
   {
-    const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
-    own_keys_.expire();
+    const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);
+    local_expiry_.expire();
   }
   acknowledged();
-  if (copy_keeper_ != nullptr) look_at_copy();
-  if (now_ms - bookmarked_ms_ < 1000) return;
-  bookmarked_ms_ = now_ms;
-  bookmark();
+  if (backup_hooks_ != nullptr) update_copy();
+  if (now_ms - checkpointed_ms_ < 1000) return;
+  checkpointed_ms_ = now_ms;
+  checkpoint();
 }
 
 Options Replicator::options() {
-  const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);
   return server_.options.current();
 }
 
 bool Replicator::may_apply() {
-  if (copy_keeper_ != nullptr && !copy_keeper_->may_follow()) return false;
-  if (server_.holds.has(Hold::kIndexBehind)) return false;
-  return !server_.holds.any() || !server_.holds_writes(monotonic_clock_ms());
+  if (backup_hooks_ != nullptr && !backup_hooks_->may_follow()) return false;
+  if (server_.pauses.has(PauseReason::kIndexBehind)) return false;
+  return !server_.pauses.any() || !server_.pauses_writes(monotonic_clock_ms());
 }
 
 void Replicator::applied(Bytes bytes, int64_t end) {
@@ -184,16 +187,16 @@ void Replicator::applied(Bytes bytes, int64_t end) {
   if (link_ != nullptr) link_->applied();
 }
 
-void Replicator::link_changed() { publish_facts(); }
+void Replicator::link_changed() { publish_stats(); }
 
-void Replicator::publish_facts() {
+void Replicator::publish_stats() {
   const MutexLock lock(mutex_);
-  facts_.offset = applier_.offset();
+  stats_.offset = applier_.offset();
   // Otherwise the role has changed, and the message is on its way.
-  if (link_ != nullptr && link_->master().epoch == server_.replication.epoch.load())
-    link_->tell(facts_, monotonic_clock_ms());
-  sender_.tell(facts_);
-  server_.replication.has_replicas.store(!facts_.replicas.empty());
+  if (link_ != nullptr && link_->master().role_epoch == server_.replication.role_epoch.load())
+    link_->tell(stats_, monotonic_clock_ms());
+  sender_.tell(stats_);
+  server_.replication.has_replicas.store(!stats_.replicas.empty());
   judge();
 }
 
@@ -216,24 +219,24 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
 }
 
 void Replicator::acknowledged() {
-  publish_facts();
+  publish_stats();
   wake_waiting();
 }
 
 // ---- any thread
 
-ReplicationStats Replicator::facts() const {
+ReplicationStats Replicator::stats() const {
   const MutexLock lock(mutex_);
-  ReplicationStats facts = facts_;
-  facts.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
-  facts.failed_commands = applier_.failures();  // after the offset, so it covers all up to there
-  std::erase_if(facts.replicas, [](const auto& replica) { return replica.client->is_killed(); });
+  ReplicationStats stats = stats_;
+  stats.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
+  stats.failed_commands = applier_.failures();  // after the offset, so it covers all up to there
+  std::erase_if(stats.replicas, [](const auto& replica) { return replica.client->is_killed(); });
   if (const int64_t at_ms = stops_at_ms_.load(); at_ms != 0)
-    facts.stop_left_ms = std::max<int64_t>(at_ms - monotonic_clock_ms(), 0);
-  facts.read_offset = std::max(facts.read_offset, facts.offset);
+    stats.stop_left_ms = std::max<int64_t>(at_ms - monotonic_clock_ms(), 0);
+  stats.read_offset = std::max(stats.read_offset, stats.offset);
   constexpr const char* kHandovers[] = {"no-failover", "waiting-for-sync", "failover-in-progress"};
-  facts.handover = kHandovers[static_cast<size_t>(handover_.state())];
-  return facts;
+  stats.handover = kHandovers[static_cast<size_t>(failover_.state())];
+  return stats;
 }
 
 void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
@@ -243,21 +246,21 @@ void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
 }
 
 void Replicator::disk_moved() {
-  const bool sends = server_.data_log.holds.load() && server_.replication.has_replicas.load();
-  if (sends || (copy_keeper_ != nullptr && copy_keeper_->is_ruled())) look_soon();
+  const bool sends = server_.aof.gates_replies.load() && server_.replication.has_replicas.load();
+  if (sends || (backup_hooks_ != nullptr && backup_hooks_->is_ruled())) update_soon();
 }
 
-class Replicator::MessageLetter final : public Message {
+class Replicator::ReplicatedPublish final : public Message {
  public:
-  MessageLetter(Replicator& to, ChannelKind kind, Bytes channel, Bytes message)
+  ReplicatedPublish(Replicator& to, ChannelKind kind, Bytes channel, Bytes message)
       : to_(to), kind_(kind), channel_(channel), message_(message) {
     to.server_.channels.posted(bytes());
   }
   void deliver() override {
     to_.server_.channels.delivered(bytes());
     const Bytes name = kind_ == ChannelKind::kShardChannel ? "SPUBLISH" : "PUBLISH";
-    const Bytes words[] = {name, channel_, message_};
-    to_.sender_.send(words);
+    const Bytes argv[] = {name, channel_, message_};
+    to_.sender_.send(argv);
     delete this;
   }
 
@@ -270,13 +273,13 @@ class Replicator::MessageLetter final : public Message {
 };
 
 void Replicator::publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) {
-  auto* const letter = new MessageLetter(*this, kind, channel, message);
-  effects == nullptr ? post(letter) : effects->post_later(*this, letter);
+  auto* const forwarded = new ReplicatedPublish(*this, kind, channel, message);
+  effects == nullptr ? post(forwarded) : effects->post_later(*this, forwarded);
 }
 
-void Replicator::send(std::vector<std::string> words) {
-  post_call([this, words = std::move(words)] {
-    sender_.send(std::vector<Bytes>(words.begin(), words.end()));
+void Replicator::send(std::vector<std::string> argv) {
+  post_call([this, argv = std::move(argv)] {
+    sender_.send(std::vector<Bytes>(argv.begin(), argv.end()));
   });
 }
 

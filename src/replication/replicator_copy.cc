@@ -1,4 +1,4 @@
-// A Replicator on a node of a cluster: it shows the CopyKeeper how far the copies are, and stops
+// A Replicator on a node of a cluster: it shows the BackupHooks how far the copies are, and stops
 // where that says so.
 #include <utility>
 
@@ -15,8 +15,8 @@ uint64_t Replicator::write_group_record(Bytes name, Bytes value) {
 }
 
 // Each turn looks, so the message only has to wake the thread.
-void Replicator::look_soon() {
-  if (!looks_soon_.exchange(true)) post_call([this] { looks_soon_.exchange(false); });
+void Replicator::update_soon() {
+  if (!updates_soon_.exchange(true)) post_call([this] { updates_soon_.exchange(false); });
 }
 
 void Replicator::master_answered(MasterAnswer answer) {
@@ -30,9 +30,10 @@ std::string Replicator::node_id() { return server_.cluster.cluster->view()->myse
 // The job for the shards must not outlive the bus, so a server that stops begins none.
 void Replicator::take_over() {
   if (server_.lifecycle.phase() != Phase::kServing) return;
-  if (link_->master().epoch != server_.replication.epoch.load()) return;  // it has another master
+  if (link_->master().role_epoch != server_.replication.role_epoch.load())
+    return;  // it has another master
   log::info("replication", "Forced failover primary request accepted: the master stops");
-  using cluster_order::Failover;
+  using admin_request::Failover;
   server_.cluster.cluster->submit(
       Failover{Failover::How::kForce}, [](const Cluster::Answer& answer) {
         if (answer.is_error)
@@ -43,23 +44,24 @@ void Replicator::take_over() {
 void Replicator::with_final_offset(std::function<void(int64_t)> then) {
   post_call([this, then = std::move(then)] {
     with_final_offset_ = then;
-    look_at_copy();
+    update_copy();
   });
 }
 
-bool Replicator::looks_in_each_turn() const {
-  return copy_keeper_ != nullptr && (copy_keeper_->is_ruled() || server_.backups.holds.load());
+bool Replicator::updates_in_each_turn() const {
+  return backup_hooks_ != nullptr &&
+         (backup_hooks_->is_ruled() || server_.backups.gates_replies.load());
 }
 
 // The offset is read after the gate, so it covers all that was acknowledged under earlier gates.
-void Replicator::look_at_copy() {
-  const uint64_t gate = copy_keeper_->begin_look();
+void Replicator::update_copy() {
+  const uint64_t gate = backup_hooks_->begin_update();
   const bool has_role = !next_role_ && server_.replication.is_replica.load() == (link_ != nullptr);
-  if (!has_role) return copy_keeper_->end_look(gate, std::nullopt, false);
+  if (!has_role) return backup_hooks_->end_update(gate, std::nullopt, false);
   if (link_ != nullptr) {
     with_final_offset_ = nullptr;
-    const bool is_idle = link_->obey_keeper();
-    return copy_keeper_->end_look(
+    const bool is_idle = link_->obey_gate();
+    return backup_hooks_->end_update(
         gate, history().empty() ? std::nullopt : std::optional(applier_.offset()), is_idle);
   }
   sender_.read_changes();
@@ -73,13 +75,13 @@ void Replicator::look_at_copy() {
 // Ends the look of a master.
 void Replicator::report_copies(uint64_t gate) {
   pass_reports();
-  copy_keeper_->end_look(gate, sender_.counts() ? std::optional(sender_.offset()) : std::nullopt,
-                         true);
+  backup_hooks_->end_update(gate, sender_.counts() ? std::optional(sender_.offset()) : std::nullopt,
+                            true);
 }
 
 void Replicator::pass_reports() {
   sender_.tell(copies_);
-  copy_keeper_->take_reports(copies_);
+  backup_hooks_->take_reports(copies_);
 }
 
 // This needs no look: a copy can only acknowledge an offset that an earlier look has reported.
@@ -89,7 +91,7 @@ void Replicator::read_acks() {
     pass_reports();
     return true;
   };
-  if (short_way_.borrow(read)) return;
+  if (inline_sender_.borrow(read)) return;
   SocketWatch::of_this_thread()->end();  // or this loop would spin until the thread has a core
   wake();
 }

@@ -15,10 +15,10 @@ namespace cobnut::replication {
 
 void Replicator::change_role(bool is_replica) {
   ReplicationState& state = server_.replication;
-  state.epoch.fetch_add(1);
+  state.role_epoch.fetch_add(1);
   state.is_replica.store(is_replica);
   log::set_replica(is_replica);
-  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
+  for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(is_replica);
   const MutexLock lock(mutex_);
   judge();
 }
@@ -36,17 +36,17 @@ void Replicator::judge() {
   ReplicationState& state = server_.replication;
   const Rules rules = rules_;
   const bool is_replica = state.is_replica.load();
-  if (is_replica && !rules.read_only) own_keys_.begin();
+  if (is_replica && !rules.read_only) local_expiry_.begin();
   state.is_read_only.store(is_replica && rules.read_only);
-  const auto good = std::ranges::count_if(facts_.replicas, [&](const ReplicaStats& replica) {
+  const auto good = std::ranges::count_if(stats_.replicas, [&](const ReplicaStats& replica) {
     return replica.has_keys() && replica.silent_ms <= rules.lag_most_ms;
   });
   state.lacks_replicas.store(!is_replica && rules.lag_most_ms > 0 && good < rules.replicas_least);
   server_.write_guards.set(WriteGuard::kReplication,
                            state.is_read_only.load() || state.lacks_replicas.load());
-  const bool is_stale = is_replica && facts_.link != LinkState::kConnected;
+  const bool is_stale = is_replica && stats_.link != LinkState::kConnected;
   state.refuses_stale.store(is_stale && !rules.serves_stale);
-  server_.holds.set(Hold::kStaleData, state.refuses_stale.load());
+  server_.pauses.set(PauseReason::kStaleData, state.refuses_stale.load());
 }
 
 bool Replicator::follow(const std::string& host, int64_t port) {
@@ -59,39 +59,39 @@ void Replicator::follow_node(const std::string& id, const std::string& host, int
 
 // Nothing: this server is a master.
 std::optional<MasterLink::Master> Replicator::followed() const {
-  if (facts_.link == LinkState::kNone) return std::nullopt;
+  if (stats_.link == LinkState::kNone) return std::nullopt;
   return MasterLink::Master{
-      .host = facts_.master_host, .port = facts_.master_port, .id = facts_.master_id};
+      .host = stats_.master_host, .port = stats_.master_port, .id = stats_.master_id};
 }
 
 void Replicator::show_link_down() {
-  if (facts_.link == LinkState::kConnected) facts_.down_s = 0;
-  facts_.link = LinkState::kConnect;
+  if (stats_.link == LinkState::kConnected) stats_.down_s = 0;
+  stats_.link = LinkState::kConnect;
 }
 
 // For the next link: since when this replica has been without a master; 0: it never had one. The
 // old link may be from before a promotion that this thread has skipped, so the facts decide.
 int64_t Replicator::link_broke_ms(int64_t now_ms) const {
   const MutexLock lock(mutex_);
-  return link_ == nullptr || facts_.down_s < 0 ? 0 : link_->broke_ms(now_ms);
+  return link_ == nullptr || stats_.down_s < 0 ? 0 : link_->broke_ms(now_ms);
 }
 
 bool Replicator::follow(const MasterLink::Master& master) {
   const bool was_master = !server_.replication.is_replica.load();
   {
     const MutexLock lock(mutex_);
-    const bool is_same = facts_.master_host == master.host && facts_.master_port == master.port &&
-                         facts_.master_id == master.id;
+    const bool is_same = stats_.master_host == master.host && stats_.master_port == master.port &&
+                         stats_.master_id == master.id;
     if (!was_master && is_same) return false;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
     show_link_down();
-    facts_.master_host = master.host;
-    facts_.master_port = master.port;
-    facts_.master_id = master.id;
+    stats_.master_host = master.host;
+    stats_.master_port = master.port;
+    stats_.master_id = master.id;
   }
   change_role(true);
   for (const auto& client : server_.clients.all()) {
-    if (was_master) wake_client(*client, Wake::kRoleChanged);
+    if (was_master) wake_client(*client, UnblockReason::kRoleChanged);
   }
   show_master(master.host + " " + std::to_string(master.port));
   if (!master.host.empty())
@@ -105,12 +105,12 @@ void Replicator::lead() {
   if (!server_.replication.is_replica.load()) return;
   offset_.store(applier_.offset());
   change_role(false);  // first, so that the old link can't rename the history any more
-  own_keys_.end();
+  local_expiry_.end();
   bool has_history = false;
   {
     const MutexLock lock(mutex_);
-    facts_.link = LinkState::kNone;
-    facts_.down_s = -1;
+    stats_.link = LinkState::kNone;
+    stats_.down_s = -1;
     has_history = has_history_;
     has_history ? continue_history(random_hex(kIdDigits)) : set_history("");
   }
@@ -129,8 +129,8 @@ void Replicator::show_master(const std::string& replicaof) {
 }
 
 void Replicator::post_role(Role role) {
-  role.epoch = server_.replication.epoch.load();
-  if (role.master) role.master->epoch = role.epoch;
+  role.role_epoch = server_.replication.role_epoch.load();
+  if (role.master) role.master->role_epoch = role.role_epoch;
   post_call([this, role = std::move(role)] {
     next_role_ = role;
     settle_role();
@@ -143,9 +143,9 @@ void Replicator::post_role(Role role) {
 void Replicator::settle_role() {
   if (!next_role_ || !applier_.is_idle()) return;
   const Role role = *std::exchange(next_role_, std::nullopt);
-  if (role.epoch != server_.replication.epoch.load()) return;  // it has changed once more
+  if (role.role_epoch != server_.replication.role_epoch.load()) return;  // it has changed once more
   role.master ? begin_link(*role.master) : begin_leading(role.has_history);
-  publish_facts();
+  publish_stats();
 }
 
 // The replicas of a replica stay connected: the next master may go on with the same history.
@@ -174,53 +174,53 @@ void Replicator::begin_leading(bool has_history) {
 
 // ---- FAILOVER
 
-// REQUIRES: all shards are held, as for abort_handover().
-Bytes Replicator::hand_over(const FailoverOrder& order) {
+// REQUIRES: all shards are held, as for abort_failover().
+Bytes Replicator::hand_over(const FailoverRequest& failover) {
   if (server_.replication.is_replica.load()) return err::kFailoverOnReplica;
   const MutexLock lock(mutex_);
-  if (handover_.state() != Handover::State::kNone) return err::kFailoverRuns;
-  const Bytes refused = Handover::refusal(order, facts_.replicas);
+  if (failover_.state() != FailoverState::State::kNone) return err::kFailoverRuns;
+  const Bytes refused = FailoverState::refusal(failover, stats_.replicas);
   if (!refused.empty()) return refused;
-  handover_.begin(order, monotonic_clock_ms());
-  server_.holds.begin(Hold::kFailover);
-  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+  failover_.begin(failover, monotonic_clock_ms());
+  server_.pauses.begin(PauseReason::kFailover);
+  for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(true);
   return {};
 }
 
-Bytes Replicator::abort_handover() {
+Bytes Replicator::abort_failover() {
   {
     const MutexLock lock(mutex_);
-    if (handover_.state() == Handover::State::kNone) return err::kFailoverNone;
+    if (failover_.state() == FailoverState::State::kNone) return err::kFailoverNone;
   }
-  end_handover();
+  end_failover();
   return {};
 }
 
 // A replica that was to take over, and did not, leaves this server as it was: the master. REQUIRES:
 // all shards are held.
-void Replicator::end_handover() {
+void Replicator::end_failover() {
   bool begun = false;
   {
     const MutexLock lock(mutex_);
-    begun = handover_.state() == Handover::State::kHandsOver;
-    handover_.end();
+    begun = failover_.state() == FailoverState::State::kHandsOver;
+    failover_.end();
   }
   if (begun) {
     server_.stores.note_promotion(Succession::kAll);
     lead();
   }
   const bool is_replica = server_.replication.is_replica.load();
-  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(is_replica);
-  server_.holds.end(Hold::kFailover);
+  for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(is_replica);
+  server_.pauses.end(PauseReason::kFailover);
   server_.resume_clients();
 }
 
-void Replicator::tend_handover(int64_t now_ms) {
+void Replicator::advance_failover(int64_t now_ms) {
   std::optional<ReplicaStats> chosen;
   {
     const MutexLock lock(mutex_);
-    chosen = handover_.choose(facts_.replicas, sender_.offset(), now_ms);
-    if (!chosen && !handover_.is_late(now_ms)) return;
+    chosen = failover_.choose(stats_.replicas, sender_.offset(), now_ms);
+    if (!chosen && !failover_.is_late(now_ms)) return;
   }
   if (chosen) {
     log::info("replication", "Failover target %s:%d: %s, failing over.", chosen->address.c_str(),
@@ -229,13 +229,13 @@ void Replicator::tend_handover(int64_t now_ms) {
     run_with_all_shards(server_, [this, to = *chosen] {
       {
         const MutexLock lock(mutex_);
-        if (handover_.state() != Handover::State::kHandsOver) return;  // ABORT came first
+        if (failover_.state() != FailoverState::State::kHandsOver) return;  // ABORT came first
       }
       follow({.host = to.address, .port = to.port, .takes_over = true});
     });
   } else {
     log::info("replication", "Failover aborted: no replica had everything in time");
-    run_with_all_shards(server_, [this] { abort_handover(); });
+    run_with_all_shards(server_, [this] { abort_failover(); });
   }
 }
 
@@ -243,9 +243,9 @@ void Replicator::handed_over(bool done) {
   log::info("replication", done ? "Failover complete" : "Failover failed: this server goes on");
   if (done) {
     const MutexLock lock(mutex_);
-    handover_.end();
+    failover_.end();
   }
-  run_with_all_shards(server_, [this] { end_handover(); });
+  run_with_all_shards(server_, [this] { end_failover(); });
 }
 
 }  // namespace cobnut::replication

@@ -31,7 +31,7 @@ bool has(const ReplicaStats& replica, uint64_t position, bool on_disk = false) {
 size_t Replicator::count_with(uint64_t position, bool on_disk) const {
   const MutexLock lock(mutex_);
   return static_cast<size_t>(std::ranges::count_if(
-      facts_.replicas,
+      stats_.replicas,
       [&](const ReplicaStats& replica) { return has(replica, position, on_disk); }));
 }
 
@@ -73,7 +73,7 @@ void Replicator::wake_waiting() {
 void Replicator::end_wait(ClientInfo& client) {
   const Session* const session = client.session;
   if (session == nullptr || session->state() != Session::State::kBlocked) return;
-  const Block& block = *session->blocked;
+  const BlockingState& block = *session->blocked;
   if (count_with(block.position, false) < block.replicas) return;
   size_t ended = 0;
   {
@@ -81,7 +81,7 @@ void Replicator::end_wait(ClientInfo& client) {
     ended = std::erase_if(
         wanted_, [&](const Wanted& each) { return each.client.get() == &client && !each.on_disk; });
   }
-  if (ended > 0 && block.replicas > 0) wake_client(client, Wake::kTimeout);
+  if (ended > 0 && block.replicas > 0) wake_client(client, UnblockReason::kTimeout);
 }
 
 // ---- the end of the process
@@ -96,7 +96,7 @@ void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& go
   const uint64_t last = feed_.appended();
   post_call([this, last] {
     sender_.read_changes();
-    publish_facts();
+    publish_stats();
     if (!have_all(last)) sender_.ask_for_acks();
   });
   while (paused && !have_all(last) && may_wait()) std::this_thread::sleep_for(kPoll);
@@ -110,8 +110,8 @@ bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   awaits_replicas_.store(true);
   const std::future<void> paused = run_with_all_shards(server_, [this] {
     if (!awaits_replicas_.load()) return;
-    server_.holds.begin(Hold::kFailover);
-    for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+    server_.pauses.begin(PauseReason::kFailover);
+    for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(true);
   });
   while (paused.wait_for(kPoll) != std::future_status::ready) {
     if (!may_wait()) return false;
@@ -122,13 +122,13 @@ bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
 // Nobody waits here for replicas whose snapshot is still on its way.
 bool Replicator::have_all(uint64_t position) const {
   const MutexLock lock(mutex_);
-  return std::ranges::none_of(facts_.replicas, [&](const ReplicaStats& replica) {
+  return std::ranges::none_of(stats_.replicas, [&](const ReplicaStats& replica) {
     return replica.state == ReplicaState::kOnline && !has(replica, position);
   });
 }
 
 void Replicator::tell_who_lags(uint64_t position) const {
-  const ReplicationStats now = facts();
+  const ReplicationStats now = stats();
   size_t lagging = 0;
   for (const ReplicaStats& replica : now.replicas) {
     if (has(replica, position)) continue;
@@ -148,7 +148,7 @@ void Replicator::tell_who_lags(uint64_t position) const {
 
 void Replicator::let_clients_write() {
   if (!awaits_replicas_.exchange(false)) return;
-  run_with_all_shards(server_, [this] { end_handover(); });
+  run_with_all_shards(server_, [this] { end_failover(); });
 }
 
 }  // namespace cobnut::replication

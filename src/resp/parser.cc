@@ -56,7 +56,7 @@ inline const char* read_usual_line(const char* at, const char* end, int64_t* val
   return nullptr;
 }
 
-// The usual header of a word, '$' and one or two digits, looked at in one load. As above.
+// The usual header of an argument, '$' and one or two digits, looked at in one load. As above.
 inline const char* read_usual_header(const char* at, const char* end, int64_t* size) {
   static_assert(std::endian::native == std::endian::little);
   if (end - at < 5) return nullptr;
@@ -76,40 +76,40 @@ inline const char* read_usual_header(const char* at, const char* end, int64_t* s
   return *at == '$' ? read_usual_line(at + 1, end, size) : nullptr;
 }
 
-// One word of an inline request, as Redis's sdssplitargs. `at` stands on its first byte. False:
+// One argument of an inline request, as Redis's sdssplitargs. `at` stands on its first byte. False:
 // unbalanced quotes.
-bool split_word(const char*& at, const char* end, Arena& arena, Bytes* word) {
+bool split_arg(const char*& at, const char* end, Arena& arena, Bytes* arg) {
   const char* const begin = at;
   auto ends_word = [](char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; };
   while (at < end && !ends_word(*at) && *at != '"' && *at != '\'') at++;
   if (at == end || ends_word(*at)) {
-    *word = Bytes(begin, static_cast<size_t>(at - begin));
+    *arg = Bytes(begin, static_cast<size_t>(at - begin));
     return true;
   }
-  // Only what is decoded is taken: a line of many quoted words stays linear in its size.
+  // Only what is decoded is taken: a line of many quoted arguments stays linear in its size.
   char* const decoded = arena.window(static_cast<size_t>(end - begin)).begin;
   char* to = decoded + (at - begin);
   memcpy(decoded, begin, static_cast<size_t>(at - begin));
-  // A quoted part may begin inside a word, and always ends it.
+  // A quoted part may begin inside an argument, and always ends it.
   at = decode_quoted(*at, at + 1, end, &to);
-  *word = Bytes(decoded, static_cast<size_t>(to - decoded));
+  *arg = Bytes(decoded, static_cast<size_t>(to - decoded));
   arena.advance(to);
   return at != nullptr;
 }
 
 }  // namespace
 
-// A long multibulk request that is not all there, or one with words that were placed.
+// A long multibulk request that is not all there, or one with arguments that were placed.
 struct RequestParser::Partial {
-  struct Word {
+  struct ArgRange {
     size_t offset;
     size_t size;
     const char* place = nullptr;  // where it lies, if not in the request's bytes
   };
-  int64_t count;            // words of the request
-  size_t parsed;            // bytes up to the first word that is not in `words`
-  std::vector<Word> words;  // grows as arguments arrive, whatever the count promised
-  bool placed = false;      // some of them
+  int64_t count;               // arguments of the request
+  size_t parsed;               // bytes up to the first argument that is not in `argv`
+  std::vector<ArgRange> argv;  // grows as arguments arrive, whatever the count promised
+  bool placed = false;         // some of them
 };
 
 void RequestParser::FreePartial::operator()(Partial* partial) const { delete partial; }
@@ -120,11 +120,11 @@ void RequestParser::reset() {
 }
 
 size_t RequestParser::heap_bytes() const {
-  return partial_ ? sizeof(Partial) + partial_->words.capacity() * sizeof(Partial::Word) : 0;
+  return partial_ ? sizeof(Partial) + partial_->argv.capacity() * sizeof(Partial::ArgRange) : 0;
 }
 
 RequestParser::Outcome RequestParser::next(Bytes data, const ParserLimits& limits, Arena& arena) {
-  words_ = {};
+  argv_ = {};
   consumed_ = wanted_ = 0;
   if (data.empty()) return Outcome::kIncomplete;
   if (__builtin_expect(data[0] != '*', 0)) return inline_request(data, arena);
@@ -160,8 +160,8 @@ RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& 
   if (static_cast<uint64_t>(count) > static_cast<size_t>(end - at) / kBulkLeast) {
     return incomplete_multibulk(data, at, count, limits, arena);
   }
-  // At most 16 / 6 bytes of words for each byte that arrived.
-  Bytes* const words = arena.allocate_array<Bytes>(static_cast<size_t>(count));
+  // At most 16 / 6 bytes of arguments for each byte that arrived.
+  Bytes* const argv = arena.allocate_array<Bytes>(static_cast<size_t>(count));
   const auto fast_max =
       limits.unauthenticated ? int64_t{0} : static_cast<int64_t>(limits.bulk_bytes_max);
   for (int64_t i = 0; i < count; i++) {
@@ -186,15 +186,15 @@ RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& 
     if (__builtin_expect(static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2, 0)) {
       arriving_ = static_cast<size_t>(at - data.data());
       wanted_ = arriving_ + static_cast<size_t>(size) + 2;
-      const bool is_short = static_cast<size_t>(size) < kLongWord;
+      const bool is_short = static_cast<size_t>(size) < kBigArg;
       if (is_short && static_cast<size_t>(bulk - data.data()) < kResumeBytes)
         return Outcome::kIncomplete;
       return incomplete_multibulk(data, bulk, count, limits, arena);
     }
-    words[i] = Bytes(at, static_cast<size_t>(size));
+    argv[i] = Bytes(at, static_cast<size_t>(size));
     at += size + 2;
   }
-  words_ = {words, static_cast<size_t>(count)};
+  argv_ = {argv, static_cast<size_t>(count)};
   consumed_ = static_cast<size_t>(at - data.data());
   return Outcome::kRequest;
 }
@@ -269,7 +269,7 @@ RequestParser::Outcome RequestParser::check_count(Line line, int64_t count,
     const Outcome outcome = bulk_header(at, end, limits, arena, &size);
     if (outcome != Outcome::kRequest) return outcome;
     if (static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2) {
-      if (static_cast<size_t>(size) >= kLongWord) return begin_partial(data, count, limits, arena);
+      if (static_cast<size_t>(size) >= kBigArg) return begin_partial(data, count, limits, arena);
       arriving_ = static_cast<size_t>(at - data.data());
       wanted_ = arriving_ + static_cast<size_t>(size) + 2;
       return Outcome::kIncomplete;
@@ -287,9 +287,9 @@ RequestParser::Outcome RequestParser::begin_partial(Bytes data, int64_t count,
   return resume(data, limits, arena);
 }
 
-void RequestParser::place(const char* word) {
-  ASSERT(partial_ != nullptr && wanted_ >= arriving_ + 2 + kLongWord);
-  partial_->words.push_back({arriving_, wanted_ - arriving_ - 2, word});
+void RequestParser::place(const char* arg) {
+  ASSERT(partial_ != nullptr && wanted_ >= arriving_ + 2 + kBigArg);
+  partial_->argv.push_back({arriving_, wanted_ - arriving_ - 2, arg});
   partial_->parsed = wanted_ = arriving_ + 2;
   partial_->placed = true;
 }
@@ -298,7 +298,7 @@ void RequestParser::place(const char* word) {
                                                                const ParserLimits& limits,
                                                                Arena& arena) {
   Partial& partial = *partial_;
-  if (partial.parsed > data.size()) {  // of what is after a placed word
+  if (partial.parsed > data.size()) {  // of what is after a placed argument
     ASSERT(partial.placed);
     wanted_ = partial.parsed;
     arriving_ = wanted_ - 2;
@@ -306,7 +306,7 @@ void RequestParser::place(const char* word) {
   }
   const char* const end = data.data() + data.size();
   const char* at = data.data() + partial.parsed;
-  while (partial.words.size() < static_cast<size_t>(partial.count)) {
+  while (partial.argv.size() < static_cast<size_t>(partial.count)) {
     int64_t size;
     const Outcome outcome = bulk_header(at, end, limits, arena, &size);
     if (outcome != Outcome::kRequest) return outcome;
@@ -315,17 +315,16 @@ void RequestParser::place(const char* word) {
       wanted_ = arriving_ + static_cast<size_t>(size) + 2;
       return Outcome::kIncomplete;
     }
-    partial.words.push_back({static_cast<size_t>(at - data.data()), static_cast<size_t>(size)});
+    partial.argv.push_back({static_cast<size_t>(at - data.data()), static_cast<size_t>(size)});
     at += size + 2;
     partial.parsed = static_cast<size_t>(at - data.data());
   }
-  Bytes* const words = arena.allocate_array<Bytes>(partial.words.size());
-  for (size_t i = 0; i < partial.words.size(); i++) {
-    const Partial::Word& word = partial.words[i];
-    words[i] =
-        word.place != nullptr ? Bytes(word.place, word.size) : data.substr(word.offset, word.size);
+  Bytes* const argv = arena.allocate_array<Bytes>(partial.argv.size());
+  for (size_t i = 0; i < partial.argv.size(); i++) {
+    const Partial::ArgRange& arg = partial.argv[i];
+    argv[i] = arg.place != nullptr ? Bytes(arg.place, arg.size) : data.substr(arg.offset, arg.size);
   }
-  words_ = {words, partial.words.size()};
+  argv_ = {argv, partial.argv.size()};
   consumed_ = partial.parsed;
   if (!partial.placed) partial_.reset();
   return Outcome::kRequest;
@@ -339,7 +338,7 @@ void RequestParser::place(const char* word) {
                                            : Outcome::kIncomplete;
   }
   const char* const end = newline > data.data() && newline[-1] == '\r' ? newline - 1 : newline;
-  Bytes* words = nullptr;
+  Bytes* argv = nullptr;
   size_t count = 0;
   size_t capacity = 0;
   for (const char* at = data.data();;) {
@@ -348,15 +347,15 @@ void RequestParser::place(const char* word) {
     if (count == capacity) {
       capacity = std::max<size_t>(8, capacity * 2);
       Bytes* const more = arena.allocate_array<Bytes>(capacity);
-      std::copy_n(words, count, more);
-      words = more;
+      std::copy_n(argv, count, more);
+      argv = more;
     }
-    if (!split_word(at, end, arena, &words[count])) {
+    if (!split_arg(at, end, arena, &argv[count])) {
       return fail("ERR Protocol error: unbalanced quotes in request");
     }
     count++;
   }
-  words_ = {words, count};
+  argv_ = {argv, count};
   consumed_ = static_cast<size_t>(newline - data.data()) + 1;
   return Outcome::kRequest;
 }

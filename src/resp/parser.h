@@ -1,11 +1,11 @@
-// Finds the words of requests, which are RESP arrays of bulk strings or inline commands. Nothing is
-// copied: the words are views into the given bytes. Only quoted words of inline commands have to be
-// decoded, into the arena.
+// Finds the arguments of requests, which are RESP arrays of bulk strings or inline commands.
+// Nothing is copied: the arguments are views into the given bytes. Only quoted arguments of inline
+// commands have to be decoded, into the arena.
 //
 // A request may arrive in any number of pieces. Each time, next() gets all of its bytes so far,
 // from the first one on. If an incomplete request is long (above kResumeBytes), the parser keeps
 // what it has found, and does not parse it again. However a stream is cut, it gives the same
-// requests and errors (parser_fuzz.cc). A long word may be received into a place of its own, see
+// requests and errors (parser_fuzz.cc). A big argument may be received into a place of its own, see
 // place().
 //
 // Errors have the texts of Redis 7.0.15, and the connection is closed after one. Two differences: a
@@ -38,30 +38,31 @@ struct ParserLimits {
 class RequestParser {
  public:
   enum class Outcome : uint8_t {
-    kRequest,     // words and consumed are set; words may be empty (an empty line or "*0"): skip it
+    kRequest,  // arguments and consumed are set; arguments may be empty (an empty line or "*0"): skip it
     kIncomplete,  // needs more bytes; wanted() tells how many at least, if that is known
     kError,       // error() is the text of the reply ("ERR Protocol error: ..."); close after it
   };
-  // `data` starts at the first byte of a request. Words are allocated in the arena.
+  // `data` starts at the first byte of a request. Arguments are allocated in the arena.
   Outcome next(Bytes data, const ParserLimits& limits, Arena& arena);
 
-  std::span<const Bytes> words() const { return words_; }
+  std::span<const Bytes> argv() const { return argv_; }
   size_t consumed() const { return consumed_; }
   // Length of the request up to the end of the bulk string that is arriving. With fewer bytes
   // next() can only say kIncomplete again. 0: unknown.
   size_t wanted() const { return wanted_; }
   size_t arriving() const { return arriving_; }  // where that bulk begins; REQUIRES: wanted() > 0
-  // The bulk string that is arriving is at `word` from now on, and no longer part of the data.
+  // The bulk string that is arriving is at `arg` from now on, and no longer part of the data.
   // Where it began, the data goes on with the line end after it. next() may get these bytes only
-  // once the word is complete. Afterwards next() finds the same request each time, until reset().
-  // REQUIRES: the bulk string has kLongWord bytes or more.
-  void place(const char* word);
+  // once the argument is complete. Afterwards next() finds the same request each time, until
+  // reset().
+  // REQUIRES: the bulk string has kBigArg bytes or more.
+  void place(const char* arg);
   Bytes error() const { return error_; }  // in the arena, or a constant
   void reset();                           // forgets a partial request, and one that was placed
   size_t heap_bytes() const;              // held for a partial request
 
   static constexpr size_t kResumeBytes = 16 * 1024;
-  static constexpr size_t kLongWord = LongWord::kLeastBytes;
+  static constexpr size_t kBigArg = BigArg::kLeastBytes;
 
  private:
   enum class Line : uint8_t { kValue, kIncomplete, kTooLong, kMalformed };
@@ -82,7 +83,7 @@ class RequestParser {
   Outcome inline_request(Bytes data, Arena& arena);
   Outcome fail(const char* text);
 
-  std::span<const Bytes> words_;
+  std::span<const Bytes> argv_;
   size_t consumed_ = 0;
   size_t wanted_ = 0;
   size_t arriving_ = 0;

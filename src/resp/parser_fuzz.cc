@@ -12,7 +12,7 @@ using namespace cobnut;
 
 namespace {
 
-// The requests with their word lengths spelled out, then the error or what is left.
+// The requests with their argument lengths spelled out, then the error or what is left.
 std::string run(Bytes stream, const std::vector<size_t>& cuts, const ParserLimits& limits) {
   std::string events;
   RequestParser parser;
@@ -29,8 +29,8 @@ std::string run(Bytes stream, const std::vector<size_t>& cuts, const ParserLimit
         break;
       }
       ASSERT(parser.consumed() > 0 && parser.consumed() <= arrived.size());
-      for (Bytes word : parser.words())
-        events.append(std::to_string(word.size())).append(":").append(word);
+      for (Bytes arg : parser.argv())
+        events.append(std::to_string(arg.size())).append(":").append(arg);
       events += ";";
       begin += parser.consumed();
     }

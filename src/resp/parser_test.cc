@@ -33,7 +33,7 @@ std::vector<std::string> run(const std::vector<Bytes>& pieces, const ParserLimit
         break;
       }
       std::string event = "[";
-      for (Bytes word : parser.words()) (event += word) += '|';
+      for (Bytes arg : parser.argv()) (event += arg) += '|';
       events.push_back(event + "]");
       REQUIRE(parser.consumed() > 0);
       input.erase(0, parser.consumed());
@@ -51,9 +51,9 @@ std::string only(const std::string& stream, const ParserLimits& limits = {}) {
   return run(stream, limits).front();
 }
 
-std::string bulks(const std::vector<std::string>& words) {
-  std::string text = "*" + std::to_string(words.size()) + "\r\n";
-  for (const auto& word : words) text += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+std::string bulks(const std::vector<std::string>& argv) {
+  std::string text = "*" + std::to_string(argv.size()) + "\r\n";
+  for (const auto& arg : argv) text += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
   return text;
 }
 
@@ -176,11 +176,11 @@ TEST_CASE("every cut of a stream gives the same requests and errors") {
 }
 
 TEST_CASE("a long request is resumed") {
-  std::vector<std::string> words;
-  for (int i = 0; i < 6000; i++) words.push_back("word" + std::to_string(i));
+  std::vector<std::string> argv;
+  for (int i = 0; i < 6000; i++) argv.push_back("word" + std::to_string(i));
   const std::string tail = bulks({"PING"});
   for (const std::string& request :
-       {bulks(words), bulks({"SET", "k", std::string(100'000, 'x'), "end"})}) {
+       {bulks(argv), bulks({"SET", "k", std::string(100'000, 'x'), "end"})}) {
     const std::string stream = request + tail;
     const auto whole = run(stream);
     CHECK(whole.size() == 3);
@@ -193,7 +193,7 @@ TEST_CASE("a long request is resumed") {
   }
   // An error after the part that was kept, and a parser that was reset in the middle of one
   // request.
-  std::string bad = bulks(words);
+  std::string bad = bulks(argv);
   bad.replace(bad.rfind('$'), 1, "?");
   CHECK(run({Bytes(bad).substr(0, 20'000), Bytes(bad).substr(20'000)}).back() ==
         "ERR Protocol error: expected '$', got '?'");
@@ -220,7 +220,7 @@ TEST_CASE("a long request in small pieces takes linear time") {
     outcome = parser.next(Bytes(stream).substr(0, size), {}, arena);
   }
   CHECK(outcome == Outcome::kRequest);
-  CHECK(parser.words().size() == 1'000'000);
+  CHECK(parser.argv().size() == 1'000'000);
   CHECK(parser.consumed() == stream.size());
 }
 
@@ -245,16 +245,16 @@ TEST_CASE("wanted") {
 }
 
 TEST_CASE("a long word lies where it was placed, the request goes on without it") {
-  const std::string word(RequestParser::kLongWord, 'x');
-  const std::string size = std::to_string(word.size());
+  const std::string arg(RequestParser::kBigArg, 'x');
+  const std::string size = std::to_string(arg.size());
   RequestParser parser;
   Arena arena;
   std::string data = "*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$" + size + "\r\n";
   const size_t begin = data.size();
   CHECK(parser.next(data + "xxx", {}, arena) == Outcome::kIncomplete);
   CHECK(parser.arriving() == begin);
-  CHECK(parser.wanted() == begin + word.size() + 2);
-  parser.place(word.data());
+  CHECK(parser.wanted() == begin + arg.size() + 2);
+  parser.place(arg.data());
   CHECK(parser.next(data, {}, arena) == Outcome::kIncomplete);
   CHECK(parser.wanted() == begin + 2);
   data += "\r";
@@ -268,26 +268,26 @@ TEST_CASE("a long word lies where it was placed, the request goes on without it"
   for (int times = 0; times < 3; times++) {
     REQUIRE(parser.next(data, {}, arena) == Outcome::kRequest);
     CHECK(parser.consumed() == end);
-    REQUIRE(parser.words().size() == 4);
-    CHECK(parser.words()[1] == "k");
-    CHECK(parser.words()[2].data() == word.data());
-    CHECK(parser.words()[2].size() == word.size());
-    CHECK(parser.words()[3] == "NX");
+    REQUIRE(parser.argv().size() == 4);
+    CHECK(parser.argv()[1] == "k");
+    CHECK(parser.argv()[2].data() == arg.data());
+    CHECK(parser.argv()[2].size() == arg.size());
+    CHECK(parser.argv()[3] == "NX");
   }
   CHECK(parser.heap_bytes() > 0);
   parser.reset();
   CHECK(parser.heap_bytes() == 0);
   REQUIRE(parser.next(Bytes(data).substr(end), {}, arena) == Outcome::kRequest);
-  CHECK(parser.words()[0] == "PING");
+  CHECK(parser.argv()[0] == "PING");
 }
 
 TEST_CASE("an error behind a placed word is one, and ends what was kept") {
-  const std::string word(RequestParser::kLongWord, 'x');
+  const std::string arg(RequestParser::kBigArg, 'x');
   RequestParser parser;
   Arena arena;
-  std::string data = "*9999\r\n$" + std::to_string(word.size()) + "\r\n";
+  std::string data = "*9999\r\n$" + std::to_string(arg.size()) + "\r\n";
   CHECK(parser.next(data, {}, arena) == Outcome::kIncomplete);
-  parser.place(word.data());
+  parser.place(arg.data());
   data += "\r\n?5\r\n";
   REQUIRE(parser.next(data, {}, arena) == Outcome::kError);
   CHECK(parser.error() == "ERR Protocol error: expected '$', got '?'");
@@ -302,19 +302,19 @@ TEST_CASE("speed") {
   RequestParser parser;
   const ParserLimits limits;
   Arena arena;
-  size_t words = 0;
+  size_t argv = 0;
   const auto start = std::chrono::steady_clock::now();
   constexpr int kTurns = 200;
   for (int turn = 0; turn < kTurns; turn++) {
     Bytes rest = stream;
     while (!rest.empty()) {
       if (parser.next(rest, limits, arena) != Outcome::kRequest) break;
-      words += parser.words().size();
+      argv += parser.argv().size();
       rest.remove_prefix(parser.consumed());
     }
     arena.reset();
   }
   const std::chrono::duration<double, std::nano> took = std::chrono::steady_clock::now() - start;
-  CHECK(words == 2000 * kTurns);
+  CHECK(argv == 2000 * kTurns);
   MESSAGE("ns a pipelined GET: " << took.count() / (1000 * kTurns));
 }

@@ -20,22 +20,22 @@ namespace cobnut {
 namespace {
 
 // What the commands of this thread's scripts reply. Each call takes the place of the one before.
-struct Replies {
+struct ReplyMode {
   Arena arena;
   Output output;
   bool taken = false;
 };
-thread_local Replies script_replies;
+thread_local ReplyMode script_replies;
 
 constexpr Bytes kNoMemoryForReply = "-ERR not enough memory for the reply of this command\r\n";
 constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects before it rests
 
 }  // namespace
 
-CommandShards* shards_with_token(const Context& cx) {
+CommandLocks* locks_of_script(const Context& cx) {
   const HomeLoop* const home = cx.session->info().home;
-  const bool has_token = home != nullptr && home->token_shards->is_behind(cx.keys);
-  return has_token ? home->token_shards : nullptr;
+  const bool has_script_lock = home != nullptr && home->script_shards->is_behind(cx.keys);
+  return has_script_lock ? home->script_shards : nullptr;
 }
 
 CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript& running)
@@ -67,8 +67,8 @@ bool CommandHost::is_killed() {
     log::warning("script", "slow script detected: still in execution after %lld ms name=%s",
                  static_cast<long long>(now_ms - running_.began_ms), running_.name.c_str());
   }
-  if (Fiber::is_on_one() && now_ms - served_ms_ >= kServeEveryMs) {
-    Fiber::rest();
+  if (Fiber::is_current() && now_ms - served_ms_ >= kServeEveryMs) {
+    Fiber::yield();
     served_ms_ = monotonic_clock_ms();
   }
   return running_.killed.load(std::memory_order_relaxed) || is_ended_by_stop();
@@ -89,17 +89,17 @@ bool CommandHost::is_ended_by_stop() const {
   return life.hurries() || is_slow_;
 }
 
-Bytes CommandHost::call(std::span<const Bytes> words, int resp) {
+Bytes CommandHost::call(std::span<const Bytes> argv, int resp) {
   let_messages_leave();
   // A script may call another one if DEBUG allows it, while its own output is open.
-  Replies& replies = script_replies;
+  ReplyMode& replies = script_replies;
   const bool is_outermost = !std::exchange(replies.taken, true);
   Output& output = is_outermost ? replies.output : nested_reply_;
   output.clear();
   if (is_outermost) replies.arena.reset();
   output.set_limit(Interpreter::kMemoryMax);  // Lua could not take a longer reply
   output.open(is_outermost ? &replies.arena : nullptr);
-  call_into(output, words, resp);
+  call_into(output, argv, resp);
   output.close();
   if (is_outermost) replies.taken = false;
   const Bytes reply = output.joined();
@@ -113,8 +113,8 @@ void CommandHost::let_messages_leave() const {
   const bool are_many =
       cx_.server.channels.is_full() ||
       (home != nullptr && home->clock.unpublished_monitor_bytes() > kMonitorLinesMax);
-  if (are_many && Fiber::is_on_one()) [[unlikely]]
-    Fiber::rest();
+  if (are_many && Fiber::is_current()) [[unlikely]]
+    Fiber::yield();
 }
 
 // A script often calls several commands with one key.
@@ -127,31 +127,31 @@ Position CommandHost::position_of(Bytes key) {
   return last_position_;
 }
 
-Args CommandHost::args_of(const CommandSpec* spec, std::span<const Bytes> words) {
-  Args args(words);
-  if (!routable(spec, words)) return args;
-  const KeyRange range = key_range(*spec, words);
+Args CommandHost::args_of(const CommandSpec* spec, std::span<const Bytes> argv) {
+  Args args(argv);
+  if (!routable(spec, argv)) return args;
+  const KeyRange range = key_range(*spec, argv);
   if (range.count > 1) positions_.resize(range.count);
   Position* const positions = range.count > 1 ? positions_.data() : &only_position_;
-  for (size_t i = 0; i < range.count; i++) positions[i] = position_of(words[range.word(i)]);
+  for (size_t i = 0; i < range.count; i++) positions[i] = position_of(argv[range.arg_index(i)]);
   args.set_keys(positions, range.count, range.first, range.step);
   return args;
 }
 
 // Before admission, which looks at the keys and their slots. False: the script was killed. It may
 // catch that error, but then no later command of it runs either.
-bool CommandHost::enter_shards(const Request& request) {
-  if (!rights_.declared_keys_only && routable(request.spec, request.args.words())) {
+bool CommandHost::lock_shards(const Request& request) {
+  if (!rights_.declared_keys_only && routable(request.spec, request.args.argv())) {
     is_stopped_ =
-        !shards_->enter_for(request, session_.info().home->port, [this] { return is_killed(); });
+        !shards_->lock_for(request, session_.info().home->mailbox, [this] { return is_killed(); });
   }
   return !is_stopped_;
 }
 
-void CommandHost::call_into(Output& output, std::span<const Bytes> words, int resp) {
-  const CommandSpec* const spec = command_table().resolve(words);
-  const Request request{&session_, spec, args_of(spec, words)};
-  if (is_stopped_ || (shards_ != nullptr && !enter_shards(request)))
+void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int resp) {
+  const CommandSpec* const spec = command_table().resolve(argv);
+  const Request request{&session_, spec, args_of(spec, argv)};
+  if (is_stopped_ || (shards_ != nullptr && !lock_shards(request)))
     return Reply(output, resp).error(is_function() ? err::kFunctionKilled : err::kScriptKilled);
   ScriptRights rights = rights_;
   rights.yield = this;
@@ -160,26 +160,26 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> words, int re
   client.resp = resp;
   client.in_script = client.never_waits = true;
   client.over_limit = rights_.allow_oom;
-  Call::Held held = shards_ != nullptr ? shards_->held() : Call::held_by(cx_);
+  Call::Locks held = shards_ != nullptr ? shards_->held() : Call::locks_of(cx_);
   // A slow script may be waiting for TIME to advance. Its keys still do not expire.
   if (is_slow_ && spec != nullptr && spec->name == "time")
     held.now_ms = std::max(held.now_ms, wall_clock_ms());
   Call call(cx_.server, request, client, held, output);
-  const Outcome outcome = call.run_timed(Way::kScript, &rights);
+  const Outcome outcome = call.run_timed(CallSite::kScript, &rights);
   if (outcome == Outcome::kRan && (spec->flags & kWrite))
     running_.wrote.store(true, std::memory_order_relaxed);
   if (HomeLoop* const home = session_.info().home; home != nullptr && spec != nullptr)
     call.account(home->clock, true);
 }
 
-int CommandHost::may_run(std::span<const Bytes> words) {
-  const CommandSpec* const spec = command_table().resolve(words);
-  if (spec == nullptr || unknown_subcommand(*spec, words.size())) return -1;
-  if (!session_.client.judged) return 1;
+int CommandHost::may_run(std::span<const Bytes> argv) {
+  const CommandSpec* const spec = command_table().resolve(argv);
+  if (spec == nullptr || unknown_subcommand(*spec, argv.size())) return -1;
+  if (!session_.client.needs_acl_check) return 1;
   const acl::UserPointer user = cx_.server.users.newest_of(session_.info());
-  // Too few words name no keys, so only the command counts.
-  if (!routable(spec, words)) return cx_.server.users.may_run(*user, {spec->name});
-  return !denial_of(*user, *spec, words);
+  // Too few arguments name no keys, so only the command counts.
+  if (!routable(spec, argv)) return cx_.server.users.may_run(*user, {spec->name});
+  return !denial_of(*user, *spec, argv);
 }
 
 }  // namespace cobnut

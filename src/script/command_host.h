@@ -12,10 +12,10 @@
 
 namespace cobnut {
 
-class CommandShards;
+class CommandLocks;
 
 // Those of the script that runs for `cx`, if it has the token. Else nullptr.
-CommandShards* shards_with_token(const Context& cx);
+CommandLocks* locks_of_script(const Context& cx);
 
 class CommandHost final : public ScriptHost, private ScriptYield {
  public:
@@ -27,8 +27,8 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   CommandHost(const CommandHost&) = delete;
   CommandHost& operator=(const CommandHost&) = delete;
 
-  Bytes call(std::span<const Bytes> words, int resp) override;
-  int may_run(std::span<const Bytes> words) override;
+  Bytes call(std::span<const Bytes> argv, int resp) override;
+  int may_run(std::span<const Bytes> argv) override;
   // Also lets the loop serve others, if the script runs for long.
   bool is_killed() override;
 
@@ -37,16 +37,16 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   bool is_ended_by_stop() const;
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
   void let_messages_leave() const;
-  void call_into(Output& output, std::span<const Bytes> words, int resp);
-  bool enter_shards(const Request& request);
-  Args args_of(const CommandSpec* spec, std::span<const Bytes> words);
+  void call_into(Output& output, std::span<const Bytes> argv, int resp);
+  bool lock_shards(const Request& request);
+  Args args_of(const CommandSpec* spec, std::span<const Bytes> argv);
   Position position_of(Bytes key);
 
   Context& cx_;
   Session& session_;
   const ScriptRights rights_;
   RunningScript& running_;
-  CommandShards* const shards_ = shards_with_token(cx_);
+  CommandLocks* const shards_ = locks_of_script(cx_);
   bool is_stopped_ = false;  // it was killed while it waited for a shard or for the tier
   const int db_;             // of the client
   // Read once: the options may change while the script rests.

@@ -145,9 +145,9 @@ bool push_field(lua_State* lua, const char* name, int type) {
 }
 
 // Counts what a reply would take instead of writing it. Its functions are those of Reply.
-class Measure {
+class ReplySizer {
  public:
-  explicit Measure(int resp) : resp_(resp) {}
+  explicit ReplySizer(int resp) : resp_(resp) {}
   int resp() const { return resp_; }
   bool is_too_large() const { return bytes_ > kReplyMax; }
 
@@ -175,11 +175,11 @@ class Measure {
   size_t bytes_ = 0;
 };
 
-// Writes the value on top to a Reply, or to a Measure.
+// Writes the value on top to a Reply, or to a ReplySizer.
 template <typename To>
-class Answer {
+class ReplyConverter {
  public:
-  Answer(lua_State* lua, int script_resp, To& reply)
+  ReplyConverter(lua_State* lua, int script_resp, To& reply)
       : lua_(lua), script_resp_(script_resp), reply_(reply), whole_(lua_gettop(lua)) {}
 
   void write() {  // pops the value
@@ -207,7 +207,7 @@ class Answer {
   }
 
  private:
-  static constexpr bool kMeasures = std::is_same_v<To, Measure>;
+  static constexpr bool kMeasures = std::is_same_v<To, ReplySizer>;
 
   // As C converts on x86, also what does not fit.
   static int64_t to_integer(double number) {
@@ -226,9 +226,9 @@ class Answer {
     } else {
       if (is_measured_) return true;
       is_measured_ = true;
-      Measure measure(reply_.resp());
+      ReplySizer measure(reply_.resp());
       lua_pushvalue(lua_, whole_);
-      Answer<Measure>(lua_, script_resp_, measure).write();
+      ReplyConverter<ReplySizer>(lua_, script_resp_, measure).write();
       if (measure.is_too_large()) reply_.error("ERR the reply of the script is larger than 1 GB");
       return !measure.is_too_large();
     }
@@ -362,7 +362,7 @@ void push_reply(lua_State* lua, Bytes reply) { ReplyReader(lua, reply).push(); }
 void push_error(lua_State* lua, Bytes text) { push_single(lua, "err", text); }
 
 void reply_with_top(lua_State* lua, int script_resp, Reply& reply) {
-  Answer<Reply>(lua, script_resp, reply).write();
+  ReplyConverter<Reply>(lua, script_resp, reply).write();
 }
 
 }  // namespace cobnut

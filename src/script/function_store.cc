@@ -48,8 +48,8 @@ Status FunctionStore::check(const Libraries& libraries, const Library& library, 
     return Error{"ERR Library " + library.name + " already exists"};
   for (const auto& [name, other] : libraries) {
     if (name == library.name) continue;
-    for (const Function& theirs : other->functions) {
-      for (const Function& function : library.functions) {
+    for (const LuaFunction& theirs : other->functions) {
+      for (const LuaFunction& function : library.functions) {
         if (equal_ignore_case(theirs.name, function.name))
           return Error{"ERR Function " + function.name + " already exists"};
       }
@@ -99,10 +99,10 @@ FunctionStore::Libraries FunctionStore::all() {
   return libraries_;
 }
 
-std::shared_ptr<const Function> FunctionStore::find(Bytes name) {
+std::shared_ptr<const LuaFunction> FunctionStore::find(Bytes name) {
   const MutexLock guard(mutex_);
   for (const auto& [library_name, library] : libraries_) {
-    for (const Function& function : library->functions) {
+    for (const LuaFunction& function : library->functions) {
       if (equal_ignore_case(function.name, name)) return {library, &function};
     }
   }

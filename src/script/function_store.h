@@ -16,7 +16,7 @@
 
 namespace cobnut {
 
-struct Function {
+struct LuaFunction {
   std::string name;
   std::string description;
   std::vector<std::string> flag_names;
@@ -26,7 +26,7 @@ struct Function {
 struct Library {
   std::string name;
   std::string code;  // with its first line, which names it
-  std::vector<Function> functions;
+  std::vector<LuaFunction> functions;
   Bytes body() const { return Bytes(code).substr(std::min(code.find('\n'), code.size())); }
 };
 
@@ -49,7 +49,7 @@ class FunctionStore {
 
   Libraries all();
   // The function of this name, any case; nullptr: none. The library lives as long as the pointer.
-  std::shared_ptr<const Function> find(Bytes name);
+  std::shared_ptr<const LuaFunction> find(Bytes name);
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
 
  private:

@@ -13,9 +13,9 @@ class ScriptHost {
 
   // redis.call: runs a command. The reply is in this version of the protocol, and lives until the
   // next call on this thread.
-  virtual Bytes call(std::span<const Bytes> words, int resp) = 0;
+  virtual Bytes call(std::span<const Bytes> argv, int resp) = 0;
   // redis.acl_check_cmd: whether the user may run it; -1: there is no such command.
-  virtual int may_run(std::span<const Bytes> words) = 0;
+  virtual int may_run(std::span<const Bytes> argv) = 0;
   // Is asked every few thousand instructions. True: the script has to end now, as it was killed.
   virtual bool is_killed() = 0;
 };

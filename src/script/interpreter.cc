@@ -2,7 +2,7 @@
 //
 //   begin            sets the limit of memory, and the hook that looks after the script
 //   push_script      takes the compiled function, or compiles the text
-//   set_words        fills KEYS and ARGV
+//   set_arg_array        fills KEYS and ARGV
 //   call_and_answer  runs it, and turns its result or its error into the reply
 //   end              outside of protect(): takes the limits away and collects garbage if need be
 //
@@ -105,7 +105,7 @@ Interpreter::Interpreter() : lua_(lua_newstate(allocate, this)) {
       lua_, [](lua_State* lua) { return of(lua).open(), 0; }, nullptr);
   ASSERT_EQ(status, 0);
   lua_atpanic(lua_, panic);
-  push_kept(lua_, kept_.enter);
+  push_kept(lua_, refs_.enter);
   ASSERT_EQ(lua_gettop(lua_), kEnterPlace);
   ASSERT(lua_iscfunction(lua_, kEnterPlace) != 0);
 }
@@ -116,20 +116,20 @@ void Interpreter::open() {
   lua_State* const lua = lua_;
   open_sandbox(lua, add_redis);
   lua_getfield(lua, -1, "__redis__err__handler");
-  kept_.traceback = keep(lua);
-  kept_.globals = keep(lua);
+  refs_.traceback = keep(lua);
+  refs_.globals = keep(lua);
   lua_newtable(lua);
-  kept_.scripts = keep(lua);
+  refs_.scripts = keep(lua);
   lua_newtable(lua);
-  kept_.callbacks = keep(lua);
-  for (const auto& [words, name] : {std::pair(&keys_, "KEYS"), std::pair(&argv_, "ARGV")}) {
+  refs_.callbacks = keep(lua);
+  for (const auto& [array, name] : {std::pair(&keys_, "KEYS"), std::pair(&argv_, "ARGV")}) {
     lua_pushstring(lua, name);
-    words->name = keep(lua);
+    array->name = keep(lua);
     lua_newtable(lua);
-    words->table = keep(lua);
+    array->table = keep(lua);
   }
   lua_pushcfunction(lua, enter);
-  kept_.enter = keep(lua);
+  refs_.enter = keep(lua);
   // Lua makes this text outside of a protected call, unless it is there.
   lua_pushliteral(lua, "error in error handling");
   keep(lua);
@@ -260,7 +260,7 @@ void Interpreter::collect_garbage() {
 // Pushes the compiled script, which has the globals of scripts: its last run may have changed them.
 void Interpreter::push_script(const Script& script) {
   const auto id = static_cast<lua_Number>(script.id);
-  push_kept(lua_, kept_.scripts);
+  push_kept(lua_, refs_.scripts);
   lua_pushnumber(lua_, id);
   lua_rawget(lua_, -2);
   if (lua_isnil(lua_, -1)) {
@@ -284,24 +284,24 @@ Status Interpreter::compile(const Script& script) {
 }
 
 // Sets the global KEYS or ARGV. A new table for each run would be most of a short script's garbage.
-void Interpreter::set_words(Words& words, std::span<const Bytes> texts) {
-  if (words.shape && std::cmp_equal(words.shape->array_size, texts.size())) {
-    push_kept(lua_, words.table);
-    const bool is_like_new = shape_at(lua_, -1) == *words.shape;
+void Interpreter::set_arg_array(ArgArray& array, std::span<const Bytes> texts) {
+  if (array.shape && std::cmp_equal(array.shape->array_size, texts.size())) {
+    push_kept(lua_, array.table);
+    const bool is_like_new = shape_at(lua_, -1) == *array.shape;
     if (is_like_new) set_elements(lua_, texts);
     lua_pop(lua_, 1);
     if (is_like_new) return;
   }
-  words.shape.reset();  // memory may run out below
-  push_kept(lua_, kept_.globals);
-  push_kept(lua_, words.name);
+  array.shape.reset();  // memory may run out below
+  push_kept(lua_, refs_.globals);
+  push_kept(lua_, array.name);
   push_array(lua_, texts);
   const TableShape shape = shape_at(lua_, -1);
   lua_pushvalue(lua_, -1);
-  lua_rawseti(lua_, LUA_REGISTRYINDEX, words.table);
+  lua_rawseti(lua_, LUA_REGISTRYINDEX, array.table);
   lua_rawset(lua_, -3);
   lua_pop(lua_, 1);
-  words.shape = shape;
+  array.shape = shape;
 }
 
 void Interpreter::run(const Script& script, std::span<const Bytes> keys,
@@ -309,10 +309,10 @@ void Interpreter::run(const Script& script, std::span<const Bytes> keys,
   Run run{.name = script.sha, .host = host, .reply = reply};
   const Status status = protect([&] {
     begin(run.host);
-    push_kept(lua_, kept_.traceback);
+    push_kept(lua_, refs_.traceback);
     push_script(script);
-    set_words(keys_, keys);
-    set_words(argv_, arguments);
+    set_arg_array(keys_, keys);
+    set_arg_array(argv_, arguments);
     call_and_answer(run, 0);
   });
   end(run, status);
@@ -320,7 +320,7 @@ void Interpreter::run(const Script& script, std::span<const Bytes> keys,
 
 void Interpreter::forget_script(uint64_t id) {
   static_cast<void>(protect([this, id] {
-    push_kept(lua_, kept_.scripts);
+    push_kept(lua_, refs_.scripts);
     lua_pushnumber(lua_, static_cast<lua_Number>(id));
     lua_pushnil(lua_);
     lua_rawset(lua_, -3);
@@ -330,7 +330,7 @@ void Interpreter::forget_script(uint64_t id) {
 void Interpreter::forget_scripts() {
   static_cast<void>(protect([this] {
     lua_newtable(lua_);
-    lua_rawseti(lua_, LUA_REGISTRYINDEX, kept_.scripts);
+    lua_rawseti(lua_, LUA_REGISTRYINDEX, refs_.scripts);
     lua_gc(lua_, LUA_GCCOLLECT, 0);
   }));
 }
@@ -340,19 +340,19 @@ void Interpreter::forget_scripts() {
 void Interpreter::forget_functions() {
   static_cast<void>(protect([this] {
     lua_newtable(lua_);
-    lua_rawseti(lua_, LUA_REGISTRYINDEX, kept_.callbacks);
+    lua_rawseti(lua_, LUA_REGISTRYINDEX, refs_.callbacks);
   }));
 }
 
-void Interpreter::run_function(const Function& function, std::span<const Bytes> keys,
+void Interpreter::run_function(const LuaFunction& function, std::span<const Bytes> keys,
                                std::span<const Bytes> arguments, ScriptHost& host, Reply& reply) {
   Run run{.name = function.name, .host = host, .reply = reply};
   running_function_ = true;
-  give_up_words();
+  give_up_arg_arrays();
   const Status status = protect([&] {
     begin(run.host);
-    push_kept(lua_, kept_.traceback);
-    push_kept(lua_, kept_.callbacks);
+    push_kept(lua_, refs_.traceback);
+    push_kept(lua_, refs_.callbacks);
     lua_getfield(lua_, -1, function.name.c_str());
     lua_remove(lua_, -2);
     push_array(lua_, keys);

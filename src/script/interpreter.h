@@ -49,7 +49,7 @@ class Interpreter {
   Status load_library(Library& library, int64_t longest_ms = kNewLibraryMs);
   void forget_functions();
   // REQUIRES: its library is loaded.
-  void run_function(const Function& function, std::span<const Bytes> keys,
+  void run_function(const LuaFunction& function, std::span<const Bytes> keys,
                     std::span<const Bytes> arguments, ScriptHost& host, Reply& reply);
 
   // What functions keep in their variables leaves no room for others: a new interpreter has to
@@ -70,7 +70,7 @@ class Interpreter {
 
   // KEYS or ARGV. A script cannot keep anything beyond its end, so the next one may get the same
   // table with other texts in it.
-  struct Words {
+  struct ArgArray {
     int name = 0, table = 0;          // their numbers in the registry
     std::optional<TableShape> shape;  // of the table when it was new; nothing: do not use it again
   };
@@ -95,9 +95,9 @@ class Interpreter {
   void look(lua_State* lua);
   void stop_at_next_line(lua_State* lua, Bytes error);
   void push_script(const Script& script);
-  void set_words(Words& words, std::span<const Bytes> texts);
+  void set_arg_array(ArgArray& array, std::span<const Bytes> texts);
   // Before code of a library runs: it can reach the globals of scripts, and keep what it finds.
-  void give_up_words() { keys_.shape = argv_.shape = std::nullopt; }
+  void give_up_arg_arrays() { keys_.shape = argv_.shape = std::nullopt; }
   void begin(ScriptHost& host);
   void call_and_answer(Run& run, int arguments);
   void write_error(Run& run);
@@ -118,7 +118,7 @@ class Interpreter {
   int generic_call(lua_State* lua, bool raises);
 
   // Values that are always there, by their numbers in the registry.
-  struct Kept {
+  struct RegistryRefs {
     int scripts, callbacks;  // id of a script, name of a function -> compiled function
     int globals;             // of scripts, not protected
     int traceback, enter;    // the functions of these names
@@ -131,8 +131,8 @@ class Interpreter {
   size_t collect_from_ = kMemoryMax / 4;  // bytes, at which all garbage goes at once
   bool ran_out_ = false, is_full_ = false;
   lua_State* lua_ = nullptr;
-  Kept kept_{};
-  Words keys_, argv_;
+  RegistryRefs refs_{};
+  ArgArray keys_, argv_;
   void* body_ = nullptr;
   void (*run_body_)(void*) = nullptr;
 
@@ -145,7 +145,7 @@ class Interpreter {
   bool calling_ = false;            // within redis.call
 
   Library* loading_ = nullptr;  // whose functions are being registered
-  Function registering_;
+  LuaFunction registering_;
   int64_t loading_until_ms_ = 0;
 };
 

@@ -12,7 +12,7 @@
 namespace cobnut {
 namespace {
 
-constexpr int kWordsMax = 1 << 20;  // of one redis.call, as a request may have
+constexpr int kArgsMax = 1 << 20;  // of one redis.call, as a request may have
 
 // Turns the numbers among the arguments into texts, in their places: whole numbers without an
 // exponent, others so that they read back equal. False: one is neither number nor text.
@@ -46,7 +46,7 @@ int Interpreter::generic_call(lua_State* lua, bool raises) {
   const char* wrong = nullptr;
   if (count == 0)
     wrong = "ERR Please specify at least one argument for this call";
-  else if (count > kWordsMax || !arguments_to_texts(lua, count))
+  else if (count > kArgsMax || !arguments_to_texts(lua, count))
     wrong = "ERR Command arguments must be strings or integers";
   else if (host_ == nullptr || calling_)
     wrong = "ERR redis.call can only be used by a running script";
@@ -55,13 +55,13 @@ int Interpreter::generic_call(lua_State* lua, bool raises) {
     return raises ? lua_error(lua) : 1;
   }
   Bytes few[kFew];
-  Bytes* const words =
+  Bytes* const argv =
       count <= kFew
           ? few
           : static_cast<Bytes*>(lua_newuserdata(lua, static_cast<size_t>(count) * sizeof(Bytes)));
-  for (int i = 0; i < count; i++) words[i] = text_at(lua, i + 1);
+  for (int i = 0; i < count; i++) argv[i] = text_at(lua, i + 1);
   calling_ = true;
-  const Bytes reply = host_->call({words, static_cast<size_t>(count)}, resp_);
+  const Bytes reply = host_->call({argv, static_cast<size_t>(count)}, resp_);
   calling_ = false;
   lua_settop(lua, 0);
   const bool failed = reply.starts_with('-');
@@ -75,12 +75,12 @@ int Interpreter::generic_call(lua_State* lua, bool raises) {
 int Interpreter::may_run(lua_State* lua) {
   const int count = lua_gettop(lua);
   if (count == 0) return raise_error(lua, "ERR Please specify at least one argument for this call");
-  if (count > kWordsMax || !arguments_to_texts(lua, count))
+  if (count > kArgsMax || !arguments_to_texts(lua, count))
     return raise_error(lua, "ERR Command arguments must be strings or integers");
   const auto size = static_cast<size_t>(count);
-  auto* const words = static_cast<Bytes*>(lua_newuserdata(lua, size * sizeof(Bytes)));
-  for (int i = 0; i < count; i++) words[i] = text_at(lua, i + 1);
-  const int may = of(lua).host_ == nullptr ? -1 : of(lua).host_->may_run({words, size});
+  auto* const argv = static_cast<Bytes*>(lua_newuserdata(lua, size * sizeof(Bytes)));
+  for (int i = 0; i < count; i++) argv[i] = text_at(lua, i + 1);
+  const int may = of(lua).host_ == nullptr ? -1 : of(lua).host_->may_run({argv, size});
   if (may < 0) return raise_error(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   lua_pushboolean(lua, may);
   return 1;

@@ -15,7 +15,7 @@ namespace {
 constexpr int kInstructionsBetweenLooks = 100'000;
 
 // Reads the fields of the table at 1, and leaves the callback on top. Returns what is wrong.
-const char* read_named(lua_State* lua, Function* function) {
+const char* read_named(lua_State* lua, LuaFunction* function) {
   bool has_callback = false;
   for (lua_pushnil(lua); lua_next(lua, 1) != 0; lua_pop(lua, 1)) {
     const Bytes name = lua_type(lua, -2) == LUA_TSTRING ? text_at(lua, -2) : Bytes();
@@ -57,14 +57,14 @@ const char* read_named(lua_State* lua, Function* function) {
   return nullptr;
 }
 
-const char* why_not(const Library& library, const Function& function) {
+const char* why_not(const Library& library, const LuaFunction& function) {
   const bool valid = !function.name.empty() && std::ranges::all_of(function.name, [](char c) {
     return isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
   });
   if (!valid)
     return "ERR Function names can only contain letters, numbers, or underscores(_) and must be at "
            "least one character long";
-  for (const Function& other : library.functions) {
+  for (const LuaFunction& other : library.functions) {
     if (equal_ignore_case(other.name, function.name))
       return "ERR Function already exists in the library";
   }
@@ -76,7 +76,7 @@ const char* why_not(const Library& library, const Function& function) {
 Status Interpreter::load_library(Library& library, int64_t longest_ms) {
   bool compiled = false;
   library.functions.clear();
-  give_up_words();
+  give_up_arg_arrays();
   loading_ = &library;
   loading_until_ms_ = monotonic_clock_ms() + longest_ms;
   memory_max_ = script_memory_max_;
@@ -117,7 +117,7 @@ int Interpreter::register_function(lua_State* lua) {
                       "ERR server.register_function can only be called on FUNCTION LOAD command"),
            lua_error(lua);
   // A member, because an error jumps over the end of this function and would leak a local one.
-  Function& function = self.registering_ = {};
+  LuaFunction& function = self.registering_ = {};
   const char* wrong = nullptr;
   if (lua_gettop(lua) < 1 || lua_gettop(lua) > 2) {
     wrong = "ERR wrong number of arguments to server.register_function";
@@ -134,7 +134,7 @@ int Interpreter::register_function(lua_State* lua) {
   }
   if (wrong == nullptr) wrong = why_not(*self.loading_, function);
   if (wrong == nullptr) {
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, self.kept_.callbacks);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, self.refs_.callbacks);
     lua_pushvalue(lua, -2);
     lua_setfield(lua, -2, function.name.c_str());
     self.loading_->functions.push_back(std::move(function));

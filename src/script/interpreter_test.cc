@@ -200,9 +200,9 @@ TEST_CASE("interpreter: scripts that only read KEYS and ARGV leave no garbage") 
   Interpreter interpreter;
   TestHost host;
   const Script script = *make_script("return #KEYS + #ARGV[1]");
-  const Bytes words[] = {"same"};
+  const Bytes argv[] = {"same"};
   const auto call = [&] {
-    return written([&](Reply& to) { interpreter.run(script, words, words, host, to); });
+    return written([&](Reply& to) { interpreter.run(script, argv, argv, host, to); });
   };
   REQUIRE(call() == ":5\r\n");
   const size_t before = interpreter.memory_bytes();

@@ -12,12 +12,12 @@ namespace cobnut {
 // Whether the hook has begun to stop the script. Only then does it ask to be called at each line.
 inline bool is_being_stopped(lua_State* lua) { return (lua_gethookmask(lua) & LUA_MASKLINE) != 0; }
 
-class Pulse {
+class InterruptCheck {
  public:
-  explicit Pulse(lua_State* lua) : lua_(lua) {}
+  explicit InterruptCheck(lua_State* lua) : lua_(lua) {}
 
   // Every kSteps steps this calls the hook, which raises an error if the script was killed.
-  void beat(size_t steps = 1) {
+  void count_steps(size_t steps = 1) {
     steps_ += steps;
     if (steps_ >= kSteps) look();
   }

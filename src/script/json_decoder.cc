@@ -88,7 +88,7 @@ class Decoder {
  public:
   // Takes one place of the stack.
   Decoder(lua_State* lua, const JsonSettings& settings, const char* text, size_t size)
-      : lua_(lua), settings_(settings), text_(text), size_(size), at_(text), pulse_(lua) {
+      : lua_(lua), settings_(settings), text_(text), size_(size), at_(text), interrupt_(lua) {
     lua_pushnil(lua);
     scratch_place_ = lua_gettop(lua);
   }
@@ -118,7 +118,7 @@ class Decoder {
 
   // Reads the next token into the members below.
   void next() {
-    pulse_.beat();
+    interrupt_.count_steps();
     while (*at_ == ' ' || *at_ == '\t' || *at_ == '\n' || *at_ == '\r') at_++;
     place_ = at_ - text_;
     switch (*at_) {
@@ -184,7 +184,7 @@ class Decoder {
   void read_text() {
     const char* const begin = ++at_;
     while (*at_ != '"' && *at_ != '\\' && *at_ != '\0') at_++;
-    pulse_.beat(static_cast<size_t>(at_ - begin) / 16);
+    interrupt_.count_steps(static_cast<size_t>(at_ - begin) / 16);
     if (*at_ == '\\') return read_escaped_text(begin);
     if (*at_ == '\0') return fail("unexpected end of string");
     string_ = {begin, static_cast<size_t>(at_ - begin)};
@@ -217,7 +217,7 @@ class Decoder {
       at_ += 2;
     }
     string_ = {scratch_, static_cast<size_t>(to - scratch_)};
-    pulse_.beat(string_.size());
+    interrupt_.count_steps(string_.size());
     take(Token::kText, 1);
   }
 
@@ -297,7 +297,7 @@ class Decoder {
   const char* text_;
   size_t size_;
   const char* at_;
-  Pulse pulse_;
+  InterruptCheck interrupt_;
   char* scratch_ = nullptr;
   int scratch_place_ = 0;
   int depth_ = 0;

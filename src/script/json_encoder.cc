@@ -28,12 +28,12 @@ constexpr Escapes kEscapes;
 class Encoder {
  public:
   Encoder(lua_State* lua, const JsonSettings& settings)
-      : lua_(lua), settings_(settings), text_(lua), pulse_(lua) {}
+      : lua_(lua), settings_(settings), text_(lua), interrupt_(lua) {}
 
   void push() const { text_.push(); }
 
   void add_value() {  // that on top, which stays there
-    pulse_.beat();
+    interrupt_.count_steps();
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         return add_text(-1);
@@ -63,7 +63,7 @@ class Encoder {
     size_t size = 0;
     const char* at = lua_tolstring(lua_, index, &size);
     const char* const end = at + size;
-    pulse_.beat(size / 16);
+    interrupt_.count_steps(size / 16);
     text_.add_byte('"');
     for (const char* plain = at;; plain = at) {
       while (at < end && kEscapes.letters[static_cast<unsigned char>(*at)] == 0) at++;
@@ -116,7 +116,7 @@ class Encoder {
       if (key > largest) largest = key < INT32_MAX ? static_cast<int>(key) : INT32_MAX;
       elements++;
     }
-    pulse_.beat(static_cast<size_t>(elements));
+    interrupt_.count_steps(static_cast<size_t>(elements));
     const bool sparse = settings_.sparse_ratio > 0 && largest > settings_.sparse_safe &&
                         largest > int64_t{elements} * settings_.sparse_ratio;
     if (!sparse) return largest;
@@ -161,8 +161,8 @@ class Encoder {
 
   lua_State* lua_;
   const JsonSettings& settings_;
-  Growing text_;
-  Pulse pulse_;
+  LuaBuffer text_;
+  InterruptCheck interrupt_;
   int depth_ = 0;
 };
 

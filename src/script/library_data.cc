@@ -15,44 +15,44 @@ std::vector<std::string> library_codes() {
 
 SideData::Next LibraryData::records(size_t, const std::string&, std::string& to) const {
   for (const auto& [name, library] : function_store().all()) {
-    const Bytes words[] = {"FUNCTION", "LOAD", "REPLACE", library->code};
-    append(to, words);
+    const Bytes argv[] = {"FUNCTION", "LOAD", "REPLACE", library->code};
+    append(to, argv);
   }
   return std::nullopt;
 }
 
-Status LibraryData::apply(std::span<const Bytes> words, Effects* effects) {
-  const bool replaces = words.size() == 4 && words[2] == "REPLACE";
-  if ((words.size() != 3 && !replaces) || words[1] != "LOAD")
+Status LibraryData::apply(std::span<const Bytes> argv, Effects* effects) {
+  const bool replaces = argv.size() == 4 && argv[2] == "REPLACE";
+  if ((argv.size() != 3 && !replaces) || argv[1] != "LOAD")
     return Error{"a record of a library is malformed"};
-  Result<Library> library = open_library(words.back(), true);
+  Result<Library> library = open_library(argv.back(), true);
   if (!library.ok()) return Error{library.error()};
   Status added = function_store().add(std::move(*library), replaces);
-  if (added.ok()) write(effects, words);
+  if (added.ok()) write(effects, argv);
   return added;
 }
 
 void LibraryData::clear(Effects* effects) {
   function_store().flush();
-  const Bytes words[] = {"FUNCTION", "FLUSH"};
-  write(effects, words);
+  const Bytes argv[] = {"FUNCTION", "FLUSH"};
+  write(effects, argv);
 }
 
 bool LibraryData::empty() const { return function_store().all().empty(); }
 
 void LibraryData::save(Bytes records, rdb::FileWriter& file) const {
-  const Status saved = for_each_record(records, [&](std::span<const Bytes> words) {
-    file.add_library(words.back());
+  const Status saved = for_each_record(records, [&](std::span<const Bytes> argv) {
+    file.add_library(argv.back());
     return Ok{};
   });
   ASSERT(saved.ok());
 }
 
-Status LibraryData::load(const rdb::FileFacts& file, bool replaces) {
+Status LibraryData::load(const rdb::FileInfo& file, bool replaces) {
   for (const std::string& code : file.libraries) {
-    std::vector<Bytes> words = {"FUNCTION", "LOAD", code};
-    if (replaces) words.insert(words.end() - 1, "REPLACE");
-    if (Status loaded = apply(words, nullptr); !loaded.ok()) return loaded;
+    std::vector<Bytes> argv = {"FUNCTION", "LOAD", code};
+    if (replaces) argv.insert(argv.end() - 1, "REPLACE");
+    if (Status loaded = apply(argv, nullptr); !loaded.ok()) return loaded;
   }
   return Ok{};
 }

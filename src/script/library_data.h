@@ -11,11 +11,11 @@ class LibraryData final : public SideData {
   LibraryData() : SideData({.name = "libraries"}) {}
 
   Next records(size_t shard, const std::string& from, std::string& to) const override;
-  Status apply(std::span<const Bytes> words, Effects* effects) override;  // FUNCTION LOAD
+  Status apply(std::span<const Bytes> argv, Effects* effects) override;  // FUNCTION LOAD
   void clear(Effects* effects) override;
   bool empty() const override;
   void save(Bytes records, rdb::FileWriter& file) const override;
-  Status load(const rdb::FileFacts& file, bool replaces) override;
+  Status load(const rdb::FileInfo& file, bool replaces) override;
 };
 
 // The code of each library. REQUIRES: the first shard is held (I20).

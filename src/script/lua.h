@@ -1,4 +1,4 @@
-// Lua's C API, for this folder only: Lua 5.1, which Redis has.
+// Lua's C API, for this directory only: Lua 5.1, which Redis has.
 #pragma once
 
 #include <lua.hpp>

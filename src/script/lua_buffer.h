@@ -11,10 +11,10 @@
 
 namespace cobnut {
 
-class Growing {
+class LuaBuffer {
  public:
   // Takes one place of the stack, on top now.
-  explicit Growing(lua_State* lua)
+  explicit LuaBuffer(lua_State* lua)
       : lua_(lua),
         data_(static_cast<char*>(lua_newuserdata(lua, kFirst))),
         place_(lua_gettop(lua)) {}

@@ -18,7 +18,7 @@ constexpr int kReadDepthMax = 1000;  // of what is unpacked
 
 // ---- packing
 
-void add_big_endian(Growing& to, uint64_t value, int bytes) {
+void add_big_endian(LuaBuffer& to, uint64_t value, int bytes) {
   for (int i = bytes - 1; i >= 0; i--) to.add_byte(value >> (8 * i) & 255);
 }
 
@@ -30,14 +30,14 @@ constexpr LengthForms kText{0xa0, 31, 0xd9, 0xda, 0xdb};
 constexpr LengthForms kArray{0x90, 15, 0, 0xdc, 0xdd};
 constexpr LengthForms kMap{0x80, 15, 0, 0xde, 0xdf};
 
-void add_length(Growing& to, const LengthForms& forms, uint64_t length) {
+void add_length(LuaBuffer& to, const LengthForms& forms, uint64_t length) {
   if (length <= forms.fix_max) return to.add_byte(forms.fix | static_cast<unsigned>(length));
   const int bytes = length <= UINT8_MAX && forms.with_8 != 0 ? 1 : length <= UINT16_MAX ? 2 : 4;
   to.add_byte(bytes == 1 ? forms.with_8 : bytes == 2 ? forms.with_16 : forms.with_32);
   add_big_endian(to, length, bytes);
 }
 
-void add_integer(Growing& to, int64_t value) {
+void add_integer(LuaBuffer& to, int64_t value) {
   const auto bits = static_cast<uint64_t>(value);
   if (value >= -32 && value < 128) return to.add_byte(bits & 255);
   int size_log2 = 0;  // of the bytes
@@ -50,7 +50,7 @@ void add_integer(Growing& to, int64_t value) {
   add_big_endian(to, bits, 1 << size_log2);
 }
 
-void add_number(Growing& to, double value) {
+void add_number(LuaBuffer& to, double value) {
   if (value >= -0x1p63 && value < 0x1p63 && std::floor(value) == value)
     return add_integer(to, static_cast<int64_t>(value));
   if (const auto shorter = static_cast<float>(value); static_cast<double>(shorter) == value) {
@@ -77,8 +77,8 @@ uint64_t count_elements(lua_State* lua, bool* is_array) {
 }
 
 // Pops the value on top.
-void add_value(lua_State* lua, Growing& to, Pulse& pulse, int depth) {
-  pulse.beat();
+void add_value(lua_State* lua, LuaBuffer& to, InterruptCheck& interrupt, int depth) {
+  interrupt.count_steps();
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING: {
       size_t size = 0;
@@ -104,14 +104,14 @@ void add_value(lua_State* lua, Growing& to, Pulse& pulse, int depth) {
       add_length(to, is_array ? kArray : kMap, count);
       for (uint64_t i = 1; is_array && i <= count; i++) {
         lua_rawgeti(lua, -1, static_cast<int>(i));
-        add_value(lua, to, pulse, depth + 1);
+        add_value(lua, to, interrupt, depth + 1);
       }
       if (is_array) break;
       lua_pushnil(lua);
       while (lua_next(lua, -2) != 0) {
         lua_pushvalue(lua, -2);
-        add_value(lua, to, pulse, depth + 1);
-        add_value(lua, to, pulse, depth + 1);
+        add_value(lua, to, interrupt, depth + 1);
+        add_value(lua, to, interrupt, depth + 1);
       }
       break;
     }
@@ -124,11 +124,11 @@ void add_value(lua_State* lua, Growing& to, Pulse& pulse, int depth) {
 int msgpack_pack(lua_State* lua) {
   const int values = lua_gettop(lua);
   if (values == 0) return luaL_argerror(lua, 0, "MessagePack pack needs input.");
-  Growing bytes(lua);
-  Pulse pulse(lua);
+  LuaBuffer bytes(lua);
+  InterruptCheck interrupt(lua);
   for (int i = 1; i <= values; i++) {
     lua_pushvalue(lua, i);
-    add_value(lua, bytes, pulse, 0);
+    add_value(lua, bytes, interrupt, 0);
   }
   bytes.push();
   return 1;

@@ -32,7 +32,7 @@ std::string sorted_reply(const std::string& reply) {
   if (!reply.starts_with('*') ||
       parser.next(reply, {.bulk_bytes_max = UINT32_MAX}, arena) != RequestParser::Outcome::kRequest)
     return reply;
-  std::vector<Bytes> elements(parser.words().begin(), parser.words().end());
+  std::vector<Bytes> elements(parser.argv().begin(), parser.argv().end());
   std::ranges::sort(elements);
   return encode_request(elements);  // an array of bulk strings, as it was
 }
@@ -58,20 +58,20 @@ class ReplayHost final : public ScriptHost {
   const std::string& problem() const { return problem_; }
 
  private:
-  Result<std::string> run(std::span<const Bytes> words, int resp) {
-    if (equal_ignore_case(words[0], "select") && words.size() == 2) {
-      const std::optional<int64_t> db = parse_int(words[1]);
+  Result<std::string> run(std::span<const Bytes> argv, int resp) {
+    if (equal_ignore_case(argv[0], "select") && argv.size() == 2) {
+      const std::optional<int64_t> db = parse_int(argv[1]);
       if (!db || *db < 0) return Error{"a script selects a database without a number"};
       if (Status known = check_database(*db, databases_); !known.ok()) return Error{known.error()};
       db_ = static_cast<int>(*db);
       return std::string("+OK\r\n");
     }
-    if (equal_ignore_case(words[0], "publish") && words.size() == 3) {
-      replay_.publish(ChannelKind::kChannel, words[1], words[2], effects_);
+    if (equal_ignore_case(argv[0], "publish") && argv.size() == 3) {
+      replay_.publish(ChannelKind::kChannel, argv[1], argv[2], effects_);
       return std::string(":0\r\n");
     }
-    Result<std::string> reply = replay_.run_for_script(words, db_, effects_, resp);
-    if (reply.ok() && has_unordered_reply(words[0])) return sorted_reply(*reply);
+    Result<std::string> reply = replay_.run_for_script(argv, db_, effects_, resp);
+    if (reply.ok() && has_unordered_reply(argv[0])) return sorted_reply(*reply);
     return reply;
   }
 
@@ -83,19 +83,19 @@ class ReplayHost final : public ScriptHost {
 };
 
 // The script stays in the store, since the master may name it by its SHA-1 at any later time.
-Result<std::shared_ptr<const Script>> script_to_replay(const CommandSpec& spec, Bytes word) {
+Result<std::shared_ptr<const Script>> script_to_replay(const CommandSpec& spec, Bytes arg) {
   const bool by_sha = spec.name == "evalsha";
   std::shared_ptr<const Script> known =
-      script_store().find(by_sha ? to_lower(word) : script_sha(word));
+      script_store().find(by_sha ? to_lower(arg) : script_sha(arg));
   if (known != nullptr) return known;
   if (by_sha) return Error{std::string(err::kNoScript)};
-  Result<Script> script = make_script(word);
+  Result<Script> script = make_script(arg);
   if (!script.ok()) return Error{script.error()};
   return script_store().add(std::move(*script), true);
 }
 
 // Returns the error that the script has replied, or nothing.
-std::string error_of_run(InterpreterInUse& interpreter, const Script& script,
+std::string error_of_run(InterpreterLease& interpreter, const Script& script,
                          std::span<const Bytes> keys, std::span<const Bytes> arguments,
                          ScriptHost& host) {
   Output output;
@@ -108,7 +108,7 @@ std::string error_of_run(InterpreterInUse& interpreter, const Script& script,
   return text.starts_with('-') ? std::string(text.substr(1, text.find('\r') - 1)) : std::string();
 }
 
-void seed_math_random(InterpreterInUse& interpreter, uint64_t seed, ScriptHost& host) {
+void seed_math_random(InterpreterLease& interpreter, uint64_t seed, ScriptHost& host) {
   static const Script seeding = *make_script("math.randomseed(ARGV[1])");
   const std::string text = std::to_string(seed % INT32_MAX);
   const Bytes arguments[] = {text};
@@ -120,16 +120,16 @@ void seed_math_random(InterpreterInUse& interpreter, uint64_t seed, ScriptHost& 
 void replay_script(Context& cx, Args args) {
   auto script = script_to_replay(cx.spec, args[1]);
   if (!script.ok()) return cx.reply.error(script.error());
-  const std::span<const Bytes> words = args.words().subspan(3);
+  const std::span<const Bytes> argv = args.argv().subspan(3);
   const std::optional<uint64_t> keys = parse_uint(args[2]);
-  if (!keys || *keys > words.size()) return cx.reply.error(err::kNumkeysTooMany);
+  if (!keys || *keys > argv.size()) return cx.reply.error(err::kNumkeysTooMany);
   ReplayHost host(cx);
-  InterpreterInUse interpreter;
+  InterpreterLease interpreter;
   Effects* const effects = cx.keys.effects();
   if (effects != nullptr) effects->begin_transaction();
   seed_math_random(interpreter, 0, host);
   std::string error =
-      error_of_run(interpreter, **script, words.first(*keys), words.subspan(*keys), host);
+      error_of_run(interpreter, **script, argv.first(*keys), argv.subspan(*keys), host);
   seed_math_random(interpreter, fast_random(), host);  // clients' scripts use this interpreter too
   if (effects != nullptr) effects->end_transaction();
   if (!host.problem().empty()) error = host.problem();

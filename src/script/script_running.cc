@@ -110,7 +110,7 @@ namespace {
 
 thread_local ThreadCache<Script> called_scripts;     // by SHA-1, as clients spell it
 thread_local ThreadCache<Script> evaluated_scripts;  // by text, which spares EVAL the SHA-1
-thread_local ThreadCache<Function> called_functions;
+thread_local ThreadCache<LuaFunction> called_functions;
 
 // Loads the functions of all libraries. They have loaded before, so they load again. A library
 // without functions never did.
@@ -133,33 +133,33 @@ std::shared_ptr<const Script> script_with_text(Bytes text) {
   return evaluated_scripts.find(script_store(), text, script_sha);
 }
 
-std::shared_ptr<const Function> function_to_call(Bytes name) {
+std::shared_ptr<const LuaFunction> function_to_call(Bytes name) {
   return called_functions.find(function_store(), name);
 }
 
-thread_local std::vector<std::unique_ptr<InterpreterInUse::Kept>> InterpreterInUse::idle_;
+thread_local std::vector<std::unique_ptr<InterpreterLease::Pooled>> InterpreterLease::idle_;
 
-struct InterpreterInUse::All {
+struct InterpreterLease::All {
   Mutex mutex;
-  std::set<const Kept*> kept GUARDED_BY(mutex);
+  std::set<const Pooled*> kept GUARDED_BY(mutex);
 };
 
-InterpreterInUse::All& InterpreterInUse::all() {
+InterpreterLease::All& InterpreterLease::all() {
   static All all;
   return all;
 }
 
-InterpreterInUse::Kept::Kept() {
+InterpreterLease::Pooled::Pooled() {
   const MutexLock guard(all().mutex);
   all().kept.insert(this);
 }
 
-InterpreterInUse::Kept::~Kept() {
+InterpreterLease::Pooled::~Pooled() {
   const MutexLock guard(all().mutex);
   all().kept.erase(this);
 }
 
-void InterpreterInUse::Kept::forget_removed_scripts() {
+void InterpreterLease::Pooled::forget_removed_scripts() {
   const uint64_t now = script_store().removals();
   if (now == removals) return;
   const std::optional<std::vector<uint64_t>> removed = script_store().removed_since(removals);
@@ -168,34 +168,34 @@ void InterpreterInUse::Kept::forget_removed_scripts() {
   for (const uint64_t id : *removed) interpreter.forget_script(id);
 }
 
-InterpreterInUse::InterpreterInUse() {
+InterpreterLease::InterpreterLease() {
   if (idle_.empty()) {
-    kept_ = std::make_unique<Kept>();
+    pooled_ = std::make_unique<Pooled>();
   } else {
-    kept_ = std::move(idle_.back());
+    pooled_ = std::move(idle_.back());
     idle_.pop_back();
   }
-  if (kept_->functions != function_store().generation()) {
-    kept_->functions = function_store().generation();
-    load_functions(kept_->interpreter);
+  if (pooled_->functions != function_store().generation()) {
+    pooled_->functions = function_store().generation();
+    load_functions(pooled_->interpreter);
   }
 }
 
-InterpreterInUse::~InterpreterInUse() {
-  if (kept_->interpreter.is_full()) {
+InterpreterLease::~InterpreterLease() {
+  if (pooled_->interpreter.is_full()) {
     log::warning("script", "the variables of functions take %zu MB, so they begin anew",
-                 kept_->interpreter.memory_bytes() >> 20);
+                 pooled_->interpreter.memory_bytes() >> 20);
     return;
   }
   // Not before a script runs, which may have been removed since it was found.
-  kept_->forget_removed_scripts();
-  idle_.push_back(std::move(kept_));
+  pooled_->forget_removed_scripts();
+  idle_.push_back(std::move(pooled_));
 }
 
 Result<Library> open_library(Bytes code, bool is_stored) {
   Result<Library> library = make_library(code);
   if (!library.ok()) return library;
-  InterpreterInUse interpreter;
+  InterpreterLease interpreter;
   const Status loaded = interpreter->load_library(
       *library, is_stored ? Interpreter::kKnownLibraryMs : Interpreter::kNewLibraryMs);
   interpreter.reload_functions();
@@ -210,8 +210,8 @@ Result<Library> open_library(Bytes code, bool is_stored) {
   return library;
 }
 
-void tidy_interpreters() {
-  auto& idle = InterpreterInUse::idle_;
+void trim_interpreters() {
+  auto& idle = InterpreterLease::idle_;
   if (idle.size() > 1) idle.erase(idle.begin());  // scripts that rested at the same time had them
   for (const auto& kept : idle) kept->forget_removed_scripts();
   called_scripts.follow(script_store().generation());
@@ -221,8 +221,8 @@ void tidy_interpreters() {
 
 size_t interpreter_bytes() {
   size_t bytes = 0;
-  const MutexLock guard(InterpreterInUse::all().mutex);
-  for (const InterpreterInUse::Kept* kept : InterpreterInUse::all().kept)
+  const MutexLock guard(InterpreterLease::all().mutex);
+  for (const InterpreterLease::Pooled* kept : InterpreterLease::all().kept)
     bytes += kept->interpreter.memory_bytes();
   return bytes;
 }
@@ -233,9 +233,9 @@ void script_shards(const Server&, Args args, ShardSet& wanted) {
     wanted.add_shard(0);
     return;
   }
-  const std::span<const Bytes> words = args.words().subspan(3);
-  if (*keys == 0 || words.empty()) wanted.add_shard(0);  // it needs none, and yet a turn
-  for (const Bytes key : words.first(std::min(words.size(), static_cast<size_t>(*keys))))
+  const std::span<const Bytes> argv = args.argv().subspan(3);
+  if (*keys == 0 || argv.empty()) wanted.add_shard(0);  // it needs none, and yet a turn
+  for (const Bytes key : argv.first(std::min(argv.size(), static_cast<size_t>(*keys))))
     wanted.add(key);
 }
 
@@ -243,21 +243,21 @@ void script_change_shards(const Server&, Args, ShardSet& wanted) { wanted.add_al
 
 namespace {
 
-struct ScriptWords {
+struct ScriptArgs {
   std::span<const Bytes> keys, arguments;
 };
 
-// The words after the script's name. Nothing: the error is replied.
-std::optional<ScriptWords> script_words(Context& cx, Args args, Bytes not_integer) {
+// The arguments after the script's name. Nothing: the error is replied.
+std::optional<ScriptArgs> script_args(Context& cx, Args args, Bytes not_integer) {
   const std::optional<int64_t> keys = integer_argument(cx, args[2], not_integer);
   if (!keys) return std::nullopt;
-  const std::span<const Bytes> rest = args.words().subspan(3);
+  const std::span<const Bytes> rest = args.argv().subspan(3);
   if (*keys < 0 || *keys > static_cast<int64_t>(rest.size())) {
     cx.reply.error(*keys < 0 ? err::kScriptKeysNegative : err::kNumkeysTooMany);
     return std::nullopt;
   }
   const auto count = static_cast<size_t>(*keys);
-  return ScriptWords{rest.first(count), rest.subspan(count)};
+  return ScriptArgs{rest.first(count), rest.subspan(count)};
 }
 
 // Makes room before the script runs: no key is evicted between two of its commands.
@@ -271,13 +271,13 @@ bool script_has_room(Context& cx, Args args, const ScriptFlags& flags) {
 // Why the script may not start; empty: it may. A script without a shebang declares nothing, so its
 // first write is judged when it comes.
 Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool room,
-                       Admission& admission) {
+                       TransactionAdmission& admission) {
   const bool is_read_only_call = (cx.spec.flags & kReadonly) != 0;
   uint64_t declared = flags.allow_stale ? uint64_t{kStale} : 0;
   if (flags.declared && !flags.no_writes && !is_read_only_call) declared |= kWrite;
   const Request request{cx.session, &cx.spec, args};
-  const Bytes error =
-      refusal(Way::kScriptStart, {request, cx.client, cx.server, nullptr, declared}, &admission);
+  const Bytes error = refusal(CallSite::kScriptStart,
+                              {request, cx.client, cx.server, nullptr, declared}, &admission);
   if (!error.empty() || !flags.declared) return error;
   if (flags.no_cluster && cx.server.cluster.enabled()) return err::kScriptNoCluster;
   if (!flags.allow_oom && !room) return err::kOutOfMemory;
@@ -288,7 +288,7 @@ Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool ro
 bool only_declared_keys(const Context& cx) {
   if (cx.server.options.current().script_keys == ScriptKeys::kDeclared) return true;
   const ShardSet* const held = cx.keys.held();
-  return shards_with_token(cx) == nullptr && held != nullptr && !held->has_all();
+  return locks_of_script(cx) == nullptr && held != nullptr && !held->has_all();
 }
 
 std::vector<uint32_t> sorted_slots(std::span<const Bytes> keys) {
@@ -303,14 +303,15 @@ std::vector<uint32_t> sorted_slots(std::span<const Bytes> keys) {
 template <typename Run>
 void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std::string& name,
                      const ScriptFlags& flags, std::span<const Bytes> keys, Run run) {
-  Admission own;
-  Admission& admission = cx.session->queueing() ? *cx.session->transaction->admission : own;
+  TransactionAdmission own;
+  TransactionAdmission& admission =
+      cx.session->queueing() ? *cx.session->transaction->admission : own;
   const bool room = script_has_room(cx, args, flags);
   if (const Bytes error = refusal_to_start(cx, args, flags, room, admission); !error.empty())
     return cx.reply.error(error);
-  InterpreterInUse interpreter;
+  InterpreterLease interpreter;
   // Inside EXEC, other commands may have run since the shards got their time.
-  const CommandShards* const shards = cx.session->queueing() ? nullptr : shards_with_token(cx);
+  const CommandLocks* const shards = cx.session->queueing() ? nullptr : locks_of_script(cx);
   const int64_t now_ms = shards != nullptr ? shards->clock_ms() : monotonic_clock_ms();
   RunningScript running{.kind = kind, .name = name, .args = args, .began_ms = now_ms};
   running_scripts().begin(running);
@@ -344,20 +345,20 @@ void show_script_to_monitors(const Context& cx, Args args) {
 }
 
 void run_script(Context& cx, Args args, const Script& script) {
-  const std::optional<ScriptWords> words = script_words(cx, args, err::kNotInteger);
-  if (!words) return;
-  run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, words->keys,
-                  [&](InterpreterInUse& interpreter, ScriptHost& host) {
-                    interpreter->run(script, words->keys, words->arguments, host, cx.reply);
+  const std::optional<ScriptArgs> parsed = script_args(cx, args, err::kNotInteger);
+  if (!parsed) return;
+  run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, parsed->keys,
+                  [&](InterpreterLease& interpreter, ScriptHost& host) {
+                    interpreter->run(script, parsed->keys, parsed->arguments, host, cx.reply);
                   });
 }
 
-void run_function(Context& cx, Args args, const Function& function) {
-  const std::optional<ScriptWords> words = script_words(cx, args, err::kFunctionKeys);
-  if (!words) return;
+void run_function(Context& cx, Args args, const LuaFunction& function) {
+  const std::optional<ScriptArgs> parsed = script_args(cx, args, err::kFunctionKeys);
+  if (!parsed) return;
   run_if_admitted(cx, args, RunningScript::Kind::kFunction, function.name, function.flags,
-                  words->keys, [&](InterpreterInUse& interpreter, ScriptHost& host) {
-                    interpreter->run_function(function, words->keys, words->arguments, host,
+                  parsed->keys, [&](InterpreterLease& interpreter, ScriptHost& host) {
+                    interpreter->run_function(function, parsed->keys, parsed->arguments, host,
                                               cx.reply);
                   });
 }

@@ -63,26 +63,26 @@ FunctionStore& function_store();
 // As find() of these stores, for those who call what they find (thread_cache.h).
 std::shared_ptr<const Script> script_to_call(Bytes sha);  // in upper or lower case
 std::shared_ptr<const Script> script_with_text(Bytes text);
-std::shared_ptr<const Function> function_to_call(Bytes name);
+std::shared_ptr<const LuaFunction> function_to_call(Bytes name);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
 // scripts may rest on the same loop.
-class InterpreterInUse {
+class InterpreterLease {
  public:
-  InterpreterInUse();
-  ~InterpreterInUse();
-  InterpreterInUse(const InterpreterInUse&) = delete;
-  InterpreterInUse& operator=(const InterpreterInUse&) = delete;
-  Interpreter* operator->() { return &kept_->interpreter; }
+  InterpreterLease();
+  ~InterpreterLease();
+  InterpreterLease(const InterpreterLease&) = delete;
+  InterpreterLease& operator=(const InterpreterLease&) = delete;
+  Interpreter* operator->() { return &pooled_->interpreter; }
   // A library was loaded that is not in the store, or not yet.
-  void reload_functions() { kept_->functions = UINT64_MAX; }
+  void reload_functions() { pooled_->functions = UINT64_MAX; }
 
  private:
-  friend void tidy_interpreters();
+  friend void trim_interpreters();
   friend size_t interpreter_bytes();
 
-  struct Kept {
-    Kept();
-    ~Kept();
+  struct Pooled {
+    Pooled();
+    ~Pooled();
     void forget_removed_scripts();
 
     Interpreter interpreter;
@@ -91,8 +91,8 @@ class InterpreterInUse {
   };
   struct All;  // of the process
   static All& all();
-  static thread_local std::vector<std::unique_ptr<Kept>> idle_;
-  std::unique_ptr<Kept> kept_;
+  static thread_local std::vector<std::unique_ptr<Pooled>> idle_;
+  std::unique_ptr<Pooled> pooled_;
 };
 
 // Loads a library, so that it can be put into the store. A client's must load. One that a file of
@@ -102,7 +102,7 @@ Result<Library> open_library(Bytes code, bool is_stored);
 
 // Each loop calls this now and then, so that scripts that are gone take no memory of a loop that
 // runs no others.
-void tidy_interpreters();
+void trim_interpreters();
 // Memory of the interpreters of all threads: compiled scripts, and what functions keep.
 size_t interpreter_bytes();
 
@@ -110,12 +110,12 @@ size_t interpreter_bytes();
 void show_script_to_monitors(const Context& cx, Args args);
 // The rest of EVAL and FCALL, once the script is known.
 void run_script(Context& cx, Args args, const Script& script);
-void run_function(Context& cx, Args args, const Function& function);
+void run_function(Context& cx, Args args, const LuaFunction& function);
 
 // -- for the rows of both
 // At home, since a command that the script calls may need its session.
 constexpr uint64_t kRunsScript =
-    kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kRests;
+    kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kMayYield;
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
 // The shards of KEYS. A script with the token enters others later (executor/locks/command_locks.h).
 void script_shards(const Server& server, Args args, ShardSet& wanted);

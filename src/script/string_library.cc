@@ -78,7 +78,7 @@ bool in_set(int byte, const char* set, const char* last) {
 class Matcher {
  public:
   Matcher(lua_State* lua, const char* text, size_t size)
-      : lua_(lua), pulse_(lua), text_(text), end_(text + size) {}
+      : lua_(lua), interrupt_(lua), text_(text), end_(text + size) {}
 
   // Where the match ends that begins at `at`; nullptr: there is none.
   const char* match(const char* at, const char* pattern) {
@@ -120,7 +120,7 @@ class Matcher {
 
   const char* follow_items(const char* at, const char* pattern) {
     for (;;) {
-      pulse_.beat();
+      interrupt_.count_steps();
       switch (*pattern) {
         case '\0':
           return at;
@@ -191,7 +191,7 @@ class Matcher {
         open++;
       }
     }
-    pulse_.beat(static_cast<size_t>(end_ - begin));
+    interrupt_.count_steps(static_cast<size_t>(end_ - begin));
     return nullptr;
   }
 
@@ -235,7 +235,7 @@ class Matcher {
   const char* expand_most(const char* at, const char* item, const char* next) {
     const char* last = at;
     while (last < end_ && fits_item(last, item, next)) last++;
-    pulse_.beat(static_cast<size_t>(last - at));
+    interrupt_.count_steps(static_cast<size_t>(last - at));
     for (; last >= at; last--) {
       if (const char* const end = follow(last, next + 1); end != nullptr) return end;
     }
@@ -266,7 +266,7 @@ class Matcher {
   }
 
   lua_State* lua_;
-  Pulse pulse_;
+  InterruptCheck interrupt_;
   const char* text_;
   const char* end_;
   int depth_ = 0;

@@ -17,9 +17,9 @@ int insert(lua_State* lua) {
   if (arguments != 2 && arguments != 3)
     return luaL_error(lua, "wrong number of arguments to 'insert'");
   const int place = arguments == 2 ? end : luaL_checkint(lua, 2);
-  Pulse pulse(lua);
+  InterruptCheck interrupt(lua);
   for (; end > place; end--) {
-    pulse.beat();
+    interrupt.count_steps();
     lua_rawgeti(lua, 1, end - 1);
     lua_rawseti(lua, 1, end);
   }
@@ -30,7 +30,7 @@ int insert(lua_State* lua) {
 // A quicksort. Where elements are equal their order shows each step, so these are those of Lua.
 class Sorter {
  public:
-  explicit Sorter(lua_State* lua) : lua_(lua), pulse_(lua), by_function_(!lua_isnil(lua, 2)) {}
+  explicit Sorter(lua_State* lua) : lua_(lua), interrupt_(lua), by_function_(!lua_isnil(lua, 2)) {}
 
   void sort(int low, int high) {
     while (low < high) {
@@ -50,7 +50,7 @@ class Sorter {
  private:
   // Whether the value at stack place `a` comes before that at `b`; both count from the top.
   bool is_less(int a, int b) {
-    pulse_.beat();
+    interrupt_.count_steps();
     if (!by_function_) return lua_lessthan(lua_, a, b) != 0;
     lua_pushvalue(lua_, 2);
     lua_pushvalue(lua_, a - 1);
@@ -113,7 +113,7 @@ class Sorter {
   }
 
   lua_State* lua_;
-  Pulse pulse_;
+  InterruptCheck interrupt_;
   bool by_function_;
 };
 

@@ -15,10 +15,10 @@
 
 namespace cobnut {
 
-template <typename Thing>
+template <typename Item>
 class ThreadCache {
  public:
-  using Pointer = std::shared_ptr<const Thing>;
+  using Pointer = std::shared_ptr<const Item>;
   static constexpr size_t kNamesMax = 64;             // then it begins anew
   static constexpr size_t kNameBytesMax = 32 * 1024;  // a longer name is not kept
 
@@ -34,9 +34,9 @@ class ThreadCache {
   Pointer find(Store& store, Bytes name, KeyOf key_of = {}) {
     follow(store.generation());
     if (const auto known = found_.find(name); known != found_.end()) return known->second;
-    Pointer thing = store.find(key_of(name));
-    if (thing == nullptr || name.size() > kNameBytesMax) return thing;
-    const auto holder = std::make_shared<const Pointer>(std::move(thing));
+    Pointer item = store.find(key_of(name));
+    if (item == nullptr || name.size() > kNameBytesMax) return item;
+    const auto holder = std::make_shared<const Pointer>(std::move(item));
     if (found_.size() == kNamesMax) found_.clear();
     return found_.emplace(name, Pointer(holder, holder->get())).first->second;
   }

@@ -35,17 +35,17 @@ struct StoredKey {
   int64_t now_ms;
 };
 
-class Keys {
+class KeyReader {
  public:
   enum class Purpose : uint8_t {
-    kLook,  // to rank or sort the key
+    kPeek,  // to rank or sort the key
     kUse,   // to make a row of it. That counts for eviction and max-idle if a client gets the row
     kName,  // the same for its name alone. The entry may be a stub, unless it `may_differ`
   };
   // `may_differ`: the key may have changed since the query's snapshot.
   using Visit = std::function<void(size_t index, const StoredKey& key, bool may_differ)>;
 
-  virtual ~Keys() = default;
+  virtual ~KeyReader() = default;
   // Visits those of `ids` that exist, in any order. It may rest between two visits, and fail the
   // query's Budget. `visit` runs inside a shard and only copies. A step() in it does not rest.
   virtual void read(std::span<const KeyId> ids, Purpose purpose, const Visit& visit) = 0;

@@ -5,14 +5,14 @@
 #include "search/aggregate/aggregate_plan.h"
 #include "search/aggregate/pipeline_run.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
-search::Table run_aggregation(Task& task, Reach& reach, const IndexPointer& index,
-                              const search::AggregateRequest& request) {
+search::ResultTable run_aggregation(Task& task, Coordinator& coordinator, const IndexPointer& index,
+                                    const search::AggregateRequest& request) {
   search::aggregation::PipelineRun run(request.plan->pipeline, index->definition(), task,
                                        request.recipe.table_bytes_max);
-  reach.feed(index, request, run);
+  coordinator.feed(index, request, run);
   return run.finish();
 }
 
@@ -23,16 +23,16 @@ bool is_about_size(Bytes error) {
 
 }  // namespace
 
-Cursors::Contents aggregate(Task& task, Reach& reach, const IndexPointer& index,
+Cursors::Contents aggregate(Task& task, Coordinator& coordinator, const IndexPointer& index,
                             const search::AggregateRequest& request) {
   if (!request.cursor || request.plan->pipeline.has_groups())
-    return {run_aggregation(task, reach, index, request)};
+    return {run_aggregation(task, coordinator, index, request)};
 
   const auto recipe = std::make_shared<const search::Recipe>(request.recipe);
   const size_t bytes_before = task.bytes();
   search::AggregateRequest with_rows = request;
   with_rows.recipe.table_bytes_max = task.indexes.cursors.room_for_rows();
-  search::Table table = run_aggregation(task, reach, index, with_rows);
+  search::ResultTable table = run_aggregation(task, coordinator, index, with_rows);
   if (!is_about_size(task.error())) return {std::move(table), recipe};
 
   task.recover(bytes_before);
@@ -40,26 +40,28 @@ Cursors::Contents aggregate(Task& task, Reach& reach, const IndexPointer& index,
   for_names.names_only = true;
   const auto parsed = task.check(search::parse_recipe(std::move(for_names), index->definition()));
   if (!parsed) return {};
-  return {run_aggregation(task, reach, index, *parsed), recipe, false};
+  return {run_aggregation(task, coordinator, index, *parsed), recipe, false};
 }
 
 // The recipe is parsed for each page, since FT.ALTER may have changed the definition.
-void complete_page(Task& task, Reach& reach, const IndexPointer& index, Cursors::Page& page) {
+void complete_page(Task& task, Coordinator& coordinator, const IndexPointer& index,
+                   Cursors::Page& page) {
   if (page.recipe != nullptr && page.count > 0) {
     const auto request = task.check(search::parse_recipe(*page.recipe, index->definition()));
     if (!request) return;
     const search::Selection named =
         search::select_page(*request, page.table, page.first, page.count, task);
     if (!task.ok()) return;
-    search::Rows rows = reach.find(index, named, Access::kRetest);
+    search::ResultRows rows = coordinator.find(index, named, RowAccess::kRetest);
     rows.total = page.table.frame().total;
     page.table = search::rebuild_page(*request, index->definition(), named, std::move(rows), task);
     page.first = 0;
   }
-  note_rows(task, reach, page.table, page.first, page.count);
+  note_rows(task, coordinator, page.table, page.first, page.count);
 }
 
-void note_rows(Task& task, Reach& reach, const search::Table& table, size_t first, size_t count) {
+void note_rows(Task& task, Coordinator& coordinator, const search::ResultTable& table, size_t first,
+               size_t count) {
   constexpr size_t kNamesMax = 1024;  // at once
   if (task.client.no_touch) return;
   const search::KeyNames& all = table.names();
@@ -67,8 +69,8 @@ void note_rows(Task& task, Reach& reach, const search::Table& table, size_t firs
   while (first < end && task.ok()) {
     std::vector<std::string> names;
     while (first < end && names.size() < kNamesMax) names.emplace_back(all[first++]);
-    reach.note_uses(names);
+    coordinator.note_uses(names);
   }
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -5,12 +5,12 @@
 
 #include "base/clock.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 void Backpressure::count_behind(int difference) {
   const MutexLock lock(mutex_);
   behind_ += difference;
-  server_.holds.set(Hold::kIndexBehind, behind_ > 0);
+  server_.pauses.set(PauseReason::kIndexBehind, behind_ > 0);
   if (difference < 0) server_.resume_clients();
 }
 
@@ -48,10 +48,10 @@ void ChangeQueue::for_each_unpublished(
 
 // ---- builders
 
-bool ChangeQueue::build_next(Wish wish, search::Budget& budget) {
-  const ChunkPointer chunk = bytes() > 0 ? take(wish) : nullptr;
+bool ChangeQueue::build_next(ChunkFilter filter, search::Budget& budget) {
+  const ChunkPointer chunk = bytes() > 0 ? take(filter) : nullptr;
   if (chunk == nullptr) return false;
-  search::Built built = index_.build(chunk->documents, budget);
+  search::BuiltBatch built = index_.build(chunk->documents, budget);
   ASSERT(built != nullptr);
   const MutexLock publishes(publishing_);
   {
@@ -62,15 +62,16 @@ bool ChangeQueue::build_next(Wish wish, search::Budget& budget) {
   return true;
 }
 
-ChangeQueue::ChunkPointer ChangeQueue::take(Wish wish) {
+ChangeQueue::ChunkPointer ChangeQueue::take(ChunkFilter filter) {
   constexpr int64_t kRipeUs = 1000;
   constexpr size_t kSmallBytes = 8 << 10;  // a vector of 1,536 floats with some text
   const MutexLock lock(mutex_);
   const auto next = std::ranges::find(chunks_, false, &Chunk::is_taken);
   if (next == chunks_.end() || is_closed_) return nullptr;
   Chunk& chunk = **next;
-  if (wish == Wish::kSmall && (chunks_.size() > 1 || chunk.bytes > kSmallBytes)) return nullptr;
-  if (wish == Wish::kRipe && chunk.bytes < kChunkBytes && progress_ == nullptr &&
+  if (filter == ChunkFilter::kSmall && (chunks_.size() > 1 || chunk.bytes > kSmallBytes))
+    return nullptr;
+  if (filter == ChunkFilter::kReady && chunk.bytes < kChunkBytes && progress_ == nullptr &&
       monotonic_clock_us() - chunk.began_us < kRipeUs)
     return nullptr;
   chunk.is_taken = true;
@@ -151,4 +152,4 @@ void ChangeQueue::settle() {
   backpressure_.count_behind(is_over ? 1 : -1);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

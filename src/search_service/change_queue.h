@@ -17,7 +17,7 @@
 #include "server_state/server.h"
 #include "shard/signal.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // What the queues of a server share.
 class Backpressure {
@@ -25,7 +25,7 @@ class Backpressure {
   static constexpr size_t kQueueBytesMax = 16 << 20;
 
   explicit Backpressure(Server& server) : server_(server) {}
-  void count_behind(int difference);  // Hold::kIndexBehind lasts while some queue is behind
+  void count_behind(int difference);  // PauseReason::kIndexBehind lasts while some queue is behind
 
   std::atomic<size_t> queue_bytes_max{kQueueBytesMax};  // less under a small maxmemory
 
@@ -52,13 +52,13 @@ class ChangeQueue {
   void for_each_unpublished(const std::function<void(const search::Document&)>& visit) const;
 
   // Which chunk a thread is ready to build.
-  enum class Wish : uint8_t {
-    kRipe,   // one that is full, a millisecond old, or waited for
+  enum class ChunkFilter : uint8_t {
+    kReady,  // one that is full, a millisecond old, or waited for
     kSmall,  // one that takes about a slice of a loop, and is alone in the queue
     kAny,
   };
   // False: there is no such chunk. REQUIRES: the budget never fails.
-  bool build_next(Wish wish, search::Budget& budget);
+  bool build_next(ChunkFilter filter, search::Budget& budget);
 
   // It fires when a chunk is published, and at note_progress().
   SignalPointer next_progress();
@@ -78,11 +78,11 @@ class ChangeQueue {
     uint64_t last_batch = 0;
     size_t bytes = 0, spared_bytes = 0;
     bool is_taken = false;
-    search::Built built;
+    search::BuiltBatch built;
   };
   using ChunkPointer = std::shared_ptr<Chunk>;
 
-  ChunkPointer take(Wish wish);
+  ChunkPointer take(ChunkFilter filter);
   bool publish_first() NEEDS(publishing_);
   void note_stats(const search::IndexStats& stats) NEEDS(mutex_);
   void settle() NEEDS(mutex_);
@@ -104,4 +104,4 @@ class ChangeQueue {
   std::atomic<bool> is_behind_{false};
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

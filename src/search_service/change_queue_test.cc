@@ -4,15 +4,15 @@
 
 #include "search/schema/create.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
-using Wish = ChangeQueue::Wish;
+using ChunkFilter = ChangeQueue::ChunkFilter;
 
-struct QueueScene {
+struct QueueFixture {
   static std::shared_ptr<const search::Definition> definition() {
-    const Bytes words[] = {"index", "SCHEMA", "tag", "TAG"};
-    return std::make_shared<const search::Definition>(*search::parse_create(words));
+    const Bytes argv[] = {"index", "SCHEMA", "tag", "TAG"};
+    return std::make_shared<const search::Definition>(*search::parse_create(argv));
   }
 
   // An empty tag removes the keys.
@@ -43,42 +43,43 @@ struct Interruption final : search::Budget {
   std::function<void()> action;
 };
 
-TEST_CASE_FIXTURE(QueueScene,
+TEST_CASE_FIXTURE(QueueFixture,
                   "change queue: a chunk that is built early waits for the one before") {
   queue.append(batch(1000, "a"));
   const SignalPointer progress = queue.next_progress();
   Interruption interruption;
   interruption.action = [&] {
     queue.append(batch(400, ""));
-    CHECK_FALSE(queue.build_next(Wish::kSmall, budget));
-    CHECK(queue.build_next(Wish::kAny, budget));
+    CHECK_FALSE(queue.build_next(ChunkFilter::kSmall, budget));
+    CHECK(queue.build_next(ChunkFilter::kAny, budget));
     CHECK_EQ(queue.published(), 0);
     CHECK_FALSE(progress->has_fired());
     size_t unpublished = 0;
     queue.for_each_unpublished([&](const search::Document&) { unpublished++; });
     CHECK_EQ(unpublished, 1400);
   };
-  CHECK(queue.build_next(Wish::kRipe, interruption));
+  CHECK(queue.build_next(ChunkFilter::kReady, interruption));
   CHECK_EQ(queue.published(), 2);
   CHECK(progress->has_fired());
   CHECK_EQ(index.stats().documents, 600);
 }
 
-TEST_CASE_FIXTURE(QueueScene, "change queue: writers wait until it is short again, or closed") {
+TEST_CASE_FIXTURE(QueueFixture, "change queue: writers wait until it is short again, or closed") {
   backpressure.queue_bytes_max = 100 * sizeof(search::Document);
   queue.append(batch(100, ""));
-  CHECK_FALSE(server.holds.has(Hold::kIndexBehind));
+  CHECK_FALSE(server.pauses.has(PauseReason::kIndexBehind));
   queue.append(batch(1, ""));
-  CHECK(server.holds.has(Hold::kIndexBehind));
-  SUBCASE("built") { queue.build_next(Wish::kAny, budget); }
+  CHECK(server.pauses.has(PauseReason::kIndexBehind));
+  SUBCASE("built") { queue.build_next(ChunkFilter::kAny, budget); }
   SUBCASE("closed") { queue.close(); }
-  CHECK_FALSE(server.holds.has(Hold::kIndexBehind));
+  CHECK_FALSE(server.pauses.has(PauseReason::kIndexBehind));
 }
 
-TEST_CASE_FIXTURE(QueueScene, "change queue: evicted keys free their share of the index at once") {
+TEST_CASE_FIXTURE(QueueFixture,
+                  "change queue: evicted keys free their share of the index at once") {
   queue.append(batch(1000, "a"));
   CHECK_EQ(server.budget.used(), queue.bytes());
-  queue.build_next(Wish::kAny, budget);
+  queue.build_next(ChunkFilter::kAny, budget);
   const size_t whole = server.budget.used();
   CHECK_EQ(whole, index.stats().bytes);
   queue.append(batch(500, ""), 500);
@@ -88,4 +89,4 @@ TEST_CASE_FIXTURE(QueueScene, "change queue: evicted keys free their share of th
 }
 
 }  // namespace
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -6,7 +6,7 @@
 #include "executor/remove_key.h"
 #include "search/aggregate/aggregate_plan.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 // A bare word searches every TEXT field. A query may spell a name with backslashes, except for its
@@ -15,9 +15,9 @@ bool may_mean(std::span<const Bytes> query, const search::Field& field) {
   const auto is_plain = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
   const Bytes head = Bytes(field.name).substr(0, 16);
   const Bytes stem(head.begin(), std::ranges::find_if_not(head, is_plain));
-  const auto names_it = [&](Bytes word) {
-    for (size_t at = word.find(stem); at != Bytes::npos; at = word.find(stem, at + 1)) {
-      if (at == 0 || !is_plain(word[at - 1])) return true;
+  const auto names_it = [&](Bytes arg) {
+    for (size_t at = arg.find(stem); at != Bytes::npos; at = arg.find(stem, at + 1)) {
+      if (at == 0 || !is_plain(arg[at - 1])) return true;
     }
     return false;
   };
@@ -27,7 +27,7 @@ bool may_mean(std::span<const Bytes> query, const search::Field& field) {
 }  // namespace
 
 IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query) {
-  const std::optional<Listing::Named> named = indexes.find(name);
+  const std::optional<IndexSet::Named> named = indexes.find(name);
   if (!named) return nullptr;
   if (query.empty() || named->previous == nullptr || !named->index->is_backfilling())
     return named->index;
@@ -37,34 +37,35 @@ IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes
   return std::ranges::any_of(added, is_meant) ? named->index : named->previous;
 }
 
-search::Rows Reach::find(const IndexPointer& index, const search::Selection& selection,
-                         Access access) {
+search::ResultRows Coordinator::find(const IndexPointer& index, const search::Selection& selection,
+                                     RowAccess access) {
   return IndexView(task_, index).find(selection, nullptr, access);
 }
 
-void Reach::feed(const IndexPointer& index, const search::AggregateRequest& request,
-                 search::aggregation::PipelineRun& run) {
-  const auto add = [&](search::Rows rows) { run.add(std::move(rows)); };
+void Coordinator::feed(const IndexPointer& index, const search::AggregateRequest& request,
+                       search::aggregation::PipelineRun& run) {
+  const auto add = [&](search::ResultRows rows) { run.add(std::move(rows)); };
   IndexView(task_, index).stream(request.plan->selection, nullptr, add);
 }
 
-std::vector<std::string> Reach::tag_values(const IndexPointer& index, search::FieldNumber field) {
+std::vector<std::string> Coordinator::tag_values(const IndexPointer& index,
+                                                 search::FieldNumber field) {
   return IndexView(task_, index).tag_values(field, nullptr);
 }
 
 // The state comes first. If it says that the backfill has ended, the counts have all its keys.
-Reach::Report Reach::report(const IndexPointer& index) {
+Coordinator::Report Coordinator::report(const IndexPointer& index) {
   search::IndexState state = index->state();
   catch_up(task_, *index);
   state.out_of_memory = state.backfilling && task_.indexes.workers.is_out_of_memory();
   state.cursors = task_.indexes.cursors.count_of(index->definition().name);
-  state.cursors_max = Cursors::kOfIndexMax;
+  state.cursors_max = Cursors::kPerIndexMax;
   state.all_cursors = task_.indexes.cursors.count();
   return {index->index.stats(), std::move(state)};
 }
 
 // It tests the keys themselves, so it needs no finished backfill and works at maxmemory.
-void Reach::remove_documents(const search::Definition& definition) {
+void Coordinator::remove_documents(const search::Definition& definition) {
   Server& server = task_.server;
   const auto extractor = task_.check(search::Extractor::make(definition));
   const IndexPointer index = index_for(task_.indexes, definition.name);
@@ -80,7 +81,7 @@ void Reach::remove_documents(const search::Definition& definition) {
   };
   task_.depend_on(index);
   const auto reads =
-      task_.may_rest() ? CoveredWalk::ColdReads::kAhead : CoveredWalk::ColdReads::kInPlace;
+      task_.may_yield() ? CoveredWalk::ColdReads::kAhead : CoveredWalk::ColdReads::kInPlace;
   for (CoveredWalk walk(definition, reads); walk.shard() < server.shards.size() && task_.ok();) {
     const auto shard = server.shards.all().subspan(walk.shard(), 1);
     task_.hold(shard, [&](Effects* effects) {
@@ -94,4 +95,4 @@ void Reach::remove_documents(const search::Definition& definition) {
   task_.depend_on(nullptr);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

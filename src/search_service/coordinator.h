@@ -12,20 +12,20 @@
 #include "search_service/index_view.h"
 #include "search_service/task.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
-class Reach {
+class Coordinator {
  public:
-  explicit Reach(Task& task) : task_(task) {}
-  virtual ~Reach() = default;
+  explicit Coordinator(Task& task) : task_(task) {}
+  virtual ~Coordinator() = default;
 
   // Before a command changes or lists the catalog, and when it does not find an index there.
   virtual void pull_catalog() {}
   virtual bool may_be_behind() const { return false; }  // a query then pulls it too
-  virtual void spread_catalog() {}                      // after a command has changed it
+  virtual void push_catalog() {}                        // after a command has changed it
 
-  virtual search::Rows find(const IndexPointer& index, const search::Selection& selection,
-                            Access access);
+  virtual search::ResultRows find(const IndexPointer& index, const search::Selection& selection,
+                                  RowAccess access);
   // Gives the run all its input. No key counts as used.
   virtual void feed(const IndexPointer& index, const search::AggregateRequest& request,
                     search::aggregation::PipelineRun& run);
@@ -45,10 +45,10 @@ class Reach {
   Task& task_;
 };
 
-std::unique_ptr<Reach> reach_of(Task& task);
+std::unique_ptr<Coordinator> make_coordinator(Task& task);
 
 // The index with this name or alias. During the backfill of FT.ALTER it is the previous one, if
 // these words of a query cannot mean a new field. nullptr: there is none.
 IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query = {});
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -8,7 +8,7 @@
 #include "search/schema/definition.h"
 #include "server_state/server.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 inline std::vector<StorePointer> covered_stores(const Server& server,
                                                 const search::Definition& definition) {
@@ -23,4 +23,4 @@ inline std::vector<StorePointer> covered_stores(const Server& server,
   return stores;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -4,7 +4,7 @@
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // Keys that have expired are visited too. A replica keeps them, and its clock may go back.
 Status CoveredWalk::run_slice(Shard& shard, const Visit& visit) {
@@ -49,9 +49,10 @@ Result<bool> CoveredWalk::visit_next(Keyspace& keyspace, const Visit& visit) {
   const Entry* const entry = keyspace.reader(0).with_expired().find(key);
   bool goes_on = true;
   if (entry != nullptr && is_wanted(*entry)) {
-    if (const WholeEntry whole(keyspace, *entry); whole) {
+    if (const MaterializedEntry whole(keyspace, *entry); whole) {
       goes_on = visit({key, *whole, keyspace.now_ms()});
-    } else if (const UnreadValue unread(key.bytes, whole.fault()); reads_ == ColdReads::kInPlace) {
+    } else if (const UnreadableValue unread(key.bytes, whole.fault());
+               reads_ == ColdReads::kInPlace) {
       return Error{unread.error()};
     } else if (!unread.evict(keyspace, 0)) {
       chosen_.look_again();
@@ -62,4 +63,4 @@ Result<bool> CoveredWalk::visit_next(Keyspace& keyspace, const Visit& visit) {
   return goes_on;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -14,7 +14,7 @@
 #include "search/schema/definition.h"
 #include "shard/shard.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 constexpr int64_t kSliceUs = 250;  // for which a shard is held, or a loop runs queries, at a time
 
@@ -48,4 +48,4 @@ class CoveredWalk {
   ChosenKeys chosen_;  // of one segment of the table
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

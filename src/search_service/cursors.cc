@@ -4,12 +4,12 @@
 
 #include "base/random.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 Result<int64_t> Cursors::open(Owner owner, const Contents& contents,
                               const search::CursorOptions& options, int64_t now_ms) {
   const MutexLock lock(mutex_);
-  if (count_locked(owner.index) >= kOfIndexMax)
+  if (count_locked(owner.index) >= kPerIndexMax)
     return Error{"ERR an index can have at most 128 open cursors"};
   Result<Contents> kept = what_fits(contents);
   if (!kept) return Error{kept.error()};
@@ -73,7 +73,7 @@ void Cursors::close_all(Bytes index) {
 }
 
 void Cursors::tend(int64_t now_ms) {
-  std::vector<search::Table> closed;  // before the lock, so that they are freed outside of it
+  std::vector<search::ResultTable> closed;  // before the lock, so that they are freed outside of it
   const MutexLock lock(mutex_);
   for (auto at = cursors_.begin(); at != cursors_.end();)
     at = now_ms - at->second.used_ms > at->second.idle_ms_max ? erase(at) : std::next(at);
@@ -110,4 +110,4 @@ Cursors::All::iterator Cursors::erase(All::iterator at) {
   return cursors_.erase(at);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

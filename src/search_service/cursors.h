@@ -17,11 +17,11 @@
 #include "memory/query_budget.h"
 #include "search/aggregate/aggregate.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Cursors {
  public:
-  static constexpr size_t kOfIndexMax = 128;
+  static constexpr size_t kPerIndexMax = 128;
   // All cursors share these two.
   static constexpr size_t kRowBytesMax = size_t{256} << 20;
   static constexpr size_t kNameBytesMax = size_t{128} << 20;
@@ -32,7 +32,7 @@ class Cursors {
     bool operator==(const Owner&) const = default;
   };
   struct Contents {
-    search::Table table;
+    search::ResultTable table;
     std::shared_ptr<const search::Recipe> recipe = {};  // nullptr: names cannot replace the rows
     bool has_rows = true;
 
@@ -40,7 +40,7 @@ class Cursors {
     size_t name_bytes() const { return table.names().bytes() + (has_rows ? 0 : recipe->bytes()); }
   };
   struct Page {
-    search::Table table;
+    search::ResultTable table;
     size_t first, count;
     int64_t cursor;                                // 0: this is the last page
     std::shared_ptr<const search::Recipe> recipe;  // nullptr: the table has the rows
@@ -76,10 +76,11 @@ class Cursors {
 
   mutable Mutex mutex_;
   All cursors_ GUARDED_BY(mutex_);
-  std::vector<search::Table> closed_ GUARDED_BY(mutex_);  // a loop would take too long to free them
+  std::vector<search::ResultTable> closed_
+      GUARDED_BY(mutex_);  // a loop would take too long to free them
   size_t row_bytes_ GUARDED_BY(mutex_) = 0;
   size_t name_bytes_ GUARDED_BY(mutex_) = 0;
   QueryBudget::Charge memory_ GUARDED_BY(mutex_);
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

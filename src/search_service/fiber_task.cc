@@ -13,7 +13,7 @@
 #include "executor/waits/pause_reason.h"
 #include "search_service/task.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 // A task looks this often whether its client is still there. Until the first look it takes a closed
@@ -22,24 +22,24 @@ constexpr int64_t kLookMs = 100;
 constexpr int64_t kHeldPollMs = 2;
 constexpr char kClientLeft[] = "ERR the client has disconnected";
 
-class FiberTask final : private OwnedWords,
+class FiberTask final : private OwnedArgs,
                         public Task,
                         private Scheduler::Work,
                         private MultiShardJob {
  public:
-  FiberTask(Context& cx, Args words, Body body)
-      : OwnedWords(words),
-        Task(cx, cx.session->client, OwnedWords::args()),
+  FiberTask(Context& cx, Args argv, Body body)
+      : OwnedArgs(argv),
+        Task(cx, cx.session->client, OwnedArgs::args()),
         session_(*cx.session),
         home_(*session_.info().home),
         body_(body),
-        role_(server.replication.epoch.load()),
+        role_epoch_(server.replication.role_epoch.load()),
         lease_losses_(server.cluster.lease_losses.load()) {
-    runs_on = &home_.port;
+    runs_on = &home_.mailbox;
   }
 
   void begin() {
-    session_.await_letter();
+    session_.defer_reply();
     session_.keep_pushes();
     wake();
   }
@@ -48,13 +48,13 @@ class FiberTask final : private OwnedWords,
   // -- beside the fiber
   void wake() { indexes.schedulers[home_.index].add(*this, home_); }
   void work_until(int64_t deadline_us) override;
-  void execute(LoopPort&) override;
-  void finished(LoopPort&) override { wake(); }
+  void execute(Mailbox&) override;
+  void finished(Mailbox&) override { wake(); }
   void end();
 
   // -- on it
   void checkpoint() override;
-  int64_t now_ms() const override { return moment_at(monotonic_clock_ms()).unix_ms; }
+  int64_t now_ms() const override { return timestamp_at(monotonic_clock_ms()).unix_ms; }
   HomeLoop* home() const override { return &home_; }
   bool await(Signal& signal, int64_t until_ms) override;
   bool admit() override;
@@ -64,14 +64,14 @@ class FiberTask final : private OwnedWords,
     return is_overdrawn() || monotonic_clock_us() >= slice_end_us_;
   }
   const Effects* own_changes() const override { return nullptr; }
-  void rest();
+  void yield();
   void check_client();
   bool is_admitted();
 
   Session& session_;
   HomeLoop& home_;
   const Body body_;
-  const uint64_t role_;          // ReplicationState::epoch
+  const uint64_t role_epoch_;    // ReplicationState::role_epoch
   const uint32_t lease_losses_;  // reply_gate.h
 
   std::optional<Fiber> fiber_;
@@ -124,12 +124,12 @@ void FiberTask::checkpoint() {
   charge_memory();
   if (!is_slice_over()) return;
   wake();
-  rest();
+  yield();
 }
 
-void FiberTask::rest() {
+void FiberTask::yield() {
   ASSERT(!is_in_shard_);
-  Fiber::rest();
+  Fiber::yield();
   check_deadline(monotonic_clock_ms());
   const bool may_be_dropped = !(request().spec->flags & kWrite) && elapsed_us() > kLookMs * 1000;
   if (may_be_dropped && session_.has_peer_left()) fail(kClientLeft);
@@ -148,9 +148,9 @@ bool FiberTask::await(Signal& signal, int64_t until_ms) {
   while (ok() && !signal.has_fired()) {
     const int64_t clock_ms = monotonic_clock_ms();
     if (clock_ms >= until_ms) return false;
-    home_.signals.hold(signal, std::min({until_ms, deadline_ms(), clock_ms + kLookMs}),
-                       [this] { wake(); });
-    rest();
+    home_.signals.add(signal, std::min({until_ms, deadline_ms(), clock_ms + kLookMs}),
+                      [this] { wake(); });
+    yield();
   }
   return ok();
 }
@@ -160,12 +160,13 @@ bool FiberTask::await(Signal& signal, int64_t until_ms) {
 // False: the task has failed, or has to wait.
 bool FiberTask::is_admitted() {
   check_client();
-  if (server.replication.epoch.load() != role_ || !server.lifecycle.has_data())
+  if (server.replication.role_epoch.load() != role_epoch_ || !server.lifecycle.has_data())
     fail("TRYAGAIN the role of this server has changed, or its keys are being replaced");
-  if (!ok() || wait_reason(WaitWay::kSlice, request(), server, monotonic_clock_ms())) return false;
+  if (!ok() || pause_reason(DispatchStage::kSlice, request(), server, monotonic_clock_ms()))
+    return false;
   Client admitted = client;
   admitted.over_limit = true;  // maxmemory has judged the command at its start
-  if (const Bytes error = refusal(Way::kRun, {request(), admitted, server}); !error.empty())
+  if (const Bytes error = refusal(CallSite::kRun, {request(), admitted, server}); !error.empty())
     fail(std::string(error));
   return ok();
 }
@@ -184,12 +185,12 @@ bool FiberTask::admit() {
 bool FiberTask::share(std::span<Shard* const> shards, const ReadStep& step) {
   checkpoint();
   size_t shared = 0;
-  while (shared < shards.size() && shards[shared]->lock.try_share()) shared++;
+  while (shared < shards.size() && shards[shared]->lock.try_lock_shared()) shared++;
   if (shared > 0) {
     const bool runs = is_in_shard_ = is_admitted();
     if (runs) step(shards.first(shared));
     is_in_shard_ = false;
-    for (Shard* shard : shards.first(shared)) shard->lock.leave_shared(home_.port);
+    for (Shard* shard : shards.first(shared)) shard->lock.unlock_shared(home_.mailbox);
     if (runs) return ok();
   }
   const auto first = server.shards.all().subspan(shards[0]->lock.id(), 1);
@@ -201,13 +202,13 @@ bool FiberTask::hold(std::span<Shard* const> shards, const Step& step) {
   shards_ = shards;
   locks.clear();
   for (Shard* shard : shards) locks.push_back(&shard->lock);
-  for (step_ = &step; step_ != nullptr && admit(); rest())
-    home_.port.post_call([this] { submit(this, home_.port); });
+  for (step_ = &step; step_ != nullptr && admit(); yield())
+    home_.mailbox.post_call([this] { submit(this, home_.mailbox); });
   return ok();
 }
 
 // It keeps the order of shard_guard.h.
-void FiberTask::execute(LoopPort&) {
+void FiberTask::execute(Mailbox&) {
   advance_clocks(shards_);
   if (!is_admitted()) return;
   Effects effects;
@@ -229,4 +230,4 @@ void run_on_fiber(Context& cx, Args args, Task::Body body) {
   (new FiberTask(cx, args, body))->begin();
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -10,7 +10,7 @@
 #include "resp/request_encoder.h"
 #include "search/schema/create.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 constexpr Bytes kRecordPrefix = "index:";
@@ -21,14 +21,14 @@ std::string record_name(Bytes index) { return std::string(kRecordPrefix).append(
 }  // namespace
 
 Result<search::Definition> CatalogEntry::definition() const {
-  return search::parse_create(std::vector<Bytes>(words.begin(), words.end()));
+  return search::parse_create(std::vector<Bytes>(argv.begin(), argv.end()));
 }
 
 std::string CatalogEntry::encode() const {
   const std::string counts[] = {std::to_string(version), std::to_string(aliases.size())};
   std::vector<Bytes> all(std::begin(counts), std::end(counts));
   all.insert(all.end(), aliases.begin(), aliases.end());
-  all.insert(all.end(), words.begin(), words.end());
+  all.insert(all.end(), argv.begin(), argv.end());
   return encode_request(all);
 }
 
@@ -36,11 +36,11 @@ std::optional<CatalogEntry> CatalogEntry::decode(Bytes text) {
   RequestParser parser;
   Arena arena;
   if (text.empty() || parser.next(text, {}, arena) != RequestParser::Outcome::kRequest ||
-      parser.words().size() < 2)
+      parser.argv().size() < 2)
     return std::nullopt;
-  const int64_t version = parse_int(parser.words()[0]).value_or(-1);
-  const int64_t aliases = parse_int(parser.words()[1]).value_or(-1);
-  const std::span<const Bytes> rest = parser.words().subspan(2);
+  const int64_t version = parse_int(parser.argv()[0]).value_or(-1);
+  const int64_t aliases = parse_int(parser.argv()[1]).value_or(-1);
+  const std::span<const Bytes> rest = parser.argv().subspan(2);
   if (version < 0 || aliases < 0 || aliases > std::ssize(rest)) return std::nullopt;
   return CatalogEntry{static_cast<uint64_t>(version),
                       {rest.begin(), rest.begin() + aliases},
@@ -49,12 +49,12 @@ std::optional<CatalogEntry> CatalogEntry::decode(Bytes text) {
 
 void Aliases::add(const CatalogEntry& entry) {
   if (entry.is_tombstone()) return;
-  for (const std::string& alias : entry.aliases) pairs_.emplace(alias, entry.words[0]);
+  for (const std::string& alias : entry.aliases) pairs_.emplace(alias, entry.argv[0]);
 }
 
 void Aliases::remove(const CatalogEntry& entry) {
   if (entry.is_tombstone()) return;
-  for (const std::string& alias : entry.aliases) pairs_.erase({alias, entry.words[0]});
+  for (const std::string& alias : entry.aliases) pairs_.erase({alias, entry.argv[0]});
 }
 
 const std::string* Aliases::find(Bytes alias) const {
@@ -62,7 +62,7 @@ const std::string* Aliases::find(Bytes alias) const {
   return found != pairs_.end() && found->first == alias ? &found->second : nullptr;
 }
 
-void Catalog::refresh(Effects* effects) {
+void IndexCatalog::refresh(Effects* effects) {
   effects_ = effects;
   const uint64_t changes = server_.group_records.changes();  // first: the records are no older
   if (std::exchange(record_changes_, changes) == changes) return;
@@ -76,10 +76,10 @@ void Catalog::refresh(Effects* effects) {
     note_entry(record.substr(kRecordPrefix.size()), std::nullopt);
 }
 
-void Catalog::note_entry(const std::string& name, std::optional<CatalogEntry> entry) {
+void IndexCatalog::note_entry(const std::string& name, std::optional<CatalogEntry> entry) {
   changed_.insert(name);
   if (const auto old = entries_.find(name); old != entries_.end()) aliases_.remove(old->second);
-  if (entry && (entry->is_tombstone() || entry->words[0] == name)) {
+  if (entry && (entry->is_tombstone() || entry->argv[0] == name)) {
     aliases_.add(*entry);
     version_max_ = std::max(version_max_, entry->version);
     entries_[name] = std::move(*entry);
@@ -88,27 +88,27 @@ void Catalog::note_entry(const std::string& name, std::optional<CatalogEntry> en
   }
 }
 
-const CatalogEntry* Catalog::find(Bytes name) const {
+const CatalogEntry* IndexCatalog::find(Bytes name) const {
   const auto found = entries_.find(name);
   return found != entries_.end() && !found->second.is_tombstone() ? &found->second : of_alias(name);
 }
 
-const CatalogEntry* Catalog::of_alias(Bytes alias) const {
+const CatalogEntry* IndexCatalog::of_alias(Bytes alias) const {
   const std::string* const name = aliases_.find(alias);
   return name == nullptr ? nullptr : &entries_.at(*name);
 }
 
-uint64_t Catalog::digest() const {
+uint64_t IndexCatalog::digest() const {
   uint64_t digest = 0;
   for (const auto& [name, entry] : entries_) digest = murmur64(name + entry.encode(), digest);
   return digest;
 }
 
-uint64_t Catalog::next_version() const {
+uint64_t IndexCatalog::next_version() const {
   return std::max(static_cast<uint64_t>(wall_clock_us()), version_max_ + 1);
 }
 
-Status Catalog::put(const std::string& name, CatalogEntry entry) {
+Status IndexCatalog::put(const std::string& name, CatalogEntry entry) {
   const std::string text = entry.encode();
   if (text.size() > kEntryBytesMax)
     return Error{"ERR the definition of an index with its aliases can have at most 1 MiB"};
@@ -127,27 +127,27 @@ Status Catalog::put(const std::string& name, CatalogEntry entry) {
   return Ok{};
 }
 
-void Catalog::drop(const std::string& name) {
+void IndexCatalog::drop(const std::string& name) {
   if (!server_.cluster.enabled()) return erase(name);
   const Status replaced = put(name, {next_version()});
   ASSERT(replaced.ok());
 }
 
 // Two nodes may change an index in the same microsecond. The text then decides.
-Status Catalog::merge(const std::string& name, CatalogEntry entry) {
+Status IndexCatalog::merge(const std::string& name, CatalogEntry entry) {
   const auto rank = [](const CatalogEntry& each) { return std::pair(each.version, each.encode()); };
   const auto own = entries_.find(name);
   if (own != entries_.end() && rank(entry) <= rank(own->second)) return Ok{};
   return put(name, std::move(entry));
 }
 
-void Catalog::erase(const std::string& name) {
+void IndexCatalog::erase(const std::string& name) {
   write(name, "");
   note_entry(name, std::nullopt);
 }
 
 // An empty text removes the record. False: there are too many records.
-bool Catalog::write(const std::string& name, const std::string& text) {
+bool IndexCatalog::write(const std::string& name, const std::string& text) {
   const std::string record = record_name(name);
   if (!server_.group_records.set(effects_, record, text)) return false;
   record_changes_++;
@@ -156,7 +156,7 @@ bool Catalog::write(const std::string& name, const std::string& text) {
   return true;
 }
 
-Catalog::Entries::const_iterator Catalog::oldest_tombstone() const {
+IndexCatalog::Entries::const_iterator IndexCatalog::oldest_tombstone() const {
   auto oldest = entries_.end();
   for (auto at = entries_.begin(); at != entries_.end(); ++at) {
     const bool is_older = oldest == entries_.end() || at->second.version < oldest->second.version;
@@ -165,4 +165,4 @@ Catalog::Entries::const_iterator Catalog::oldest_tombstone() const {
   return oldest;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

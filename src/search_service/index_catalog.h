@@ -2,8 +2,8 @@
 // Its value is a RESP array of a version, the number of aliases, these, and the canonical arguments
 // of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments.
 //
-// A Catalog is a copy of those records. Any thread may make one. A change REQUIRES that all shards
-// have been held since it was made or refreshed, and takes effect with Indexes::follow().
+// An IndexCatalog is a copy of those records. Any thread may make one. A change REQUIRES that all
+// shards have been held since it was made or refreshed, and takes effect with Indexes::follow().
 #pragma once
 
 #include <cstdint>
@@ -17,16 +17,16 @@
 #include "search/schema/definition.h"
 #include "server_state/server.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 struct CatalogEntry {
   static constexpr uint64_t kFromRedis = 0;  // the version of what a replayed command has defined
 
   uint64_t version = 0;  // Unix us of the change, or more than all versions before it
   std::vector<std::string> aliases = {};
-  std::vector<std::string> words = {};  // they begin with the name of the index
+  std::vector<std::string> argv = {};  // they begin with the name of the index
 
-  bool is_tombstone() const { return words.empty(); }
+  bool is_tombstone() const { return argv.empty(); }
   Result<search::Definition> definition() const;
 
   std::string encode() const;
@@ -45,14 +45,14 @@ class Aliases {
   std::set<std::pair<std::string, std::string>> pairs_;
 };
 
-class Catalog {
+class IndexCatalog {
  public:
   static constexpr size_t kIndexesMax = 1000;  // tombstones too, of which the oldest make room
   static constexpr size_t kEntryBytesMax = 1 << 20;
   using Entries = std::map<std::string, CatalogEntry, std::less<>>;
   using Names = std::set<std::string>;
 
-  explicit Catalog(Server& server) : server_(server) { refresh(nullptr); }
+  explicit IndexCatalog(Server& server) : server_(server) { refresh(nullptr); }
   // Decodes the records that others have changed. `effects` gets the changes that follow.
   void refresh(Effects* effects);
   Names take_changed() { return std::exchange(changed_, {}); }  // since the last call
@@ -86,4 +86,4 @@ class Catalog {
   Names changed_;
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 CatalogEntry entry_of(const std::string& name, uint64_t version, const char* type = "TAG") {
@@ -30,16 +30,16 @@ TEST_CASE("catalog: nodes that merge in any order end up equal, also when it is 
   std::vector<std::pair<std::string, CatalogEntry>> changes = {
       {"tie", entry_of("tie", 5)},      {"tie", entry_of("tie", 5, "TEXT")}, {"back", {3000}},
       {"back", entry_of("back", 3001)}, {"gone", entry_of("gone", 7)},       {"gone", {3002}}};
-  for (uint64_t i = 0; i < Catalog::kIndexesMax; i++)
+  for (uint64_t i = 0; i < IndexCatalog::kIndexesMax; i++)
     changes.emplace_back("old" + std::to_string(i), CatalogEntry{100 + i});
   const auto digest_after_changes = [&] {
     Server server(Options{}, 1);
-    Catalog catalog(server);
+    IndexCatalog catalog(server);
     for (const auto& [name, entry] : changes) REQUIRE(catalog.merge(name, entry).ok());
-    CHECK_EQ(catalog.entries().size(), Catalog::kIndexesMax);
+    CHECK_EQ(catalog.entries().size(), IndexCatalog::kIndexesMax);
     CHECK(catalog.find("back") != nullptr);
     CHECK(catalog.find("gone") == nullptr);
-    return Catalog(server).digest();
+    return IndexCatalog(server).digest();
   };
   const uint64_t forwards = digest_after_changes();
   std::ranges::reverse(changes);
@@ -48,15 +48,15 @@ TEST_CASE("catalog: nodes that merge in any order end up equal, also when it is 
 
 TEST_CASE("catalog: a refresh names only what others have changed") {
   Server server(Options{}, 1);
-  Catalog own(server);
+  IndexCatalog own(server);
   for (const std::string name : {"stays", "goes", "changes"})
-    REQUIRE(own.put(name, {1, {name + "!"}, entry_of(name, 1).words}).ok());
+    REQUIRE(own.put(name, {1, {name + "!"}, entry_of(name, 1).argv}).ok());
   CHECK_EQ(own.take_changed().size(), 3);
-  Catalog other(server);
+  IndexCatalog other(server);
   other.drop("goes");
   REQUIRE(other.put("changes", entry_of("changes", 2, "TEXT")).ok());
   own.refresh(nullptr);
-  CHECK(own.take_changed() == Catalog::Names{"changes", "goes"});
+  CHECK(own.take_changed() == IndexCatalog::Names{"changes", "goes"});
   CHECK_EQ(own.digest(), other.digest());
   CHECK(own.find("stays!") != nullptr);
   CHECK(own.find("goes!") == nullptr);
@@ -64,4 +64,4 @@ TEST_CASE("catalog: a refresh names only what others have changed") {
 }
 
 }  // namespace
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

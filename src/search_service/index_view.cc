@@ -11,7 +11,7 @@
 #include "search/match/listings.h"
 #include "search_service/covered_stores.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 // A chunk that was taken has to be published, also if its query fails meanwhile.
@@ -27,11 +27,11 @@ class PacedBudget final : public search::Budget {
 
 constexpr size_t kRowsAtOnce = 16;  // whose shards a query shares in one step
 
-Moment moment_of_read(const Task& task, std::span<Shard* const> shards) {
+Timestamp timestamp_of_read(const Task& task, std::span<Shard* const> shards) {
   int64_t clock_ms = INT64_MIN;
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
-  if (!task.may_rest()) return {clock_ms, task.now_ms()};
-  return moment_at(std::max(monotonic_clock_ms(), clock_ms));
+  if (!task.may_yield()) return {clock_ms, task.now_ms()};
+  return timestamp_at(std::max(monotonic_clock_ms(), clock_ms));
 }
 
 }  // namespace
@@ -41,10 +41,11 @@ void catch_up(Task& task, LiveIndex& index) {
   ChangeQueue& queue = index.queue;
   const uint64_t end = queue.appended();
   const auto lags = [&] { return queue.published() < end && index.is_live() && task.ok(); };
-  const auto wish = task.may_rest() ? ChangeQueue::Wish::kSmall : ChangeQueue::Wish::kAny;
+  const auto filter =
+      task.may_yield() ? ChangeQueue::ChunkFilter::kSmall : ChangeQueue::ChunkFilter::kAny;
   while (lags()) {
-    if (PacedBudget budget(task); queue.build_next(wish, budget)) continue;
-    if (!task.may_rest()) return;
+    if (PacedBudget budget(task); queue.build_next(filter, budget)) continue;
+    if (!task.may_yield()) return;
     const SignalPointer progress = queue.next_progress();
     task.indexes.workers.wake();
     if (lags()) task.await(*progress);
@@ -57,7 +58,7 @@ void catch_up(Task& task, LiveIndex& index) {
 IndexView::IndexView(Task& task, IndexPointer index) : task_(task), index_(std::move(index)) {
   for (const StorePointer& store : covered_stores(task.server, index_->definition()))
     pass_gate(*store);
-  if (task.ok()) task.may_rest() ? take_snapshot() : take_private_snapshot();
+  if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
 }
 
 // These are the rules of StoreGate for a hit.
@@ -68,15 +69,15 @@ void IndexView::pass_gate(Store& store) {
     if (store.source.follows) task_.fail(std::string(err::kStoreOnReplica));
     return;
   }
-  writes_through_ |= store.source.write == StoreWrite::kThrough && task_.may_rest();
-  const uint64_t role = replication.epoch.load();
+  writes_through_ |= store.source.write == StoreWrite::kThrough && task_.may_yield();
+  const uint64_t role_epoch = replication.role_epoch.load();
   const int64_t until_ms = monotonic_clock_ms() + kShutMostMs;
-  const auto is_open = [&] { return store.is_open(role, monotonic_clock_ms()); };
+  const auto is_open = [&] { return store.is_open(role_epoch, monotonic_clock_ms()); };
   while (!is_open()) {
     const SignalPointer change = store.next_change();
-    if (is_open() || (task_.may_rest() && task_.await(*change, until_ms))) continue;
+    if (is_open() || (task_.may_yield() && task_.await(*change, until_ms))) continue;
     return task_.fail(
-        std::string(store.takes_over(role) ? err::kStoreTakesOver : err::kStoreTooStale));
+        std::string(store.takes_over(role_epoch) ? err::kStoreTakesOver : err::kStoreTooStale));
   }
 }
 
@@ -93,7 +94,7 @@ void IndexView::take_snapshot() {
 
 // True: FT.ALTER has put another index in this one's place. The old fields keep their numbers.
 bool IndexView::follow_alter() {
-  if (index_->life() != LiveIndex::Life::kSuperseded) return false;
+  if (index_->lifecycle() != LiveIndex::Lifecycle::kSuperseded) return false;
   index_ = index_->successor();
   return true;
 }
@@ -146,12 +147,12 @@ void IndexView::index_all_keys() {
 
 // ---- questions
 
-search::Rows IndexView::find(const search::Selection& selection, const search::Slots* slots,
-                             Access access) {
+search::ResultRows IndexView::find(const search::Selection& selection, const search::Slots* slots,
+                                   RowAccess access) {
   if (!task_.ok()) return {};
-  touches_ = access == Access::kReturn && !task_.client.no_touch;
-  search::Rows rows = access == Access::kRetest ? finder(slots).retest(selection, task_)
-                                                : finder(slots).find(selection, task_);
+  touches_ = access == RowAccess::kReturn && !task_.client.no_touch;
+  search::ResultRows rows = access == RowAccess::kRetest ? finder(slots).retest(selection, task_)
+                                                         : finder(slots).find(selection, task_);
   end_query(selection);
   return rows;
 }
@@ -186,11 +187,11 @@ void touch_keys(Task& task, std::span<const std::string> names) {
     positions.push_back(Key(names[i]).position);
   std::ranges::sort(positions);
   const ShardMap& shards = task.server.shards;
-  Reading reading(task.server.counters[0]);  // it counts nothing there
+  ReadContext reading(task.server.counters[0]);  // it counts nothing there
   for (auto next = positions.begin(); next != positions.end() && task.ok();) {
     Shard& shard = shards.of(*next);
-    task.share(shards.all().subspan(shard.lock.id(), 1), [&](std::span<Shard* const> entered) {
-      reading.begin(moment_of_read(task, entered));
+    task.share(shards.all().subspan(shard.lock.id(), 1), [&](std::span<Shard* const> locked) {
+      reading.begin(timestamp_of_read(task, locked));
       do {
         reading.visit_position(shard.keyspace, 0, *next++, [](const Entry&) {});
       } while (next != positions.end() && &shards.of(*next) == &shard && !task.is_slice_over());
@@ -207,7 +208,7 @@ void IndexView::read(std::span<const search::KeyId> ids, Purpose purpose, const 
     std::ranges::sort(order, {}, [&](size_t at) { return ids[at].position; });
     for (Reads reads{ids, order, purpose, visit}; !reads.left.empty() && task_.ok();) {
       read_next_shards(reads);
-      if (reads.left.empty() || reads.ahead.is_full() || !task_.ok()) read_put_off(reads);
+      if (reads.left.empty() || reads.ahead.is_full() || !task_.ok()) read_deferred(reads);
     }
   }
 }
@@ -225,11 +226,11 @@ void IndexView::read_next_shards(Reads& reads) {
     wanted[count++] = &shard;
   }
   task_.share({wanted.data(), count},
-              [&](std::span<Shard* const> entered) { read_in(entered, LockMode::kShared, reads); });
+              [&](std::span<Shard* const> locked) { read_in(locked, LockMode::kShared, reads); });
   const auto shard_at = [&](Position at) { return shards.all().subspan(shards.index_of(at), 1); };
   if (reads.left.size() == left && task_.ok()) {
     const auto shard = shard_at(reads.next().position);
-    task_.hold(shard, [&](Effects*) { read_in(shard, LockMode::kAlone, reads); });
+    task_.hold(shard, [&](Effects*) { read_in(shard, LockMode::kExclusive, reads); });
   }
   for (const std::string& name : std::exchange(reads.damaged, {})) {
     const Key key(name);
@@ -238,11 +239,11 @@ void IndexView::read_next_shards(Reads& reads) {
   }
 }
 
-void IndexView::read_put_off(Reads& reads) {
+void IndexView::read_deferred(Reads& reads) {
   task_.load(reads.ahead);
-  Reads again{reads.ids, reads.put_off, reads.purpose, reads.visit, true};
+  Reads again{reads.ids, reads.deferred, reads.purpose, reads.visit, true};
   while (!again.left.empty() && task_.ok()) read_next_shards(again);
-  reads.put_off.clear();
+  reads.deferred.clear();
   reads.ahead.clear();
   task_.resume_charges();
 }
@@ -268,12 +269,12 @@ void IndexView::prefetch_rows(const Reads& reads, const Shard& last) const {
 
 // Reads the next keys that lie in these shards, for the rest of the slice. A ticket changes the
 // outbox, so a reader stops at a shard in which a row may need one.
-void IndexView::read_in(std::span<Shard* const> entered, LockMode mode, Reads& reads) {
+void IndexView::read_in(std::span<Shard* const> locked, LockMode mode, Reads& reads) {
   const ShardMap& shards = task_.server.shards;
-  if (entered.size() > 1) prefetch_rows(reads, *entered.back());
-  const Moment now = moment_of_read(task_, entered);
+  if (locked.size() > 1) prefetch_rows(reads, *locked.back());
+  const Timestamp now = timestamp_of_read(task_, locked);
   reading_.begin(now);
-  reading_.begin_command(touches_ && reads.purpose != Purpose::kLook && !reads.are_loaded);
+  reading_.begin_command(touches_ && reads.purpose != Purpose::kPeek && !reads.are_loaded);
   do {
     Shard& shard = shards.of(reads.next().position);
     if (writes_through_ && mode == LockMode::kShared && !shard.outbox.empty()) return;
@@ -287,26 +288,26 @@ void IndexView::read_in(std::span<Shard* const> entered, LockMode mode, Reads& r
     reading_.visit_position(shard.keyspace, 0, reads.next().position, std::cref(visit_entry));
     reads.left = reads.left.subspan(1);
   } while (!reads.left.empty() &&
-           shards.index_of(reads.next().position) <= entered.back()->lock.id() && task_.ok() &&
+           shards.index_of(reads.next().position) <= locked.back()->lock.id() && task_.ok() &&
            !task_.is_slice_over() && !reads.ahead.is_full());
 }
 
 void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& key,
                          bool may_differ) {
   const bool lacks_value = key.entry.is_cold() && (reads.purpose != Purpose::kName || may_differ);
-  if (lacks_value && task_.may_rest() && !reads.are_loaded) {
+  if (lacks_value && task_.may_yield() && !reads.are_loaded) {
     task_.defer_charges();  // other requests may wait for the memory of these loads
     reads.ahead.add(shard.keyspace, key.entry);
-    return reads.put_off.push_back(reads.left[0]);
+    return reads.deferred.push_back(reads.left[0]);
   }
-  if (writes_through_ && reads.purpose != Purpose::kLook) take_ticket(shard, key.key);
+  if (writes_through_ && reads.purpose != Purpose::kPeek) take_ticket(shard, key.key);
   if (!lacks_value) return reads.visit(reads.left[0], key, may_differ);
-  if (const WholeEntry whole(shard.keyspace, key.entry); whole) {
+  if (const MaterializedEntry whole(shard.keyspace, key.entry); whole) {
     reads.visit(reads.left[0], {key.key, *whole, key.now_ms}, may_differ);
-  } else if (whole.fault() == tier::Fault::kDamaged && task_.may_rest()) {
+  } else if (whole.fault() == tier::Fault::kDamaged && task_.may_yield()) {
     reads.damaged.emplace_back(key.key.bytes);
   } else {
-    task_.fail(UnreadValue(key.key.bytes, whole.fault()).error());
+    task_.fail(UnreadableValue(key.key.bytes, whole.fault()).error());
   }
 }
 
@@ -315,10 +316,10 @@ void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& ke
 void IndexView::evict_damaged(Keyspace& keyspace, const Key& key) {
   const Entry* const entry = keyspace.reader(0).find(key);
   if (entry == nullptr) return;
-  const tier::Fault fault = WholeEntry(keyspace, *entry).fault();
+  const tier::Fault fault = MaterializedEntry(keyspace, *entry).fault();
   if (fault == tier::Fault::kNone)
-    return task_.fail(UnreadValue(key.bytes, tier::Fault::kDamaged).error());
-  if (const UnreadValue unread(key.bytes, fault); !unread.evict(keyspace, 0))
+    return task_.fail(UnreadableValue(key.bytes, tier::Fault::kDamaged).error());
+  if (const UnreadableValue unread(key.bytes, fault); !unread.evict(keyspace, 0))
     task_.fail(unread.error());
 }
 
@@ -328,17 +329,18 @@ void IndexView::take_ticket(Shard& shard, const Key& key) {
   if (store == nullptr || store->source.write != StoreWrite::kThrough ||
       shard.outbox.unsent(key.bytes) == nullptr)
     return;
-  store_wait_.tickets.push_back(shard.outbox.ticket(key));
-  store_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
+  request_wait_.tickets.push_back(shard.outbox.ticket(key));
+  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
 }
 
 void IndexView::await_tickets() {
-  if (store_wait_.tickets.empty()) return;
+  if (request_wait_.tickets.empty()) return;
   task_.server.stores.wake_all();
   while (Signal* const ticket =
-             task_.ok() ? store_wait_.next_ticket(monotonic_clock_ms()) : nullptr)
-    task_.await(*ticket, store_wait_.tickets_until_ms);
-  if (std::string error = store_wait_.tickets_error(); !error.empty()) task_.fail(std::move(error));
+             task_.ok() ? request_wait_.next_ticket(monotonic_clock_ms()) : nullptr)
+    task_.await(*ticket, request_wait_.tickets_until_ms);
+  if (std::string error = request_wait_.tickets_error(); !error.empty())
+    task_.fail(std::move(error));
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

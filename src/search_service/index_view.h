@@ -9,24 +9,25 @@
 #include "search/run/local_finder.h"
 #include "search_service/task.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // What becomes of the rows that a query finds (X7).
-enum class Access : uint8_t {
+enum class RowAccess : uint8_t {
   kReturn,  // The client gets them, so their keys count as used.
-  kLook,    // They are the input of further work.
-  kRetest,  // As kLook, by LocalFinder::retest().
+  kPeek,    // They are the input of further work.
+  kRetest,  // As kPeek, by LocalFinder::retest().
 };
 
-class IndexView final : private search::Keys {
+class IndexView final : private search::KeyReader {
  public:
   // It waits for the stores of the covered maps, for the backfill, and for the queue.
   IndexView(Task& task, IndexPointer index);
 
   // `slots`: only keys of these count; nullptr: all.
-  search::Rows find(const search::Selection& selection, const search::Slots* slots, Access access);
+  search::ResultRows find(const search::Selection& selection, const search::Slots* slots,
+                          RowAccess access);
   void stream(const search::Selection& selection, const search::Slots* slots,
-              const search::LocalFinder::Consume& consume);  // as Access::kLook
+              const search::LocalFinder::Consume& consume);  // as RowAccess::kPeek
   std::vector<std::string> tag_values(search::FieldNumber field, const search::Slots* slots);
 
  private:
@@ -35,8 +36,8 @@ class IndexView final : private search::Keys {
     std::span<const size_t> left;  // places in `ids`, by position
     Purpose purpose;
     const Visit& visit;
-    bool are_loaded = false;           // these keys were put off, and their use is noted
-    std::vector<size_t> put_off = {};  // places of cold keys, whose loads are in `ahead`
+    bool are_loaded = false;            // these keys were put off, and their use is noted
+    std::vector<size_t> deferred = {};  // places of cold keys, whose loads are in `ahead`
     ReadAhead ahead = {};
     std::vector<std::string> damaged = {};  // keys of the current shards
 
@@ -55,9 +56,9 @@ class IndexView final : private search::Keys {
 
   void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;
   void read_next_shards(Reads& reads);
-  void read_put_off(Reads& reads);
+  void read_deferred(Reads& reads);
   void prefetch_rows(const Reads& reads, const Shard& last) const;
-  void read_in(std::span<Shard* const> entered, LockMode mode, Reads& reads);
+  void read_in(std::span<Shard* const> locked, LockMode mode, Reads& reads);
   void read_key(Shard& shard, Reads& reads, const search::StoredKey& key, bool may_differ);
   void evict_damaged(Keyspace& keyspace, const Key& key);
   void take_ticket(Shard& shard, const Key& key);
@@ -65,12 +66,12 @@ class IndexView final : private search::Keys {
 
   Task& task_;
   IndexPointer index_;
-  search::Snapshot snapshot_;
+  search::IndexSnapshot snapshot_;
   uint64_t batch_ = 0;           // the snapshot has the queue up to here, at least
   bool writes_through_ = false;  // a covered map does
   bool touches_ = false;         // a row counts as a use of its key
-  StoreWait store_wait_;
-  Reading reading_{task_.server.counters[0]};  // it counts nothing there
+  RequestWait request_wait_;
+  ReadContext reading_{task_.server.counters[0]};  // it counts nothing there
 };
 
 // Returns when the index has all that is in its queue now, or has ended, or the task has failed. A
@@ -80,4 +81,4 @@ void catch_up(Task& task, LiveIndex& index);
 // Counts those of the keys that this node has as used. It reads no value.
 void touch_keys(Task& task, std::span<const std::string> names);
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -11,7 +11,7 @@
 #include "search/text/stemmer.h"
 #include "search_service/install.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 size_t search_threads(const Server& server) {
@@ -53,7 +53,7 @@ std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint1
       [&](const search::Document& document) { positions.push_back(document.id.position); });
   ShortBudget budget;
   for (const search::KeyId& id : search::equality_candidates(
-           index.definition(), index.index.snapshot(), field, value, kNothingDue, budget))
+           index.definition(), index.index.snapshot(), field, value, kBeforeAllExpiry, budget))
     positions.push_back(id.position);
   if (!budget.ok()) return std::nullopt;
   std::ranges::sort(positions);
@@ -65,7 +65,7 @@ std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint1
 
 void install(Server& server) { server.search = std::make_unique<Indexes>(server); }
 
-const Listing::Named* Listing::find(Bytes name) const {
+const IndexSet::Named* IndexSet::find(Bytes name) const {
   auto found = by_name.find(name);
   if (found != by_name.end()) return &found->second;
   const std::string* const owner = aliases.find(name);
@@ -74,25 +74,25 @@ const Listing::Named* Listing::find(Bytes name) const {
 
 Indexes::Indexes(Server& server)
     : server_(server),
-      has_started_(server.lifecycle.phase() != Phase::kReading),
+      has_started_(server.lifecycle.phase() != Phase::kLoading),
       schedulers(server.counters.size()),
       workers(server, backpressure_, search_threads(server)) {}
 
-std::shared_ptr<const Listing> Indexes::listing() const {
+std::shared_ptr<const IndexSet> Indexes::index_set() const {
   const MutexLock lock(mutex_);
-  if (copy_ == nullptr) copy_ = std::make_shared<const Listing>(current_);
+  if (copy_ == nullptr) copy_ = std::make_shared<const IndexSet>(current_);
   return copy_;
 }
 
-std::optional<Listing::Named> Indexes::find(Bytes name) const {
+std::optional<IndexSet::Named> Indexes::find(Bytes name) const {
   const MutexLock lock(mutex_);
-  const Listing::Named* const named = current_.find(name);
+  const IndexSet::Named* const named = current_.find(name);
   return named == nullptr ? std::nullopt : std::optional(*named);
 }
 
 // ---- changes of keys
 
-void Indexes::hear(const Effects& effects) {
+void Indexes::on_changes(const Effects& effects) {
   private_snapshots.forget();
   if (replaces_all_keys(effects.changes())) return begin_again();
   std::map<LiveIndex*, ChangedKeys> covered;
@@ -101,13 +101,13 @@ void Indexes::hear(const Effects& effects) {
     prefixes_.for_each_covering(change.key.bytes,
                                 [&](LiveIndex& index) { covered[&index].emplace_back(change); });
   }
-  for (auto& [index, changes] : covered) index->hear(std::move(changes));
+  for (auto& [index, changes] : covered) index->on_changes(std::move(changes));
 }
 
 void Indexes::begin_again() {
   std::vector<Replacement> drops;
-  Catalog::Names names;
-  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
+  IndexCatalog::Names names;
+  for (const auto now = index_set(); const auto& [name, named] : now->by_name) {
     drops.push_back({name, named, {}});
     names.insert(name);
   }
@@ -117,7 +117,7 @@ void Indexes::begin_again() {
 
 void Indexes::note_flush(Flusher flusher, Effects* effects) {
   catalog_.refresh(effects);
-  for (const auto& [name, entry] : Catalog::Entries(catalog_.entries())) {
+  for (const auto& [name, entry] : IndexCatalog::Entries(catalog_.entries())) {
     const bool goes = flusher == Flusher::kClient || entry.version == CatalogEntry::kFromRedis;
     if (goes && !entry.is_tombstone()) catalog_.drop(name);
   }
@@ -126,13 +126,13 @@ void Indexes::note_flush(Flusher flusher, Effects* effects) {
 
 // ---- changes of the catalog
 
-Catalog& Indexes::catalog(Effects* effects) {
+IndexCatalog& Indexes::catalog(Effects* effects) {
   catalog_.refresh(effects);
   return catalog_;
 }
 
 // It looks only at these names, and at those whose entries have changed.
-void Indexes::reconcile(Cause cause, Catalog::Names names) {
+void Indexes::reconcile(Cause cause, IndexCatalog::Names names) {
   if (!has_started_) return;
   names.merge(catalog(nullptr).take_changed());
   if (names.empty()) return;
@@ -143,13 +143,13 @@ void Indexes::reconcile(Cause cause, Catalog::Names names) {
 }
 
 Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cause) {
-  Listing::Named before;
+  IndexSet::Named before;
   if (const auto old = find(name); old && old->index->definition().name == name) before = *old;
   const auto found = catalog_.entries().find(name);
   if (found == catalog_.entries().end() || found->second.is_tombstone()) return {name, before, {}};
   const CatalogEntry& entry = found->second;
-  const bool stays = before.index != nullptr && before.entry->words == entry.words;
-  Result<Listing::Named> after = stays ? before : begin(entry, before, cause);
+  const bool stays = before.index != nullptr && before.entry->argv == entry.argv;
+  Result<IndexSet::Named> after = stays ? before : begin(entry, before, cause);
   if (!after.ok()) {
     log::warning("search", "the index '%s' is left out: %s", printable(name, 128).c_str(),
                  printable(after.error()).c_str());
@@ -160,15 +160,15 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
   return {name, before, *after};
 }
 
-Result<Listing::Named> Indexes::begin(const CatalogEntry& entry, const Listing::Named& before,
-                                      Cause cause) {
+Result<IndexSet::Named> Indexes::begin(const CatalogEntry& entry, const IndexSet::Named& before,
+                                       Cause cause) {
   Result<search::Definition> definition = entry.definition();
   if (!definition.ok()) return Error{definition.error()};
   Result<search::Extractor> extractor = search::Extractor::make(*definition);
   if (!extractor.ok()) return Error{extractor.error()};
   warn_of_missing_stemmer(*definition);
 
-  Listing::Named named;
+  IndexSet::Named named;
   const bool is_altered =
       before.index != nullptr && only_adds_fields(before.index->definition(), *definition);
   if (is_altered) named.previous = before.index->is_backfilling() ? before.previous : before.index;
@@ -234,17 +234,17 @@ bool Indexes::keeps_up_with(Bytes key) const {
   return !lags;
 }
 
-std::vector<IndexFacts> Indexes::facts() const {
-  std::vector<IndexFacts> all;
-  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
-    all.push_back(named.index->facts());
+std::vector<SearchIndexStats> Indexes::stats() const {
+  std::vector<SearchIndexStats> all;
+  for (const auto now = index_set(); const auto& [name, named] : now->by_name) {
+    all.push_back(named.index->stats());
     if (named.previous != nullptr) all.back().bytes += named.previous->queue.counted_bytes();
   }
   return all;
 }
 
 std::optional<std::vector<Position>> Indexes::candidates(const Equality& equality) const {
-  for (const auto now = listing(); const auto& [name, named] : now->by_name) {
+  for (const auto now = index_set(); const auto& [name, named] : now->by_name) {
     const LiveIndex& index = *named.index;
     const bool has_all = !index.is_backfilling() && index.definition().covers(equality.key_prefix);
     if (!has_all || index.queue.bytes() > ChangeQueue::kChunkBytes) continue;
@@ -278,15 +278,15 @@ void Indexes::follow_options() {
 
 void Indexes::tend() {
   cursors.tend(monotonic_clock_ms());
-  const std::shared_ptr<const Listing> now = listing();
+  const std::shared_ptr<const IndexSet> now = index_set();
   if (now->by_name.empty()) return;
   {
-    const ReadsOptions reads(server_.options);
+    const OptionsReadGuard reads(server_.options);
     follow_options();
     refiner_.tend(*workers.indexes(), workers.is_over_hard_limit());
   }
-  workers.wake();          // a thread may have failed to start
-  Catalog::Names altered;  // and no longer in need of their previous indexes
+  workers.wake();               // a thread may have failed to start
+  IndexCatalog::Names altered;  // and no longer in need of their previous indexes
   for (const auto& [name, named] : now->by_name) {
     if (named.previous != nullptr && !named.index->is_backfilling()) altered.insert(name);
   }
@@ -297,4 +297,4 @@ void Indexes::tend() {
         run_with_all_shards(server_, [this, altered] { reconcile(Cause::kRecords, altered); });
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

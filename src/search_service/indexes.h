@@ -20,10 +20,10 @@
 #include "search_service/vector_refiner.h"
 #include "search_service/workers.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // The indexes of one moment.
-struct Listing {
+struct IndexSet {
   struct Named {
     std::shared_ptr<const CatalogEntry> entry = nullptr;
     IndexPointer index = nullptr;
@@ -33,7 +33,7 @@ struct Listing {
   };
   std::map<std::string, Named, std::less<>> by_name;
   Aliases aliases;
-  uint64_t digest = 0;  // Catalog::digest(), in a cluster
+  uint64_t digest = 0;  // IndexCatalog::digest(), in a cluster
 
   const Named* find(Bytes name) const;  // also by an alias. nullptr: there is none
 };
@@ -44,13 +44,13 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   static Indexes& of(const Server& server) { return static_cast<Indexes&>(*server.search); }
 
   // -- any thread
-  std::shared_ptr<const Listing> listing() const;  // The first call after a change makes a copy.
-  std::optional<Listing::Named> find(Bytes name) const;  // also by an alias
+  std::shared_ptr<const IndexSet> index_set() const;  // The first call after a change makes a copy.
+  std::optional<IndexSet::Named> find(Bytes name) const;  // also by an alias
 
-  Catalog& catalog(Effects* effects);  // for changes. REQUIRES: all shards are held
+  IndexCatalog& catalog(Effects* effects);  // for changes. REQUIRES: all shards are held
 
-  // As follow(), for a caller that changes no key before it leaves the shards. So a new index hears
-  // all later writes, and may do without a backfill.
+  // As follow(), for a caller that changes no key before it unlocks the shards. So a new index
+  // hears all later writes, and may do without a backfill.
   void follow_command() { reconcile(Cause::kCommand); }
   void follow_options();  // REQUIRES: the thread may read them
 
@@ -58,7 +58,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   void follow() override { reconcile(Cause::kRecords); }
   void note_flush(Flusher flusher, Effects* effects) override;
   bool keeps_up_with(Bytes key) const override;
-  std::vector<IndexFacts> facts() const override;
+  std::vector<SearchIndexStats> stats() const override;
   std::optional<std::vector<Position>> candidates(const Equality& equality) const override;
   void start() override;
   void tend() override;
@@ -71,33 +71,33 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   enum class Cause : uint8_t { kCommand, kRecords };
   struct Replacement {
     std::string name;
-    Listing::Named before, after;  // either may be empty
+    IndexSet::Named before, after;  // either may be empty
   };
 
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   bool wants_records() const override { return false; }
 
   void begin_again();
-  void reconcile(Cause cause, Catalog::Names names = {});
+  void reconcile(Cause cause, IndexCatalog::Names names = {});
   Replacement replacement_for(const std::string& name, Cause cause);
-  Result<Listing::Named> begin(const CatalogEntry& entry, const Listing::Named& before,
-                               Cause cause);
+  Result<IndexSet::Named> begin(const CatalogEntry& entry, const IndexSet::Named& before,
+                                Cause cause);
   void put_in_force(std::span<const Replacement> replacements, uint64_t digest);
   void end(LiveIndex& index, const IndexPointer& heir);
   void relist(const Replacement& replacement) NEEDS(mutex_);
 
   Server& server_;
   Backpressure backpressure_{server_};
-  Refiner refiner_{server_};
+  VectorRefiner refiner_{server_};
   // These change while all shards are held.
   bool has_started_;
-  Catalog catalog_{server_};
+  IndexCatalog catalog_{server_};
   PrefixTable prefixes_;  // It changes under mutex_ too, for readers without a shard.
 
   mutable Mutex mutex_;
-  Listing current_ GUARDED_BY(mutex_);
-  mutable std::shared_ptr<const Listing> copy_ GUARDED_BY(mutex_);  // of current_, or null
-  std::future<void> retiring_;                                      // of the main thread
+  IndexSet current_ GUARDED_BY(mutex_);
+  mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // of current_, or null
+  std::future<void> retiring_;                                       // of the main thread
 
  public:
   Cursors cursors{server_.query_budget};
@@ -108,4 +108,4 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   Workers workers;                                 // last, since its threads use the others
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

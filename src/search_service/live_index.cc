@@ -8,7 +8,7 @@
 #include "keyspace/cold/unreadable_value.h"
 #include "search/document/key_content.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 using search::Document;
 
@@ -51,7 +51,7 @@ LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definit
 
 void LiveIndex::end(IndexPointer successor) {
   successor_ = std::move(successor);
-  life_.store(successor_ != nullptr ? Life::kSuperseded : Life::kDropped);
+  lifecycle_.store(successor_ != nullptr ? Lifecycle::kSuperseded : Lifecycle::kDropped);
   queue.close();
 }
 
@@ -77,8 +77,8 @@ Result<Document> LiveIndex::document_of(const ChangedKey& changed) const {
                     .kind = Document::Kind::kRenewed,
                     .expiry_ms = entry->has_expiry() ? entry->expiry_ms() : Document::kNoExpiry};
   }
-  const WholeEntry whole(keyspace, *entry);
-  if (!whole) return Error{UnreadValue(key.bytes, whole.fault()).error()};
+  const MaterializedEntry whole(keyspace, *entry);
+  if (!whole) return Error{UnreadableValue(key.bytes, whole.fault()).error()};
   return extractor.extract({key, *whole, keyspace.now_ms()});
 }
 
@@ -98,7 +98,7 @@ Status LiveIndex::add_documents(std::span<const Effects::Change> changes,
   return Ok{};
 }
 
-void LiveIndex::hear(ChangedKeys changes) {
+void LiveIndex::on_changes(ChangedKeys changes) {
   keep_last_changes(changes);
   ChangeQueue::Documents batch;
   batch.reserve(changes.size());
@@ -135,13 +135,13 @@ void LiveIndex::note_failure(Bytes key, const Document& document) {
 // ---- the backfill
 
 // A shard whose queue never ends is never free. So the holder of a busy shard runs the slice.
-class LiveIndex::QueuedSlice final : public Job {
+class LiveIndex::QueuedSlice final : public ShardJob {
  public:
-  QueuedSlice(IndexPointer index, Shard& shard, LoopPort& loop)
+  QueuedSlice(IndexPointer index, Shard& shard, Mailbox& loop)
       : index_(std::move(index)), shard_(&shard), loop_(loop) {}
 
   void deliver() override { shard_->lock.push(this, loop_); }
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     advance_clocks({&shard_, 1});
     Effects effects;
     effects.begin(index_->server_.change_listeners, {&shard_, 1});
@@ -155,7 +155,7 @@ class LiveIndex::QueuedSlice final : public Job {
  private:
   const IndexPointer index_;
   Shard* const shard_;
-  LoopPort& loop_;
+  Mailbox& loop_;
 };
 
 bool LiveIndex::backfill(size_t queue_bytes_max) {
@@ -171,9 +171,9 @@ bool LiveIndex::backfill(size_t queue_bytes_max) {
   while (may_go_on() && monotonic_clock_us() < deadline_us) {
     prepare_slice();
     const std::span<Shard* const> shard = server_.shards.all().subspan(walk_.shard(), 1);
-    const HeldShards held(server_, shard, nullptr);
-    if (!held.entered()) {
-      LoopPort& loop = *server_.loops[walk_.shard() % server_.loops.size()];
+    const ShardGuard guard(server_, shard, nullptr);
+    if (!guard.locked()) {
+      Mailbox& loop = *server_.loops[walk_.shard() % server_.loops.size()];
       loop.post(new QueuedSlice(shared_from_this(), *shard[0], loop));
       return false;
     }
@@ -263,7 +263,7 @@ search::IndexState LiveIndex::state() const {
   return state;
 }
 
-IndexFacts LiveIndex::facts() const {
+SearchIndexStats LiveIndex::stats() const {
   const search::IndexStats stats = index.stats();
   return {.name = definition_->name,
           .documents = stats.documents,
@@ -274,4 +274,4 @@ IndexFacts LiveIndex::facts() const {
           .backfilling = is_backfilling()};
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

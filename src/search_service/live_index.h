@@ -16,7 +16,7 @@
 #include "search_service/change_queue.h"
 #include "search_service/covered_walk.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 struct ChangedKey {
   explicit ChangedKey(const Effects::Change& change);
@@ -35,8 +35,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   const search::Definition& definition() const { return *definition_; }
 
   // -- REQUIRES: the shards of these changes are held
-  void hear(ChangedKeys changes);  // REQUIRES: the index covers them
-  // Adds what hear() would append now for the covered ones. The error is a reply.
+  void on_changes(ChangedKeys changes);  // REQUIRES: the index covers them
+  // Adds what on_changes() would append now for the covered ones. The error is a reply.
   Status add_documents(std::span<const Effects::Change> changes, ChangeQueue::Documents& to) const;
   // Whether a key of this shard may have changed after this batch.
   // REQUIRES: it is held or shared.
@@ -64,13 +64,13 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   void retry_now() { retry_at_ms_.store(0); }
 
   // -- the end. An index that has ended hears no more changes
-  enum class Life : uint8_t {
+  enum class Lifecycle : uint8_t {
     kLive,
     kSuperseded,  // by one with more fields. Its queries may finish
     kDropped,     // or its keys were replaced. Its queries fail
   };
-  Life life() const { return life_.load(); }
-  bool is_live() const { return life() == Life::kLive; }
+  Lifecycle lifecycle() const { return lifecycle_.load(); }
+  bool is_live() const { return lifecycle() == Lifecycle::kLive; }
   void end(std::shared_ptr<LiveIndex> successor);  // or nullptr. REQUIRES: all shards are held
   std::shared_ptr<LiveIndex> successor() const { return successor_; }  // REQUIRES: kSuperseded
 
@@ -78,7 +78,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   void count_use(int dialect);
   void count_work(int64_t us) { indexing_us_ += us; }
   search::IndexState state() const;  // without the cursors and out_of_memory
-  IndexFacts facts() const;
+  SearchIndexStats stats() const;
 
  private:
   static constexpr size_t kShardStripes = 128;
@@ -103,7 +103,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
  private:
   // The last batch with a change, by shard modulo the size. The holder of a shard raises it.
   std::array<std::atomic<uint64_t>, kShardStripes> last_batches_{};
-  std::atomic<Life> life_{Life::kLive};
+  std::atomic<Lifecycle> lifecycle_{Lifecycle::kLive};
   std::shared_ptr<LiveIndex> successor_;
 
   std::atomic<bool> is_walking_{false};  // who has set it owns walk_
@@ -129,4 +129,4 @@ inline bool concerns_indexes(const Effects::Change& change) {
   return change.db == 0 && change.kind != Mutation::Kind::kNotice;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

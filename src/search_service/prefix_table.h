@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "search_service/live_index.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class PrefixTable {
  public:
@@ -59,4 +59,4 @@ class PrefixTable {
   std::vector<Group> groups_;  // by length
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

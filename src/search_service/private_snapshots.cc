@@ -2,10 +2,10 @@
 
 #include <utility>
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
-search::Snapshot PrivateSnapshots::take(const LiveIndex& index, const Effects* own,
-                                        search::Budget& budget) {
+search::IndexSnapshot PrivateSnapshots::take(const LiveIndex& index, const Effects* own,
+                                             search::Budget& budget) {
   const auto changes = own != nullptr ? own->changes() : std::span<const Effects::Change>();
   // Without a change, the indexes would not hear of the transaction's end.
   const bool may_keep = !changes.empty() && own->shards().size() == server_.shards.size();
@@ -19,7 +19,7 @@ search::Snapshot PrivateSnapshots::take(const LiveIndex& index, const Effects* o
     budget.fail(read.error());
   search::Overlay overlay =
       kept ? std::move(kept->overlay) : search::Overlay(index.index, index.index.snapshot());
-  search::Snapshot snapshot = overlay.add(documents, budget);
+  search::IndexSnapshot snapshot = overlay.add(documents, budget);
   if (!budget.ok()) return nullptr;
   if (may_keep) kept_.emplace(&index, Kept{std::move(overlay), changes.size()});
   return snapshot;
@@ -31,4 +31,4 @@ std::optional<PrivateSnapshots::Kept> PrivateSnapshots::take_kept(const LiveInde
   return std::move(node.mapped());
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -9,7 +9,7 @@
 #include "search/index/overlay.h"
 #include "search_service/live_index.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class PrivateSnapshots {
  public:
@@ -17,7 +17,7 @@ class PrivateSnapshots {
 
   // The index with its queue and the `own` changes, which may be nullptr. Null: these have replaced
   // all keys, or the budget has failed. REQUIRES: the index is live, and does not backfill.
-  search::Snapshot take(const LiveIndex& index, const Effects* own, search::Budget& budget);
+  search::IndexSnapshot take(const LiveIndex& index, const Effects* own, search::Budget& budget);
 
   // The transaction or an index has ended. Any holder of a shard may call it, since nothing is kept
   // unless one thread holds them all.
@@ -37,4 +37,4 @@ class PrivateSnapshots {
   std::map<const LiveIndex*, Kept> kept_;
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

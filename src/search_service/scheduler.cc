@@ -3,15 +3,15 @@
 #include "base/clock.h"
 #include "search_service/covered_walk.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 void Scheduler::add(Work& work, HomeLoop& home) {
   home_ = &home;
   ready_.push_back(&work);
-  if (!std::exchange(is_scheduled_, true)) home.port.enqueue(this);
+  if (!std::exchange(is_scheduled_, true)) home.mailbox.enqueue(this);
 }
 
-void Scheduler::run(LoopPort& me) {
+void Scheduler::run(Mailbox& me) {
   const uint64_t turn = home_->counters.turns.get();
   if (std::exchange(turn_, turn) != turn) left_us_ = kSliceUs;
   const int64_t deadline_us = monotonic_clock_us() + left_us_;
@@ -26,4 +26,4 @@ void Scheduler::run(LoopPort& me) {
   if (is_scheduled_) me.post_call([this, &me] { me.enqueue(this); });
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

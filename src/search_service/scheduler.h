@@ -7,7 +7,7 @@
 
 #include "executor/home_loop.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Scheduler final : private Runnable {
  public:
@@ -21,7 +21,7 @@ class Scheduler final : private Runnable {
   void add(Work& work, HomeLoop& home);
 
  private:
-  void run(LoopPort& me) override;
+  void run(Mailbox& me) override;
 
   HomeLoop* home_ = nullptr;
   std::deque<Work*> ready_;  // at most one for each client
@@ -30,4 +30,4 @@ class Scheduler final : private Runnable {
   int64_t left_us_ = 0;  // of that turn
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

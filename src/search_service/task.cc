@@ -5,7 +5,7 @@
 #include "executor/admission/access_check.h"
 #include "executor/tier/loop_reads.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 class TaskInPlace final : public Task {
@@ -164,16 +164,16 @@ void Task::load(const ReadAhead& ahead) {
 // ---- the catalog
 
 void Task::check_index() {
-  if (index_ != nullptr && index_->life() == LiveIndex::Life::kDropped)
+  if (index_ != nullptr && index_->lifecycle() == LiveIndex::Lifecycle::kDropped)
     fail("TRYAGAIN the index was dropped meanwhile, or its keys were replaced");
 }
 
-bool Task::edit_catalog(const std::function<void(Catalog&)>& edit) {
+bool Task::edit_catalog(const std::function<void(IndexCatalog&)>& edit) {
   return hold(server.shards.all(), [&](Effects* effects) {
     edit(indexes.catalog(effects));
     indexes.follow_options();  // before a backfill can begin
-    may_rest() ? indexes.follow_command() : indexes.follow();
+    may_yield() ? indexes.follow_command() : indexes.follow();
   });
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -17,7 +17,7 @@
 #include "search/budget.h"
 #include "search_service/indexes.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Task : public search::Budget {
  public:
@@ -54,9 +54,9 @@ class Task : public search::Budget {
 
   // -- waiting
   virtual HomeLoop* home() const = 0;  // nullptr: it runs in place
-  bool may_rest() const { return home() != nullptr; }
+  bool may_yield() const { return home() != nullptr; }
   // Rests until the signal fires, until this monotonic time, or until the task fails. True: it has
-  // fired. REQUIRES: may_rest(), outside of a shard.
+  // fired. REQUIRES: may_yield(), outside of a shard.
   virtual bool await(Signal& signal, int64_t until_ms) = 0;
   bool await(Signal& signal) { return await(signal, INT64_MAX); }
   void load(const ReadAhead& ahead);  // rests until they have ended. REQUIRES: as await(), or none
@@ -81,7 +81,7 @@ class Task : public search::Budget {
   virtual const Effects* own_changes() const = 0;
 
   // Changes the catalog while all shards are held, and the indexes with it.
-  bool edit_catalog(const std::function<void(Catalog&)>& edit);
+  bool edit_catalog(const std::function<void(IndexCatalog&)>& edit);
 
  protected:
   Task(const Context& cx, const Client& its_client, Args args);
@@ -108,4 +108,4 @@ class Task : public search::Budget {
 
 void run_on_fiber(Context& cx, Args args, Task::Body body);  // for Task::run()
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

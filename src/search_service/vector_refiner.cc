@@ -10,10 +10,10 @@
 #include "executor/eviction/eviction_round.h"
 #include "search/vector/store.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // Backfills go first. Otherwise an index that has fitted before a restart might not fit after it.
-void Refiner::tend(std::span<const IndexPointer> indexes, bool is_out_of_memory) {
+void VectorRefiner::tend(std::span<const IndexPointer> indexes, bool is_out_of_memory) {
   const bool may_begin = std::ranges::none_of(indexes, &LiveIndex::is_backfilling);
   for (const IndexPointer& index : indexes) {
     for (search::VectorStore* store : index->index.vector_stores()) {
@@ -25,8 +25,8 @@ void Refiner::tend(std::span<const IndexPointer> indexes, bool is_out_of_memory)
   }
 }
 
-void Refiner::begin(std::span<const IndexPointer> indexes, const LiveIndex& index,
-                    search::VectorStore& store) {
+void VectorRefiner::begin(std::span<const IndexPointer> indexes, const LiveIndex& index,
+                          search::VectorStore& store) {
   constexpr const char* kReason = "its vectors are so close together that it needs floats";
   const std::string name = printable(index.definition().name, 128);
   const size_t bytes = store.stats().bytes_wanted;
@@ -41,7 +41,7 @@ void Refiner::begin(std::span<const IndexPointer> indexes, const LiveIndex& inde
 }
 
 // Only now is it known whether eviction or demotion could make the room.
-void Refiner::confirm_if_fitting(LiveIndex& index, search::VectorStore& store) {
+void VectorRefiner::confirm_if_fitting(LiveIndex& index, search::VectorStore& store) {
   if (store.stats().bytes_wanted > 0) return;
   index.queue.recount();
   const size_t limit = own_limit(server_);
@@ -50,7 +50,7 @@ void Refiner::confirm_if_fitting(LiveIndex& index, search::VectorStore& store) {
 }
 
 // Eviction shrinks the indexes too, but demotion does not. An eighth of the limit stays for writes.
-bool Refiner::has_room(std::span<const IndexPointer> indexes, size_t bytes) const {
+bool VectorRefiner::has_room(std::span<const IndexPointer> indexes, size_t bytes) const {
   const size_t limit = own_limit(server_);
   if (limit == 0 || (!has_run_out_ && has_evictable_keys(server_))) return true;
   size_t bytes_of_indexes = 0;
@@ -64,4 +64,4 @@ bool Refiner::has_room(std::span<const IndexPointer> indexes, size_t bytes) cons
   return (may_demote ? bytes_of_indexes : server_.budget.used()) + bytes <= limit - limit / 8;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

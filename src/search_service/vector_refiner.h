@@ -7,11 +7,11 @@
 
 #include "search_service/live_index.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
-class Refiner {
+class VectorRefiner {
  public:
-  explicit Refiner(Server& server) : server_(server) {}
+  explicit VectorRefiner(Server& server) : server_(server) {}
 
   // REQUIRES: the thread may read the options.
   void tend(std::span<const IndexPointer> indexes, bool is_out_of_memory);
@@ -27,4 +27,4 @@ class Refiner {
   bool has_warned_ = false;
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 constexpr int64_t kPollUs = 1000;
@@ -105,7 +105,7 @@ size_t Workers::room() const {
 }
 
 bool Workers::may_read_keys(const List& all) const {
-  if (is_over_hard_limit() || server_.holds.has(Hold::kEvictionBehind)) return false;
+  if (is_over_hard_limit() || server_.pauses.has(PauseReason::kEvictionBehind)) return false;
   const size_t bytes = has_backfill(all) ? room() : kAmpleRoom;
   const auto may_shrink = [&](const IndexPointer& each) {
     return each->index.may_shrink_by(bytes);
@@ -151,7 +151,7 @@ bool Workers::feed() {
     busy_us_.store(began_us);
     if (index->queue.bytes() > 2 * ChangeQueue::kChunkBytes) woken_.notify_one();
     search::Budget unlimited;
-    has_worked |= index->queue.build_next(ChangeQueue::Wish::kRipe, unlimited);
+    has_worked |= index->queue.build_next(ChangeQueue::ChunkFilter::kReady, unlimited);
     has_worked |= has_room && index->backfill(room() / kSegmentGrowth);
     index->count_work(monotonic_clock_us() - began_us);
   }
@@ -185,4 +185,4 @@ void Workers::free_ended() {
   std::erase(ended_, nullptr);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

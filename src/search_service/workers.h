@@ -14,7 +14,7 @@
 #include "base/thread.h"
 #include "search_service/live_index.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Workers {
  public:
@@ -69,4 +69,4 @@ class Workers {
   bool has_warned_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

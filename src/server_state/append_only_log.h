@@ -1,4 +1,4 @@
-// What commands and the executor need of the data log ("appendonly yes"). persist/ implements it.
+// What commands and the executor need of the AOF ("appendonly yes"). persist/ implements it.
 //
 // A position is a number of bytes that went into the log since the process began. With appendfsync
 // always each shard knows the position of its last change. A reply depends on the highest one of
@@ -27,16 +27,16 @@ class AppendOnlyLog {
   virtual void sync_soon() = 0;           // whatever appendfsync says: WAITAOF
   // BGREWRITEAOF: writes all keys once more, and drops the files from before. False: that is going
   // on already, and another one follows it.
-  virtual bool begin_cycle() = 0;
-  // DEBUG LOG-COMPACT: a cycle as the server begins it by itself, which copies little.
-  virtual void begin_generational_cycle() = 0;
+  virtual bool begin_compaction() = 0;
+  // DEBUG LOG-COMPACT: a compaction as the server begins it by itself, which copies little.
+  virtual void begin_generational_compaction() = 0;
   virtual void set_file_bytes(uint64_t bytes) = 0;  // DEBUG LOG-FILE-SIZE
   // False: it began beside keys that it does not hold yet. A start would not find them.
   virtual bool is_whole() const = 0;
   // Why a command with these flags may not write now: an error reply. Empty: it may.
   virtual std::string refusal(uint64_t flags) const = 0;
 
-  // BACKUP: a copy of all that the log holds now, in the folder backups/NAME of `dir`. `done` is
+  // BACKUP: a copy of all that the log holds now, in the directory backups/NAME of `dir`. `done` is
   // called once, on another thread, when the copy is on disk or has failed.
   using Done = std::function<void(const Status&)>;
   virtual void back_up(const std::string& name, Done done) = 0;
@@ -52,43 +52,45 @@ class AppendOnlyLog {
   // DEBUG LOG-VERIFY: whether the files have each key where its place says, and with its value.
   virtual Status verify() = 0;
   // A replica has taken over all keys of its master: the log begins anew beside them. Until its
-  // first cycle has ended, a start brings back the keys from before.
+  // first compaction has ended, a start brings back the keys from before.
   virtual Status begin_anew() = 0;
 };
 
 // What INFO tells of it, and what the hot path looks at. Any thread.
 struct AppendOnlyLogState {
-  AppendOnlyLog* log = nullptr;      // fixed before the loops start; nullptr in tests
-  std::atomic<bool> on{false};       // appendonly
-  std::atomic<bool> holds{false};    // replies wait for the disk: appendfsync always
-  std::atomic<uint64_t> durable{0};  // the position up to which all is on disk
+  AppendOnlyLog* log = nullptr;            // fixed before the loops start; nullptr in tests
+  std::atomic<bool> on{false};             // appendonly
+  std::atomic<bool> gates_replies{false};  // replies wait for the disk: appendfsync always
+  std::atomic<uint64_t> durable{0};        // the position up to which all is on disk
 
   // The disk has failed, and what it has is not known. Until all keys are written once more,
   // replies that would wait become errors, and commands that write are refused.
   std::atomic<bool> failed{false};
 
   // A restart would not bring all keys back, because a map has no persistence or has just got it.
-  // So the log gets no bookmark.
+  // So the log gets no checkpoint.
   std::atomic<bool> lacks_keys{false};
 
   // Whether a client has to wait for this position.
-  bool must_wait(uint64_t position) const { return holds.load() && position > durable.load(); }
+  bool must_wait(uint64_t position) const {
+    return gates_replies.load() && position > durable.load();
+  }
 
   std::atomic<bool> write_ok{true};  // the last write or sync
   std::atomic<uint64_t> bytes{0};    // of all files
-  // The live data as the last cycle saw them: in the log, and at that time in memory.
+  // The live data as the last compaction saw them: in the log, and at that time in memory.
   std::atomic<uint64_t> base_bytes{0}, base_entry_bytes{0};
   std::atomic<uint64_t> files{0}, kept_files{0};  // all, and of these the files N.kept
   std::atomic<uint64_t> written{0};               // bytes, since the start
   std::atomic<uint64_t> slow_syncs{0};            // that took more than a second
-  // Of `written`, what cycles have copied: all, and what they had before the last one began.
+  // Of `written`, what compactions have copied: all, and what they had before the last one began.
   std::atomic<uint64_t> copied{0}, copied_before{0};
-  std::atomic<bool> cycle_runs{false};
-  std::atomic<bool> cycle_scheduled{false};
-  std::atomic<bool> cycle_ok{true};       // the last one
-  std::atomic<uint64_t> cycles{0};        // that have ended well
-  std::atomic<int64_t> cycle_began_s{0};  // Unix time
-  std::atomic<int64_t> cycle_took_s{-1};  // the last one; -1: there was none
+  std::atomic<bool> compaction_runs{false};
+  std::atomic<bool> compaction_scheduled{false};
+  std::atomic<bool> compaction_ok{true};       // the last one
+  std::atomic<uint64_t> compactions{0};        // that have ended well
+  std::atomic<int64_t> compaction_began_s{0};  // Unix time
+  std::atomic<int64_t> compaction_took_s{-1};  // the last one; -1: there was none
 };
 
 }  // namespace cobnut

@@ -33,7 +33,7 @@ struct BackupStats {
 
 class BackupState {
  public:
-  explicit BackupState(const AppendOnlyLogState& data_log) : data_log_(data_log) {}
+  explicit BackupState(const AppendOnlyLogState& aof) : aof_(aof) {}
 
   enum class Fate : uint8_t {
     kLeaves,
@@ -43,27 +43,27 @@ class BackupState {
   };
   // Of a reply that shows the changes up to this position.
   Fate fate_of(uint64_t position) const {
-    const bool waits = holds.load();  // first: it ends after the doubt has begun
+    const bool waits = gates_replies.load();  // first: it ends after the doubt has begun
     if (position > doubt_after.load() && position <= doubt_until.load()) return Fate::kInDoubt;
     return waits && position > answered.load() ? unanswered.load() : Fate::kLeaves;
   }
   // Whether the backups have it and, with appendfsync always, the disk.
   bool is_answered(uint64_t position) const {
-    return fate_of(position) == Fate::kLeaves && !data_log_.must_wait(position);
+    return fate_of(position) == Fate::kLeaves && !aof_.must_wait(position);
   }
   // Whether replies wait for anything. Then each shard knows the position of its last change.
-  bool replies_wait() const { return holds.load() || data_log_.holds.load(); }
+  bool replies_wait() const { return gates_replies.load() || aof_.gates_replies.load(); }
 
-  BackupStats facts() const {
+  BackupStats stats() const {
     const MutexLock lock(mutex_);
-    return facts_;
+    return stats_;
   }
-  void set_facts(const BackupStats& facts) {
+  void set_stats(const BackupStats& stats) {
     const MutexLock lock(mutex_);
-    facts_ = facts;
+    stats_ = stats;
   }
 
-  std::atomic<bool> holds{false};              // replies wait for backups
+  std::atomic<bool> gates_replies{false};      // replies wait for backups
   std::atomic<uint64_t> answered{0};           // the position up to which enough copies have all
   std::atomic<Fate> unanswered{Fate::kWaits};  // the fate of what comes after it
   // The positions that were not answered when this node stopped being a master.
@@ -74,9 +74,9 @@ class BackupState {
   std::atomic<int64_t> stores_wait_until_ms{INT64_MAX};
 
  private:
-  const AppendOnlyLogState& data_log_;
+  const AppendOnlyLogState& aof_;
   mutable Mutex mutex_;
-  BackupStats facts_ GUARDED_BY(mutex_);
+  BackupStats stats_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut

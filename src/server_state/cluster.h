@@ -58,7 +58,7 @@ class Cluster {
   // The lease does not cover CLUSTER FAILOVER, and this master does not know yet how one has ended.
   virtual bool may_be_replaced() const = 0;
 
-  virtual SlotMigrations* mover() = 0;  // nullptr only in tests
+  virtual SlotMigrations* slot_migrator() = 0;  // nullptr only in tests
 
   // Carries the order out, and sets its field `has_keys` for that. `done` is called once, on any
   // thread, when nodes.conf is saved. No shard is needed for that.
@@ -67,10 +67,10 @@ class Cluster {
     std::string text;
   };
   using Done = std::function<void(const Answer&)>;
-  virtual void submit(ClusterOrder order, Done done) = 0;
+  virtual void submit(AdminRequest request, Done done) = 0;
   // The same for a transaction or a script, which waits for the disk with its shards (I2).
   // REQUIRES: the caller holds all shards, and `effects` records their changes.
-  virtual Answer carry_out(ClusterOrder order, Effects* effects) = 0;
+  virtual Answer carry_out(AdminRequest request, Effects* effects) = 0;
 
   // A message for the subscribers of all other nodes, or of those in this node's group.
   virtual void publish(bool is_sharded, Bytes channel, Bytes message) = 0;

@@ -34,14 +34,14 @@ std::vector<HashTag> find_hash_tags() {
 std::optional<ClusterCursor> ClusterCursor::parse(Bytes text) {
   const size_t first = text.find('-'), second = text.find('-', first + 1);
   if (second == Bytes::npos) return std::nullopt;
-  const std::optional<uint64_t> place = parse_scan_cursor(text.substr(second + 1));
-  if (!place) return std::nullopt;
-  return ClusterCursor{text.substr(0, first), key_slot(text), *place};
+  const std::optional<uint64_t> inner = parse_scan_cursor(text.substr(second + 1));
+  if (!inner) return std::nullopt;
+  return ClusterCursor{text.substr(0, first), key_slot(text), *inner};
 }
 
 std::string ClusterCursor::text() const {
   static const std::vector<HashTag> tags = find_hash_tags();
-  return std::string(origin) + "-{" + tags[slot].data() + "}-" + std::to_string(place);
+  return std::string(origin) + "-{" + tags[slot].data() + "}-" + std::to_string(inner);
 }
 
 std::string ClusterCursor::origin_of(Bytes run_id, uint32_t end_slot) {

@@ -26,7 +26,7 @@ struct ClusterCursor {
 
   Bytes origin = kUnbegun;
   uint32_t slot = 0;
-  uint64_t place = 0;  // a cursor of SCAN
+  uint64_t inner = 0;  // a cursor of SCAN
 };
 
 }  // namespace cobnut

@@ -64,12 +64,12 @@ inline constexpr char kUnknownDirection[] = "ERR Unknown direction %.*s";
 inline constexpr char kInvalidNodePort[] = "ERR Invalid %s port specified: %.*s";
 inline constexpr char kSlotRangeBackwards[] =
     "ERR start slot number %d is greater than end slot number %d";
-inline constexpr Bytes kNoMoves = "ERR No migrations ongoing";
-inline constexpr Bytes kSyncslotsOutsideMove =
+inline constexpr Bytes kNoMigrations = "ERR No migrations ongoing";
+inline constexpr Bytes kSyncslotsOutsideMigration =
     "ERR CLUSTER SYNCSLOTS should only be used by slot migration clients";
 
 // Redis has no such case.
-inline constexpr Bytes kOrderNeedsAllKeys =
+inline constexpr Bytes kAdminNeedsAllKeys =
     "ERR A script may change the cluster only if it may use all keys: see the option script-keys";
 
 inline constexpr Bytes kMigrateKeyAndKeys =

@@ -12,7 +12,7 @@
 namespace cobnut {
 
 class Cluster;
-class Migrator;
+class KeyMigrator;
 
 // What the commands of one slot have used (CLUSTER SLOT-STATS).
 struct SlotUse {
@@ -21,13 +21,13 @@ struct SlotUse {
 
 struct ClusterState {
   // -- fixed before the loops start
-  Cluster* cluster = nullptr;    // nullptr: cluster-enabled no
-  Migrator* migrator = nullptr;  // also outside of cluster mode
+  Cluster* cluster = nullptr;       // nullptr: cluster-enabled no
+  KeyMigrator* migrator = nullptr;  // also outside of cluster mode
   bool enabled() const { return cluster != nullptr; }
 
   // -- any thread
   std::atomic<bool> is_down{true};
-  std::atomic<NodeStanding> standing{NodeStanding::kJoining};
+  std::atomic<NodeReadiness> readiness{NodeReadiness::kJoining};
   // The lease: until this time no other node can have taken over this master's slots (I24).
   std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
   // How often a slot was lost, or the cluster went down, after the lease had run out.

@@ -116,7 +116,7 @@ struct ClusterView {
 
 // The subcommands of CLUSTER that change something. The command checks the syntax and the range of
 // numbers, and looks for keys. The bus checks all else, also addresses and ids.
-namespace cluster_order {
+namespace admin_request {
 struct Meet {
   std::string ip;
   int64_t port, bus_port;
@@ -156,7 +156,7 @@ struct SetSlot {
   bool awaits_fence = false;  // a store may still get a batch of this master's predecessor
 };
 // A step of an atomic slot migration. cluster/ownership/slot_changes.h explains them.
-struct MoveSlots {
+struct MigrateSlots {
   enum class Step : uint8_t { kGive, kTake, kSettle } step;
   std::vector<SlotRange> ranges;  // REQUIRES: as in AddSlots
   std::string source_group;       // of kTake; empty: the source will not ask again
@@ -169,8 +169,8 @@ struct SaveConfig {};
 
 using Any =
     std::variant<Meet, Forget, Replicate, Detach, Failover, Leave, Reset, AddSlots, DeleteSlots,
-                 FlushSlots, SetSlot, MoveSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
-}  // namespace cluster_order
-using ClusterOrder = cluster_order::Any;
+                 FlushSlots, SetSlot, MigrateSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
+}  // namespace admin_request
+using AdminRequest = admin_request::Any;
 
 }  // namespace cobnut

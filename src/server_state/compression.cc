@@ -30,14 +30,15 @@ uint64_t bytes_of_map(const MapTable& table, MapNumber map) {
 }
 
 // Higher levels save about a tenth. Data that are further above their limit are left to eviction.
-bool can_be_squeezed(uint64_t limit, uint64_t used, uint64_t stored_bytes, uint64_t reserve = 0) {
+bool may_fit_if_recompressed(uint64_t limit, uint64_t used, uint64_t stored_bytes,
+                             uint64_t reserve = 0) {
   return limit > 0 && used + reserve > limit && used <= limit + stored_bytes / 8;
 }
 
 }  // namespace
 
 Compression::~Compression() {
-  if (trainer_.joinable()) trainer_.join();
+  if (training_thread_.joinable()) training_thread_.join();
 }
 
 // ---- the main thread
@@ -46,11 +47,11 @@ void Compression::tend() {
   constexpr int64_t kRestFactor = 4;  // so training takes at most a fifth of a core
   publish_overhead();
   if (monotonic_clock_ms() < next_ms_.load()) return;
-  if (trainer_.joinable()) trainer_.join();
+  if (training_thread_.joinable()) training_thread_.join();
   const MapTablePointer table = server_.maps.table();
-  std::vector<std::shared_ptr<compression::Learner>> due;
+  std::vector<std::shared_ptr<compression::Trainer>> due;
   for_maps(table->sets().compressed, [&](MapNumber map) {
-    if ((*table)[map].learner->is_due()) due.push_back((*table)[map].learner);
+    if ((*table)[map].trainer->is_due()) due.push_back((*table)[map].trainer);
   });
   if (due.empty()) return;
   next_ms_.store(INT64_MAX);
@@ -58,13 +59,13 @@ void Compression::tend() {
       "compression",
       [this, due = std::move(due)]() mutable {
         const int64_t began_ms = monotonic_clock_ms();
-        for (const auto& learner : std::exchange(due, {})) learner->train();
+        for (const auto& trainer : std::exchange(due, {})) trainer->train();
         const int64_t now_ms = monotonic_clock_ms();
         next_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
       },
       ThreadKind::kBackground);
   if (started.ok()) {
-    trainer_ = std::move(*started);
+    training_thread_ = std::move(*started);
     return;
   }
   constexpr int64_t kRetryMs = 60'000;
@@ -77,7 +78,7 @@ void Compression::publish_overhead() {
   const MapTablePointer table = server_.maps.table();
   size_t bytes = compression::bytes_of_dictionaries();
   for_maps(table->sets().compressed,
-           [&](MapNumber map) { bytes += (*table)[map].learner->sample_bytes(); });
+           [&](MapNumber map) { bytes += (*table)[map].trainer->sample_bytes(); });
   server_.budget.publish(static_cast<int64_t>(bytes - published_bytes_.exchange(bytes)));
 }
 
@@ -113,55 +114,57 @@ void Compression::end_loading() {
     for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
   }
   for (const int level : kLevels) {
-    if (needs_squeezing()) squeeze(level);
+    if (needs_recompression()) recompress(level);
   }
 }
 
-bool Compression::needs_squeezing() {
+bool Compression::needs_recompression() {
   if (server_.maps.in_force().sets().compressed == 0) return false;
   for (Shard* shard : server_.shards) shard->publish_all_memory();
   publish_overhead();
-  return maps_to_squeeze() != 0;
+  return maps_to_recompress() != 0;
 }
 
-MapSet Compression::maps_to_squeeze() const {
+MapSet Compression::maps_to_recompress() const {
   constexpr uint64_t kContextBytes = 128 << 10;  // that each thread takes at its first read
   constexpr uint64_t kOtherThreads = 3;          // which save, compact the log, and replicate
   const MapTable& table = server_.maps.in_force();
-  if (can_be_squeezed(server_.options.current().maxmemory, server_.budget.used(),
-                      facts().stored_bytes, kContextBytes * (server_.loops.size() + kOtherThreads)))
+  if (may_fit_if_recompressed(server_.options.current().maxmemory, server_.budget.used(),
+                              stats().stored_bytes,
+                              kContextBytes * (server_.loops.size() + kOtherThreads)))
     return table.sets().compressed;
   MapSet maps = 0;
   for_maps(table.sets().compressed & table.sets().limited, [&](MapNumber map) {
-    if (can_be_squeezed(table[map].max_bytes, bytes_of_map(table, map), facts(map).stored_bytes))
+    if (may_fit_if_recompressed(table[map].max_bytes, bytes_of_map(table, map),
+                                stats(map).stored_bytes))
       maps |= map_bit(map);
   });
   return maps;
 }
 
-void Compression::squeeze(int level) {
-  MapSet maps = maps_to_squeeze();
+void Compression::recompress(int level) {
+  MapSet maps = maps_to_recompress();
   log::info("compression", "compressing loaded values at level %d until they fit their limit",
             level);
-  compression::Squeezer squeezer(level);
+  compression::Recompressor recompressor(level);
   for (Shard* shard : server_.shards) {
     SlicedWalk walk(shard->keyspace, SlicedWalk::Expired::kVisited);
-    const auto squeeze = [&](Found found) {
-      if (maps & map_bit(found->map())) shard->repacker.squeeze(walk.db(), found, squeezer);
+    const auto recompress = [&](Found found) {
+      if (maps & map_bit(found->map())) shard->repacker.recompress(walk.db(), found, recompressor);
     };
-    while (maps != 0 && walk.step(squeeze)) {
+    while (maps != 0 && walk.step(recompress)) {
       shard->publish_all_memory();
-      maps = maps_to_squeeze();
+      maps = maps_to_recompress();
     }
   }
 }
 
 // ---- any thread
 
-CompressionFacts Compression::facts(std::optional<MapNumber> map) const {
-  CompressionFacts facts = server_.sums.compressed(map);
-  facts.dictionaries = compression::count_dictionaries(map);
-  return facts;
+CompressionStats Compression::stats(std::optional<MapNumber> map) const {
+  CompressionStats stats = server_.sums.compressed(map);
+  stats.dictionaries = compression::count_dictionaries(map);
+  return stats;
 }
 
 }  // namespace cobnut

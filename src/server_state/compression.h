@@ -32,23 +32,23 @@ class Compression {
 
   // -- for loaders. REQUIRES: all shards are held
   // Whether the data are above maxmemory or a map's limit, but by so little that they may yet fit.
-  bool needs_squeezing();
+  bool needs_recompression();
   // Compresses what is still plain. Then it compresses values harder while they need squeezing.
   void end_loading();
 
   // -- any thread
-  CompressionFacts facts(std::optional<MapNumber> map = std::nullopt) const;  // nothing: of all
+  CompressionStats stats(std::optional<MapNumber> map = std::nullopt) const;  // nothing: of all
   uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tend()
 
  private:
   void publish_overhead();
   Repacker::Room room_of(const Keyspace& keyspace, MapNumber map) const;
-  MapSet maps_to_squeeze() const;
-  void squeeze(int level);
+  MapSet maps_to_recompress() const;
+  void recompress(int level);
 
   Server& server_;
   std::atomic<size_t> published_bytes_{0};
-  Thread trainer_;                   // main thread
+  Thread training_thread_;           // main thread
   std::atomic<int64_t> next_ms_{0};  // monotonic: the earliest next training; INT64_MAX during one
 };
 

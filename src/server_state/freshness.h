@@ -2,7 +2,7 @@
 // src/store/FOLLOW.md). The follower extends the time, and each request compares it with its own
 // clock. So the gate shuts by itself when the follower, the store or the whole process stalls.
 //
-// One thread writes, and any reads. Times are monotonic. A role is a ReplicationState::epoch.
+// One thread writes, and any reads. Times are monotonic. A role is a ReplicationState::role_epoch.
 #pragma once
 
 #include <atomic>
@@ -14,8 +14,8 @@ namespace cobnut {
 class Freshness {
  public:
   // REQUIRES: the clock was read after the request came.
-  bool holds(uint64_t role, int64_t now_ms) const {
-    return role_.load() == role && now_ms < until_ms();
+  bool is_fresh(uint64_t role_epoch, int64_t now_ms) const {
+    return role_epoch_.load() == role_epoch && now_ms < until_ms();
   }
   int64_t until_ms() const { return as_of_ms_.load() + max_stale_ms.load(); }
   // True once for each time that runs out. REQUIRES: the callers exclude each other.
@@ -25,19 +25,19 @@ class Freshness {
            std::exchange(lapsed_ms_, as_of_ms) != as_of_ms;
   }
   // Memory shows each commit from before this time. REQUIRES: in a new role, shut() came first.
-  void extend(uint64_t role, int64_t as_of_ms) {
+  void extend(uint64_t role_epoch, int64_t as_of_ms) {
     as_of_ms_.store(as_of_ms);
-    role_.store(role);
+    role_epoch_.store(role_epoch);
   }
-  void shut() { role_.store(kNoRole); }
+  void shut() { role_epoch_.store(kNoRoleEpoch); }
 
   std::atomic<int64_t> max_stale_ms{0};  // MAP.SET may change it
 
  private:
   static constexpr int64_t kNever = INT64_MIN;
-  static constexpr uint64_t kNoRole = UINT64_MAX;
+  static constexpr uint64_t kNoRoleEpoch = UINT64_MAX;
 
-  std::atomic<uint64_t> role_{kNoRole};
+  std::atomic<uint64_t> role_epoch_{kNoRoleEpoch};
   std::atomic<int64_t> as_of_ms_{kNever};
   int64_t lapsed_ms_ = kNever;
 };

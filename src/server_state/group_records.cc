@@ -29,30 +29,30 @@ bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
   if (records_.size() >= kRecordsMax) return value.empty();
   if (!value.empty()) records_.emplace(name, value);
   changes_.fetch_add(1);
-  const Bytes words[] = {kCommand, name, value};
-  write(effects, words);
+  const Bytes argv[] = {kCommand, name, value};
+  write(effects, argv);
   return true;
 }
 
 SideData::Next GroupRecords::records(size_t, const std::string&, std::string& to) const {
   for (const auto& [name, value] : all()) {
-    const Bytes words[] = {kCommand, name, value};
-    append(to, words);
+    const Bytes argv[] = {kCommand, name, value};
+    append(to, argv);
   }
   return std::nullopt;
 }
 
-Status GroupRecords::apply(std::span<const Bytes> words, Effects* effects) {
-  if (words.size() != 3) return Error{"a group record is malformed"};
-  if (!set(effects, words[1], words[2])) return Error{"there are too many group records"};
+Status GroupRecords::apply(std::span<const Bytes> argv, Effects* effects) {
+  if (argv.size() != 3) return Error{"a group record is malformed"};
+  if (!set(effects, argv[1], argv[2])) return Error{"there are too many group records"};
   return Ok{};
 }
 
 void GroupRecords::clear(Effects* effects) {
   const MutexLock lock(mutex_);
   for (const auto& [name, value] : records_) {
-    const Bytes words[] = {kCommand, name, {}};
-    write(effects, words);
+    const Bytes argv[] = {kCommand, name, {}};
+    write(effects, argv);
   }
   records_.clear();
   clears_.fetch_add(1);
@@ -65,18 +65,19 @@ bool GroupRecords::empty() const {
 }
 
 void GroupRecords::save(Bytes records, rdb::FileWriter& file) const {
-  const Status saved = for_each_record(records, [&](std::span<const Bytes> words) {
-    file.add_fact(std::string(rdb::kSideFactPrefix).append(traits.name).append(words[1]), words[2]);
+  const Status saved = for_each_record(records, [&](std::span<const Bytes> argv) {
+    file.add_aux_field(std::string(rdb::kSideAuxPrefix).append(traits.name).append(argv[1]),
+                       argv[2]);
     return Ok{};
   });
   ASSERT(saved.ok());
 }
 
-Status GroupRecords::load(const rdb::FileFacts& file, bool) {
-  for (const auto& [fact, value] : file.side_facts) {
-    if (!fact.starts_with(traits.name)) continue;
-    const Bytes words[] = {kCommand, Bytes(fact).substr(traits.name.size()), value};
-    if (Status applied = apply(words, nullptr); !applied.ok()) return applied;
+Status GroupRecords::load(const rdb::FileInfo& file, bool) {
+  for (const auto& [aux_field, value] : file.side_fields) {
+    if (!aux_field.starts_with(traits.name)) continue;
+    const Bytes argv[] = {kCommand, Bytes(aux_field).substr(traits.name.size()), value};
+    if (Status applied = apply(argv, nullptr); !applied.ok()) return applied;
   }
   return Ok{};
 }

@@ -40,11 +40,11 @@ class GroupRecords final : public SideData {
 
   // -- SideData
   Next records(size_t shard, const std::string& from, std::string& to) const override;
-  Status apply(std::span<const Bytes> words, Effects* effects) override;
+  Status apply(std::span<const Bytes> argv, Effects* effects) override;
   void clear(Effects* effects) override;
   bool empty() const override;
   void save(Bytes records, rdb::FileWriter& file) const override;
-  Status load(const rdb::FileFacts& file, bool replaces) override;
+  Status load(const rdb::FileInfo& file, bool replaces) override;
 
  private:
   mutable Mutex mutex_;

@@ -8,19 +8,19 @@
 
 namespace cobnut {
 
-uint64_t KeySpread::keys_of(size_t shard) const {
+uint64_t KeyDistribution::keys_of(size_t shard) const {
   return server_.shards[shard]->keyspace.stats().databases[static_cast<size_t>(db_)].keys.get();
 }
 
-const std::vector<uint64_t>& KeySpread::by_group() {
+const std::vector<uint64_t>& KeyDistribution::by_group() {
   if (by_group_.empty()) by_group_ = server_.sums.keys_by_group(db_);
   return by_group_;
 }
 
-uint64_t KeySpread::total() { return std::reduce(by_group().begin(), by_group().end()); }
+uint64_t KeyDistribution::total() { return std::reduce(by_group().begin(), by_group().end()); }
 
 // On a busy server the sums cost a look at every shard. So only a long gap asks for them.
-size_t KeySpread::next_with_keys(size_t shard) {
+size_t KeyDistribution::next_with_keys(size_t shard) {
   constexpr size_t kGroup = ShardVersions::kGroupShards, kLongGap = 4 * kGroup;
   for (const size_t first = shard; shard < server_.shards.size();) {
     const bool uses_sums = !by_group_.empty() || shard - first >= kLongGap;
@@ -35,7 +35,7 @@ size_t KeySpread::next_with_keys(size_t shard) {
   return server_.shards.size();
 }
 
-std::optional<size_t> KeySpread::draw() {
+std::optional<size_t> KeyDistribution::draw() {
   uint64_t nth = fast_random() % total();
   size_t group = 0;
   while (nth >= by_group_[group]) nth -= by_group_[group++];

@@ -11,9 +11,9 @@ namespace cobnut {
 
 struct Server;
 
-class KeySpread {
+class KeyDistribution {
  public:
-  KeySpread(const Server& server, int db) : server_(server), db_(db) {}
+  KeyDistribution(const Server& server, int db) : server_(server), db_(db) {}
 
   uint64_t keys_of(size_t shard) const;
   uint64_t total();

@@ -7,20 +7,21 @@
 namespace cobnut {
 namespace {
 
-constexpr std::pair<Bytes, bool StopWish::*> kStopWords[] = {
-    {"save", &StopWish::save}, {"nosave", &StopWish::nosave}, {"force", &StopWish::force},
-    {"now", &StopWish::now},   {"safe", &StopWish::safe},     {"failover", &StopWish::failover}};
+constexpr std::pair<Bytes, bool ShutdownFlags::*> kStopWords[] = {
+    {"save", &ShutdownFlags::save},   {"nosave", &ShutdownFlags::nosave},
+    {"force", &ShutdownFlags::force}, {"now", &ShutdownFlags::now},
+    {"safe", &ShutdownFlags::safe},   {"failover", &ShutdownFlags::failover}};
 
 }  // namespace
 
-bool StopWish::add(Bytes word) {
+bool ShutdownFlags::add(Bytes word) {
   for (const auto& [name, field] : kStopWords) {
     if (equal_ignore_case(word, name)) return this->*field = true;
   }
   return false;
 }
 
-void StopWish::add(const StopWish& other) {
+void ShutdownFlags::add(const ShutdownFlags& other) {
   for (const auto& [name, field] : kStopWords) this->*field |= other.*field;
 }
 

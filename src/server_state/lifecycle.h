@@ -4,7 +4,7 @@
 //
 // At the end one job takes all shards, and keeps them while the log is synced and the last save is
 // written. So a command that needs a shard either has ended before, and what it did is saved, or it
-// waits. If saving fails, the shards are left, and all that waits is carried out. Else no such
+// waits. If saving fails, the shards are unlocked, and all that waits is carried out. Else no such
 // command begins any more, and its client gets no reply.
 #pragma once
 
@@ -16,15 +16,15 @@
 namespace cobnut {
 
 enum class Phase : uint8_t {
-  kReading,     // data are read
-  kUnreadable,  // reading has failed: the process ends, and leaves all files as they are
+  kLoading,     // data are read
+  kLoadFailed,  // reading has failed: the process ends, and leaves all files as they are
   kServing,     // clients are served
   kStopping,    // the server stops, and waits for scripts and transactions
   kLastSave,    // the last save runs, and then the process ends, unless that has failed
 };
 
 // What SHUTDOWN asks for. For a signal, shutdown-on-sigint or shutdown-on-sigterm says it.
-struct StopWish {
+struct ShutdownFlags {
   bool save = false;      // though there are no save points
   bool nosave = false;    // nor is anything waited for
   bool force = false;     // though saving fails
@@ -33,7 +33,7 @@ struct StopWish {
   bool failover = false;  // a master of a cluster lets a replica take over first
 
   bool add(Bytes word);  // false: no wish has this name
-  void add(const StopWish& other);
+  void add(const ShutdownFlags& other);
 };
 
 class Lifecycle {
@@ -54,8 +54,8 @@ class Lifecycle {
   // What becomes of a command that comes now.
   Fate fate_of(const CommandSpec& spec) const {
     switch (phase()) {
-      case Phase::kReading:
-      case Phase::kUnreadable:
+      case Phase::kLoading:
+      case Phase::kLoadFailed:
         return (spec.flags & kLoading) != 0 ? Fate::kRuns : Fate::kRefused;
       case Phase::kServing:
         return is_replacing() && !(spec.flags & kLoading) ? Fate::kRefused : Fate::kRuns;
@@ -73,8 +73,8 @@ class Lifecycle {
   bool is_aborted() const { return aborted_.load(); }
   void abort() { aborted_.store(true); }
   // Whether something that the end waits for is still worth it.
-  bool is_patient() const { return !hurries() && !is_aborted(); }
-  void forget_wishes() {
+  bool shutdown_may_wait() const { return !hurries() && !is_aborted(); }
+  void reset_shutdown() {
     hurries_.store(false);
     aborted_.store(false);
   }

@@ -64,10 +64,10 @@ std::string digest_of(std::vector<MapDefinition> maps) {
   std::ranges::sort(maps, {}, &MapDefinition::name);
   std::string all;
   for (const MapDefinition& map : maps) {
-    const std::vector<std::string> fields = map_words(map);
-    std::vector<Bytes> words = {map.name};
-    words.insert(words.end(), fields.begin(), fields.end());
-    all += encode_request(words);
+    const std::vector<std::string> fields = map_args(map);
+    std::vector<Bytes> argv = {map.name};
+    argv.insert(argv.end(), fields.begin(), fields.end());
+    all += encode_request(argv);
   }
   const Sha1 sum = sha1(all);
   return hex_digits(std::span(sum).first(kDigestBytes));
@@ -100,8 +100,8 @@ MapSet Maps::free_numbers() const {
 MapPolicies Maps::policies_of(const Options& options) const {
   MapPolicies policies;
   const auto compress = [&](MapNumber map) {
-    const auto& learner = in_force()[map].learner;
-    policies[map].learner = learner ? learner : std::make_shared<compression::Learner>(map);
+    const auto& trainer = in_force()[map].trainer;
+    policies[map].trainer = trainer ? trainer : std::make_shared<compression::Trainer>(map);
   };
   if (options.compression) compress(kNoMap);
   MapSet free = free_numbers();
@@ -132,11 +132,11 @@ void Maps::follow(const Options& options) {
   for (Shard* shard : server_.shards) shard->keyspace.evictor().set(eviction);
   order_of_server_.store(eviction.order);
   only_expiring_.store(eviction.only_expiring);
-  const bool has_log = server_.data_log.on.load();
+  const bool has_log = server_.aof.on.load();
   const auto after = std::make_shared<const MapTable>(
       policies, has_log ? refilled_after(*before, MapTable(policies)) : std::vector<std::string>());
   for_maps(after->sets().compressed, [&](MapNumber map) {
-    policies[map].learner->set_sample_values(static_cast<size_t>(options.compression_sample));
+    policies[map].trainer->set_sample_values(static_cast<size_t>(options.compression_sample));
   });
   install(after);
   server_.stores.follow(options);
@@ -150,7 +150,7 @@ void Maps::follow(const Options& options) {
     for (const MapDefinition& map : options.maps) order_.push_back(after->find(map.name));
     digest_ = digest_of(options.maps);
   }
-  if (has_log) server_.data_log.log->follow_maps(*before, *after);
+  if (has_log) server_.aof.log->follow_maps(*before, *after);
 }
 
 void Maps::end_refill() {
@@ -167,7 +167,7 @@ void Maps::install(const MapTablePointer& after) {
   const bool raises = before->sets().weaker != 0 && server_.backups.replies_wait();
   for (Shard* shard : server_.shards) {
     shard->keyspace.set_maps(after);
-    if (raises) shard->log_needs = AwaitedPositions::both(server_.data_log.log->appended());
+    if (raises) shard->log_needs = AwaitedPositions::both(server_.aof.log->appended());
   }
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     if ((*before)[map].name == (*after)[map].name) continue;
@@ -177,7 +177,7 @@ void Maps::install(const MapTablePointer& after) {
   any_limit_.store(sets.limited != 0);
   any_evicts_.store((sets.evicted_first | sets.evicted_last) != 0);
   server_.write_guards.set(WriteGuard::kMaps, sets.limited != 0);
-  server_.data_log.lacks_keys.store(sets.unlogged != 0 || !after->refilled().empty());
+  server_.aof.lacks_keys.store(sets.unlogged != 0 || !after->refilled().empty());
   // Effects restarts these TTLs when a command ends.
   if (sets.ttl_on_write != 0) server_.change_listeners.listen();
   if (before->sets().ttl_on_write != 0) server_.change_listeners.stop_listening();
@@ -204,14 +204,14 @@ MapTablePointer Maps::table() const {
   return table_;
 }
 
-std::vector<MapFacts> Maps::facts(std::optional<Bytes> only) const {
-  std::vector<MapFacts> all;
+std::vector<MapStats> Maps::stats(std::optional<Bytes> only) const {
+  std::vector<MapStats> all;
   const MutexLock lock(mutex_);
   for (const MapNumber map : order_) {
     const MapPolicy& policy = (*table_)[map];
     if (only && policy.name != *only) continue;
     const Sums::Map sum = server_.sums.of_map(map);
-    MapFacts& facts = all.emplace_back(MapFacts{.name = policy.name,
+    MapStats& stats = all.emplace_back(MapStats{.name = policy.name,
                                                 .keys = sum.keys,
                                                 .bytes = sum.bytes,
                                                 .max_keys = policy.max_keys,
@@ -221,16 +221,16 @@ std::vector<MapFacts> Maps::facts(std::optional<Bytes> only) const {
                                                 .evicted = sum.evicted,
                                                 .expired = sum.expired,
                                                 .refused = refusals_[map].load(),
-                                                .keys_to_sort = sum.keys_to_sort});
+                                                .keys_to_reassign = sum.keys_to_reassign});
     if (const StorePointer store = server_.stores.find(policy.name))
-      facts.store = server_.stores.facts(*store, map);
-    if (policy.learner != nullptr || compression::count_dictionaries(map) > 0)
-      facts.compression = server_.compression.facts(map);
+      stats.store = server_.stores.stats(*store, map);
+    if (policy.trainer != nullptr || compression::count_dictionaries(map) > 0)
+      stats.compression = server_.compression.stats(map);
     if (policy.is_tiered || sum.cold_keys > 0)
-      facts.tier = {sum.cold_keys, sum.cold_bytes, policy.is_tiered ? sum.tierable_bytes : 0};
+      stats.tier = {sum.cold_keys, sum.cold_bytes, policy.is_tiered ? sum.tierable_bytes : 0};
     for (const LoopCounters& loop : server_.counters) {
-      facts.hits += loop.readers.of_maps[map].hits.get();
-      facts.misses += loop.readers.of_maps[map].misses.get();
+      stats.hits += loop.readers.of_maps[map].hits.get();
+      stats.misses += loop.readers.of_maps[map].misses.get();
     }
   }
   return all;

@@ -54,7 +54,7 @@ class Maps {
   bool any_evicts() const { return any_evicts_.load(std::memory_order_relaxed); }
   MapSet tiered() const { return tiered_.load(std::memory_order_relaxed); }
   // In the order of the definitions. `only` is the name of a map.
-  std::vector<MapFacts> facts(std::optional<Bytes> only = std::nullopt) const;
+  std::vector<MapStats> stats(std::optional<Bytes> only = std::nullopt) const;
   std::string digest() const;       // empty: there is no map
   bool differ_from_master() const;  // false on a master
   void count_refusal(MapNumber map) { refusals_[map].fetch_add(1, std::memory_order_relaxed); }

@@ -6,8 +6,8 @@
 
 namespace cobnut {
 
-enum class NodeStanding : uint8_t {
-  kPlaced,    // it serves, or counts as a copy, or waits to be given its first role
+enum class NodeReadiness : uint8_t {
+  kReady,     // it serves, or counts as a copy, or waits to be given its first role
   kJoining,   // it has seeds, and has neither slots nor a master yet
   kSyncing,   // it does not count as a copy yet, or it must be elected again
   kStranded,  // one of the two above, and it waits for nodes that are failing

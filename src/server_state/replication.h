@@ -20,7 +20,7 @@
 namespace cobnut {
 
 class Effects;
-struct Bookmark;
+struct ReplicationCheckpoint;
 struct ClientInfo;
 
 // A replica's link to its master, in Redis's order.
@@ -97,7 +97,7 @@ struct ReplicationCounts {
 };
 
 // FAILOVER. No host: any replica will do.
-struct FailoverOrder {
+struct FailoverRequest {
   std::string host;
   int64_t port = 0;
   int64_t timeout_ms = 0;  // 0: none
@@ -117,28 +117,28 @@ class Replication {
   // REPLICAOF NO ONE. REQUIRES: the same.
   virtual void lead() = 0;
   // FAILOVER, and its end by ABORT: an error reply, or nothing. REQUIRES: the same.
-  virtual Bytes hand_over(const FailoverOrder& order) = 0;
-  virtual Bytes abort_handover() = 0;
+  virtual Bytes hand_over(const FailoverRequest& order) = 0;
+  virtual Bytes abort_failover() = 0;
   // The history and the offset that the keys belong to now, for dump.rdb. A master knows that only
   // in its last save. REQUIRES: the same.
-  virtual std::optional<Bookmark> bookmark_of_keys() const = 0;
+  virtual std::optional<ReplicationCheckpoint> checkpoint_of_keys() const = 0;
   // The keys were replaced without records. So every link of this server needs a full sync.
   // REQUIRES: the same.
   virtual void forget_history() = 0;
 
   // -- any thread
-  virtual ReplicationStats facts() const = 0;
-  // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the words of its
+  virtual ReplicationStats stats() const = 0;
+  // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the arguments of its
   // REPLCONFs, and after them the name of its user. Takes the socket.
   virtual void adopt(ConnectedSocket socket, std::vector<std::string> said,
                      std::vector<std::string> request) = 0;
   // A message for subscribers of the replicas. `effects`: what this thread has changed before,
   // which they get first; nullptr: nothing.
   virtual void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) = 0;
-  // DEBUG REPLICATE: replicas get these words as a command.
-  virtual void send(std::vector<std::string> words) = 0;
+  // DEBUG REPLICATE: replicas get these arguments as a command.
+  virtual void send(std::vector<std::string> argv) = 0;
 
-  // The data log has more on disk. With appendfsync always, replicas get only that, and a backup
+  // The AOF has more on disk. With appendfsync always, replicas get only that, and a backup
   // acknowledges only that.
   virtual void disk_moved() = 0;
   // The SocketWatch of this loop reports a replica's socket. REQUIRES: no shard is held.
@@ -160,10 +160,10 @@ class Replication {
 };
 
 struct ReplicationState {
-  Replication* replication = nullptr;       // fixed before the loops start; nullptr in tests
-  std::atomic<uint64_t> epoch{0};           // rises with each change of the role or of the master
-  std::atomic<bool> is_replica{false};      // changes while all shards are held, as `epoch` does
-  std::atomic<bool> is_read_only{false};    // a replica that clients may not write to
+  Replication* replication = nullptr;     // fixed before the loops start; nullptr in tests
+  std::atomic<uint64_t> role_epoch{0};    // rises with each change of the role or of the master
+  std::atomic<bool> is_replica{false};    // changes while all shards are held, as `role_epoch` does
+  std::atomic<bool> is_read_only{false};  // a replica that clients may not write to
   std::atomic<bool> lacks_replicas{false};  // min-replicas-to-write
   std::atomic<bool> lacks_backups{false};   // they have not answered for too long
   std::atomic<bool> has_replicas{false};    // that want messages for subscribers

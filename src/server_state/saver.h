@@ -48,7 +48,7 @@ struct alignas(64) SaveBuffers {
 };
 
 // What INFO and LASTSAVE tell of it. Any thread.
-struct Saving {
+struct SaveState {
   Saver* saver = nullptr;  // fixed before the loops start; nullptr in tests
 
   // For slot migrations: the codes of the libraries of functions, which live above this layer.

@@ -26,9 +26,9 @@ class SearchIndexes {
   virtual void note_flush(Flusher, Effects*) {}
 
   // -- any thread
-  // Whether writes to this key may go on during Hold::kIndexBehind.
+  // Whether writes to this key may go on during PauseReason::kIndexBehind.
   virtual bool keeps_up_with(Bytes) const { return false; }
-  virtual std::vector<IndexFacts> facts() const { return {}; }
+  virtual std::vector<SearchIndexStats> stats() const { return {}; }
   // The sorted positions of all hashes that may meet the condition. Nothing: no index can tell.
   struct Equality {
     Bytes key_prefix, field, value;

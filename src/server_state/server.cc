@@ -35,10 +35,11 @@ bool Server::has_slots() const {
   return false;
 }
 
-bool Server::holds_writes(int64_t now_ms) {
-  return pause.kind_at(now_ms) != ClientPause::Kind::kNone ||
-         holds.now().has_any_of({Hold::kLogBehind, Hold::kReplicasBehind, Hold::kSaverBehind,
-                                 Hold::kFailover, Hold::kClusterFailover});
+bool Server::pauses_writes(int64_t now_ms) {
+  return client_pause.kind_at(now_ms) != ClientPause::Kind::kNone ||
+         pauses.now().has_any_of({PauseReason::kLogBehind, PauseReason::kReplicasBehind,
+                                  PauseReason::kSaverBehind, PauseReason::kFailover,
+                                  PauseReason::kClusterFailover});
 }
 
 void Server::kill(ClientInfo& client) {

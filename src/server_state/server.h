@@ -78,15 +78,15 @@ struct Server {
   const uint64_t machine_bytes = available_memory();  // or those of the container
   ShardMap shards;
   Sums sums{shards};
-  std::vector<LoopPort*> loops;
+  std::vector<Mailbox*> loops;
   std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
 
   // any thread
-  Holds holds;               // read by every command, hardly ever written
+  Pauses pauses;             // read by every command, hardly ever written
   WriteGuards write_guards;  // the same
   HotKeyState hot_keys;      // the same
-  ClientPause pause{holds};
-  SlowScripts slow_scripts{holds};
+  ClientPause client_pause{pauses};
+  SlowScripts slow_scripts{pauses};
   ChangeListeners change_listeners;  // any thread looks whether there are some
   PublishedOptions options;
   Clients clients;
@@ -105,19 +105,19 @@ struct Server {
   Notifications notifications{options, change_listeners, channels};
   Tracking tracking{shards, options, change_listeners, channels,
                     [this](const ClientInfo& client) { return users.newest_of(client); }};
-  Saving saving;
-  AppendOnlyLogState data_log;
+  SaveState saving;
+  AppendOnlyLogState aof;
   ReplicationState replication;
   alignas(64) ModuleKeys module_keys{replication};  // apart from the counts, which change often
   ExtendedStreams extended_streams;
-  BackupState backups{data_log};
+  BackupState backups{aof};
   SideDataList side_data;
   GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());
   Lifecycle lifecycle;
-  TlsInForce tls;
+  CurrentTls tls;
   // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the
   // server goes on.
-  std::function<void(const StopWish&, std::function<void(bool ends)> done)> shutdown;
+  std::function<void(const ShutdownFlags&, std::function<void(bool ends)> done)> shutdown;
   std::function<bool()> abort_shutdown = [] { return false; };  // false: there is none
   // CONFIG SET calls this, under the lock of `options`, so that the process does at once what the
   // new options ask for: other listeners, more file descriptors. An error becomes the reply;
@@ -136,7 +136,7 @@ struct Server {
   void positions_moved();
   void refuse_queued();
   // Whether every client's write has to wait now. Then nobody else may change a key either.
-  bool holds_writes(int64_t now_ms);
+  bool pauses_writes(int64_t now_ms);
   // Whether this node may change its group's data by itself: it is a master that serves. In a
   // cluster it has slots and a lease, so it does not just wait for an election.
   bool leads(int64_t now_ms) const;

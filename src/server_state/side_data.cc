@@ -11,33 +11,33 @@
 namespace cobnut {
 
 void SideData::save(Bytes records, rdb::FileWriter& file) const {
-  file.add_fact(std::string(rdb::kSideFactPrefix).append(traits.name), records);
+  file.add_aux_field(std::string(rdb::kSideAuxPrefix).append(traits.name), records);
 }
 
-Status SideData::load(const rdb::FileFacts& file, bool) {
-  const auto found = file.side_facts.find(traits.name);
-  if (found == file.side_facts.end()) return Ok{};
-  return for_each_record(found->second, [this](std::span<const Bytes> words) {
-    return words[0] == traits.command ? apply(words, nullptr)
-                                      : Error{"a record stands among those of another kind"};
+Status SideData::load(const rdb::FileInfo& file, bool) {
+  const auto found = file.side_fields.find(traits.name);
+  if (found == file.side_fields.end()) return Ok{};
+  return for_each_record(found->second, [this](std::span<const Bytes> argv) {
+    return argv[0] == traits.command ? apply(argv, nullptr)
+                                     : Error{"a record stands among those of another kind"};
   });
 }
 
-void SideData::write(Effects* effects, std::span<const Bytes> words) const {
-  if (effects != nullptr) effects->write_without_key(words, traits.log_format);
+void SideData::write(Effects* effects, std::span<const Bytes> argv) const {
+  if (effects != nullptr) effects->write_without_key(argv, traits.log_format);
 }
 
-void SideData::append(std::string& to, std::span<const Bytes> words) {
-  append_record(to, {.key_word = 0, .words = words});
+void SideData::append(std::string& to, std::span<const Bytes> argv) {
+  append_record(to, {.key_index = 0, .argv = argv});
 }
 
 Status SideData::for_each_record(Bytes records,
                                  const std::function<Status(std::span<const Bytes>)>& take) {
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   for (Record record; !records.empty();) {
-    if (!read_record(&records, &words, &record) || record.kind != Record::Kind::kWords)
+    if (!read_record(&records, &argv, &record) || record.kind != Record::Kind::kCommand)
       return Error{"a record beside the keys is malformed"};
-    if (Status taken = take(record.words); !taken.ok()) return taken;
+    if (Status taken = take(record.argv); !taken.ok()) return taken;
   }
   return Ok{};
 }

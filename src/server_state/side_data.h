@@ -2,9 +2,9 @@
 // records and the outbox. Each kind implements SideData and is added to Server::side_data. The log,
 // dump.rdb, replication and the cluster know only that list.
 //
-//   D1  Each change of a kind is a record of words (command_api/changes/record.h) in the stream of
-//       changes. A record with a key has it as word 1, and is written while the shard of that key
-//       is held. A record without a key is written while the first shard is held (I20).
+//   D1  Each change of a kind is a command record (command_api/changes/record.h) in the stream of
+//       changes. A record with a key has it as argument 1, and is written while the shard of that
+//       key is held. A record without a key is written while the first shard is held (I20).
 //   D2  Applied to an empty kind, the records of records() make it as it is now. Each compaction
 //       and each dump has them all, because no mark keeps them in an older file.
 //   D3  A compaction copies while clients go on. So a replay may meet a change before the copy of
@@ -34,14 +34,14 @@ namespace cobnut {
 class Effects;
 namespace rdb {
 class FileWriter;
-struct FileFacts;
+struct FileInfo;
 }  // namespace rdb
 
 class SideData {
  public:
   struct Traits {
     Bytes name;  // dump.rdb has the kind in fields whose names begin with "cobnut-" and this
-    // The first word of its records, which only Cobnut's replicas see. Empty: its records are
+    // The first argument of its records, which only Cobnut's replicas see. Empty: its records are
     // commands of Redis, which a replay runs as such.
     Bytes command = {};
     bool has_keys = false;  // its records have, so each shard holds a part of it
@@ -62,9 +62,10 @@ class SideData {
   // the first shard. REQUIRES: that shard is held.
   using Next = std::optional<std::string>;
   virtual Next records(size_t shard, const std::string& from, std::string& to) const = 0;
-  // Repeats a record, whose words are untrusted. `effects` gets it again; nullptr: nobody listens.
+  // Repeats a record, whose arguments are untrusted. `effects` gets it again; nullptr: nobody
+  // listens.
   // REQUIRES: only the shard of D1 is held.
-  virtual Status apply(std::span<const Bytes> words, Effects* effects) = 0;
+  virtual Status apply(std::span<const Bytes> argv, Effects* effects) = 0;
   // Removes everything. `effects` gets records that do the same.
   virtual void clear(Effects* effects) = 0;
   virtual bool empty() const = 0;
@@ -73,12 +74,12 @@ class SideData {
   // over it. save() gets all records of one moment, and REQUIRES no shard. `replaces`: the file
   // wins over what is there, in a kind that would otherwise refuse it.
   virtual void save(Bytes records, rdb::FileWriter& file) const;
-  virtual Status load(const rdb::FileFacts& file, bool replaces);
+  virtual Status load(const rdb::FileInfo& file, bool replaces);
 
  protected:
   // For a change of a kind without keys (D1).
-  void write(Effects* effects, std::span<const Bytes> words) const;
-  static void append(std::string& to, std::span<const Bytes> words);
+  void write(Effects* effects, std::span<const Bytes> argv) const;
+  static void append(std::string& to, std::span<const Bytes> argv);
   // Calls take(std::span<const Bytes>) for each record, until it fails or one is malformed.
   static Status for_each_record(Bytes records,
                                 const std::function<Status(std::span<const Bytes>)>& take);
@@ -97,7 +98,7 @@ class SideDataList {
   auto begin() const { return kinds_.begin(); }
   auto end() const { return kinds_.end(); }
 
-  // The kind whose records begin with this word; nullptr: there is none.
+  // The kind whose records begin with this argument; nullptr: there is none.
   SideData* of_command(Bytes command) const {
     for (const std::unique_ptr<SideData>& kind : kinds_) {
       if (!command.empty() && kind->traits.command == command) return kind.get();

@@ -8,9 +8,9 @@
 namespace cobnut {
 
 HiddenSlots::HiddenSlots(const Server& server) {
-  const SlotMigrations* mover =
-      server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
-  if (mover != nullptr) slots_ = mover->hidden_slots();
+  const SlotMigrations* slot_migrator =
+      server.cluster.enabled() ? server.cluster.cluster->slot_migrator() : nullptr;
+  if (slot_migrator != nullptr) slots_ = slot_migrator->hidden_slots();
 }
 
 size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {

@@ -1,6 +1,6 @@
 // Moves of whole slots between masters: CLUSTER MIGRATESLOTS. cluster/slot_migration/ implements
-// it, and Cluster::mover() has the object. Any thread may call every function, also while it holds
-// shards. None of them waits for a shard, the disk or the network.
+// it, and Cluster::slot_migrator() has the object. Any thread may call every function, also while
+// it holds shards. None of them waits for a shard, the disk or the network.
 #pragma once
 
 #include <cstddef>
@@ -18,13 +18,13 @@ namespace cobnut {
 class Keyspace;
 struct Server;
 
-struct ExportOrder {
+struct ExportRequest {
   std::vector<SlotRange> ranges;  // REQUIRES: first <= last < kSlots
   std::string target;             // the id of a master
 };
 
 // What a source asks of this node, by CLUSTER SYNCSLOTS.
-struct ImportOrder {
+struct ImportRequest {
   std::vector<SlotRange> ranges;  // REQUIRES: the same
   std::string source, name;
   bool resumes = false;  // the source has given the slots away already, and has lost its connection
@@ -47,21 +47,23 @@ class SlotMigrations {
  public:
   virtual ~SlotMigrations() = default;
 
-  // Begins all of these moves, or none. They count as active when it returns. The error is a reply
-  // without "ERR ". It reads Cluster::view(), so the caller must not hold the mutex of the bus.
-  virtual Status start(const std::vector<ExportOrder>& orders) = 0;
-  // Ends the moves from this node that have not given their slots away. False: none is active.
+  // Begins all of these migrations, or none. They count as active when it returns. The error is a
+  // reply without "ERR ". It reads Cluster::view(), so the caller must not hold the mutex of the
+  // bus.
+  virtual Status start(const std::vector<ExportRequest>& requests) = 0;
+  // Ends the migrations from this node that have not given their slots away. False: none is active.
   virtual bool cancel() = 0;
 
   virtual size_t active() const = 0;  // moves from and to this node
-  // The move from this node that has ended last.
+  // The migration from this node that has ended last.
   virtual std::optional<MigrationStats> last_export() const = 0;
-  virtual std::vector<MigrationStats> moves() const = 0;  // active and ended ones, the newest first
+  virtual std::vector<MigrationStats> migrations()
+      const = 0;  // active and ended ones, the newest first
 
   // -- as a target
-  virtual Status check(const ImportOrder& order) const = 0;
-  // A client's connection becomes that of the move. Takes the descriptor.
-  virtual void adopt(ConnectedSocket socket, ImportOrder order) = 0;
+  virtual Status check(const ImportRequest& request) const = 0;
+  // A client's connection becomes that of the migration. Takes the descriptor.
+  virtual void adopt(ConnectedSocket socket, ImportRequest request) = 0;
 
   // -- for commands
   // Whether commands wait for this slot, because it is being handed over.

@@ -150,26 +150,26 @@ std::vector<StorePointer> Stores::all() const {
 
 int64_t Stores::outbox_keys() const {
   int64_t keys = 0;
-  for (const OutboxLoad& load : outboxes_.loads) keys += load.keys.load();
+  for (const OutboxUsage& load : outboxes_.loads) keys += load.keys.load();
   return keys;
 }
 
 int64_t Stores::unsent_keys() const {
   int64_t keys = 0;
-  for (const OutboxLoad& load : std::span(outboxes_.loads).subspan(1))
+  for (const OutboxUsage& load : std::span(outboxes_.loads).subspan(1))
     keys += load.keys.load() - load.set_aside.load();
   return keys;
 }
 
-StoreFacts Stores::facts(const Store& store, MapNumber map) const {
+StoreStats Stores::stats(const Store& store, MapNumber map) const {
   const auto count = [](const std::atomic<int64_t>& sum) {
     return static_cast<uint64_t>(std::max<int64_t>(sum.load(), 0));
   };
-  StoreFacts facts = store.facts();
-  facts.outbox_keys = count(outboxes_.loads[map].keys);
-  facts.outbox_bytes = count(outboxes_.loads[map].bytes);
-  facts.set_aside = count(outboxes_.loads[map].set_aside);
-  return facts;
+  StoreStats stats = store.stats();
+  stats.outbox_keys = count(outboxes_.loads[map].keys);
+  stats.outbox_bytes = count(outboxes_.loads[map].bytes);
+  stats.set_aside = count(outboxes_.loads[map].set_aside);
+  return stats;
 }
 
 void Stores::wake_all() const {
@@ -193,19 +193,20 @@ void Stores::guard_near_caches(int64_t now_ms) {
 void Stores::note_promotion(Succession succession) {
   if (!server_.replication.is_replica.load()) return;
   const MutexLock lock(mutex_);
-  promotion_ = {server_.replication.epoch.load() + 1, succession};
+  promotion_ = {server_.replication.role_epoch.load() + 1, succession};
 }
 
-Succession Stores::succession_in(uint64_t role) const {
+Succession Stores::succession_in(uint64_t role_epoch) const {
   const MutexLock lock(mutex_);
-  return promotion_.first == role ? promotion_.second : Succession::kSome;
+  return promotion_.first == role_epoch ? promotion_.second : Succession::kSome;
 }
 
 bool Stores::awaits_fence() const {
-  const uint64_t role = server_.replication.epoch.load();
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
   const MutexLock lock(mutex_);
-  return role != first_role && std::ranges::any_of(all_, [role](const StorePointer& store) {
-           return store->writes() && store->fenced_role.load() != role;
+  return role_epoch != first_role_epoch &&
+         std::ranges::any_of(all_, [role_epoch](const StorePointer& store) {
+           return store->writes() && store->fenced_role_epoch.load() != role_epoch;
          });
 }
 

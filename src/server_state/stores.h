@@ -45,10 +45,10 @@ class Store {
                                                                  : Type::kString;
   const bool takes_parts = source.is_sql() && source.save_sql.empty();  // of a row (O8)
   const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
-  bool takes_over(uint64_t role) const { return writes() && taken_over.load() != role; }
+  bool takes_over(uint64_t role_epoch) const { return writes() && taken_over.load() != role_epoch; }
   // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).
-  bool is_open(uint64_t role, int64_t now_ms) const {
-    return !takes_over(role) && (!source.follows || freshness.holds(role, now_ms));
+  bool is_open(uint64_t role_epoch, int64_t now_ms) const {
+    return !takes_over(role_epoch) && (!source.follows || freshness.is_fresh(role_epoch, now_ms));
   }
 
   // StoreTuning, which may change at any time
@@ -58,15 +58,15 @@ class Store {
   // What one write of the last batch has taken. Until one has passed, the store counts as slow.
   std::atomic<int64_t> write_us{INT32_MAX};
   Freshness freshness;
-  // The ReplicationState::epoch for which rule O6 has been carried out. Until then the keys of a
-  // store that writes may be older than its rows.
+  // The ReplicationState::role_epoch for which rule O6 has been carried out. Until then the keys of
+  // a store that writes may be older than its rows.
   std::atomic<uint64_t> taken_over{UINT64_MAX};
   // The one in which the writer has fenced. No load may come before that (O7).
-  std::atomic<uint64_t> fenced_role{UINT64_MAX};
+  std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
   // The writer has tried all changes up to this number at least once.
   std::atomic<uint64_t> tried_number{0};
   // The first change that it has put off: a delete that waits (O15), or a slow write.
-  std::atomic<uint64_t> first_put_off{UINT64_MAX};
+  std::atomic<uint64_t> first_deferred{UINT64_MAX};
   // A delete is in a hurry for writes of this map, so the next sweep ignores write-delay.
   std::atomic<bool> is_awaited{false};
 
@@ -75,7 +75,7 @@ class Store {
   void set_catalog(TableCatalog catalog);
   std::atomic<bool> has_checks{true};  // as the catalog says
 
-  bool is_full(const OutboxLoad& load) const {
+  bool is_full(const OutboxUsage& load) const {
     return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
   }
   // Fires when a reason to wait may have ended: the outbox has shrunk, a drain, a takeover or a
@@ -91,9 +91,9 @@ class Store {
   virtual std::string write_outage() const = 0;
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
   virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
-  virtual bool has_answered_columns(uint64_t question) const = 0;  // or has failed to
-  virtual bool begin_fill() = 0;  // MAP.LOAD. False: it runs already
-  virtual void retry() = 0;       // at once, also after it was fenced
+  virtual bool has_answered_columns(uint64_t query) const = 0;  // or has failed to
+  virtual bool begin_fill() = 0;                                // MAP.LOAD. False: it runs already
+  virtual void retry() = 0;                                     // at once, also after it was fenced
   // The columns that a key with this RowOrigin::loaded_ms may lack. Nothing: it may lack any.
   virtual std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const = 0;
   virtual size_t column_count() const = 0;  // 0: it is not known
@@ -103,7 +103,7 @@ class Store {
   virtual SignalPointer sync() = 0;
   // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
   virtual void note_filled(Bytes key) = 0;
-  virtual StoreFacts facts() const = 0;  // except those of the outbox
+  virtual StoreStats stats() const = 0;  // except those of the outbox
   virtual void stop() = 0;
   virtual bool has_stopped() const = 0;
   virtual void await_stop() = 0;  // the main thread, after stop()
@@ -132,9 +132,9 @@ class Stores {
   std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
   // The start has read the log of a graceful stop. Fixed before clients are served.
   bool has_all_changes = false;
-  uint64_t first_role = 0;  // ReplicationState::epoch of that time
+  uint64_t first_role_epoch = 0;  // ReplicationState::role_epoch of that time
   // How many writes have passed after they had failed. Each may have been what another one lacks.
-  std::atomic<uint64_t> mended{0};
+  std::atomic<uint64_t> recovered_writes{0};
 
   // -- REQUIRES: all shards are held, or no loop runs
   // Opens the stores that these options add. An error: one cannot be opened, or a store with
@@ -154,7 +154,7 @@ class Stores {
   // -- any thread
   StorePointer find(Bytes map_name) const;
   std::vector<StorePointer> all() const;
-  const OutboxLoad& outbox_of(MapNumber map) const { return outboxes_.loads[map]; }
+  const OutboxUsage& outbox_of(MapNumber map) const { return outboxes_.loads[map]; }
   const FilledOutboxes& filled_outboxes() const { return outboxes_.filled; }
   int64_t outbox_keys() const;  // of all maps, and of none
   int64_t unsent_keys() const;  // those that are not set aside, and have a store
@@ -163,10 +163,10 @@ class Stores {
   // Empties near caches when the bound of a followed map passes (F4). A loop calls it before it
   // delivers its messages, so it answers no PING first, however late the follower is.
   void guard_near_caches(int64_t now_ms);
-  Succession succession_in(uint64_t role) const;
+  Succession succession_in(uint64_t role_epoch) const;
   // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
   bool awaits_fence() const;
-  StoreFacts facts(const Store& store, MapNumber map) const;
+  StoreStats stats(const Store& store, MapNumber map) const;
 
   // The numbers of changes, which give the order of sending.
   uint64_t next_number() { return last_number_.fetch_add(1) + 1; }

@@ -43,9 +43,9 @@ struct Sums::Caches {
   ShardSum<Sizes> sizes;
   ShardSum<Activity> activity;
   ShardSum<std::vector<Database>> databases;
-  ShardSum<CompressionFacts> compressed;
+  ShardSum<CompressionStats> compressed;
   std::array<ShardSum<Map>, kMapNumbers> maps;
-  std::array<ShardSum<CompressionFacts>, kMapNumbers> compressed_in_maps;
+  std::array<ShardSum<CompressionStats>, kMapNumbers> compressed_in_maps;
   Mutex mutex;
   std::map<int, ShardSum<uint64_t>> keys GUARDED_BY(mutex);  // by database
 };
@@ -63,7 +63,7 @@ Sums::Sizes Sums::sizes() const {
     sum.entry_bytes += shard.entry_bytes.get();
     sum.unpublished_bytes += shard.unpublished_bytes.get();
     sum.pool_used += stats.pool_used.get();
-    sum.pool_held += stats.pool_held.get();
+    sum.pool_committed += stats.pool_committed.get();
     const ColdCounts& cold = shard.keyspace.cold_counts();
     sum.cold_keys += cold.keys.get();
     sum.cold_bytes += cold.bytes.get();
@@ -82,7 +82,7 @@ Sums::Activity Sums::activity() const {
     sum.blocks_moved += defrag.moved.get();
     sum.keys_not_moved += defrag.stayed.get();
     sum.shards_repacking += shard.repacker.is_running();
-    const FreedInSlices& values = shard.keyspace.heap().freed_in_slices();
+    const LazyFreeStats& values = shard.keyspace.heap().lazy_free_stats();
     sum.values_waiting_to_be_freed += values.waiting.get();
     sum.values_freed_in_slices += values.freed.get();
     sum.watches += shard.watches.size();
@@ -106,8 +106,8 @@ std::vector<uint64_t> Sums::keys_by_group(int db) const {
 Sums::Map Sums::of_map(MapNumber map) const {
   return caches_->maps[map].get(versions(), [map](const Shard& shard, Map& sum) {
     const ShardMaps& maps = shard.keyspace.maps();
-    sum.keys_to_sort += maps.keys_to_sort.get();  // first: at 0 the other figures are final
-    const MapStats& stats = maps.stats(map);
+    sum.keys_to_reassign += maps.keys_to_reassign.get();  // first: at 0 the other figures are final
+    const MapCounters& stats = maps.stats(map);
     sum.keys += stats.keys.get();
     sum.bytes += stats.bytes.get();
     sum.hits += stats.hits.get();
@@ -120,9 +120,9 @@ Sums::Map Sums::of_map(MapNumber map) const {
   });
 }
 
-CompressionFacts Sums::compressed(std::optional<MapNumber> map) const {
-  ShardSum<CompressionFacts>& cache = map ? caches_->compressed_in_maps[*map] : caches_->compressed;
-  return cache.get(versions(), [map](const Shard& shard, CompressionFacts& sum) {
+CompressionStats Sums::compressed(std::optional<MapNumber> map) const {
+  ShardSum<CompressionStats>& cache = map ? caches_->compressed_in_maps[*map] : caches_->compressed;
+  return cache.get(versions(), [map](const Shard& shard, CompressionStats& sum) {
     const CompressedValues& values = shard.keyspace.compressed_values();
     const CompressedValues::Counts& counts = map ? values.of(*map) : values.total();
     sum.values += counts.values.get();

@@ -20,7 +20,7 @@ class Sums {
   struct Sizes {
     uint64_t keys = 0, changes = 0;
     uint64_t entry_bytes = 0, unpublished_bytes = 0;
-    uint64_t pool_used = 0, pool_held = 0;
+    uint64_t pool_used = 0, pool_committed = 0;
     uint64_t cold_keys = 0, cold_bytes = 0;
   };
   struct Activity {
@@ -34,7 +34,7 @@ class Sums {
     uint64_t keys = 0, expiring = 0;
   };
   struct Map {
-    uint64_t keys_to_sort = 0;  // of all maps
+    uint64_t keys_to_reassign = 0;  // of all maps
     uint64_t keys = 0, bytes = 0;
     uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
     uint64_t cold_keys = 0, cold_bytes = 0, tierable_bytes = 0;
@@ -51,7 +51,7 @@ class Sums {
   std::vector<uint64_t> keys_by_group(int db) const;
   Map of_map(MapNumber map) const;
   // Nothing: of all keys. The dictionaries are not counted.
-  CompressionFacts compressed(std::optional<MapNumber> map) const;
+  CompressionStats compressed(std::optional<MapNumber> map) const;
 
   ShardVersions& versions() const;
 

@@ -97,8 +97,8 @@ Result<acl::UserList> configured_users(const CommandTable& table, const Options&
   return reader.finish();
 }
 
-std::vector<std::string> doubts_about_rules(const acl::UserList& users,
-                                            const acl::Catalog& catalog) {
+std::vector<std::string> warnings_about_rules(const acl::UserList& users,
+                                              const acl::Catalog& catalog) {
   std::set<std::string> absent, with_odd_blank;
   for (const auto& [name, user] : users) {
     add_absent_names(absent, user->root(), catalog);
@@ -106,11 +106,11 @@ std::vector<std::string> doubts_about_rules(const acl::UserList& users,
       add_absent_names(absent, selector, catalog);
     if (user->text().find(kUnbrokenBlank) != Bytes::npos) with_odd_blank.insert(name);
   }
-  std::vector<std::string> doubts;
-  const auto tell = [&](const std::string& doubt, const std::set<std::string>& names) {
+  std::vector<std::string> warnings;
+  const auto tell = [&](const std::string& warning, const std::set<std::string>& names) {
     if (names.empty()) return;
-    doubts.push_back(
-        doubt + printable(join(std::vector(names.begin(), names.end()), ", "), kNamesShownMax));
+    warnings.push_back(
+        warning + printable(join(std::vector(names.begin(), names.end()), ", "), kNamesShownMax));
   };
   tell("ACL rules about commands and categories that Cobnut lacks are kept, but have no effect: ",
        absent);
@@ -118,7 +118,7 @@ std::vector<std::string> doubts_about_rules(const acl::UserList& users,
       "a no-break space (U+00A0) does not separate ACL rules, so it is part of a pattern of these "
       "users: ",
       with_odd_blank);
-  return doubts;
+  return warnings;
 }
 
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,

@@ -23,8 +23,8 @@ Result<acl::UserList> configured_users(const CommandTable& table, const Options&
                                        std::span<const UserSetting> lines);
 
 // Lines for the log about rules that may not do what their writer thinks.
-std::vector<std::string> doubts_about_rules(const acl::UserList& users,
-                                            const acl::Catalog& catalog);
+std::vector<std::string> warnings_about_rules(const acl::UserList& users,
+                                              const acl::Catalog& catalog);
 
 // ACL LOAD and ACL SAVE.
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,

@@ -113,7 +113,7 @@ void Users::publish_default() {
 // ---- the session's loop
 
 void Users::assign(Session& session, acl::UserPointer user) {
-  session.client.judged = !session.client.authenticated || !user->may_do_everything();
+  session.client.needs_acl_check = !session.client.authenticated || !user->may_do_everything();
   server_.clients.set_user(session.info(), std::move(user));
 }
 

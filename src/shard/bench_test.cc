@@ -35,20 +35,20 @@ void measure(const char* what, int64_t rounds, Body body) {
   printf("%-62s %8.1f ns\n", what, (cpu_seconds() - start) / static_cast<double>(rounds) * 1e9);
 }
 
-struct EmptyJob : Job {
-  LoopPort* origin = nullptr;
+struct EmptyJob : ShardJob {
+  Mailbox* origin = nullptr;
   bool* busy = nullptr;
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     if (origin != nullptr) origin->post(this);
   }
   void deliver() override { *busy = false; }
 };
 
 struct EmptyMulti : MultiShardJob {
-  LoopPort* origin = nullptr;
+  Mailbox* origin = nullptr;
   bool* busy = nullptr;
-  void execute(LoopPort&) override {}
-  void finished(LoopPort&) override {
+  void execute(Mailbox&) override {}
+  void finished(Mailbox&) override {
     if (origin != nullptr) origin->post(this);
   }
   void deliver() override { *busy = false; }
@@ -65,16 +65,16 @@ DOCTEST_TEST_CASE("bench: one thread, nobody in the way" * doctest::skip()) {
   }
   measure("enter and leave a free shard", kRounds, [&](int64_t i) {
     ShardLock& lock = *locks[static_cast<size_t>(i) % 16];
-    ASSERT(lock.try_enter());
-    lock.leave(me);
+    ASSERT(lock.try_lock());
+    lock.unlock(me);
   });
   for (size_t count : {2, 4, 16}) {
     const std::span<ShardLock* const> some(locks.data(), count);
     char what[64];
     snprintf(what, sizeof what, "enter and leave %zu free shards", count);
     measure(what, kRounds / 4, [&](int64_t) {
-      ASSERT(try_enter_all(some, me));
-      leave_all(some, me);
+      ASSERT(try_lock_all(some, me));
+      unlock_all(some, me);
     });
   }
   EmptyJob job;
@@ -82,9 +82,9 @@ DOCTEST_TEST_CASE("bench: one thread, nobody in the way" * doctest::skip()) {
           [&](int64_t) { locks[0]->push(&job, me); });
   std::vector<EmptyJob> jobs(ShardLock::kDrainMax - 1);
   measure("63 jobs queued behind a holder and drained by it", kRounds / 64, [&](int64_t) {
-    ASSERT(locks[0]->try_enter());
+    ASSERT(locks[0]->try_lock());
     for (EmptyJob& each : jobs) locks[0]->push(&each, me);
-    locks[0]->leave(me);
+    locks[0]->unlock(me);
     me.run_all();
   });
   for (size_t count : {2, 4, 16}) {
@@ -133,8 +133,8 @@ struct alignas(64) BenchLoop : TestLoop {
   }
   void single(Connection& c, ShardLock& lock) {
     singles++;
-    if (lock.try_enter()) {
-      lock.leave(*this);
+    if (lock.try_lock()) {
+      lock.unlock(*this);
       return;
     }
     queued++;
@@ -145,8 +145,8 @@ struct alignas(64) BenchLoop : TestLoop {
   }
   void multi(Connection& c, const std::vector<ShardLock*>& some) {
     multis++;
-    if (try_enter_all(some, *this)) {
-      leave_all(some, *this);
+    if (try_lock_all(some, *this)) {
+      unlock_all(some, *this);
       return;
     }
     sequenced++;

@@ -28,16 +28,16 @@ namespace cobnut {
 
 // It fires when it has its answer. Times are monotonic.
 struct Fetch : Signal {
-  Fetch(Bytes its_key, int64_t now_ms, uint64_t its_role)
-      : key(its_key), began_ms(now_ms), role(its_role) {}
+  Fetch(Bytes its_key, int64_t now_ms, uint64_t its_role_epoch)
+      : key(its_key), began_ms(now_ms), role_epoch(its_role_epoch) {}
 
   const std::string key;
   const int64_t began_ms;
-  const uint64_t role;                      // ReplicationState::epoch
+  const uint64_t role_epoch;                // ReplicationState::role_epoch
   std::atomic<int64_t> wanted_until_ms{0};  // when its last request gives up
 
   // The source writes these before it fires.
-  Row row;
+  StoreRow row;
   std::string error;  // empty: `row` is the answer
   int64_t answered_ms = 0;
   int64_t fresh_until_ms = 0;  // a request that began after the answer may use it until then

@@ -64,7 +64,7 @@ void perform(Operation& operation, Registers& registers) {
 // One client: it has one command outstanding, on one key, or the same on a key of every shard.
 struct Client {
   World* world = nullptr;
-  LoopPort* loop = nullptr;
+  Mailbox* loop = nullptr;
   bool busy = false;
   std::vector<Operation> now;  // one, or one per shard
   std::vector<Operation> history;
@@ -80,9 +80,9 @@ struct Client {
   }
 };
 
-struct SingleCommand : Job {
+struct SingleCommand : ShardJob {
   Client* client = nullptr;
-  void run_held(ShardLock& lock, LoopPort&) override {
+  void run_locked(ShardLock& lock, Mailbox&) override {
     perform(client->now[0], client->world->shards[lock.id()]);
     client->loop->post(this);
   }
@@ -94,12 +94,12 @@ struct SingleCommand : Job {
 
 struct MultiCommand : MultiShardJob {
   Client* client = nullptr;
-  void execute(LoopPort&) override {
+  void execute(Mailbox&) override {
     for (ShardLock* lock : locks) {
       perform(client->now[lock->id()], client->world->shards[lock->id()]);
     }
   }
-  void finished(LoopPort&) override { client->loop->post(this); }
+  void finished(Mailbox&) override { client->loop->post(this); }
   void deliver() override {
     client->completed();
     delete this;
@@ -131,9 +131,9 @@ void start(Client& client, int number, std::mt19937_64& random) {
     command->client = &client;
     for (Registers& each : world.shards) command->locks.push_back(&each.lock);
     submit(command, *client.loop);
-  } else if (at_once && registers.lock.try_enter()) {
+  } else if (at_once && registers.lock.try_lock()) {
     perform(client.now[0], registers);
-    registers.lock.leave(*client.loop);
+    registers.lock.unlock(*client.loop);
     client.completed();
   } else {
     auto* command = new SingleCommand;

@@ -1,7 +1,7 @@
 // How a script waits for a busy shard while it holds others: as a job of that one shard, so that
 // its turn comes (I4, I5). The job does not run. The script takes the shard over from it.
 //
-//   LateEntry* const entry = LateEntry::ask(lock, me);
+//   LateLock* const entry = LateLock::ask(lock, me);
 //   while (!entry->take()) { ... }   // the loop must get to its run queue meanwhile
 //
 // REQUIRES: the thread that waits has the token (sequencer.h), or holds no shard.
@@ -17,24 +17,24 @@
 
 namespace cobnut {
 
-class LateEntry final : private MultiShardJob {
+class LateLock final : private MultiShardJob {
  public:
-  static LateEntry* ask(ShardLock& lock, LoopPort& me) {
-    auto* const entry = new LateEntry;
+  static LateLock* ask(ShardLock& lock, Mailbox& me) {
+    auto* const entry = new LateLock;
     entry->locks = {&lock};
     submit(entry, me);
     return entry;
   }
 
-  // True: the caller holds the shard as after try_enter(), and the object is gone.
+  // True: the caller holds the shard as after try_lock(), and the object is gone.
   bool take() {
     if (state_.load() != State::kGranted) return false;
-    locks[0]->entered();
+    locks[0]->on_locked();
     ASSERT(locks[0]->grants_.pop() == links_.data());
     delete this;
     return true;
   }
-  // True: the caller must forget the object, which will leave the shard by itself. False: take()
+  // True: the caller must forget the object, which will unlock the shard by itself. False: take()
   // succeeds now.
   bool give_up() { return ends_waiting(State::kGivenUp); }
 
@@ -47,8 +47,8 @@ class LateEntry final : private MultiShardJob {
     return state_.compare_exchange_strong(waiting, end);
   }
   bool hands_over() override { return ends_waiting(State::kGranted); }
-  void execute(LoopPort&) override {}
-  void finished(LoopPort&) override { delete this; }
+  void execute(Mailbox&) override {}
+  void finished(Mailbox&) override { delete this; }
 
   std::atomic<State> state_{State::kWaiting};
 };

@@ -5,48 +5,48 @@
 
 namespace cobnut {
 
-constinit thread_local HeldCount::State HeldCount::state_;
-constinit thread_local LoopPort* HeldCount::owed_[kWakesMax] = {};
+constinit thread_local LockCount::State LockCount::state_;
+constinit thread_local Mailbox* LockCount::owed_[kWakesMax] = {};
 
-void HeldCount::owe_wake(LoopPort* port) {
+void LockCount::owe_wake(Mailbox* mailbox) {
   for (uint32_t i = 0; i < state_.wakes; i++) {
-    if (owed_[i] == port) return;
+    if (owed_[i] == mailbox) return;
   }
   if (state_.wakes == kWakesMax) {
-    port->wake_if_sleeping();
+    mailbox->wake_if_sleeping();
     return;
   }
-  owed_[state_.wakes++] = port;
+  owed_[state_.wakes++] = mailbox;
 }
 
-void HeldCount::send_wakes() {
+void LockCount::send_wakes() {
   while (state_.wakes != 0) owed_[--state_.wakes]->wake_if_sleeping();
 }
 
 // This thread publishes the message and then reads sleeping_; the loop sets sleeping_ and then
 // reads its inbox. All four are seq_cst, so at least one of the two sees the other (I10). A thread
 // that sets sleeping_ to 0 also wakes the loop, so a thread that finds 0 has nothing to do.
-void LoopPort::post(Message* message) {
+void Mailbox::post(Message* message) {
   interleave();
   inbox_.push(message);
   interleave();
   if (sleeping_.load() == 0) return;
-  if (HeldCount::of_this_thread() == 0) {
+  if (LockCount::of_this_thread() == 0) {
     wake_if_sleeping();
   } else {
-    HeldCount::owe_wake(this);
+    LockCount::owe_wake(this);
   }
 }
 
-void LoopPort::wake_if_sleeping() {
+void Mailbox::wake_if_sleeping() {
   interleave();
   if (sleeping_.exchange(0) == 0) return;
   interleave();
   wake();
 }
 
-bool LoopPort::deliver_all() {
-  ASSERT_EQ(HeldCount::of_this_thread(), 0u);
+bool Mailbox::deliver_all() {
+  ASSERT_EQ(LockCount::of_this_thread(), 0u);
   int delivered = 0;
   while (delivered < kDeliverMax) {
     MpscNode* node = inbox_.pop();
@@ -57,11 +57,11 @@ bool LoopPort::deliver_all() {
   return delivered != 0;
 }
 
-void LoopPort::discard_all() {
+void Mailbox::discard_all() {
   while (MpscNode* node = inbox_.try_pop()) static_cast<Message*>(node)->discard();
 }
 
-void LoopPort::enqueue(Runnable* work) {
+void Mailbox::enqueue(Runnable* work) {
   work->next_runnable = nullptr;
   if (run_head_ == nullptr) {
     run_head_ = work;
@@ -71,8 +71,8 @@ void LoopPort::enqueue(Runnable* work) {
   run_tail_ = work;
 }
 
-bool LoopPort::run_all() {
-  ASSERT_EQ(HeldCount::of_this_thread(), 0u);
+bool Mailbox::run_all() {
+  ASSERT_EQ(LockCount::of_this_thread(), 0u);
   int ran = 0;
   for (; ran < kRunMax && run_head_ != nullptr; ran++) {
     Runnable* work = run_head_;
@@ -82,8 +82,8 @@ bool LoopPort::run_all() {
   return ran != 0;
 }
 
-bool LoopPort::prepare_sleep() {
-  ASSERT_EQ(HeldCount::of_this_thread(), 0u);
+bool Mailbox::prepare_sleep() {
+  ASSERT_EQ(LockCount::of_this_thread(), 0u);
   sleeping_.store(1);
   interleave();
   if (idle()) return true;
@@ -92,6 +92,6 @@ bool LoopPort::prepare_sleep() {
 }
 
 // Seen late, it costs a wake that was not needed, no more.
-void LoopPort::awake() { sleeping_.store(0, std::memory_order_release); }
+void Mailbox::awake() { sleeping_.store(0, std::memory_order_release); }
 
 }  // namespace cobnut

@@ -23,31 +23,32 @@ class Message : public MpscNode {
 
 // Work in a loop's run queue: a job that has got all its shards, or the rest of a shard's queue. It
 // has left the run queue before run() is called, so run() may delete it or enqueue it again.
-class LoopPort;
+class Mailbox;
 class Runnable {
  public:
   virtual ~Runnable() = default;
-  virtual void run(LoopPort& me) = 0;
+  virtual void run(Mailbox& me) = 0;
   Runnable* next_runnable = nullptr;  // link of the run queue
 };
 
-class LoopPort {
+class Mailbox {
  public:
-  LoopPort() = default;
-  LoopPort(const LoopPort&) = delete;
-  LoopPort& operator=(const LoopPort&) = delete;
-  virtual ~LoopPort() = default;
+  Mailbox() = default;
+  Mailbox(const Mailbox&) = delete;
+  Mailbox& operator=(const Mailbox&) = delete;
+  virtual ~Mailbox() = default;
 
   // -- any thread
   // Publishes the message, then wakes the loop if it sleeps. Waking is a system call, so a thread
-  // that holds a shard only remembers it, and wakes the loop when it has left its last shard (I2).
+  // that holds a shard only remembers it, and wakes the loop when it has unlocked its last shard
+  // (I2).
   void post(Message* message);
   // The same for a function that the loop is to call.
   template <typename Function>
   void post_call(Function function) {
-    class Letter final : public Message {
+    class CallMessage final : public Message {
      public:
-      explicit Letter(Function function) : function_(std::move(function)) {}
+      explicit CallMessage(Function function) : function_(std::move(function)) {}
       void deliver() override {
         function_();
         delete this;
@@ -56,7 +57,7 @@ class LoopPort {
      private:
       Function function_;
     };
-    post(new Letter(std::move(function)));
+    post(new CallMessage(std::move(function)));
   }
 
   // -- the owning loop only
@@ -86,7 +87,7 @@ class LoopPort {
   virtual void wake() = 0;  // makes a blocked poll return; any thread; may be a syscall
 
  private:
-  friend class HeldCount;
+  friend class LockCount;
   void wake_if_sleeping();
 
   MpscQueue inbox_;                    // any thread pushes
@@ -97,22 +98,22 @@ class LoopPort {
 
 // How many shards this thread holds, and which loops it must wake when it has left the last one
 // (I2). ShardLock counts here whenever it is entered or left, for one instruction each.
-class HeldCount {
+class LockCount {
  public:
   static uint32_t of_this_thread() { return state_.locks; }
   static const void* this_thread() { return &state_; }  // tells threads apart
-  static void entered() { state_.locks++; }
-  static void left() {
+  static void increment() { state_.locks++; }
+  static void decrement() {
     if (--state_.locks == 0 && state_.wakes != 0) send_wakes();
   }
 
  private:
-  friend class LoopPort;
+  friend class Mailbox;
   // How many loops a thread can remember to wake. If there are more, it wakes them while it holds
   // the shard, which is slower.
   static constexpr uint32_t kWakesMax = 256;
 
-  static void owe_wake(LoopPort* port);
+  static void owe_wake(Mailbox* mailbox);
   static void send_wakes();
 
   struct State {
@@ -120,7 +121,7 @@ class HeldCount {
     uint32_t wakes = 0;  // in use of owed_
   };
   static constinit thread_local State state_;
-  static constinit thread_local LoopPort* owed_[kWakesMax];
+  static constinit thread_local Mailbox* owed_[kWakesMax];
 };
 
 }  // namespace cobnut

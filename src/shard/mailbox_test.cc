@@ -14,7 +14,7 @@
 namespace cobnut {
 namespace {
 
-struct Letter : Message {
+struct NumberedMessage : Message {
   std::vector<int>* delivered = nullptr;
   int number = 0;
   void deliver() override { delivered->push_back(number); }
@@ -23,14 +23,14 @@ struct Letter : Message {
 struct Work : Runnable {
   int runs = 0;
   bool again = false;
-  void run(LoopPort& me) override {
+  void run(Mailbox& me) override {
     runs++;
     if (again) me.enqueue(this);
   }
 };
 
 // A port that only counts its wakes, also those sent under a lock.
-struct CountingPort : LoopPort {
+struct CountingMailbox : Mailbox {
   int wakes = 0;
   void wake() override { wakes++; }
 };
@@ -38,20 +38,20 @@ struct CountingPort : LoopPort {
 TEST_CASE("port: messages arrive in order, a bounded number per call") {
   TestLoop loop;
   std::vector<int> delivered;
-  std::deque<Letter> letters(LoopPort::kDeliverMax + 10);
+  std::deque<NumberedMessage> messages(Mailbox::kDeliverMax + 10);
   CHECK(!loop.deliver_all());
-  for (size_t i = 0; i < letters.size(); i++) {
-    letters[i].delivered = &delivered;
-    letters[i].number = static_cast<int>(i);
-    loop.post(&letters[i]);
+  for (size_t i = 0; i < messages.size(); i++) {
+    messages[i].delivered = &delivered;
+    messages[i].number = static_cast<int>(i);
+    loop.post(&messages[i]);
   }
   CHECK(loop.deliver_all());
-  CHECK(delivered.size() == LoopPort::kDeliverMax);
+  CHECK(delivered.size() == Mailbox::kDeliverMax);
   CHECK(!loop.idle());
   CHECK(!loop.prepare_sleep());
   CHECK(loop.deliver_all());
   CHECK(loop.idle());
-  for (size_t i = 0; i < letters.size(); i++) REQUIRE(delivered[i] == static_cast<int>(i));
+  for (size_t i = 0; i < messages.size(); i++) REQUIRE(delivered[i] == static_cast<int>(i));
   CHECK(loop.wakes() == 0);
 }
 
@@ -59,13 +59,13 @@ TEST_CASE("port: what was posted before a delivery is in it, though more comes m
   constexpr int kRounds = 20'000;
   TestLoop loop;
   std::vector<int> delivered;
-  std::deque<Letter> letters(kRounds);
+  std::deque<NumberedMessage> messages(kRounds);
   std::atomic<int> posted{0};
   std::thread producer([&] {
     for (int i = 0; i < kRounds; i++) {
-      letters[i].delivered = &delivered;
-      letters[i].number = i;
-      loop.post(&letters[i]);
+      messages[i].delivered = &delivered;
+      messages[i].number = i;
+      loop.post(&messages[i]);
       posted.store(i + 1);
       if (i % 8 == 7) sched_yield();
     }
@@ -73,8 +73,7 @@ TEST_CASE("port: what was posted before a delivery is in it, though more comes m
   bool all = true;
   for (int least = 0; least < kRounds;) {
     least = posted.load();
-    while (delivered.size() + LoopPort::kDeliverMax < static_cast<size_t>(least))
-      loop.deliver_all();
+    while (delivered.size() + Mailbox::kDeliverMax < static_cast<size_t>(least)) loop.deliver_all();
     loop.deliver_all();
     all &= delivered.size() >= static_cast<size_t>(least);
   }
@@ -85,17 +84,17 @@ TEST_CASE("port: what was posted before a delivery is in it, though more comes m
 TEST_CASE("port: only a sleeping loop is woken, and once") {
   TestLoop loop;
   std::vector<int> delivered;
-  Letter letters[4];
-  for (Letter& letter : letters) letter.delivered = &delivered;
-  loop.post(&letters[0]);
+  NumberedMessage messages[4];
+  for (NumberedMessage& message : messages) message.delivered = &delivered;
+  loop.post(&messages[0]);
   CHECK(loop.wakes() == 0);
   CHECK(!loop.prepare_sleep());  // it is not idle
-  loop.post(&letters[1]);
+  loop.post(&messages[1]);
   CHECK(loop.wakes() == 0);
   loop.turn_until_idle();
   CHECK(loop.prepare_sleep());
-  loop.post(&letters[2]);
-  loop.post(&letters[3]);
+  loop.post(&messages[2]);
+  loop.post(&messages[3]);
   CHECK(loop.wakes() == 1);
   loop.sleep();  // there are letters: it does not block
   loop.turn_until_idle();
@@ -111,7 +110,7 @@ TEST_CASE("port: work that enqueues itself again keeps nobody waiting for ever")
   loop.enqueue(&other);
   CHECK(loop.run_all());
   CHECK(other.runs == 1);
-  CHECK(greedy.runs == LoopPort::kRunMax - 1);
+  CHECK(greedy.runs == Mailbox::kRunMax - 1);
   CHECK(!loop.idle());
   CHECK(!loop.prepare_sleep());
   greedy.again = false;
@@ -124,24 +123,24 @@ TEST_CASE("port: a wake waits until the last lock is left") {
   TestLoop sleeper, me;
   ShardLock a(0), b(1);
   std::vector<int> delivered;
-  Letter letters[3];
-  for (Letter& letter : letters) letter.delivered = &delivered;
+  NumberedMessage messages[3];
+  for (NumberedMessage& message : messages) message.delivered = &delivered;
   REQUIRE(sleeper.prepare_sleep());
-  REQUIRE(a.try_enter());
-  REQUIRE(b.try_enter());
-  sleeper.post(&letters[0]);
-  sleeper.post(&letters[1]);
+  REQUIRE(a.try_lock());
+  REQUIRE(b.try_lock());
+  sleeper.post(&messages[0]);
+  sleeper.post(&messages[1]);
   CHECK(!sleeper.idle());  // published already (I16)
   CHECK(sleeper.wakes() == 0);
-  a.leave(me);
+  a.unlock(me);
   CHECK(sleeper.wakes() == 0);
   SUBCASE("it still sleeps") {
-    b.leave(me);
+    b.unlock(me);
     CHECK(sleeper.wakes() == 1);
   }
   SUBCASE("it has woken by itself meanwhile") {
     sleeper.awake();
-    b.leave(me);
+    b.unlock(me);
     CHECK(sleeper.wakes() == 0);
   }
   SUBCASE("it has slept again meanwhile") {
@@ -150,12 +149,12 @@ TEST_CASE("port: a wake waits until the last lock is left") {
       sleeper.turn_until_idle();
       REQUIRE(sleeper.prepare_sleep());
     }).join();
-    sleeper.post(&letters[2]);
-    b.leave(me);
+    sleeper.post(&messages[2]);
+    b.unlock(me);
     CHECK(sleeper.wakes() == 1);
   }
   SUBCASE("a thread that is no loop leaves") {
-    b.leave_to(me);
+    b.unlock_to(me);
     CHECK(sleeper.wakes() == 1);
   }
   sleeper.awake();
@@ -166,18 +165,18 @@ TEST_CASE("port: no wake is lost, however many loops are told of something under
   TestLoop me;
   ShardLock lock(0);
   std::vector<int> delivered;
-  std::deque<CountingPort> ports(300);
-  std::deque<Letter> letters(ports.size());
-  for (CountingPort& port : ports) REQUIRE(port.prepare_sleep());
-  REQUIRE(lock.try_enter());
-  for (size_t i = 0; i < ports.size(); i++) {
-    letters[i].delivered = &delivered;
-    ports[i].post(&letters[i]);
+  std::deque<CountingMailbox> mailboxes(300);
+  std::deque<NumberedMessage> messages(mailboxes.size());
+  for (CountingMailbox& mailbox : mailboxes) REQUIRE(mailbox.prepare_sleep());
+  REQUIRE(lock.try_lock());
+  for (size_t i = 0; i < mailboxes.size(); i++) {
+    messages[i].delivered = &delivered;
+    mailboxes[i].post(&messages[i]);
   }
-  CHECK(ports[0].wakes == 0);
-  lock.leave(me);
-  for (CountingPort& port : ports) REQUIRE(port.wakes == 1);
-  CHECK(HeldCount::of_this_thread() == 0);
+  CHECK(mailboxes[0].wakes == 0);
+  lock.unlock(me);
+  for (CountingMailbox& mailbox : mailboxes) REQUIRE(mailbox.wakes == 1);
+  CHECK(LockCount::of_this_thread() == 0);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 
 namespace cobnut {
 
-bool Patience::pause() {
+bool SpinBackoff::pause() {
   constexpr int kSpinsMax = 8;  // some hundred nanoseconds
   for (int i = 0; i < spins_; i++) spin_pause();
   spins_ = std::min(2 * spins_, kSpinsMax);
@@ -46,40 +46,41 @@ class WriterMark {
 };
 
 // Nothing: work has queued at one of the shards that the thread keeps.
-std::optional<Entering> await(ShardLock& lock, LockMode mode, std::span<ShardLock* const> kept,
-                              const LoopPort* interrupter, Patience& patience) {
+std::optional<LockResult> await(ShardLock& lock, LockMode mode, std::span<ShardLock* const> kept,
+                                const Mailbox* interrupter, SpinBackoff& backoff) {
   WriterMark mark(lock);
   do {
-    if (mode == LockMode::kAlone) mark.set_if_needed();
-    if (!patience.pause()) return Entering::kImpatient;
-    if (interrupter != nullptr && !interrupter->idle()) return Entering::kInterrupted;
+    if (mode == LockMode::kExclusive) mark.set_if_needed();
+    if (!backoff.pause()) return LockResult::kTimedOut;
+    if (interrupter != nullptr && !interrupter->idle()) return LockResult::kInterrupted;
     if (std::ranges::any_of(kept, &ShardLock::has_queued_work)) return std::nullopt;
-  } while (!lock.admits(mode) || !lock.try_enter(mode));
-  return Entering::kEntered;
+  } while (!lock.admits(mode) || !lock.try_lock(mode));
+  return LockResult::kLocked;
 }
 
 }  // namespace
 
-Entering enter_in_order(std::span<ShardLock* const> locks, LockMode mode, LoopPort& me,
-                        Patience& patience, bool yields) {
+LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailbox& me,
+                         SpinBackoff& backoff, bool is_interruptible) {
   for (size_t next = 0; next < locks.size();) {
     const std::span<ShardLock* const> kept = locks.first(next);
     ShardLock& lock = *locks[next++];
-    if (lock.try_enter(mode)) continue;
-    const std::optional<Entering> end = await(lock, mode, kept, yields ? &me : nullptr, patience);
-    if (end == Entering::kEntered) continue;
-    for (ShardLock* each : kept) each->leave(mode, me);
+    if (lock.try_lock(mode)) continue;
+    const std::optional<LockResult> end =
+        await(lock, mode, kept, is_interruptible ? &me : nullptr, backoff);
+    if (end == LockResult::kLocked) continue;
+    for (ShardLock* each : kept) each->unlock(mode, me);
     if (end) return *end;
     next = 0;
   }
-  return Entering::kEntered;
+  return LockResult::kLocked;
 }
 
-bool enter_after_readers(ShardLock& lock) {
+bool lock_after_readers(ShardLock& lock) {
   if (!lock.try_claim()) return false;
-  for (Patience patience; lock.has_readers();) {
+  for (SpinBackoff backoff; lock.has_readers();) {
     // A reader may need this core, or its command takes long.
-    if (!patience.pause()) std::this_thread::sleep_for(std::chrono::microseconds(20));
+    if (!backoff.pause()) std::this_thread::sleep_for(std::chrono::microseconds(20));
   }
   return true;
 }

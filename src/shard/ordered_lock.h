@@ -1,5 +1,5 @@
 // Waiting for busy shards without queueing. Mostly another loop's batch holds them, for some
-// microseconds. A queued command costs both loops more, and it makes try_enter() fail for everybody
+// microseconds. A queued command costs both loops more, and it makes try_lock() fail for everybody
 // (I4): if they queued too, the convoy would never end.
 //
 // A thread waits for shards in ascending order, and keeps those that it has. So waiting threads
@@ -16,12 +16,12 @@ namespace cobnut {
 
 // Pauses for a thread that polls a word. They grow, so that its writer keeps the cache line. The
 // time counts from the first pause.
-class Patience {
+class SpinBackoff {
  public:
   // About as long as two batches take. It stays short, since a holder can lose its core.
   static constexpr int64_t kUsualUs = 80;
 
-  explicit Patience(int64_t most_us = kUsualUs) : most_us_(most_us) {}
+  explicit SpinBackoff(int64_t most_us = kUsualUs) : most_us_(most_us) {}
   bool pause();  // false: the time is over
   bool is_over() const { return waited_us_ >= most_us_; }
   int64_t waited_us() const { return waited_us_; }
@@ -33,20 +33,20 @@ class Patience {
   int spins_ = 1;
 };
 
-enum class Entering : uint8_t {
-  kEntered,
+enum class LockResult : uint8_t {
+  kLocked,
   kInterrupted,  // the loop has other work: a job in its run queue may hold the very shard
-  kImpatient,
+  kTimedOut,
 };
 
 // Enters all of `locks`, or none. `yields`: work for the loop interrupts it. REQUIRES: they are in
 // ascending order, and the thread holds no shard.
-Entering enter_in_order(std::span<ShardLock* const> locks, LockMode mode, LoopPort& me,
-                        Patience& patience, bool yields = true);
+LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailbox& me,
+                         SpinBackoff& backoff, bool is_interruptible = true);
 
-// try_enter() for background work, which cannot queue. Readers can overlap for ever, so it keeps
+// try_lock() for background work, which cannot queue. Readers can overlap for ever, so it keeps
 // new ones out and waits until the others have ended their batches.
 // REQUIRES: the thread holds and shares no shard.
-bool enter_after_readers(ShardLock& lock);
+bool lock_after_readers(ShardLock& lock);
 
 }  // namespace cobnut

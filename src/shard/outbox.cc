@@ -103,7 +103,7 @@ void Outbox::count(const Share& before, const Share& after) {
   bytes_ += static_cast<size_t>(after.bytes - before.bytes);
   const auto add = [this](const Share& share, int64_t sign) {
     if (share.keys == 0) return;
-    OutboxLoad& load = all_->loads[share.map];
+    OutboxUsage& load = all_->loads[share.map];
     load.keys.fetch_add(sign);
     load.bytes.fetch_add(sign * share.bytes);
     if (share.set_aside != 0) load.set_aside.fetch_add(sign);

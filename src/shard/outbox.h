@@ -63,13 +63,13 @@ constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, 
 }  // namespace outdated
 
 // How the tries to write one entry have failed (store/retry_rules.h). Times are monotonic.
-struct WriteTrouble {
+struct RetryState {
   uint32_t failures = 0;
   int64_t first_ms = 0;
-  int64_t retry_ms = 0;      // 0: none is planned
-  uint64_t first_sweep = 0;  // of the writer
-  uint64_t mended = 0;       // Stores::mended before the last try
-  int64_t slow_ms = 0;       // after this time the last try was cut off; 0: it was not
+  int64_t retry_ms = 0;           // 0: none is planned
+  uint64_t first_sweep = 0;       // of the writer
+  uint64_t recovered_writes = 0;  // Stores::recovered_writes before the last try
+  int64_t slow_ms = 0;            // after this time the last try was cut off; 0: it was not
 };
 
 struct OutboxEntry {
@@ -92,7 +92,7 @@ struct OutboxEntry {
   uint64_t first_write = 0;
   std::vector<TicketPointer> tickets;
   ThroughState through;
-  WriteTrouble trouble;
+  RetryState retry_state;
   bool lacks_defaults = false;  // the row has got cells that the key lacks
   bool is_stale = false;        // the row may be newer than the parts that no client has changed
   // The store's answer to this number, until the entry may change: writes may be paused.
@@ -114,12 +114,12 @@ struct OutboxEntry {
 };
 
 // What each map has in the outboxes of all shards. Any thread.
-struct alignas(64) OutboxLoad {
+struct alignas(64) OutboxUsage {
   std::atomic<int64_t> keys{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // of these keys
 };
 struct AllOutboxes {
-  std::array<OutboxLoad, kMapNumbers> loads;
+  std::array<OutboxUsage, kMapNumbers> loads;
   FilledOutboxes filled;
 };
 
@@ -174,7 +174,7 @@ class Outbox {
 
  private:
   struct alignas(64) Tables {
-    Entries entries;  // in the order of their keys, so that a walk can leave the shard and go on
+    Entries entries;  // in the order of their keys, so that a walk can unlock the shard and go on
     // The writer visits entries in the order of their changes. In the tree, each level would miss
     // the cache.
     std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;

@@ -6,7 +6,7 @@ namespace cobnut {
 
 bool RowChange::has_whole_value() const {
   return kind != Kind::kPut || scope == Scope::kWhole || scope == Scope::kReplace ||
-         (row.kind == Row::Kind::kString && !fields.empty());
+         (row.kind == StoreRow::Kind::kString && !fields.empty());
 }
 
 bool RowChange::shows_row(int64_t now_ms) const {
@@ -15,11 +15,12 @@ bool RowChange::shows_row(int64_t now_ms) const {
   return !has_whole_value() && (row.expiry_ms == kNoExpiry || now_ms <= row.expiry_ms);
 }
 
-Row RowChange::laid_over(const Row& stored) const {
-  const bool has_own_expiry = changes_expiry() || stored.kind == Row::Kind::kAbsent;
-  Row laid{row.kind, {}, has_own_expiry ? row.expiry_ms : stored.expiry_ms};
-  if (has_whole_value() || row.kind != Row::Kind::kHash || stored.kind == Row::Kind::kString) {
-    laid.texts = has_whole_value() || row.kind == Row::Kind::kHash ? row.texts : stored.texts;
+StoreRow RowChange::laid_over(const StoreRow& stored) const {
+  const bool has_own_expiry = changes_expiry() || stored.kind == StoreRow::Kind::kAbsent;
+  StoreRow laid{row.kind, {}, has_own_expiry ? row.expiry_ms : stored.expiry_ms};
+  if (has_whole_value() || row.kind != StoreRow::Kind::kHash ||
+      stored.kind == StoreRow::Kind::kString) {
+    laid.texts = has_whole_value() || row.kind == StoreRow::Kind::kHash ? row.texts : stored.texts;
     return laid;
   }
   std::map<Bytes, Bytes> own;

@@ -22,7 +22,7 @@ struct RowChange {
     kExpire,  // the row gets row.expiry_ms, which has passed
   };
   Kind kind = Kind::kPut;
-  Row row;
+  StoreRow row;
   // kPut: the row keeps the expiry that it has in the store. row.expiry_ms is then that of the key,
   // which may be the TTL of its map.
   bool keeps_expiry = false;
@@ -47,7 +47,7 @@ struct RowChange {
   // Whether its key shows anything that no client has changed, be it only the expiry.
   bool shows_row(int64_t now_ms) const;
   // The parts that clients have changed, and the others from this row.
-  Row laid_over(const Row& stored) const;
+  StoreRow laid_over(const StoreRow& stored) const;
   bool changes_expiry() const {
     return !keeps_expiry && (scope == Scope::kWhole || expiry_number != 0);
   }

@@ -8,7 +8,7 @@ namespace {
 using Scope = RowChange::Scope;
 
 RowChange change_of_field(const std::string& field, uint64_t number, Scope scope = Scope::kPatch) {
-  return {.row = {Row::Kind::kHash},
+  return {.row = {StoreRow::Kind::kHash},
           .scope = scope,
           .scope_number = scope == Scope::kPatch ? 0 : number,
           .fields = {{field, number}}};
@@ -46,7 +46,7 @@ TEST_CASE("a hash that follows a deletion replaces the row, until the store has 
 
 TEST_CASE("a change that follows one of version 0.1.0 writes the whole row") {
   RowChange change = change_of_field("name", 2);
-  change.follow({.row = {Row::Kind::kHash}});
+  change.follow({.row = {StoreRow::Kind::kHash}});
   CHECK(change.scope == Scope::kWhole);
 }
 

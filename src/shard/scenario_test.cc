@@ -65,9 +65,9 @@ std::vector<std::unique_ptr<ShardLock>> make_monitors(uint32_t count) {
   return locks;
 }
 
-struct CountedJob : Job {
+struct CountedJob : ShardJob {
   std::atomic<int>* runs = nullptr;
-  void run_held(ShardLock&, LoopPort&) override { runs->fetch_add(1); }
+  void run_locked(ShardLock&, Mailbox&) override { runs->fetch_add(1); }
   void deliver() override {}
 };
 
@@ -81,11 +81,11 @@ DOCTEST_TEST_CASE(
                     [&] { return words(locks); });
   std::thread holder([&] {
     TestLoop me;
-    ASSERT(locks[0]->try_enter());
+    ASSERT(locks[0]->try_lock());
     holding = 1;
     while (!queued) sched_yield();  // it comes back only when all the others are through
     ASSERT_EQ(jobs_run.load(), 0);
-    locks[0]->leave(me);
+    locks[0]->unlock(me);
     me.turn_until_idle();
   });
   while (holding == 0) sched_yield();
@@ -93,15 +93,15 @@ DOCTEST_TEST_CASE(
   {
     TestLoop me;
     for (int i = 0; i < kOthers; i++) {
-      ASSERT(!locks[0]->try_enter());
+      ASSERT(!locks[0]->try_lock());
       if (i < kJobs) {
         jobs[static_cast<size_t>(i)].runs = &jobs_run;
         locks[0]->push(&jobs[static_cast<size_t>(i)], me);
       }
       ShardLock& other = *locks[1 + static_cast<size_t>(i) % 3];
-      ASSERT(other.try_enter());
+      ASSERT(other.try_lock());
       others++;
-      other.leave(me);
+      other.unlock(me);
     }
     ASSERT(me.idle());
   }
@@ -113,10 +113,10 @@ DOCTEST_TEST_CASE(
 DOCTEST_TEST_CASE("scenario: a multi-shard job over every shard while all loops sleep") {
   struct EveryShard : MultiShardJob {
     std::atomic<int>* finished_count = nullptr;
-    void execute(LoopPort&) override {
+    void execute(Mailbox&) override {
       for (ShardLock* lock : locks) ASSERT(lock->held());
     }
-    void finished(LoopPort&) override {
+    void finished(Mailbox&) override {
       std::atomic<int>* count = finished_count;
       delete this;
       count->fetch_add(1);
@@ -124,7 +124,7 @@ DOCTEST_TEST_CASE("scenario: a multi-shard job over every shard while all loops 
     void deliver() override {}
   };
   struct Order : Message {
-    LoopPort* loop = nullptr;
+    Mailbox* loop = nullptr;
     EveryShard* multi = nullptr;
     void deliver() override { submit(multi, *loop); }
   };
@@ -146,13 +146,13 @@ DOCTEST_TEST_CASE("scenario: a multi-shard job over every shard while all loops 
       // in between.
       ShardLock& mine = *locks[static_cast<size_t>(round) % locks.size()];
       const bool hold = round % 3 != 0;
-      if (hold) ASSERT(mine.try_enter());
+      if (hold) ASSERT(mine.try_lock());
       if (hold) {
         // The wake of a post under a lock waits for its end, so the order is sent by another
         // thread.
         std::thread([&] { order.loop->post(&order); }).join();
         while (round % 3 == 1 && !(mine.word() & ShardLock::kGrants)) sched_yield();
-        mine.leave_to(loops[static_cast<size_t>(round + 1) % kLoops]);
+        mine.unlock_to(loops[static_cast<size_t>(round + 1) % kLoops]);
       } else {
         order.loop->post(&order);
       }
@@ -177,7 +177,7 @@ DOCTEST_TEST_CASE(
   };
   struct Steady : Runnable {
     int runs = 0;
-    void run(LoopPort& me) override {
+    void run(Mailbox& me) override {
       runs++;
       me.enqueue(this);
     }
@@ -205,17 +205,17 @@ DOCTEST_TEST_CASE(
   loop.enqueue(&steady);
   while (arrived.load(std::memory_order_relaxed) != kProducers * kEach) loop.turn();
   for (std::thread& producer : producers) producer.join();
-  ASSERT_OP(steady.runs, >=, kProducers * kEach / LoopPort::kDeliverMax);
+  ASSERT_OP(steady.runs, >=, kProducers * kEach / Mailbox::kDeliverMax);
 }
 
 DOCTEST_TEST_CASE("scenario: a letter between two sleepers is never left lying") {
   struct Ball : Message {
-    LoopPort* sides[2] = {};
+    Mailbox* sides[2] = {};
     std::atomic<int>* passes = nullptr;
     int side = 0;
     void deliver() override {
       side ^= 1;
-      LoopPort* to = sides[side];
+      Mailbox* to = sides[side];
       if (passes->fetch_add(1) < 20000) to->post(this);
     }
   };
@@ -264,7 +264,7 @@ DOCTEST_TEST_CASE("scenario: bursts on one shard leave nothing behind") {
   std::thread passer([&] {
     for (size_t n = 0; !over.load(); n++) {
       const int before = runs.load();
-      if (lock.try_enter()) lock.leave_to(*loops[n % kLoops]);
+      if (lock.try_lock()) lock.unlock_to(*loops[n % kLoops]);
       while (!over.load() && runs.load() == before) sched_yield();
     }
   });

@@ -27,9 +27,9 @@ std::unique_lock<std::mutex> Sequencer::lock() {
 
 // ---- jobs
 
-void submit(MultiShardJob* job, LoopPort& me) { sequencer().submit(job, me); }
+void submit(MultiShardJob* job, Mailbox& me) { sequencer().submit(job, me); }
 
-void Sequencer::submit(MultiShardJob* job, LoopPort& me) {
+void Sequencer::submit(MultiShardJob* job, Mailbox& me) {
   // A copy, since the job may be granted, run and freed before this function ends.
   const std::vector<ShardLock*> locks = job->locks;
   ASSERT(!locks.empty());
@@ -43,7 +43,8 @@ void Sequencer::submit(MultiShardJob* job, LoopPort& me) {
   job->pending_.store(static_cast<uint32_t>(locks.size()));
   {
     const auto section = lock();
-    if (job->shares_token() && (users_ == kScript || !takers_.empty())) return jobs_.push_back(job);
+    if (job->shares_script_lock() && (users_ == kScript || !waiters_.empty()))
+      return jobs_.push_back(job);
     append(job);
   }
   for (ShardLock* shard : locks) shard->attend(me);
@@ -51,43 +52,44 @@ void Sequencer::submit(MultiShardJob* job, LoopPort& me) {
 
 // The job cannot end meanwhile unless it has its last shard, so only that append is its last use.
 void Sequencer::append(MultiShardJob* job) {
-  if (job->shares_token()) users_++;
+  if (job->shares_script_lock()) users_++;
   for (size_t i = 0, count = job->locks.size(); i < count; i++)
     job->locks[i]->append(&job->links_[i]);
 }
 
 void Sequencer::end_sharing() {
   auto section = lock();
-  TokenTaker* const next = --users_ == 0 ? pass_on() : nullptr;
+  ScriptLockWaiter* const next = --users_ == 0 ? pass_on() : nullptr;
   section.unlock();
-  if (next != nullptr) next->token_is_free();
+  if (next != nullptr) next->on_script_lock_free();
 }
 
 // ---- scripts
 
-bool Sequencer::take_token(TokenTaker& taker) {
+bool Sequencer::try_lock_scripts(ScriptLockWaiter& waiter) {
   const auto section = lock();
-  const auto place = std::ranges::find(takers_, &taker, &Waiting::taker);
-  if (!offers_token(taker)) {
-    if (place == takers_.end()) takers_.push_back({&taker, monotonic_clock_us()});
+  const auto place = std::ranges::find(waiters_, &waiter, &Waiting::waiter);
+  if (!may_lock_scripts(waiter)) {
+    if (place == waiters_.end()) waiters_.push_back({&waiter, monotonic_clock_us()});
     return false;
   }
-  if (place != takers_.end()) {
-    if (place == takers_.begin() && takers_.size() > 1) takers_[1].since_us = monotonic_clock_us();
-    takers_.erase(place);
+  if (place != waiters_.end()) {
+    if (place == waiters_.begin() && waiters_.size() > 1)
+      waiters_[1].since_us = monotonic_clock_us();
+    waiters_.erase(place);
   }
   users_.store(kScript, std::memory_order_relaxed);
-  heir_.store(nullptr, std::memory_order_relaxed);
+  next_owner_.store(nullptr, std::memory_order_relaxed);
   return true;
 }
 
-void Sequencer::give_token_back(LoopPort& me, bool returns) {
+void Sequencer::unlock_scripts(Mailbox& me, bool returns) {
   std::vector<ShardLock*> wanted;
   auto section = lock();
   ASSERT_EQ(users_.load(), kScript);
   turns_++;
-  TokenTaker* next = jobs_.empty() ? pass_on() : nullptr;
-  if (returns && heir_ == nullptr) next = nullptr;
+  ScriptLockWaiter* next = jobs_.empty() ? pass_on() : nullptr;
+  if (returns && next_owner_ == nullptr) next = nullptr;
   users_.store(0, std::memory_order_relaxed);
   for (MultiShardJob* job : jobs_) {
     wanted.insert(wanted.end(), job->locks.begin(), job->locks.end());
@@ -95,23 +97,23 @@ void Sequencer::give_token_back(LoopPort& me, bool returns) {
   }
   jobs_.clear();
   section.unlock();
-  if (next != nullptr) next->token_is_free();
+  if (next != nullptr) next->on_script_lock_free();
   for (ShardLock* shard : wanted) shard->attend(me);
 }
 
 void Sequencer::wake_next() {
   auto section = lock();
-  TokenTaker* const next = users_ == 0 ? pass_on() : nullptr;
+  ScriptLockWaiter* const next = users_ == 0 ? pass_on() : nullptr;
   section.unlock();
-  if (next != nullptr) next->token_is_free();
+  if (next != nullptr) next->on_script_lock_free();
 }
 
 // The token becomes free. Returns the loop that is to hear of that.
-TokenTaker* Sequencer::pass_on() {
-  if (takers_.empty()) return nullptr;
-  const Waiting& longest = takers_.front();
-  if (monotonic_clock_us() - longest.since_us >= kFairAfterUs) heir_ = longest.taker;
-  return longest.taker;
+ScriptLockWaiter* Sequencer::pass_on() {
+  if (waiters_.empty()) return nullptr;
+  const Waiting& longest = waiters_.front();
+  if (monotonic_clock_us() - longest.since_us >= kFairAfterUs) next_owner_ = longest.waiter;
+  return longest.waiter;
 }
 
 void Sequencer::await_running_scripts() {
@@ -124,28 +126,28 @@ void Sequencer::await_running_scripts() {
 
 // ---- a job that has all its shards
 
-void MultiShardJob::granted(LoopPort& me) {
-  if (shares_token()) sequencer().end_sharing();
+void MultiShardJob::granted(Mailbox& me) {
+  if (shares_script_lock()) sequencer().end_sharing();
   if (hands_over()) return;
   if (runs_on == nullptr || runs_on == &me) {
     me.enqueue(this);
   } else {
-    runs_on->post(&way_home_);
+    runs_on->post(&resume_message_);
   }
 }
 
-void MultiShardJob::run_granted(LoopPort& me) {
+void MultiShardJob::run_granted(Mailbox& me) {
   ASSERT_EQ(pending_.load(), 0u);
-  for (ShardLock* lock : locks) lock->entered();
-  rests = awaits_resume = false;
+  for (ShardLock* lock : locks) lock->on_locked();
+  yields = awaits_resume = false;
   execute(me);
-  if (rests) {
-    for (size_t i = 0; i < locks.size(); i++) HeldCount::left();
+  if (yields) {
+    for (size_t i = 0; i < locks.size(); i++) LockCount::decrement();
     // Not into the run queue, of which this turn may still take many pieces.
     if (!awaits_resume) resume();
     return;
   }
-  for (size_t i = 0; i < locks.size(); i++) locks[i]->leave_granted(&links_[i], me);
+  for (size_t i = 0; i < locks.size(); i++) locks[i]->unlock_granted(&links_[i], me);
   finished(me);
 }
 

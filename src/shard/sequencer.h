@@ -4,7 +4,7 @@
 // sequencer. So any two jobs stand in the same order in every queue that they share. Only commands
 // that found a busy shard come here, for 30 to 50 ns a shard.
 //
-// A script may enter any shard at any time (late_lock.h), and cannot be undone. So it needs the
+// A script may lock any shard at any time (late_lock.h), and cannot be undone. So it needs the
 // token:
 //
 //   - A script has the token alone. Its loop takes it before any shard.
@@ -29,28 +29,29 @@
 namespace cobnut {
 
 // A loop that has scripts to run.
-class TokenTaker {
+class ScriptLockWaiter {
  public:
-  virtual ~TokenTaker() = default;
-  // Any thread, which may hold shards. The loop must call take_token() again soon.
-  virtual void token_is_free() = 0;
+  virtual ~ScriptLockWaiter() = default;
+  // Any thread, which may hold shards. The loop must call try_lock_scripts() again soon.
+  virtual void on_script_lock_free() = 0;
 };
 
 class alignas(64) Sequencer {
  public:
-  void submit(MultiShardJob* job, LoopPort& me);
+  void submit(MultiShardJob* job, Mailbox& me);
 
   // False: the taker stands in the list now, and only a later call that succeeds takes it out.
-  bool take_token(TokenTaker& taker);
+  bool try_lock_scripts(ScriptLockWaiter& waiter);
   // The waiting jobs are submitted, so commands of others may run in this call. Loops that spin
   // see the token at once. With `returns`, one that sleeps is woken only if its turn has come: the
   // caller takes the token again soon, or calls wake_next().
-  void give_token_back(LoopPort& me, bool returns = false);
+  void unlock_scripts(Mailbox& me, bool returns = false);
   void wake_next();
-  // Whether take_token() may succeed. It takes no mutex, so a loop can spin on it.
-  bool offers_token(const TokenTaker& taker) const {
-    const TokenTaker* const heir = heir_.load(std::memory_order_relaxed);
-    return users_.load(std::memory_order_relaxed) == 0 && (heir == nullptr || heir == &taker);
+  // Whether try_lock_scripts() may succeed. It takes no mutex, so a loop can spin on it.
+  bool may_lock_scripts(const ScriptLockWaiter& waiter) const {
+    const ScriptLockWaiter* const next_owner = next_owner_.load(std::memory_order_relaxed);
+    return users_.load(std::memory_order_relaxed) == 0 &&
+           (next_owner == nullptr || next_owner == &waiter);
   }
   // Returns when the loop that has the token now has given it back. A later script sees all that
   // the caller has written before. REQUIRES: the thread is no loop, and holds no shard.
@@ -61,7 +62,7 @@ class alignas(64) Sequencer {
  private:
   friend class MultiShardJob;
   struct Waiting {
-    TokenTaker* taker;
+    ScriptLockWaiter* waiter;
     int64_t since_us;  // monotonic: when it came, or became the first
   };
   static constexpr int kScript = -1;
@@ -69,15 +70,15 @@ class alignas(64) Sequencer {
   std::unique_lock<std::mutex> lock();
   void append(MultiShardJob* job);
   void end_sharing();
-  TokenTaker* pass_on();
+  ScriptLockWaiter* pass_on();
 
   std::mutex mutex_;
   // These two change under the mutex.
-  std::atomic<int> users_{0};               // the jobs that share the token, or kScript
-  std::atomic<TokenTaker*> heir_{nullptr};  // no other loop may take the token
-  uint64_t turns_ = 0;                      // how often a loop has given the token back
-  std::vector<MultiShardJob*> jobs_;        // that wait: at most one for each client or task
-  std::vector<Waiting> takers_;             // at most one for each loop
+  std::atomic<int> users_{0};                           // the jobs that share the token, or kScript
+  std::atomic<ScriptLockWaiter*> next_owner_{nullptr};  // no other loop may take the token
+  uint64_t turns_ = 0;                                  // how often a loop has given the token back
+  std::vector<MultiShardJob*> jobs_;  // that wait: at most one for each client or task
+  std::vector<Waiting> waiters_;      // at most one for each loop
 };
 
 Sequencer& sequencer();  // of the process

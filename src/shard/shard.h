@@ -43,7 +43,7 @@ struct alignas(64) Shard {
   // their clocks at different moments. `clock_ms` is monotonic. Over several shards: the latest of
   // them all goes to each (advance_clocks).
   void advance_clock(int64_t clock_ms) {
-    keyspace.set_time(moment_at(std::max(clock_ms, keyspace.clock_ms())));
+    keyspace.set_time(timestamp_at(std::max(clock_ms, keyspace.clock_ms())));
   }
   // Before leaving, and before a command is admitted against maxmemory. While the entries keep
   // their size this only reads (a line that is written goes from core to core); what tables and
@@ -68,15 +68,15 @@ struct alignas(64) Shard {
   void prefetch_fields(LockMode mode) const {
     prefetch_for_writing(&lock);
     keyspace.prefetch_fields();
-    if (mode == LockMode::kAlone) keyspace.prefetch_counters();
+    if (mode == LockMode::kExclusive) keyspace.prefetch_counters();
   }
   // The table of waits listens while it is not empty. So this seldom reads its cache line.
   bool has_waiters() const { return keyspace.has_listeners() && !waits.empty(); }
-  void leave(LoopPort& me) {
+  void unlock(Mailbox& me) {
     DEBUG_ASSERT(lock.held_by_this_thread());
     DEBUG_ASSERT(!keyspace.has_recorder());  // I19
     publish_memory();
-    lock.leave(me);
+    lock.unlock(me);
   }
 
   // What a holder uses as it leaves shares the first cache line with the word of the lock.
@@ -94,7 +94,7 @@ struct alignas(64) Shard {
   Outbox outbox;
   RowOrigins origins;
   std::set<std::string> written_rows;  // until a request ends (executor/stores/own_writes.h)
-  MapSorter sorter{keyspace};
+  MapReassigner reassigner{keyspace};
   Repacker repacker{keyspace};
 };
 

@@ -32,23 +32,23 @@ bool ShardLock::try_claim() {
     interleave();
     if ((word & kHeld) || (word < kReader && (word & (kQueue | kGrants)))) return false;
   }
-  entered();
+  on_locked();
   return true;
 }
 
 [[gnu::noinline]] void ShardLock::tell_watchers() {
   version_.exchange(nullptr)->fetch_add(1);
-  raise_news();
+  raise_work_flag();
 }
 
-void ShardLock::raise_news() {
-  if (news_ != nullptr) std::exchange(news_, nullptr)->raise(NewsFlag::kRoutine);
+void ShardLock::raise_work_flag() {
+  if (work_flag_ != nullptr) std::exchange(work_flag_, nullptr)->raise(WorkFlag::kRoutine);
 }
 
 // -- leaving
 
-void ShardLock::leave_busy(LoopPort& me) {
-  raise_news();
+void ShardLock::unlock_contended(Mailbox& me) {
+  raise_work_flag();
   int budget = kDrainMax;
   for (;;) {
     const uint32_t word = word_.load();
@@ -71,7 +71,7 @@ void ShardLock::leave_busy(LoopPort& me) {
     if (!word_.compare_exchange_strong(expected, next)) continue;
     interleave();
     if ((next & ~word) & kDrain) me.enqueue(&drain_);
-    HeldCount::left();
+    LockCount::decrement();
     return;
   }
 }
@@ -79,14 +79,14 @@ void ShardLock::leave_busy(LoopPort& me) {
 // Runs up to `budget` jobs, and returns how much of the budget is left. Clears the bit before it
 // reads the queue, so that a job that comes later sets it again and makes leaving fail. Sets the
 // bit itself if the budget ends before the queue.
-int ShardLock::drain(int budget, LoopPort& me) {
+int ShardLock::drain(int budget, Mailbox& me) {
   word_.fetch_and(~kQueue);
   for (;;) {
     interleave();
     MpscNode* node = queue_.try_pop();
     // Also when a producer has not finished its push: it will set the bit afterwards.
     if (node == nullptr) return budget - 1;
-    static_cast<Job*>(static_cast<Message*>(node))->run_held(*this, me);
+    static_cast<ShardJob*>(static_cast<Message*>(node))->run_locked(*this, me);
     if (--budget == 0) break;
   }
   if (queue_.try_peek() != nullptr) word_.fetch_or(kQueue);
@@ -95,7 +95,7 @@ int ShardLock::drain(int budget, LoopPort& me) {
 
 // Gives the shard to the multi-shard job at the head of the grant queue. The shard stays held, by
 // that job. False: there is no such job, and the bit is corrected.
-bool ShardLock::grant(LoopPort& me) {
+bool ShardLock::grant(Mailbox& me) {
   MpscNode* head = grants_.try_peek();
   if (head == nullptr) {
     interleave();
@@ -108,11 +108,11 @@ bool ShardLock::grant(LoopPort& me) {
   interleave();
   // From here on another loop may run it to its end, unless this was its last shard.
   if (job->pending_.fetch_sub(1) == 1) job->granted(me);
-  HeldCount::left();
+  LockCount::decrement();
   return true;
 }
 
-void ShardLock::leave_to(LoopPort& helper) {
+void ShardLock::unlock_to(Mailbox& helper) {
   uint32_t word = word_.load();
   uint32_t next;
   do {
@@ -120,7 +120,7 @@ void ShardLock::leave_to(LoopPort& helper) {
     interleave();
     next = released(word, word & (kQueue | kGrants));
   } while (!word_.compare_exchange_weak(word, next));
-  HeldCount::left();
+  LockCount::decrement();
   if (!((next & ~word) & kDrain)) return;
   interleave();
   drain_.loop = &helper;
@@ -129,7 +129,7 @@ void ShardLock::leave_to(LoopPort& helper) {
 
 // -- bringing work
 
-void ShardLock::push(Job* job, LoopPort& me) {
+void ShardLock::push(ShardJob* job, Mailbox& me) {
   interleave();
   queue_.push(job);  // from here on it may have run
   interleave();
@@ -144,10 +144,10 @@ void ShardLock::append(MultiShardJob::Link* link) {
 
 // Makes sure that the work in the queues is done (I5): by this loop, unless a thread holds or
 // shares the shard, or has a Drain of it.
-void ShardLock::attend(LoopPort& me) {
+void ShardLock::attend(Mailbox& me) {
   interleave();
-  if (HeldCount::of_this_thread() == 0) {
-    if (take()) leave_busy(me);
+  if (LockCount::of_this_thread() == 0) {
+    if (take()) unlock_contended(me);
     return;
   }
   uint32_t word = word_.load();
@@ -159,40 +159,40 @@ void ShardLock::attend(LoopPort& me) {
   }
 }
 
-// Enters a shard that nobody holds or shares, even if work waits there. REQUIRES: the caller leaves
+// Locks a shard that nobody holds or shares, even if work waits there. REQUIRES: the caller leaves
 // it at once, which does that work.
 bool ShardLock::take() {
   uint32_t word = word_.load();
   while (!(word & kTaken)) {
     interleave();
     if (word_.compare_exchange_weak(word, word | kHeld)) {
-      entered();
+      on_locked();
       return true;
     }
   }
   return false;
 }
 
-// Clears kDrain and enters the shard, in one step. If another thread holds the shard, its leaving
+// Clears kDrain and locks the shard, in one step. If another thread holds the shard, its leaving
 // fails because the word has changed, and it does the work. So does the last reader.
-void ShardLock::drain_later(LoopPort& me) {
+void ShardLock::drain_later(Mailbox& me) {
   uint32_t word = word_.load();
   do {
     ASSERT(word & kDrain);
     interleave();
   } while (!word_.compare_exchange_weak(word, (word & ~kDrain) | (word & kTaken ? 0 : kHeld)));
   if (word & kTaken) return;
-  entered();
+  on_locked();
   interleave();
-  leave(me);
+  unlock(me);
 }
 
-// Removes the job that has run from the grant queue, and leaves the shard.
-void ShardLock::leave_granted(MultiShardJob::Link* link, LoopPort& me) {
+// Removes the job that has run from the grant queue, and unlocks the shard.
+void ShardLock::unlock_granted(MultiShardJob::Link* link, Mailbox& me) {
   interleave();
   // May wait for the thread that is submitting the next job, for two instructions.
   ASSERT(grants_.pop() == link);
-  leave_busy(me);  // kGrants is still set
+  unlock_contended(me);  // kGrants is still set
 }
 
 }  // namespace cobnut

@@ -31,11 +31,11 @@
 // also have work before its bit is set. The thread that brought the work then sets the bit, and
 // attends to the shard itself if nobody holds it (I5).
 //
-// No command runs inside another one. leave() runs the commands of others only after the thread's
+// No command runs inside another one. unlock() runs the commands of others only after the thread's
 // own command has ended. push() and submit() may be called by a thread that still holds shards;
 // they then put a Drain into its run queue instead of running anything.
 //
-// Cost: entering and leaving a free shard is two atomic read-modify-writes, about 5 ns.
+// Cost: entering and unlocking a free shard is two atomic read-modify-writes, about 5 ns.
 #pragma once
 
 #include <atomic>
@@ -49,31 +49,31 @@
 
 namespace cobnut {
 
-class NewsFlag;
+class WorkFlag;
 class ShardLock;
 
 // How a thread has a shard. Each value allows all that the one before it does.
-enum class LockMode : uint8_t { kNone, kShared, kAlone };
+enum class LockMode : uint8_t { kNone, kShared, kExclusive };
 
-// A command for one shard that was busy. The thread that holds the shard calls run_held() once,
-// before it leaves. run_held() posts the reply to the loop that the command came from (I16). After
-// push() only run_held() may touch the job.
-class Job : public Message {
+// A command for one shard that was busy. The thread that holds the shard calls run_locked() once,
+// before it leaves. run_locked() posts the reply to the loop that the command came from (I16).
+// After push() only run_locked() may touch the job.
+class ShardJob : public Message {
  public:
-  virtual void run_held(ShardLock& lock, LoopPort& me) = 0;
+  virtual void run_locked(ShardLock& lock, Mailbox& me) = 0;
   void deliver() override { ASSERT(false); }  // for those that are posted afterwards
 };
 
 // A command over several shards, one of which was busy. execute() is called once, while all of them
 // are held, from the run queue of the loop that granted the last one. It posts the reply itself
-// (I16), and the shards are left after it. The job may run before submit() has returned. It must
-// stay alive until finished() is called.
+// (I16), and the shards are unlocked after it. The job may run before submit() has returned. It
+// must stay alive until finished() is called.
 class MultiShardJob : public Message, public Runnable {
  public:
-  virtual void execute(LoopPort& me) = 0;
-  // All shards are left, and nothing refers to the job any more. It may delete itself here, or be
-  // submitted again.
-  virtual void finished(LoopPort& me) = 0;
+  virtual void execute(Mailbox& me) = 0;
+  // All shards are unlocked, and nothing refers to the job any more. It may delete itself here, or
+  // be submitted again.
+  virtual void finished(Mailbox& me) = 0;
   void deliver() override { ASSERT(false); }  // for those that are posted before
 
   // Fixed before submit(): the shards, each once, in ascending order. It never grows afterwards
@@ -81,47 +81,47 @@ class MultiShardJob : public Message, public Runnable {
   std::vector<ShardLock*> locks;
   // Fixed before submit(): the loop that execute() must run on. nullptr: the one that grants the
   // last shard. The shards stay held while the job travels to its loop.
-  LoopPort* runs_on = nullptr;
+  Mailbox* runs_on = nullptr;
   // Fixed before submit(): its loop has taken the token for it (sequencer.h).
-  bool has_token = false;
+  bool has_script_lock = false;
 
   // execute() sets this to go on later: it is called again in another turn of the loop. The shards
   // stay held, but the thread does not count as holding them, so that it may serve others.
   // REQUIRES: runs_on.
-  bool rests = false;
-  // execute() sets this beside `rests`, to be called again only after resume().
+  bool yields = false;
+  // execute() sets this beside `yields`, to be called again only after resume().
   bool awaits_resume = false;
   // Any thread, once after each such rest.
-  void resume() { runs_on->post(&way_home_); }
+  void resume() { runs_on->post(&resume_message_); }
 
   // Runnable. Inline, so that the class has no key function: tests are built with run-time types,
   // the library is not, and a vtable of the library's would be without them.
-  void run(LoopPort& me) final { run_granted(me); }
+  void run(Mailbox& me) final { run_granted(me); }
 
  private:
-  friend class LateEntry;
+  friend class LateLock;
   friend class Sequencer;
   friend class ShardLock;
   // Any thread, after the last grant. True: another thread takes the shards over, and the job does
   // not run.
   virtual bool hands_over() { return false; }
-  bool shares_token() const { return locks.size() > 1 && !has_token; }
+  bool shares_script_lock() const { return locks.size() > 1 && !has_script_lock; }
 
   struct Link : MpscNode {
     MultiShardJob* job = nullptr;
   };
-  struct WayHome final : Message {
-    explicit WayHome(MultiShardJob& travelling) : job(travelling) {}
+  struct ResumeMessage final : Message {
+    explicit ResumeMessage(MultiShardJob& its_job) : job(its_job) {}
     void deliver() override { job.runs_on->enqueue(&job); }
     void discard() override {}
     MultiShardJob& job;
   };
-  void granted(LoopPort& me);      // the last shard, by a command on the loop `me`
-  void run_granted(LoopPort& me);  // execute, pop from each grant queue, leave each, finished
+  void granted(Mailbox& me);      // the last shard, by a command on the loop `me`
+  void run_granted(Mailbox& me);  // execute, pop from each grant queue, leave each, finished
 
   std::vector<Link> links_;           // one per lock: its place in the grant queue
   std::atomic<uint32_t> pending_{0};  // shards not yet granted
-  WayHome way_home_{*this};
+  ResumeMessage resume_message_{*this};
 };
 
 class ShardLock {
@@ -132,9 +132,9 @@ class ShardLock {
   bool held() const { return (word() & kHeld) != 0; }  // by somebody
   bool has_readers() const { return word_.load() >= kReader; }
   // The opposite of held(). If it is true, the caller sees all that earlier holders have done.
-  bool was_left() const { return (word_.load() & kHeld) == 0; }
+  bool is_unlocked() const { return (word_.load() & kHeld) == 0; }
   bool has_queued_work() const { return (word() & (kQueue | kGrants)) != 0; }
-  // Whether try_enter() would succeed. It only reads, so the holder keeps the cache line.
+  // Whether try_lock() would succeed. It only reads, so the holder keeps the cache line.
   bool admits(LockMode mode) const { return (word() & keeps_out(mode)) == 0; }
   // For assertions (I1). Release builds do not know who holds the shard: held() then.
   bool held_by_this_thread() const { return held() && holder_.is_this_thread(); }
@@ -142,26 +142,28 @@ class ShardLock {
 
   // Fails if the shard is held or shared, and also if a job over several shards (I4) or a command
   // waits for it.
-  bool try_enter() {
+  bool try_lock() {
     for (uint32_t word = 0; !word_.compare_exchange_weak(word, word | kHeld);) {
-      if (word & keeps_out(LockMode::kAlone)) return false;
+      if (word & keeps_out(LockMode::kExclusive)) return false;
     }
-    entered();
+    on_locked();
     return true;
   }
   // Enters as a reader. Fails if the shard is held, and if a writer or queued work waits for it.
-  bool try_share() {
+  bool try_lock_shared() {
     for (uint32_t word = 0; !word_.compare_exchange_weak(word, word + kReader);) {
       if (word & keeps_out(LockMode::kShared)) return false;
     }
-    HeldCount::entered();
+    LockCount::increment();
     return true;
   }
-  bool try_enter(LockMode mode) { return mode == LockMode::kAlone ? try_enter() : try_share(); }
+  bool try_lock(LockMode mode) {
+    return mode == LockMode::kExclusive ? try_lock() : try_lock_shared();
+  }
   // A reader becomes the holder, if it is the only one. Else it stays a reader.
   bool try_upgrade();
 
-  // try_enter() that also succeeds while there are readers. The caller holds the shard as soon as
+  // try_lock() that also succeeds while there are readers. The caller holds the shard as soon as
   // has_readers() is false, and must wait for that.
   bool try_claim();
 
@@ -174,7 +176,7 @@ class ShardLock {
   }
   // The next holder raises this flag too. So does the caller, if it leaves to queued work.
   // REQUIRES: the caller holds the shard, and has called watch().
-  void report_next_holder(NewsFlag* flag) { news_ = flag; }
+  void report_next_holder(WorkFlag* flag) { work_flag_ = flag; }
 
   // Between these two calls no new reader enters.
   void mark_writer() { word_.fetch_add(kWriter); }
@@ -183,33 +185,33 @@ class ShardLock {
   // Runs the commands in the queue, at most kDrainMax of them; the rest runs from this loop's run
   // queue. Then gives the shard to the multi-shard job that waits first, or frees it.
   // REQUIRES: the caller holds the shard.
-  void leave(LoopPort& me) {
+  void unlock(Mailbox& me) {
     uint32_t word = kHeld;
     if (word_.compare_exchange_strong(word, 0)) {
-      HeldCount::left();
+      LockCount::decrement();
     } else {
-      leave_busy(me);
+      unlock_contended(me);
     }
   }
 
   // The same for a reader.
-  void leave_shared(LoopPort& me) {
+  void unlock_shared(Mailbox& me) {
     const uint32_t word = word_.fetch_sub(kReader);
     DEBUG_ASSERT(word >= kReader);
-    if ((word & (kQueue | kGrants)) && take()) leave_busy(me);
-    HeldCount::left();
+    if ((word & (kQueue | kGrants)) && take()) unlock_contended(me);
+    LockCount::decrement();
   }
-  void leave(LockMode mode, LoopPort& me) {
-    mode == LockMode::kAlone ? leave(me) : leave_shared(me);
+  void unlock(LockMode mode, Mailbox& me) {
+    mode == LockMode::kExclusive ? unlock(me) : unlock_shared(me);
   }
 
   // Queues a job for a shard that could not be entered. If the shard has become free meanwhile the
   // job runs at once, or from the run queue when the caller holds another shard.
-  void push(Job* job, LoopPort& me);
+  void push(ShardJob* job, Mailbox& me);
 
-  // leave() for a thread that is no loop: it runs nothing. If work has arrived meanwhile, the loop
+  // unlock() for a thread that is no loop: it runs nothing. If work has arrived meanwhile, the loop
   // `helper` gets a message to do it.
-  void leave_to(LoopPort& helper);
+  void unlock_to(Mailbox& helper);
 
   // Jobs. A leaving loop spends at most about 64 us on the commands of others, at 1 us each.
   static constexpr int kDrainMax = kStressBuild ? 4 : 64;
@@ -227,15 +229,15 @@ class ShardLock {
   static constexpr uint32_t kWriters = kReader - kWriter;
   static constexpr uint32_t kTaken = kHeld | kReaders;  // somebody will look at the queues
   static constexpr uint32_t keeps_out(LockMode mode) {
-    return kHeld | kQueue | kGrants | (mode == LockMode::kAlone ? kReaders : kWriters);
+    return kHeld | kQueue | kGrants | (mode == LockMode::kExclusive ? kReaders : kWriters);
   }
 
   // The thread that entered last: in debug and sanitizer builds, else nobody asks.
   struct Holder {
 #if COBNUT_DEBUG_ASSERTS
-    void set() { thread.store(HeldCount::this_thread(), std::memory_order_relaxed); }
+    void set() { thread.store(LockCount::this_thread(), std::memory_order_relaxed); }
     bool is_this_thread() const {
-      return thread.load(std::memory_order_relaxed) == HeldCount::this_thread();
+      return thread.load(std::memory_order_relaxed) == LockCount::this_thread();
     }
     std::atomic<const void*> thread{nullptr};
 #else
@@ -244,27 +246,27 @@ class ShardLock {
 #endif
   };
 
-  friend class LateEntry;
+  friend class LateLock;
   friend class MultiShardJob;
   friend class Sequencer;
 
   // Makes a loop run the queue of this shard later. It stands in the loop's run queue, or in its
-  // inbox if a thread that is no loop has left the shard. Only the thread that sets kDrain may use
-  // it, and that bit is set once at a time.
+  // inbox if a thread that is no loop has unlocked the shard. Only the thread that sets kDrain may
+  // use it, and that bit is set once at a time.
   class Drain final : public Message, public Runnable {
    public:
     explicit Drain(ShardLock& lock) : lock_(lock) {}
     void deliver() override { loop->enqueue(this); }
     void discard() override {}
-    void run(LoopPort& me) override { lock_.drain_later(me); }
-    LoopPort* loop = nullptr;  // whose inbox it is posted to
+    void run(Mailbox& me) override { lock_.drain_later(me); }
+    Mailbox* loop = nullptr;  // whose inbox it is posted to
 
    private:
     ShardLock& lock_;
   };
 
-  void entered() {
-    HeldCount::entered();
+  void on_locked() {
+    LockCount::increment();
     became_holder();
   }
   void became_holder() {
@@ -273,29 +275,29 @@ class ShardLock {
       tell_watchers();
   }
   void tell_watchers();
-  void raise_news();
+  void raise_work_flag();
   bool take();
-  void leave_busy(LoopPort& me);
-  int drain(int budget, LoopPort& me);
-  bool grant(LoopPort& me);
+  void unlock_contended(Mailbox& me);
+  int drain(int budget, Mailbox& me);
+  bool grant(Mailbox& me);
   void append(MultiShardJob::Link* link);
-  void leave_granted(MultiShardJob::Link* link, LoopPort& me);
-  void attend(LoopPort& me);
-  void drain_later(LoopPort& me);
+  void unlock_granted(MultiShardJob::Link* link, Mailbox& me);
+  void attend(Mailbox& me);
+  void drain_later(Mailbox& me);
 
   std::atomic<uint32_t> word_{0};
   const uint32_t id_;
   // See watch(). It shares the cache line of the word, and only the holder clears it.
   std::atomic<std::atomic<uint64_t>*> version_{nullptr};
-  MpscQueue queue_;   // of Job; any loop pushes, the holder pops (I15)
+  MpscQueue queue_;   // of ShardJob; any loop pushes, the holder pops (I15)
   MpscQueue grants_;  // of MultiShardJob::Link; pushed under the sequencer, popped by the holder
   Drain drain_;
-  NewsFlag* news_ = nullptr;  // of the holder
+  WorkFlag* work_flag_ = nullptr;  // of the holder
   [[no_unique_address]] Holder holder_;
 };
 
 // May be called while shards are held, also some of the job's own: it never runs before
 // the caller has left those, and never inside submit().
-void submit(MultiShardJob* job, LoopPort& me);
+void submit(MultiShardJob* job, Mailbox& me);
 
 }  // namespace cobnut

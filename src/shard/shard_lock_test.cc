@@ -15,10 +15,10 @@
 namespace cobnut {
 namespace {
 
-struct TestJob : Job {
-  std::function<void(ShardLock&, LoopPort&)> body;
+struct TestJob : ShardJob {
+  std::function<void(ShardLock&, Mailbox&)> body;
   int runs = 0;
-  void run_held(ShardLock& lock, LoopPort& me) override {
+  void run_locked(ShardLock& lock, Mailbox& me) override {
     runs++;
     CHECK(lock.held());
     if (body) body(lock, me);
@@ -28,20 +28,20 @@ struct TestJob : Job {
 
 struct TestMulti : MultiShardJob {
   explicit TestMulti(std::vector<ShardLock*> m) { locks = std::move(m); }
-  std::function<void(LoopPort&)> body;
-  std::function<void(LoopPort&)> end;
-  LoopPort* ran_on = nullptr;
+  std::function<void(Mailbox&)> body;
+  std::function<void(Mailbox&)> end;
+  Mailbox* ran_on = nullptr;
   int executed = 0, ended = 0;
-  void execute(LoopPort& me) override {
+  void execute(Mailbox& me) override {
     executed++;
     ran_on = &me;
     for (ShardLock* lock : locks) CHECK(lock->held());
-    CHECK(HeldCount::of_this_thread() == locks.size());
+    CHECK(LockCount::of_this_thread() == locks.size());
     if (body) body(me);
   }
-  void finished(LoopPort& me) override {
+  void finished(Mailbox& me) override {
     ended++;
-    CHECK(HeldCount::of_this_thread() == 0);
+    CHECK(LockCount::of_this_thread() == 0);
     if (end) end(me);
   }
   void deliver() override {}
@@ -52,7 +52,7 @@ void on_another_thread(const std::function<void()>& body) { std::thread(body).jo
 
 void check_free(std::initializer_list<ShardLock*> locks) {
   for (ShardLock* lock : locks) CHECK(lock->word() == 0);
-  CHECK(HeldCount::of_this_thread() == 0);
+  CHECK(LockCount::of_this_thread() == 0);
 }
 
 TEST_CASE("lock: one holder at a time") {
@@ -60,17 +60,17 @@ TEST_CASE("lock: one holder at a time") {
   ShardLock lock(7);
   CHECK(lock.id() == 7);
   CHECK(!lock.held());
-  CHECK(lock.try_enter());
+  CHECK(lock.try_lock());
   CHECK(lock.held_by_this_thread());
   bool other_holds = true;
   on_another_thread([&] { other_holds = lock.held_by_this_thread(); });
   CHECK(other_holds == !COBNUT_DEBUG_ASSERTS);
-  CHECK(HeldCount::of_this_thread() == 1);
-  CHECK(!lock.try_enter());
-  CHECK(HeldCount::of_this_thread() == 1);
-  lock.leave(me);
-  CHECK(lock.try_enter());
-  lock.leave(me);
+  CHECK(LockCount::of_this_thread() == 1);
+  CHECK(!lock.try_lock());
+  CHECK(LockCount::of_this_thread() == 1);
+  lock.unlock(me);
+  CHECK(lock.try_lock());
+  lock.unlock(me);
   check_free({&lock});
 }
 
@@ -81,14 +81,14 @@ TEST_CASE("lock: jobs of a held shard run in order when it is left") {
   ShardLock lock(0);
   std::vector<int> order;
   std::deque<TestJob> jobs(4);
-  REQUIRE(lock.try_enter());
+  REQUIRE(lock.try_lock());
   for (size_t i = 0; i < jobs.size(); i++) {
-    jobs[i].body = [&order, i](ShardLock&, LoopPort&) { order.push_back(static_cast<int>(i)); };
+    jobs[i].body = [&order, i](ShardLock&, Mailbox&) { order.push_back(static_cast<int>(i)); };
     lock.push(&jobs[i], other);
   }
   CHECK(order.empty());
   CHECK(other.idle());
-  lock.leave(me);
+  lock.unlock(me);
   CHECK(order == std::vector<int>{0, 1, 2, 3});
   CHECK(me.idle());
   check_free({&lock});
@@ -106,22 +106,22 @@ TEST_CASE("lock: a job for a shard that has become free runs at once") {
 TEST_CASE("lock: a drain is bounded, and goes on from the run queue in its turn") {
   struct Marker : Runnable {
     std::function<void()> body;
-    void run(LoopPort&) override { body(); }
+    void run(Mailbox&) override { body(); }
   };
   TestLoop me;
   ShardLock lock(0);
   int runs = 0, runs_at_marker = 0;
   std::deque<TestJob> jobs(ShardLock::kDrainMax * 3 + 5);
-  REQUIRE(lock.try_enter());
+  REQUIRE(lock.try_lock());
   for (TestJob& job : jobs) {
-    job.body = [&](ShardLock&, LoopPort&) { runs++; };
+    job.body = [&](ShardLock&, Mailbox&) { runs++; };
     lock.push(&job, me);
   }
-  lock.leave(me);
+  lock.unlock(me);
   CHECK(runs == ShardLock::kDrainMax);
   CHECK(!lock.held());
   CHECK(lock.word() == (ShardLock::kQueue | ShardLock::kDrain));
-  CHECK(!lock.try_enter());  // those that wait go first
+  CHECK(!lock.try_lock());  // those that wait go first
   Marker marker;
   marker.body = [&] { runs_at_marker = runs; };
   me.enqueue(&marker);
@@ -135,9 +135,9 @@ TEST_CASE("lock: two loops may share what a bounded drain has left, each job run
   TestLoop first, second;
   ShardLock lock(0);
   std::deque<TestJob> jobs(ShardLock::kDrainMax * 4);
-  REQUIRE(lock.try_enter());
+  REQUIRE(lock.try_lock());
   for (size_t i = 1; i < jobs.size(); i++) lock.push(&jobs[i], first);
-  lock.leave(first);
+  lock.unlock(first);
   lock.push(&jobs[0], second);  // takes the shard, which nobody holds, and drains as much again
   CHECK(jobs[ShardLock::kDrainMax * 2].runs == 1);
   CHECK(jobs[ShardLock::kDrainMax * 2 + 1].runs == 0);
@@ -152,15 +152,15 @@ TEST_CASE(
   TestLoop first, second;
   ShardLock lock(0);
   std::deque<TestJob> jobs(ShardLock::kDrainMax + 1);
-  REQUIRE(lock.try_enter());
+  REQUIRE(lock.try_lock());
   for (TestJob& job : jobs) lock.push(&job, first);
-  lock.leave(first);
+  lock.unlock(first);
   TestJob last;
   lock.push(&last, second);  // drains all
   CHECK(lock.word() == ShardLock::kDrain);
-  CHECK(lock.try_enter());
+  CHECK(lock.try_lock());
   SUBCASE("left before the drain comes") {
-    lock.leave(second);
+    lock.unlock(second);
     first.turn_until_idle();
   }
   SUBCASE("the drain comes while it is held, and leaves what has arrived to the holder") {
@@ -169,7 +169,7 @@ TEST_CASE(
     on_another_thread([&] { first.turn_until_idle(); });
     CHECK(lock.word() == (ShardLock::kHeld | ShardLock::kQueue));
     CHECK(late.runs == 0);
-    lock.leave(second);
+    lock.unlock(second);
     CHECK(late.runs == 1);
   }
   check_free({&lock});
@@ -180,7 +180,7 @@ TEST_CASE("lock: a job that pushes itself again does not hold the loop") {
   ShardLock lock(0);
   TestJob job;
   bool again = true;
-  job.body = [&](ShardLock& m, LoopPort& loop) {
+  job.body = [&](ShardLock& m, Mailbox& loop) {
     if (again) m.push(&job, loop);
   };
   lock.push(&job, me);
@@ -198,25 +198,25 @@ TEST_CASE("lock: a thread that is no loop runs nothing, and hands on what has ar
   TestJob job;
   TestMulti multi({&lock, &other});
   REQUIRE(helper.prepare_sleep());
-  REQUIRE(lock.try_enter());
+  REQUIRE(lock.try_lock());
   SUBCASE("nothing") {
-    lock.leave_to(helper);
+    lock.unlock_to(helper);
     CHECK(helper.wakes() == 0);
     CHECK(helper.idle());
   }
   SUBCASE("a job") {
     lock.push(&job, origin);
-    lock.leave_to(helper);
+    lock.unlock_to(helper);
     CHECK(job.runs == 0);
     CHECK(helper.wakes() == 1);
-    CHECK(!lock.try_enter());
+    CHECK(!lock.try_lock());
     helper.turn_until_idle();
     CHECK(job.runs == 1);
   }
   SUBCASE("a multi-shard job") {
     on_another_thread([&] { submit(&multi, origin); });
     CHECK(other.held());
-    lock.leave_to(helper);
+    lock.unlock_to(helper);
     CHECK(multi.executed == 0);
     CHECK(helper.wakes() == 1);
     helper.turn_until_idle();
@@ -225,13 +225,13 @@ TEST_CASE("lock: a thread that is no loop runs nothing, and hands on what has ar
   }
   SUBCASE("a job, and the thread comes again before the helper") {
     lock.push(&job, origin);
-    lock.leave_to(helper);
+    lock.unlock_to(helper);
     TestJob second;
     lock.push(&second, origin);  // a loop attends to both
     CHECK(job.runs == 1);
     CHECK(second.runs == 1);
-    REQUIRE(lock.try_enter());
-    lock.leave_to(helper);
+    REQUIRE(lock.try_lock());
+    lock.unlock_to(helper);
     helper.turn_until_idle();
   }
   check_free({&lock, &other});
@@ -249,24 +249,24 @@ TEST_CASE("multi-shard job: runs from the run queue of the loop that grants the 
     CHECK(multi.ran_on == &origin);
   }
   SUBCASE("one busy: its holder, not inside leave") {
-    REQUIRE(b.try_enter());
+    REQUIRE(b.try_lock());
     on_another_thread([&] { submit(&multi, origin); });
     CHECK(origin.idle());
     CHECK(a.held());
-    CHECK(!c.try_enter());
-    b.leave(holder);
+    CHECK(!c.try_lock());
+    b.unlock(holder);
     CHECK(multi.executed == 0);
-    CHECK(HeldCount::of_this_thread() == 0);
+    CHECK(LockCount::of_this_thread() == 0);
     holder.turn_until_idle();
     CHECK(multi.ran_on == &holder);
   }
   SUBCASE("one busy, and the job names its loop") {
     multi.runs_on = &origin;
-    REQUIRE(b.try_enter());
+    REQUIRE(b.try_lock());
     on_another_thread([&] { submit(&multi, origin); });
-    b.leave(holder);
+    b.unlock(holder);
     CHECK(holder.idle());
-    CHECK(!b.try_enter());  // held on the way
+    CHECK(!b.try_lock());  // held on the way
     origin.turn_until_idle();
     CHECK(multi.ran_on == &origin);
   }
@@ -281,12 +281,12 @@ TEST_CASE(
   ShardLock a(0), b(1);
   std::string order;
   TestMulti first({&a, &b}), second({&b}), third({&a, &b});
-  first.body = [&](LoopPort&) { order += '1'; };
-  second.body = [&](LoopPort&) { order += '2'; };
-  third.body = [&](LoopPort&) { order += '3'; };
+  first.body = [&](Mailbox&) { order += '1'; };
+  second.body = [&](Mailbox&) { order += '2'; };
+  third.body = [&](Mailbox&) { order += '3'; };
   TestJob job;
-  job.body = [&](ShardLock&, LoopPort&) { order += 'j'; };
-  REQUIRE(b.try_enter());
+  job.body = [&](ShardLock&, Mailbox&) { order += 'j'; };
+  REQUIRE(b.try_lock());
   on_another_thread([&] {
     submit(&first, other);
     submit(&second, other);
@@ -294,7 +294,7 @@ TEST_CASE(
     a.push(&job, other);  // a is held by the first
   });
   CHECK(other.idle());
-  b.leave(me);
+  b.unlock(me);
   me.turn_until_idle();
   CHECK(order == "1j23");
   CHECK(third.ended == 1);
@@ -307,8 +307,8 @@ TEST_CASE("multi-shard job: a command never runs inside another one") {
   bool inside = false;
   TestJob job;
   TestMulti inner({&a, &b});
-  job.body = [&](ShardLock&, LoopPort&) { CHECK(!inside); };
-  inner.body = [&](LoopPort&) { CHECK(!inside); };
+  job.body = [&](ShardLock&, Mailbox&) { CHECK(!inside); };
+  inner.body = [&](Mailbox&) { CHECK(!inside); };
   const auto bring = [&] {
     inside = true;
     b.push(&job, me);
@@ -316,19 +316,19 @@ TEST_CASE("multi-shard job: a command never runs inside another one") {
     inside = false;
   };
   SUBCASE("brought by a command that entered") {
-    REQUIRE(a.try_enter());
+    REQUIRE(a.try_lock());
     bring();
     CHECK(job.runs == 0);
-    a.leave(me);
+    a.unlock(me);
   }
   SUBCASE("brought by a job") {
     TestJob outer;
-    outer.body = [&](ShardLock&, LoopPort&) { bring(); };
+    outer.body = [&](ShardLock&, Mailbox&) { bring(); };
     a.push(&outer, me);
   }
   SUBCASE("brought by a multi-shard job") {
     TestMulti outer({&a});
-    outer.body = [&](LoopPort&) { bring(); };
+    outer.body = [&](Mailbox&) { bring(); };
     submit(&outer, me);
     me.turn_until_idle();
   }
@@ -344,7 +344,7 @@ TEST_CASE("multi-shard job: may be freed or submitted again as soon as it has fi
   SUBCASE("freed") {
     auto* multi = new TestMulti({&a, &b, &c});
     int ended = 0;
-    multi->end = [&ended, multi](LoopPort&) {
+    multi->end = [&ended, multi](Mailbox&) {
       ended++;
       delete multi;
     };
@@ -354,7 +354,7 @@ TEST_CASE("multi-shard job: may be freed or submitted again as soon as it has fi
   }
   SUBCASE("submitted again, over other shards") {
     TestMulti multi({&a});
-    multi.end = [&](LoopPort& loop) {
+    multi.end = [&](Mailbox& loop) {
       if (multi.ended == 100) return;
       multi.locks =
           multi.ended % 2 ? std::vector<ShardLock*>{&a, &b, &c} : std::vector<ShardLock*>{&b};
@@ -372,11 +372,11 @@ TEST_CASE("multi: a job that awaits resume() keeps its shards, and its loop slee
   ShardLock a(1), b(2);
   TestMulti multi({&a, &b});
   multi.runs_on = &me;
-  multi.body = [&](LoopPort&) { multi.rests = multi.awaits_resume = multi.executed == 1; };
+  multi.body = [&](Mailbox&) { multi.yields = multi.awaits_resume = multi.executed == 1; };
   submit(&multi, me);
   me.turn_until_idle();
   CHECK(multi.executed == 1);
-  CHECK(HeldCount::of_this_thread() == 0);
+  CHECK(LockCount::of_this_thread() == 0);
   TestJob job;
   a.push(&job, me);
   me.turn_until_idle();

@@ -28,7 +28,7 @@ class ShardVersions {
  public:
   static constexpr size_t kGroupShards = 16;
 
-  // REQUIRES: no shard is entered after this object's end.
+  // REQUIRES: no shard is locked after this object's end.
   explicit ShardVersions(const ShardMap& shards) : shards_(shards) {}
 
   size_t groups() const { return (shards_.size() + kGroupShards - 1) / kGroupShards; }
@@ -45,7 +45,7 @@ class ShardVersions {
                                [&](Shard* shard) { return shard->lock.watch(versions_[group]); });
   }
   // Makes the next holder of this shard raise the flag. REQUIRES: the caller holds it.
-  void report_next_holder(Shard& shard, NewsFlag& flag) {
+  void report_next_holder(Shard& shard, WorkFlag& flag) {
     shard.lock.watch(versions_[shard.lock.id() / kGroupShards]);
     shard.lock.report_next_holder(&flag);
   }

@@ -46,13 +46,13 @@ TEST_CASE("a sum reads only the groups in which a shard was held alone") {
   SummedShards s;
   CHECK(s.get() == 0);
   CHECK(s.take_reads() == s.shards.size());
-  REQUIRE(s.lock(20).try_share());
+  REQUIRE(s.lock(20).try_lock_shared());
   CHECK(s.exact().has_value());
   CHECK(s.take_reads() == 0);
 
   REQUIRE(s.lock(20).try_upgrade());
   s.hit(20);
-  s.lock(20).leave(s.loop);
+  s.lock(20).unlock(s.loop);
   CHECK(s.get() == 1);
   CHECK(s.get() == 1);
   CHECK(s.take_reads() == SummedShards::kGroup);
@@ -64,12 +64,12 @@ TEST_CASE("a sum reads only the groups in which a shard was held alone") {
 
 TEST_CASE("a sum follows a shard for as long as it is held") {
   SummedShards s;
-  REQUIRE(s.lock(40).try_enter());
+  REQUIRE(s.lock(40).try_lock());
   CHECK(!s.exact().has_value());
   s.hit(40);
   CHECK(s.get() == 1);
   s.hit(40);
-  s.lock(40).leave(s.loop);
+  s.lock(40).unlock(s.loop);
   CHECK(s.get() == 2);
   CHECK(s.exact().has_value());
 }
@@ -82,11 +82,11 @@ TEST_CASE("a sum shows each finished change of another thread, and an exact one 
     for (uint64_t i = 1; i <= kChanges; i++) {
       const size_t pair[] = {i % 32, 63 - i % 29};
       for (const size_t index : pair) {
-        ASSERT(s.lock(index).try_enter());
+        ASSERT(s.lock(index).try_lock());
         s.hit(index);
       }
-      finished.store(i);  // a reply may leave before the shards are left (I16)
-      for (const size_t index : pair) s.lock(index).leave(s.loop);
+      finished.store(i);  // a reply may leave before the shards are unlocked (I16)
+      for (const size_t index : pair) s.lock(index).unlock(s.loop);
       for (uint64_t pause = 0; pause < i % 200; pause++) spin_pause();
     }
   });

@@ -19,9 +19,9 @@ namespace {
 
 constexpr int64_t kEndlessUs = INT64_MAX;
 
-struct CountedJob : Job {
+struct CountedJob : ShardJob {
   int runs = 0;
-  void run_held(ShardLock& lock, LoopPort&) override {
+  void run_locked(ShardLock& lock, Mailbox&) override {
     CHECK((lock.held() && !lock.has_readers()));
     runs++;
   }
@@ -31,13 +31,13 @@ struct CountedMulti : MultiShardJob {
   explicit CountedMulti(std::vector<ShardLock*> wanted) { locks = std::move(wanted); }
   std::function<void()> body = [] {};
   int runs = 0;
-  void execute(LoopPort&) override { runs++, body(); }
-  void finished(LoopPort&) override {}
+  void execute(Mailbox&) override { runs++, body(); }
+  void finished(Mailbox&) override {}
 };
 
-struct CountedTaker : TokenTaker {
+struct CountedTaker : ScriptLockWaiter {
   int calls = 0;
-  void token_is_free() override { calls++; }
+  void on_script_lock_free() override { calls++; }
 };
 
 void yield_until(const std::function<bool()>& is_so) {
@@ -49,17 +49,17 @@ void yield_until(const std::function<bool()>& is_so) {
 TEST_CASE("readers: they share a shard, and exclude a holder") {
   TestLoop me;
   ShardLock lock(0);
-  REQUIRE(lock.try_share());
-  REQUIRE(lock.try_share());
-  CHECK(!lock.try_enter());
+  REQUIRE(lock.try_lock_shared());
+  REQUIRE(lock.try_lock_shared());
+  CHECK(!lock.try_lock());
   CHECK(!lock.try_upgrade());
-  lock.leave_shared(me);
+  lock.unlock_shared(me);
   REQUIRE(lock.try_upgrade());
   CHECK(lock.held_by_this_thread());
-  CHECK(!lock.try_share());
-  lock.leave(me);
+  CHECK(!lock.try_lock_shared());
+  lock.unlock(me);
   CHECK(lock.word() == 0);
-  CHECK(HeldCount::of_this_thread() == 0);
+  CHECK(LockCount::of_this_thread() == 0);
 }
 
 TEST_CASE("readers: queued work keeps new ones out, and the last one runs it") {
@@ -67,14 +67,14 @@ TEST_CASE("readers: queued work keeps new ones out, and the last one runs it") {
   ShardLock lock(0);
   CountedJob job;
   CountedMulti multi({&lock});
-  REQUIRE((lock.try_share() && lock.try_share()));
+  REQUIRE((lock.try_lock_shared() && lock.try_lock_shared()));
   SUBCASE("a command") { lock.push(&job, other); }
   SUBCASE("a job in the grant queue") { submit(&multi, other); }
-  CHECK(!lock.try_share());
-  lock.leave_shared(first);
+  CHECK(!lock.try_lock_shared());
+  lock.unlock_shared(first);
   CHECK((first.idle() && other.idle()));
   CHECK(job.runs + multi.runs == 0);
-  lock.leave_shared(last);
+  lock.unlock_shared(last);
   last.turn_until_idle();
   CHECK(job.runs + multi.runs == 1);
   CHECK(lock.word() == 0);
@@ -83,16 +83,16 @@ TEST_CASE("readers: queued work keeps new ones out, and the last one runs it") {
 TEST_CASE("readers: a waiting writer keeps new ones out, and gets the shard after the last") {
   TestLoop me, its_loop;
   ShardLock lock(0);
-  REQUIRE(lock.try_share());
+  REQUIRE(lock.try_lock_shared());
   std::thread writer([&] {
     ShardLock* const locks[] = {&lock};
-    Patience patience(kEndlessUs);
-    CHECK(enter_in_order(locks, LockMode::kAlone, its_loop, patience) == Entering::kEntered);
-    lock.leave(its_loop);
+    SpinBackoff backoff(kEndlessUs);
+    CHECK(lock_in_order(locks, LockMode::kExclusive, its_loop, backoff) == LockResult::kLocked);
+    lock.unlock(its_loop);
   });
   yield_until([&] { return !lock.admits(LockMode::kShared); });
-  CHECK(!lock.try_share());
-  lock.leave_shared(me);
+  CHECK(!lock.try_lock_shared());
+  lock.unlock_shared(me);
   writer.join();
   CHECK(lock.word() == 0);
 }
@@ -100,31 +100,31 @@ TEST_CASE("readers: a waiting writer keeps new ones out, and gets the shard afte
 TEST_CASE("readers: a writer that gives up takes its mark back") {
   TestLoop me;
   ShardLock lock(0);
-  REQUIRE(lock.try_share());
+  REQUIRE(lock.try_lock_shared());
   std::thread([&] {
     ShardLock* const locks[] = {&lock};
-    Patience patience;
-    CHECK(enter_in_order(locks, LockMode::kAlone, me, patience) == Entering::kImpatient);
+    SpinBackoff backoff;
+    CHECK(lock_in_order(locks, LockMode::kExclusive, me, backoff) == LockResult::kTimedOut);
   }).join();
   CHECK(lock.word() == ShardLock::kReader);
-  lock.leave_shared(me);
+  lock.unlock_shared(me);
 }
 
 TEST_CASE("readers: background work comes next, even if a command queues meanwhile") {
   TestLoop me, helper;
   ShardLock lock(0);
   CountedJob job;
-  REQUIRE(lock.try_share());
+  REQUIRE(lock.try_lock_shared());
   std::thread background([&] {
-    CHECK(enter_after_readers(lock));
+    CHECK(lock_after_readers(lock));
     CHECK((!lock.has_readers() && job.runs == 0));
-    lock.leave_to(helper);
+    lock.unlock_to(helper);
   });
   yield_until([&] { return lock.held(); });
-  CHECK(!lock.try_share());
+  CHECK(!lock.try_lock_shared());
   CHECK(!lock.try_upgrade());
   lock.push(&job, me);
-  lock.leave_shared(me);
+  lock.unlock_shared(me);
   background.join();
   helper.turn_until_idle();
   CHECK(job.runs == 1);
@@ -136,47 +136,47 @@ TEST_CASE("readers: background work comes next, even if a command queues meanwhi
 // A loop on another thread waits for `high`, which the test holds, and keeps `low` meanwhile.
 struct Waiter {
   Waiter() {
-    REQUIRE(high.try_enter());
+    REQUIRE(high.try_lock());
     thread = std::thread([this] {
       ShardLock* const locks[] = {&low, &high};
-      Patience patience(kEndlessUs);
-      end = enter_in_order(locks, LockMode::kAlone, its_loop, patience);
-      if (end == Entering::kEntered) leave_all(locks, its_loop);
+      SpinBackoff backoff(kEndlessUs);
+      end = lock_in_order(locks, LockMode::kExclusive, its_loop, backoff);
+      if (end == LockResult::kLocked) unlock_all(locks, its_loop);
     });
     yield_until([this] { return low.held(); });
   }
 
   TestLoop me, its_loop;
   ShardLock low{0}, high{1};
-  Entering end = Entering::kImpatient;
+  LockResult end = LockResult::kTimedOut;
   std::thread thread;
 };
 
 TEST_CASE_FIXTURE(Waiter, "order: work at the busy shard is no reason to give up") {
   CountedJob job;
   high.push(&job, me);
-  high.leave(me);
+  high.unlock(me);
   thread.join();
-  CHECK(end == Entering::kEntered);
+  CHECK(end == LockResult::kLocked);
   CHECK(job.runs == 1);
 }
 
 TEST_CASE_FIXTURE(Waiter, "order: a waiter gives a shard to a script that holds the awaited one") {
-  LateEntry* const entry = LateEntry::ask(low, me);
+  LateLock* const entry = LateLock::ask(low, me);
   yield_until([&] { return entry->take(); });
-  high.leave(me);
-  low.leave(me);
+  high.unlock(me);
+  low.unlock(me);
   thread.join();
-  CHECK(end == Entering::kEntered);
+  CHECK(end == LockResult::kLocked);
   CHECK((low.word() | high.word()) == 0);
 }
 
 TEST_CASE_FIXTURE(Waiter, "order: work for its loop interrupts a waiter, which leaves all") {
   its_loop.post_call([] {});
   thread.join();
-  CHECK(end == Entering::kInterrupted);
+  CHECK(end == LockResult::kInterrupted);
   CHECK(low.word() == 0);
-  high.leave(me);
+  high.unlock(me);
   its_loop.turn();
 }
 
@@ -188,8 +188,8 @@ TEST_CASE("token: jobs over several shards wait for a script, in order; others d
   CountedTaker taker;
   CountedMulti first({&a, &b}), second({&a, &b}), of_one({&a}), of_script({&a, &b});
   second.body = [&] { CHECK(first.runs == 1); };
-  of_script.has_token = true;
-  REQUIRE(sequencer().take_token(taker));
+  of_script.has_script_lock = true;
+  REQUIRE(sequencer().try_lock_scripts(taker));
   submit(&first, me);
   submit(&second, me);
   CHECK((a.word() | b.word()) == 0);
@@ -197,7 +197,7 @@ TEST_CASE("token: jobs over several shards wait for a script, in order; others d
   submit(&of_script, me);
   me.turn_until_idle();
   CHECK(std::vector{first.runs, of_one.runs, of_script.runs} == std::vector{0, 1, 1});
-  sequencer().give_token_back(me);
+  sequencer().unlock_scripts(me);
   me.turn_until_idle();
   CHECK(second.runs == 1);
 }
@@ -207,40 +207,40 @@ TEST_CASE("token: scripts and jobs take turns") {
   ShardLock a(0), b(1);
   CountedTaker taker;
   CountedMulti early({&a, &b}), late({&a, &b});
-  REQUIRE(b.try_enter());
+  REQUIRE(b.try_lock());
   submit(&early, me);
-  CHECK(!sequencer().take_token(taker));
+  CHECK(!sequencer().try_lock_scripts(taker));
   submit(&late, me);
-  b.leave(me);
+  b.unlock(me);
   me.turn_until_idle();
   CHECK(std::vector{early.runs, late.runs, taker.calls} == std::vector{1, 0, 1});
-  REQUIRE(sequencer().take_token(taker));
-  REQUIRE(b.try_enter());
-  sequencer().give_token_back(me);
-  CHECK(!sequencer().take_token(taker));
-  b.leave(me);
+  REQUIRE(sequencer().try_lock_scripts(taker));
+  REQUIRE(b.try_lock());
+  sequencer().unlock_scripts(me);
+  CHECK(!sequencer().try_lock_scripts(taker));
+  b.unlock(me);
   me.turn_until_idle();
   CHECK(late.runs == 1);
-  REQUIRE(sequencer().take_token(taker));
-  sequencer().give_token_back(me);
+  REQUIRE(sequencer().try_lock_scripts(taker));
+  sequencer().unlock_scripts(me);
 }
 
 TEST_CASE("token: a loop that has waited for long gets it next") {
   TestLoop me;
   CountedTaker awake, sleeper;
-  REQUIRE(sequencer().take_token(awake));
-  CHECK(!sequencer().take_token(sleeper));
+  REQUIRE(sequencer().try_lock_scripts(awake));
+  CHECK(!sequencer().try_lock_scripts(sleeper));
   const int64_t fair_us = monotonic_clock_us() + Sequencer::kFairAfterUs;
   yield_until([&] { return monotonic_clock_us() >= fair_us; });
-  sequencer().give_token_back(me, true);
+  sequencer().unlock_scripts(me, true);
   CHECK(sleeper.calls == 1);
-  CHECK(!sequencer().take_token(awake));
-  REQUIRE(sequencer().take_token(sleeper));
-  sequencer().give_token_back(me, true);
+  CHECK(!sequencer().try_lock_scripts(awake));
+  REQUIRE(sequencer().try_lock_scripts(sleeper));
+  sequencer().unlock_scripts(me, true);
   sequencer().wake_next();
   CHECK(awake.calls >= 1);
-  REQUIRE(sequencer().take_token(awake));
-  sequencer().give_token_back(me);
+  REQUIRE(sequencer().try_lock_scripts(awake));
+  sequencer().unlock_scripts(me);
 }
 
 TEST_CASE("token: a thread that awaits the running scripts sees what they have written") {
@@ -248,7 +248,7 @@ TEST_CASE("token: a thread that awaits the running scripts sees what they have w
   CountedTaker taker;
   bool is_written = false;
   std::atomic<bool> has_begun{false};
-  REQUIRE(sequencer().take_token(taker));
+  REQUIRE(sequencer().try_lock_scripts(taker));
   std::thread other([&] {
     has_begun = true;
     sequencer().await_running_scripts();
@@ -256,18 +256,18 @@ TEST_CASE("token: a thread that awaits the running scripts sees what they have w
   });
   yield_until([&] { return has_begun.load(); });
   is_written = true;
-  sequencer().give_token_back(me);
+  sequencer().unlock_scripts(me);
   other.join();
 }
 
 TEST_CASE("late entry: one that was given up leaves the shard by itself") {
   TestLoop me, holder;
   ShardLock lock(0);
-  REQUIRE(lock.try_enter());
-  LateEntry* const entry = LateEntry::ask(lock, me);
+  REQUIRE(lock.try_lock());
+  LateLock* const entry = LateLock::ask(lock, me);
   CHECK(!entry->take());
   CHECK(entry->give_up());
-  lock.leave(holder);
+  lock.unlock(holder);
   holder.turn_until_idle();
   CHECK(lock.word() == 0);
 }

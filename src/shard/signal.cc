@@ -5,7 +5,7 @@
 namespace cobnut {
 namespace {
 
-void wake_waiter(const std::shared_ptr<Waiter>& waiter) {
+void wake_waiter(const std::shared_ptr<SignalWaiter>& waiter) {
   waiter->loop.post_call([waiter] {
     if (const std::function<void()> goes_on = std::exchange(waiter->goes_on, {})) goes_on();
   });
@@ -16,14 +16,14 @@ void wake_waiter(const std::shared_ptr<Waiter>& waiter) {
 void Signal::fire() {
   MutexLock lock(mutex_);
   has_fired_.store(true);
-  const std::vector<std::weak_ptr<Waiter>> waiters = std::exchange(waiters_, {});
+  const std::vector<std::weak_ptr<SignalWaiter>> waiters = std::exchange(waiters_, {});
   lock.unlock();
-  for (const std::weak_ptr<Waiter>& each : waiters) {
-    if (const std::shared_ptr<Waiter> waiter = each.lock()) wake_waiter(waiter);
+  for (const std::weak_ptr<SignalWaiter>& each : waiters) {
+    if (const std::shared_ptr<SignalWaiter> waiter = each.lock()) wake_waiter(waiter);
   }
 }
 
-void Signal::add(const std::shared_ptr<Waiter>& waiter) {
+void Signal::add(const std::shared_ptr<SignalWaiter>& waiter) {
   MutexLock lock(mutex_);
   if (has_fired_.load()) {
     lock.unlock();
@@ -31,7 +31,7 @@ void Signal::add(const std::shared_ptr<Waiter>& waiter) {
   }
   // Those that have timed out go before the list grows, so a signal that never fires stays small.
   if (waiters_.size() == waiters_.capacity()) {
-    std::erase_if(waiters_, [](const std::weak_ptr<Waiter>& each) { return each.expired(); });
+    std::erase_if(waiters_, [](const std::weak_ptr<SignalWaiter>& each) { return each.expired(); });
     waiters_.reserve(2 * waiters_.size());
   }
   waiters_.push_back(waiter);

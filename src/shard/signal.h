@@ -13,8 +13,8 @@
 
 namespace cobnut {
 
-struct Waiter {
-  LoopPort& loop;
+struct SignalWaiter {
+  Mailbox& loop;
   std::function<void()> goes_on;  // only that loop touches it; empty: it waits no more
 };
 
@@ -27,12 +27,12 @@ class Signal {
   void fire();
   // If the signal has fired already, the waiter is woken at once. One that is destroyed is
   // forgotten.
-  void add(const std::shared_ptr<Waiter>& waiter);
+  void add(const std::shared_ptr<SignalWaiter>& waiter);
 
  private:
   std::atomic<bool> has_fired_{false};
   Mutex mutex_;
-  std::vector<std::weak_ptr<Waiter>> waiters_ GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<SignalWaiter>> waiters_ GUARDED_BY(mutex_);
 };
 using SignalPointer = std::shared_ptr<Signal>;
 

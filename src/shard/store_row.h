@@ -10,7 +10,7 @@
 
 namespace cobnut {
 
-struct Row {
+struct StoreRow {
   enum class Kind : uint8_t { kAbsent, kString, kHash };
   Kind kind = Kind::kAbsent;
   std::vector<std::string> texts;  // the value of a string; the fields and values of a hash

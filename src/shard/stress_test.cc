@@ -1,6 +1,6 @@
 // The protocol under load: many loops, shards and connections, transfers whose sum stays zero,
 // audits that must see it, the order of each connection on each shard, commands that bring further
-// work in their midst, readers, loops that wait in order, scripts that enter shards in any order, a
+// work in their midst, readers, loops that wait in order, scripts that lock shards in any order, a
 // thread that is no loop. Ends by operation count; COBNUT_STRESS_SECONDS repeats it with other
 // seeds for that long.
 #define DOCTEST_CONFIG_NO_SHORT_MACRO_NAMES  // CHECK is ours here: a violation aborts on the spot
@@ -45,7 +45,7 @@ struct Shape {
   int connections;  // per loop
   int operations;   // per loop
   uint64_t seed;
-  bool collector = false;  // a thread that is no loop enters free shards meanwhile
+  bool collector = false;  // a thread that is no loop locks free shards meanwhile
 };
 
 struct alignas(64) TestShard {
@@ -133,11 +133,11 @@ struct Stop : Message {
 struct Script {
   Connection* connection;
   std::vector<ShardLock*> locks;
-  size_t entered = 0;
-  LateEntry* awaited = nullptr;
+  size_t locked = 0;
+  LateLock* awaited = nullptr;
 };
 
-class StressLoop : public TestLoop, public TokenTaker {
+class StressLoop : public TestLoop, public ScriptLockWaiter {
  public:
   StressLoop(World& w, int number);
   void run();
@@ -164,18 +164,18 @@ class StressLoop : public TestLoop, public TokenTaker {
   void single(Connection& connection);
   void multi(Connection& connection, std::vector<ShardLock*> locks);
   bool read(Connection& connection, const std::vector<ShardLock*>& locks);
-  bool enter_all(const std::vector<ShardLock*>& locks, LockMode mode) {
-    Patience patience;
-    return enter_in_order(locks, mode, *this, patience) == Entering::kEntered;
+  bool lock_all(const std::vector<ShardLock*>& locks, LockMode mode) {
+    SpinBackoff backoff;
+    return lock_in_order(locks, mode, *this, backoff) == LockResult::kLocked;
   }
-  void token_is_free() override {
+  void on_script_lock_free() override {
     post_call([] {});
   }
   bool run_script();
-  bool enter_next(Script& script);
+  bool lock_next(Script& script);
 
   std::deque<Script> scripts_;  // only the first one runs
-  bool has_token_ = false;
+  bool has_script_lock_ = false;
 };
 
 void Stop::deliver() { loop->stopped = true; }
@@ -193,11 +193,11 @@ struct Completion : Message {
 // A command that another command brings about in its midst; nobody waits for it but the loop's
 // count of outstanding work. It belongs to a connection of its own kind, numbered after the real
 // ones.
-struct SideJob : Job {
+struct SideJob : ShardJob {
   SideJob(World& w, StressLoop& o) : world(w), origin(o) {}
   World& world;
   StressLoop& origin;
-  void run_held(ShardLock& lock, LoopPort&) override {
+  void run_locked(ShardLock& lock, Mailbox&) override {
     TestShard& shard = *world.shards[lock.id()];
     ASSERT(!shard.inside);
     shard.inside = true;
@@ -215,7 +215,7 @@ struct SideMulti : MultiShardJob {
   SideMulti(World& w, StressLoop& o) : world(w), origin(o) {}
   World& world;
   StressLoop& origin;
-  void execute(LoopPort&) override {
+  void execute(Mailbox&) override {
     for (ShardLock* lock : locks) {
       TestShard& shard = *world.shards[lock->id()];
       ASSERT(!shard.inside);
@@ -225,21 +225,21 @@ struct SideMulti : MultiShardJob {
     interleave();
     world.shards[locks.back()->id()]->sum += 1;
   }
-  void finished(LoopPort&) override { origin.post(this); }
+  void finished(Mailbox&) override { origin.post(this); }
   void deliver() override {
     origin.outstanding--;
     delete this;
   }
 };
 
-struct SingleJob : Job {
+struct SingleJob : ShardJob {
   SingleJob(World& w, Connection& c) : world(w), connection(c), operation(c.operation) {}
   World& world;
   Connection& connection;
   uint64_t operation;
   SideJob* side = nullptr;  // pushed from within
   ShardLock* side_monitor = nullptr;
-  void run_held(ShardLock& lock, LoopPort& me) override {
+  void run_locked(ShardLock& lock, Mailbox& me) override {
     world.touch(*world.shards[lock.id()], connection.id, operation);
     if (side != nullptr) side_monitor->push(side, me);
     connection.loop->post(this);
@@ -257,13 +257,13 @@ struct MultiCommand : MultiShardJob {
   uint64_t operation;
   Completion* completion = nullptr;  // posted from within, the job is freed in finished()
   SideMulti* side = nullptr;         // submitted from within
-  void execute(LoopPort& me) override {
+  void execute(Mailbox& me) override {
     for (ShardLock* lock : locks) ASSERT(lock->held());
     world.touch_all(locks, connection.id, operation);
     if (side != nullptr) submit(side, me);
     if (completion != nullptr) connection.loop->post(completion);
   }
-  void finished(LoopPort&) override {
+  void finished(Mailbox&) override {
     if (completion != nullptr) {
       delete this;
     } else {
@@ -292,9 +292,9 @@ StressLoop::StressLoop(World& w, int number)
 void StressLoop::single(Connection& connection) {
   TestShard& shard = *world.shards[random() % world.shards.size()];
   singles++;
-  if (random() % 16 != 0 && shard.lock.try_enter()) {
+  if (random() % 16 != 0 && shard.lock.try_lock()) {
     world.touch(shard, connection.id, connection.operation);
-    shard.lock.leave(*this);
+    shard.lock.unlock(*this);
     done.fetch_add(1, std::memory_order_relaxed);
     return;
   }
@@ -312,7 +312,7 @@ void StressLoop::single(Connection& connection) {
 
 void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
   multis++;
-  if (random() % 16 != 0 && enter_all(locks, LockMode::kAlone)) {
+  if (random() % 16 != 0 && lock_all(locks, LockMode::kExclusive)) {
     world.touch_all(locks, connection.id, connection.operation);
     if (random() % 8 == 0) {  // the move of a blocked client that this command serves
       auto* side = new SideMulti(world, *this);
@@ -320,7 +320,7 @@ void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
       outstanding++;
       submit(side, *this);
     }
-    leave_all(locks, *this);
+    unlock_all(locks, *this);
     done.fetch_add(1, std::memory_order_relaxed);
     return;
   }
@@ -340,52 +340,52 @@ void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
 
 // False: a shard is busy. Now and then the reader goes on with a write to its first shard.
 bool StressLoop::read(Connection& connection, const std::vector<ShardLock*>& locks) {
-  if (!enter_all(locks, LockMode::kShared)) return false;
+  if (!lock_all(locks, LockMode::kShared)) return false;
   world.read_all(locks);
   const bool writes = random() % 4 == 0 && locks[0]->try_upgrade();
   if (writes) world.touch(*world.shards[locks[0]->id()], connection.id, connection.operation);
   for (ShardLock* lock : locks)
-    lock->leave(writes && lock == locks[0] ? LockMode::kAlone : LockMode::kShared, *this);
+    lock->unlock(writes && lock == locks[0] ? LockMode::kExclusive : LockMode::kShared, *this);
   done.fetch_add(1, std::memory_order_relaxed);
   return true;
 }
 
 // False: the script rests. Now and then it is killed while it waits, and ends with what it has.
-bool StressLoop::enter_next(Script& script) {
-  ShardLock& lock = *script.locks[script.entered];
-  if (script.awaited == nullptr && !lock.try_enter()) script.awaited = LateEntry::ask(lock, *this);
+bool StressLoop::lock_next(Script& script) {
+  ShardLock& lock = *script.locks[script.locked];
+  if (script.awaited == nullptr && !lock.try_lock()) script.awaited = LateLock::ask(lock, *this);
   if (script.awaited != nullptr && !script.awaited->take()) {
-    if (random() % 64 == 0 && script.awaited->give_up()) script.locks.resize(script.entered);
+    if (random() % 64 == 0 && script.awaited->give_up()) script.locks.resize(script.locked);
     return false;
   }
   script.awaited = nullptr;
   world.touch(*world.shards[lock.id()], script.connection->id, script.connection->operation);
   // Its transfer is incomplete until its end, so that an audit would see it.
   world.shards[lock.id()]->sum++;
-  script.entered++;
+  script.locked++;
   return true;
 }
 
 // True: the loop must not sleep.
 bool StressLoop::run_script() {
   if (scripts_.empty()) return false;
-  has_token_ = has_token_ || sequencer().take_token(*this);
-  if (!has_token_) return false;
+  has_script_lock_ = has_script_lock_ || sequencer().try_lock_scripts(*this);
+  if (!has_script_lock_) return false;
   Script& script = scripts_.front();
-  for (size_t i = 0; i < script.entered; i++) HeldCount::entered();
-  while (script.entered < script.locks.size()) {
-    if (enter_next(script)) continue;
-    for (size_t i = 0; i < script.entered; i++) HeldCount::left();
+  for (size_t i = 0; i < script.locked; i++) LockCount::increment();
+  while (script.locked < script.locks.size()) {
+    if (lock_next(script)) continue;
+    for (size_t i = 0; i < script.locked; i++) LockCount::decrement();
     sched_yield();
     return true;
   }
-  if (script.entered > 0)
-    world.shards[script.locks[0]->id()]->sum -= static_cast<int64_t>(script.entered);
-  leave_all(script.locks, *this);
+  if (script.locked > 0)
+    world.shards[script.locks[0]->id()]->sum -= static_cast<int64_t>(script.locked);
+  unlock_all(script.locks, *this);
   completed(*script.connection);
   scripts_.pop_front();
-  has_token_ = false;
-  sequencer().give_token_back(*this);
+  has_script_lock_ = false;
+  sequencer().unlock_scripts(*this);
   return true;
 }
 
@@ -458,7 +458,7 @@ void World::run() {
     std::mt19937_64 choice(shape.seed);
     for (uint64_t n = 0; unfinished.load() != 0; n++) {
       TestShard& shard = *shards[choice() % shards.size()];
-      if (!enter_after_readers(shard.lock)) {
+      if (!lock_after_readers(shard.lock)) {
         sched_yield();
         continue;
       }
@@ -467,7 +467,7 @@ void World::run() {
       interleave();
       if (n % 64 == 0) sched_yield();  // so that work arrives meanwhile
       shard.inside = false;
-      shard.lock.leave_to(*loops[n % loops.size()]);
+      shard.lock.unlock_to(*loops[n % loops.size()]);
     }
   });
   for (auto& loop : loops) {

@@ -28,9 +28,9 @@ bool shell_gets_its_descriptors() {
   ChildDescriptors descriptors;
   if (descriptors.pass(0, 2) + descriptors.pass(2, 0) + descriptors.pass(3, 3) != 0) return false;
   descriptors.close_from(4);
-  std::string words[] = {
+  std::string argv[] = {
       "sh", "-c", "cd /proc/self/fd && [ 0 -ef /dev/zero -a 2 -ef /dev/null -a -d 3 -a ! -e 9 ]"};
-  char* const arguments[] = {words[0].data(), words[1].data(), words[2].data(), nullptr};
+  char* const arguments[] = {argv[0].data(), argv[1].data(), argv[2].data(), nullptr};
   pid_t shell = 0;
   return posix_spawn(&shell, "/bin/sh", descriptors.actions(), nullptr, arguments, environ) == 0 &&
          ends_well(shell);

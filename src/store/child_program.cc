@@ -30,38 +30,39 @@ std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key
   const Bytes follows = source.follows ? "yes" : "";
   const Bytes zone = source.sql_time_zone == SqlTimeZone::kDatabase ? "database" : "";
   const std::string timeout = to_text(std::max(timeout_ms, kDriverLeastMs));
-  const Bytes words[] = {"address",       source.address,
-                         "password-file", source.password_file,
-                         "ca-file",       source.ca_file,
-                         "headers",       source.headers,
-                         "table",         source.table,
-                         "columns",       source.columns,
-                         "load",          source.load_sql,
-                         "save",          source.save_sql,
-                         "delete",        source.delete_sql,
-                         "read-only",     read_only,
-                         "key-prefix",    key_prefix,
-                         "timeout-ms",    timeout,
-                         "follow",        follows,
-                         "follow-tables", source.follow_tables,
-                         "sql-time-zone", zone};
-  return encode_request(words);
+  const Bytes argv[] = {"address",       source.address,
+                        "password-file", source.password_file,
+                        "ca-file",       source.ca_file,
+                        "headers",       source.headers,
+                        "table",         source.table,
+                        "columns",       source.columns,
+                        "load",          source.load_sql,
+                        "save",          source.save_sql,
+                        "delete",        source.delete_sql,
+                        "read-only",     read_only,
+                        "key-prefix",    key_prefix,
+                        "timeout-ms",    timeout,
+                        "follow",        follows,
+                        "follow-tables", source.follow_tables,
+                        "sql-time-zone", zone};
+  return encode_request(argv);
 }
 
 Error system_error(const std::string& what, int error) {
   return Error{what + ": " + strerror(error)};
 }
 
-Result<Child> spawn_program(const std::string& kind, Bytes settings, int told, int listener) {
+Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told,
+                                   int listener) {
   signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, waitpid never learns how a child has ended
   Result<std::string> server = own_program_path();
   if (!server) return Error{"cannot start cobnut-store: " + server.error()};
   const std::string path = std::filesystem::path(*server).replace_filename("cobnut-store");
-  std::vector<std::string> words = {path, kind, "--settings-from-stdin", "--report"};
-  if (listener >= 0) words = {path, kind, "--many-maps", "--listen-fd", to_text(kListenFd)};
+  std::vector<std::string> argv = {path, kind, "--settings-from-stdin", "--report"};
+  if (listener >= 0) argv = {path, kind, "--many-maps", "--listen-fd", to_text(kListenFd)};
   std::vector<char*> arguments;
-  arguments.reserve(words.size() + 1);
-  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.reserve(argv.size() + 1);
+  for (std::string& arg : argv) arguments.push_back(arg.data());
   arguments.push_back(nullptr);
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
@@ -85,7 +86,7 @@ Result<Child> spawn_program(const std::string& kind, Bytes settings, int told, i
                         environ);
   posix_spawnattr_destroy(&attributes);
   close(ends[0]);
-  if (error == 0) return Child{pid, ends[1]};
+  if (error == 0) return ChildProcess{pid, ends[1]};
   close(ends[1]);
   return system_error("cannot start " + path, error);
 }

@@ -20,14 +20,14 @@ constexpr int64_t kDriverLeastMs = 10'000;
 // A RESP array of names and values.
 std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix);
 
-struct Child {
+struct ChildProcess {
   pid_t pid;
   int settings;  // the end of its stdin
 };
 
 // It has a process group of its own, so that Ctrl-C does not end it before the outbox is drained.
 // `told` becomes its stderr. Without a listener, which is -1, it checks `settings` and ends.
-Result<Child> spawn_program(const std::string& kind, Bytes settings, int told, int listener);
+Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told, int listener);
 
 // Calls `take` for each line until the pipe ends, and closes it. A long line comes in parts.
 void read_lines(int pipe, const std::function<void(const std::string&)>& take);

@@ -39,7 +39,7 @@ bool deletes_reach(const Store& from, const Store& to) {
 
 }  // namespace
 
-bool DeleteReach::may_share_database(const Store& other) const {
+bool DeleteCascade::may_share_database(const Store& other) const {
   const StoreSource &own = store_.source, &its = other.source;
   if (!own.is_sql() || own.kind != its.kind) return false;
   if (own.address == its.address || aliases_.contains(its.address)) return true;
@@ -47,7 +47,7 @@ bool DeleteReach::may_share_database(const Store& other) const {
   return own_database.empty() || its_database.empty() || own_database == its_database;
 }
 
-std::vector<StorePointer> DeleteReach::reached_maps() const {
+std::vector<StorePointer> DeleteCascade::reached_maps() const {
   std::vector<StorePointer> maps = server_.stores.all();
   std::erase_if(maps, [this](const StorePointer& other) {
     return !other->writes() || !may_share_database(*other) || !deletes_reach(store_, *other);
@@ -55,11 +55,11 @@ std::vector<StorePointer> DeleteReach::reached_maps() const {
   return maps;
 }
 
-bool DeleteReach::is_reached_from(const Store& other) const {
+bool DeleteCascade::is_reached_from(const Store& other) const {
   return may_share_database(other) && deletes_reach(other, store_);
 }
 
-void DeleteReach::refresh() {
+void DeleteCascade::refresh() {
   const std::string database = database_of(store_);
   std::set<std::string> aliases;
   for (const StorePointer& other : server_.stores.all()) {

@@ -10,9 +10,9 @@
 
 namespace cobnut::store {
 
-class DeleteReach {
+class DeleteCascade {
  public:
-  DeleteReach(const Server& server, const Store& store) : server_(server), store_(store) {}
+  DeleteCascade(const Server& server, const Store& store) : server_(server), store_(store) {}
 
   std::vector<StorePointer> reached_maps() const;  // they may include the own one
   bool is_reached_from(const Store& other) const;

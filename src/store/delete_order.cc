@@ -10,8 +10,8 @@ namespace cobnut::store {
 namespace {
 
 // Waiting deletes take at most a fifth of the writer's time.
-constexpr int64_t kHeldPauseFactor = 4;
-constexpr int64_t kHeldCalmMs = 20, kHeldMostMs = 100;  // between two looks
+constexpr int64_t kDelayedPauseFactor = 4;
+constexpr int64_t kDelayedCalmMs = 20, kDelayedMostMs = 100;  // between two looks
 // A key that is written and deleted all the time would extend a horizon for ever.
 constexpr uint32_t kHorizonExtensionsMax = 8;
 
@@ -23,11 +23,11 @@ void DeleteOrder::begin(uint64_t last_number, bool hurries, int64_t now_ms) {
   began_ms_ = now_ms;
   pending_ = {};
   late_steps_ = {};
-  first_missed_ = first_held_ = first_planned_ = UINT64_MAX;
+  first_missed_ = first_delayed_ = first_planned_ = UINT64_MAX;
 }
 
 void DeleteOrder::look_at(const OutboxEntry& own, bool is_in_sweep) {
-  if (!is_in_sweep || own.is_through || own.is_delete() || own.trouble.failures > 0) {
+  if (!is_in_sweep || own.is_through || own.is_delete() || own.retry_state.failures > 0) {
     pending_.add(own, context_.store.name);
   } else if (own.first_write < own.order) {
     late_steps_.add(own.first_write, own.order);
@@ -64,11 +64,11 @@ std::vector<Sweep::Step> DeleteOrder::plan(std::span<const StorePointer> reached
     step.order = std::max(step.order, reaches_own_ ? late_steps_.extend(step.horizon) : 0);
     first_planned_ = std::min(first_planned_, step.delete_number);
     if (is_clear(step.horizon)) return true;
-    pending_.first_aside <= step.horizon ? refused.push_back(step) : hold(step.delete_number);
+    pending_.first_aside <= step.horizon ? refused.push_back(step) : delay(step.delete_number);
     return false;
   });
-  if (reads && first_held_ != UINT64_MAX) {
-    next_read_us_ = began_us + (1 + kHeldPauseFactor) * read_us;
+  if (reads && first_delayed_ != UINT64_MAX) {
+    next_read_us_ = began_us + (1 + kDelayedPauseFactor) * read_us;
     if (hurries_) hurry(reached);
   }
   return refused;
@@ -124,22 +124,22 @@ void DeleteOrder::extend(Horizon& horizon) const {
 }
 
 // The pauses grow while no further delete comes.
-void DeleteOrder::hold(uint64_t delete_number) {
-  first_held_ = std::min(first_held_, delete_number);
+void DeleteOrder::delay(uint64_t delete_number) {
+  first_delayed_ = std::min(first_delayed_, delete_number);
   first_planned_ = std::min(first_planned_, delete_number);
-  if (delete_number > newest_held_) {
-    newest_held_ = delete_number;
-    newest_held_ms_ = next_hurry_ms_ = began_ms_;
+  if (delete_number > newest_delayed_) {
+    newest_delayed_ = delete_number;
+    newest_delayed_ms_ = next_hurry_ms_ = began_ms_;
   }
-  const int64_t pause_ms = std::clamp<int64_t>((began_ms_ - newest_held_ms_) / 4,
-                                               hurries_ ? 1 : kHeldCalmMs, kHeldMostMs);
-  sweep_.note_retry(began_ms_ + took_ms_ + std::max(pause_ms, kHeldPauseFactor * took_ms_));
+  const int64_t pause_ms = std::clamp<int64_t>((began_ms_ - newest_delayed_ms_) / 4,
+                                               hurries_ ? 1 : kDelayedCalmMs, kDelayedMostMs);
+  sweep_.note_retry(began_ms_ + took_ms_ + std::max(pause_ms, kDelayedPauseFactor * took_ms_));
 }
 
 bool DeleteOrder::may_send(const Sweep::Step& step, uint64_t delete_number) {
   if (!reaches_any_ || delete_number == 0) return true;
   if (delete_number == step.delete_number && step.horizon < first_missed_) return true;
-  hold(delete_number);
+  delay(delete_number);
   return false;
 }
 

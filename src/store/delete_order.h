@@ -37,7 +37,7 @@ class DeleteOrder {
   bool may_send(const Sweep::Step& step, uint64_t delete_number);
   void note_missed(const Sweep::Step& step);  // this sweep does not store it
   // The first delete that waits, and the first that waits or is in this sweep; UINT64_MAX: none.
-  uint64_t first_held() const { return first_held_; }
+  uint64_t first_delayed() const { return first_delayed_; }
   uint64_t first_planned() const { return first_planned_; }
 
  private:
@@ -50,13 +50,13 @@ class DeleteOrder {
   void hurry(std::span<const StorePointer> reached);
   bool is_clear(uint64_t number) const { return number <= last_number_ && number < pending_.first; }
   void extend(Horizon& horizon) const;
-  void hold(uint64_t delete_number);
+  void delay(uint64_t delete_number);
 
   StoreContext& context_;
   Sweep& sweep_;
   std::unordered_map<uint64_t, Horizon> horizons_;  // by the numbers of the last sweep's deletes
-  uint64_t newest_held_ = 0;
-  int64_t newest_held_ms_ = 0;
+  uint64_t newest_delayed_ = 0;
+  int64_t newest_delayed_ms_ = 0;
   int64_t next_hurry_ms_ = 0;
   int64_t next_read_us_ = 0;  // of the entries of other maps
 
@@ -66,7 +66,7 @@ class DeleteOrder {
   int64_t began_ms_ = 0, took_ms_ = 0;  // its planning
   PendingWrites pending_;
   NumberRanges late_steps_;  // from a write of the sweep to its place there
-  uint64_t first_missed_ = UINT64_MAX, first_held_ = UINT64_MAX, first_planned_ = UINT64_MAX;
+  uint64_t first_missed_ = UINT64_MAX, first_delayed_ = UINT64_MAX, first_planned_ = UINT64_MAX;
 };
 
 }  // namespace cobnut::store

@@ -8,7 +8,7 @@
 
 namespace cobnut::store {
 
-// kSoon: the caller leaves the shards, awaits room in the tier's writer, and asks again.
+// kSoon: the caller unlocks the shards, awaits room in the tier's writer, and asks again.
 tier::Room make_room_for_row(Server& server, MapNumber map);
 
 }  // namespace cobnut::store

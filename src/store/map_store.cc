@@ -45,8 +45,8 @@ class MapStore final : public Store {
   std::string write_outage() const override { return context_.health.outage(StoreHealth::kWrites); }
   bool lacks_column(Bytes field) const override { return context_.columns.lacks(field); }
   uint64_t ask_columns() override { return context_.columns.ask(); }
-  bool has_answered_columns(uint64_t question) const override {
-    return context_.columns.has_answered(question);
+  bool has_answered_columns(uint64_t query) const override {
+    return context_.columns.has_answered(query);
   }
   std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const override {
     return context_.columns.since(loaded_ms);
@@ -57,12 +57,12 @@ class MapStore final : public Store {
   void retry() override { writer_.retry(); }
   SignalPointer sync() override { return follower_.sync(); }
   void note_filled(Bytes key) override { follower_.note_arrival(key); }
-  StoreFacts facts() const override {
-    StoreFacts facts = context_.health.facts();
-    facts.is_filling = loader_.is_filling();
-    facts.oldest_ms = static_cast<uint64_t>(writer_.oldest_wait_ms());
-    if (source.follows) facts.follow = follower_.facts();
-    return facts;
+  StoreStats stats() const override {
+    StoreStats stats = context_.health.stats();
+    stats.is_filling = loader_.is_filling();
+    stats.oldest_ms = static_cast<uint64_t>(writer_.oldest_wait_ms());
+    if (source.follows) stats.follow = follower_.stats();
+    return stats;
   }
   void stop() override {
     context_.stops.store(true);

@@ -14,30 +14,32 @@ constexpr int64_t kPatientLockMs = 100, kHastyLockMs = 1;
 
 }  // namespace
 
-Judgement judge(WriteTrouble trouble, const Try& attempt) {
+RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt) {
   using Kind = StoreFailure::Kind;
-  const bool is_first = trouble.failures++ == 0;
+  const bool is_first = retry_state.failures++ == 0;
   if (is_first) {
-    trouble.first_ms = attempt.now_ms;
-    trouble.first_sweep = attempt.sweep;
+    retry_state.first_ms = attempt.now_ms;
+    retry_state.first_sweep = attempt.sweep;
   }
-  const bool may_be_mended = attempt.has_new_columns ||
-                             (is_first ? !attempt.was_last_word : trouble.mended != attempt.mended);
-  trouble.mended = attempt.mended;
-  const bool is_of_key = attempt.passed_sweep >= trouble.first_sweep;
-  const int64_t back_off = back_off_ms(trouble.failures);
+  const bool may_recover = attempt.has_new_columns ||
+                           (is_first ? !attempt.was_last_pending
+                                     : retry_state.recovered_writes != attempt.recovered_writes);
+  retry_state.recovered_writes = attempt.recovered_writes;
+  const bool is_key_specific = attempt.passed_sweep >= retry_state.first_sweep;
+  const int64_t back_off = back_off_ms(retry_state.failures);
   if (attempt.kind == Kind::kRefused) {
     // A constraint may hold once the other writes are there.
-    const bool gives_up = (!may_be_mended && attempt.others_have_tried) ||
-                          attempt.now_ms - trouble.first_ms >= attempt.patience_ms;
-    const int64_t pause_ms = may_be_mended ? 0 : kOthersPollMs * trouble.failures;
-    trouble.retry_ms = gives_up ? 0 : attempt.now_ms + pause_ms;
-    return {true, gives_up, trouble};
+    const bool gives_up = (!may_recover && attempt.others_have_tried) ||
+                          attempt.now_ms - retry_state.first_ms >= attempt.grace_ms;
+    const int64_t pause_ms = may_recover ? 0 : kOthersPollMs * retry_state.failures;
+    retry_state.retry_ms = gives_up ? 0 : attempt.now_ms + pause_ms;
+    return {true, gives_up, retry_state};
   }
-  const bool gives_up = attempt.kind == Kind::kFailed && trouble.failures >= kFailuresOfKey &&
-                        (is_of_key || attempt.is_through);
-  trouble.retry_ms = attempt.now_ms + (gives_up ? back_off : std::min(back_off, kPassingMostMs));
-  return {is_of_key || attempt.kind == Kind::kLater, gives_up, trouble};
+  const bool gives_up = attempt.kind == Kind::kFailed && retry_state.failures >= kFailuresOfKey &&
+                        (is_key_specific || attempt.is_through);
+  retry_state.retry_ms =
+      attempt.now_ms + (gives_up ? back_off : std::min(back_off, kPassingMostMs));
+  return {is_key_specific || attempt.kind == Kind::kTryAgain, gives_up, retry_state};
 }
 
 // The half after a failed batch probably has the bad key, so the first success doubles nothing.
@@ -68,14 +70,14 @@ int64_t WaitBudget::slow_ms(int64_t store_timeout_ms) {
 // A write that was cut off gets more time with each try, so it ends at last.
 WriteLimits WaitBudget::limits(int64_t statement_ms, int64_t cut_off_ms, int64_t now_ms) const {
   constexpr int64_t kWriteMostMs = 3'600'000;
-  const bool is_hasty = cut_off_ms == 0 && now_ms < hasty_until_ms_;
+  const bool is_hasty = cut_off_ms == 0 && now_ms < short_waits_until_ms_;
   return {is_hasty ? kHastyLockMs : kPatientLockMs, statement_ms,
           std::min(4 * cut_off_ms, kWriteMostMs)};
 }
 
 // Waits in vain take a fifth of the time. Without any wait, a busy row would never be written.
-void WaitBudget::note_in_vain(const WriteLimits& limits, int64_t now_ms) {
-  if (limits.lock_wait_ms == kPatientLockMs) hasty_until_ms_ = now_ms + 4 * kPatientLockMs;
+void WaitBudget::note_try_again(const WriteLimits& limits, int64_t now_ms) {
+  if (limits.lock_wait_ms == kPatientLockMs) short_waits_until_ms_ = now_ms + 4 * kPatientLockMs;
 }
 
 }  // namespace cobnut::store

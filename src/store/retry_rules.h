@@ -12,29 +12,29 @@
 namespace cobnut::store {
 
 // What the writer knows when one write has failed by itself.
-struct Try {
+struct WriteAttempt {
   StoreFailure::Kind kind;
   bool is_through = false;
   int64_t now_ms = 0;
-  int64_t patience_ms = 0;  // how long a refused write may wait for others
+  int64_t grace_ms = 0;  // how long a refused write may wait for others
   uint64_t sweep = 0;
   // The last sweep in which the store has taken a write; 0: none, or too many have failed since.
   uint64_t passed_sweep = 0;
   bool has_new_columns = false;  // the table had changed
   // These three were true before the write was sent.
-  uint64_t mended = 0;            // Stores::mended
-  bool was_last_word = false;     // nothing else of its map was to be sent
+  uint64_t recovered_writes = 0;  // Stores::recovered_writes
+  bool was_last_pending = false;  // nothing else of its map was to be sent
   bool others_have_tried = true;  // the other maps have tried all their earlier changes
 };
 
-struct Judgement {
-  bool is_of_key;  // the store works for others
-  // Write-through gets the error, and write-behind is set aside. If `trouble` still plans a try,
-  // that goes on too.
+struct RetryDecision {
+  bool is_key_specific;  // the store works for others
+  // Write-through gets the error, and write-behind is set aside. If `retry_state` still plans a
+  // try, that goes on too.
   bool gives_up;
-  WriteTrouble trouble;
+  RetryState retry_state;
 };
-Judgement judge(WriteTrouble trouble, const Try& attempt);
+RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt);
 
 // Batches shrink until they pass, and grow again while the store is quick.
 class BatchSize {
@@ -65,12 +65,12 @@ class WaitBudget {
   // A write that takes longer is slow.
   static int64_t slow_ms(int64_t store_timeout_ms);
 
-  // `cut_off_ms`: WriteTrouble::slow_ms.
+  // `cut_off_ms`: RetryState::slow_ms.
   WriteLimits limits(int64_t statement_ms, int64_t cut_off_ms, int64_t now_ms) const;
-  void note_in_vain(const WriteLimits& limits, int64_t now_ms);  // the store has said "later"
+  void note_try_again(const WriteLimits& limits, int64_t now_ms);  // the store has said "later"
 
  private:
-  int64_t hasty_until_ms_ = 0;
+  int64_t short_waits_until_ms_ = 0;
 };
 
 }  // namespace cobnut::store

@@ -8,14 +8,14 @@ namespace {
 using Kind = StoreFailure::Kind;
 
 // The number of the try that gives up; 0: none of 100 does.
-uint32_t tries_until_given_up(Try attempt) {
-  WriteTrouble trouble;
-  for (attempt.sweep = 5, attempt.now_ms = 1; trouble.failures < 100; attempt.sweep++) {
-    const Judgement judgement = judge(trouble, attempt);
-    trouble = judgement.trouble;
-    if (judgement.gives_up) return trouble.failures;
-    REQUIRE(trouble.retry_ms >= attempt.now_ms);
-    attempt.now_ms = trouble.retry_ms;
+uint32_t tries_until_given_up(WriteAttempt attempt) {
+  RetryState retry_state;
+  for (attempt.sweep = 5, attempt.now_ms = 1; retry_state.failures < 100; attempt.sweep++) {
+    const RetryDecision decision = decide_retry(retry_state, attempt);
+    retry_state = decision.retry_state;
+    if (decision.gives_up) return retry_state.failures;
+    REQUIRE(retry_state.retry_ms >= attempt.now_ms);
+    attempt.now_ms = retry_state.retry_ms;
   }
   return 0;
 }
@@ -29,19 +29,19 @@ TEST_CASE("O11: an unknown error belongs to a write-behind only if others have p
 }
 
 TEST_CASE("O11: a lock, a rate limit and an outage set nothing aside") {
-  for (const Kind kind : {Kind::kLater, Kind::kSlowDown, Kind::kAway})
+  for (const Kind kind : {Kind::kTryAgain, Kind::kSlowDown, Kind::kUnavailable})
     CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_sweep = 9}) == 0);
 }
 
 TEST_CASE("a refused write is tried again while another write may mend it") {
-  Try attempt{.kind = Kind::kRefused, .patience_ms = 1000};
+  WriteAttempt attempt{.kind = Kind::kRefused, .grace_ms = 1000};
   CHECK(tries_until_given_up(attempt) == 2);
-  attempt.was_last_word = true;
+  attempt.was_last_pending = true;
   CHECK(tries_until_given_up(attempt) == 1);
   attempt.others_have_tried = false;
   CHECK(tries_until_given_up(attempt) > 5);
-  attempt = {.kind = Kind::kRefused, .patience_ms = 1000, .mended = 8};
-  CHECK(!judge({.failures = 40, .mended = 7}, attempt).gives_up);
+  attempt = {.kind = Kind::kRefused, .grace_ms = 1000, .recovered_writes = 8};
+  CHECK(!decide_retry({.failures = 40, .recovered_writes = 7}, attempt).gives_up);
 }
 
 TEST_CASE("batches shrink after a failure or a slow answer, and grow after quick ones") {
@@ -60,7 +60,7 @@ TEST_CASE("O11: after a wait in vain, batches do not wait for locks for a while"
   int64_t now_ms = 1;
   for (int locked_rows = 0; locked_rows < 100; locked_rows++) {
     const WriteLimits limits = budget.limits(0, 0, now_ms);
-    budget.note_in_vain(limits, now_ms += limits.lock_wait_ms);
+    budget.note_try_again(limits, now_ms += limits.lock_wait_ms);
   }
   CHECK(now_ms == 200);
   CHECK(budget.limits(0, 0, 501).lock_wait_ms == 100);

@@ -58,22 +58,22 @@ struct StoreContext {
   template <typename F>
   bool with_own_shard(size_t index, F f) {
     for (; !stops.load(); std::this_thread::sleep_for(std::chrono::microseconds(20))) {
-      HeldShards held(server, server.shards.all().subspan(index, 1), nullptr);
-      if (!held.entered()) continue;
+      ShardGuard guard(server, server.shards.all().subspan(index, 1), nullptr);
+      if (!guard.locked()) continue;
       const MapNumber map = server.maps.in_force().find(store.name);
       if (server.stores.of(map) != &store) return false;
-      f(*server.shards[index], map, held.effects());
+      f(*server.shards[index], map, guard.effects());
       return true;
     }
     return false;
   }
   // The same for a write. It does not run either if the role has ended, or while writes are paused.
   template <typename F>
-  bool change_own_shard(size_t index, uint64_t role, F f) {
+  bool change_own_shard(size_t index, uint64_t role_epoch, F f) {
     bool may = false;
     const auto change = [&](Shard& shard, MapNumber map, Effects* effects) {
-      may = server.replication.epoch.load() == role &&
-            !server.holds_writes(shard.keyspace.clock_ms());
+      may = server.replication.role_epoch.load() == role_epoch &&
+            !server.pauses_writes(shard.keyspace.clock_ms());
       if (may) f(shard, map, effects);
     };
     return with_own_shard(index, change) && may;

@@ -18,9 +18,9 @@ StoreFailure failure_in(Bytes error) {
   const Bytes code = error.substr(0, error.find(' '));
   StoreFailure failure{code == "FENCED"                           ? Failure::kFenced
                        : code == "FAILED"                         ? Failure::kFailed
-                       : code == "LATER"                          ? Failure::kLater
+                       : code == "LATER"                          ? Failure::kTryAgain
                        : code == "SLOWDOWN"                       ? Failure::kSlowDown
-                       : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kAway
+                       : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kUnavailable
                                                                   : Failure::kRefused};
   const auto skip = [&](Bytes word) {
     error.remove_prefix(std::min(word.size() + 1, error.size()));

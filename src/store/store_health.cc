@@ -8,10 +8,11 @@ namespace cobnut::store {
 
 StoreHealth::StoreHealth(const std::string& map_name) : shown_name_(printable(map_name)) {}
 
-void StoreHealth::note_success(Side side, Of what) {
+void StoreHealth::note_success(Side side, Operation what) {
   failures_in_a_row_[side].store(0);
   MutexLock lock(mutex_);
-  if (!logged_[side] || (what == Of::kSession && logged_[side] != Of::kSession)) return;
+  if (!logged_[side] || (what == Operation::kSession && logged_[side] != Operation::kSession))
+    return;
   logged_[side].reset();
   lock.unlock();
   log::info("store", "the store of map '%s' %s again", shown_name_.c_str(),
@@ -19,25 +20,25 @@ void StoreHealth::note_success(Side side, Of what) {
 }
 
 // The cause of a failed request may quote a key or a value.
-void StoreHealth::note_failure(Side side, Of what, const std::string& cause) {
+void StoreHealth::note_failure(Side side, Operation what, const std::string& cause) {
   MutexLock lock(mutex_);
   last_error_ = cause;
-  const bool counts = what != Of::kSameKey || !is_failing(side);
+  const bool counts = what != Operation::kSameKey || !is_failing(side);
   if (counts && side == kWrites) counted_ms_ = monotonic_clock_ms();
   const bool is_logged = logged_[side].has_value();
-  if (!is_logged || what != Of::kSession) logged_[side] = what;
+  if (!is_logged || what != Operation::kSession) logged_[side] = what;
   lock.unlock();
   failures_.fetch_add(1);
   if (counts) failures_in_a_row_[side].fetch_add(1);
   if (is_logged) return;
   log::warning("store", "the store of map '%s' %s: %s", shown_name_.c_str(),
                side == kLoads ? "does not answer" : "takes no writes",
-               (what == Of::kSession ? cause : log::user_data(cause, cause.size())).c_str());
+               (what == Operation::kSession ? cause : log::user_data(cause, cause.size())).c_str());
 }
 
 void StoreHealth::note_session(bool is_outbox_empty) {
   constexpr int64_t kOutageLeastMs = 2000;
-  if (is_outbox_empty) return note_success(kWrites, Of::kSession);
+  if (is_outbox_empty) return note_success(kWrites, Operation::kSession);
   const MutexLock lock(mutex_);
   std::atomic<uint32_t>& failures = failures_in_a_row_[kWrites];
   if (failures.load() >= kOutageFailures && monotonic_clock_ms() - counted_ms_ > kOutageLeastMs)
@@ -87,7 +88,7 @@ std::string StoreHealth::outage(Side side) const {
   return failures_in_a_row_[side].load() < kOutageFailures ? "" : last_error();
 }
 
-StoreFacts StoreHealth::facts() const {
+StoreStats StoreHealth::stats() const {
   const MutexLock lock(mutex_);
   return {.is_up = !is_failing(kLoads) && !is_failing(kWrites),
           .is_fenced = is_fenced(),
@@ -96,8 +97,8 @@ StoreFacts StoreHealth::facts() const {
           .rows_written = rows_written.load(),
           .rows_refused = rows_refused_.load(),
           .failures = failures_.load(),
-          .questions = requests_[kLoads].load(),
-          .questions_us = requests_us_[kLoads].load(),
+          .queries = requests_[kLoads].load(),
+          .queries_us = requests_us_[kLoads].load(),
           .batches = requests_[kWrites].load(),
           .batches_us = requests_us_[kWrites].load()};
 }

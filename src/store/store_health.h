@@ -20,14 +20,14 @@ class StoreHealth {
   // A store may answer questions and yet take no writes.
   enum Side : uint8_t { kLoads, kWrites };
   // What has worked or failed.
-  enum class Of : uint8_t {
+  enum class Operation : uint8_t {
     kSession,  // a ping or a fence
     kRequest,  // a question or a batch
     kSameKey,  // a request whose keys may be the cause, or have failed before
   };
   // Only a request shows that requests work again, so only that is logged after they have failed.
-  void note_success(Side side, Of what);
-  void note_failure(Side side, Of what, const std::string& cause);
+  void note_success(Side side, Operation what);
+  void note_failure(Side side, Operation what, const std::string& cause);
   // The writer's session works. So a few bad keys keep no write-through out for long.
   void note_session(bool is_outbox_empty);
   void note_duration(Side side, int64_t us);  // of a request
@@ -39,7 +39,7 @@ class StoreHealth {
   bool is_fenced() const { return is_fenced_.load(); }
   std::string last_error() const;
   std::string outage(Side side) const;  // the last error after five failures; else empty
-  StoreFacts facts() const;
+  StoreStats stats() const;
 
   std::atomic<uint64_t> loads{0}, rows_written{0};
 
@@ -55,7 +55,8 @@ class StoreHealth {
   std::string last_error_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
   int64_t counted_ms_ GUARDED_BY(mutex_) = 0;  // the last failure of writes that has counted
-  std::array<std::optional<Of>, 2> logged_ GUARDED_BY(mutex_);  // the failure that the log tells of
+  std::array<std::optional<Operation>, 2> logged_
+      GUARDED_BY(mutex_);  // the failure that the log tells of
 };
 
 }  // namespace cobnut::store

@@ -5,7 +5,7 @@
 namespace cobnut::store {
 
 TEST_CASE("O11: five failed requests make an outage of their side, and one key makes none") {
-  using enum StoreHealth::Of;
+  using enum StoreHealth::Operation;
   StoreHealth health("m:*");
   for (int i = 0; i < 20; i++) health.note_failure(StoreHealth::kWrites, kSameKey, "bad key");
   CHECK(health.outage(StoreHealth::kWrites).empty());

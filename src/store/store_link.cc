@@ -25,10 +25,10 @@ constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one qu
 constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next question
 constexpr int64_t kSilenceLeastMs = 15'000;
 
-Failed first_error(std::span<const StoreReply> replies) {
+MaybeStoreFailure first_error(std::span<const StoreReply> replies) {
   for (const StoreReply& reply : replies) {
     if (reply.is(Reply::kError)) return failure_in(reply.text);
-    if (Failed failed = first_error(reply.elements)) return failed;
+    if (MaybeStoreFailure failed = first_error(reply.elements)) return failed;
   }
   return std::nullopt;
 }
@@ -47,12 +47,12 @@ std::vector<std::string> texts_of(const StoreReply& reply, const std::string& pr
   return texts;
 }
 
-bool is_unknown_command(const Failed& failed) {
+bool is_unknown_command(const MaybeStoreFailure& failed) {
   return failed && failed->kind == Failure::kRefused &&
          failed->cause.starts_with("unknown command");
 }
 
-Failed refusal_of_document(Bytes text) {
+MaybeStoreFailure refusal_of_document(Bytes text) {
   json::Buffer packed(json::kDocumentBytesMax);
   const Result<uint32_t> depth = json::pack(text, {}, packed);
   if (depth.ok()) return std::nullopt;
@@ -70,21 +70,21 @@ StoreLink::StoreLink(StoreProgram& program, const Store& store, const std::atomi
 
 // ---- questions
 
-Failed StoreLink::ping() {
+MaybeStoreFailure StoreLink::ping() {
   add({"PING"});
-  Failed failed = exchange();
-  if (failed && !failed->ends_session()) failed->kind = Failure::kAway;
+  MaybeStoreFailure failed = exchange();
+  if (failed && !failed->ends_session()) failed->kind = Failure::kUnavailable;
   return failed;
 }
 
-Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
+MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
   const bool has_hashes = store_.has_hashes;
   std::vector<Bytes> mget = {"MGET"};
   for (const Bytes key : keys)
     has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
   if (!has_hashes) add(mget);
   for (const Bytes key : keys) add({"PEXPIRETIME", row_key(key)});
-  if (Failed failed = source_.kind == "http" ? talk() : exchange()) return failed;
+  if (MaybeStoreFailure failed = source_.kind == "http" ? talk() : exchange()) return failed;
   if (replies_[0].is(Reply::kError)) return failure_in(replies_[0].text);
   const std::span<const StoreReply> values = has_hashes ? replies_ : replies_[0].elements;
   if (!has_hashes && values.size() != keys.size()) return broken(kUnexpected);
@@ -101,9 +101,9 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* res
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
     if (store_.type == Type::kJson) (*results)[i].failed = refusal_of_document(value.text);
     if ((*results)[i].failed) continue;
-    (*results)[i].row = has_hashes
-                            ? Row{Row::Kind::kHash, texts_of(value), expiry.integer}
-                            : Row{Row::Kind::kString, {std::string(value.text)}, expiry.integer};
+    (*results)[i].row =
+        has_hashes ? StoreRow{StoreRow::Kind::kHash, texts_of(value), expiry.integer}
+                   : StoreRow{StoreRow::Kind::kString, {std::string(value.text)}, expiry.integer};
   }
   return std::nullopt;
 }
@@ -113,8 +113,8 @@ Failed StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* res
 //
 // A row that has expired meanwhile is absent. Its key has then expired too, and that time keeps the
 // row from coming back.
-Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
-                              std::vector<std::optional<int64_t>>* expiries_ms) {
+MaybeStoreFailure StoreLink::expiries_of(std::span<const RowWrite> writes,
+                                         std::vector<std::optional<int64_t>>* expiries_ms) {
   const int64_t now_ms = wall_clock_ms();
   const auto asks = [&](const RowChange& change) {
     const bool has_expired = change.row.expiry_ms != kNoExpiry && change.row.expiry_ms <= now_ms;
@@ -124,7 +124,7 @@ Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
     if (asks(*write.change)) add({"PEXPIRETIME", row_key(write.key)});
   }
   if (added_ > 0) {
-    if (Failed failed = exchange()) return failed;
+    if (MaybeStoreFailure failed = exchange()) return failed;
   }
   size_t next = 0;
   for (const RowWrite& write : writes) {
@@ -146,52 +146,52 @@ Failed StoreLink::expiries_of(std::span<const RowWrite> writes,
 // O8. Own SQL, own programs and the hashes of version 0.1.0 get the whole row.
 bool StoreLink::sends_parts(const RowChange& change) const {
   return store_.takes_parts && change.kind == RowChange::Kind::kPut &&
-         (change.scope != RowChange::Scope::kWhole || change.row.kind == Row::Kind::kString);
+         (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
 void StoreLink::add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms) {
   const RowChange& change = *write.change;
   const std::vector<std::string>& texts = change.row.texts;
-  const bool is_hash = change.row.kind == Row::Kind::kHash;
+  const bool is_hash = change.row.kind == StoreRow::Kind::kHash;
   const Bytes scope = is_hash && change.scope == RowChange::Scope::kCreate    ? "CREATE"
                       : is_hash && change.scope == RowChange::Scope::kReplace ? "REPLACE"
                                                                               : "PATCH";
   const std::string expiry = !expiry_ms               ? "KEEP"
                              : expiry_ms == kNoExpiry ? "NONE"
                                                       : to_text(*expiry_ms);
-  std::vector<Bytes> words = {"PUT", row_key(write.key), scope, expiry, {}};
-  const size_t head = words.size();
+  std::vector<Bytes> argv = {"PUT", row_key(write.key), scope, expiry, {}};
+  const size_t head = argv.size();
   std::set<Bytes> removed;
   if (is_hash) {
     for (const auto& field : change.fields) removed.emplace(field.first);
     for (size_t i = 0; i < texts.size(); i += 2) {
-      if (removed.erase(texts[i]) > 0) words.insert(words.end(), {texts[i], texts[i + 1]});
+      if (removed.erase(texts[i]) > 0) argv.insert(argv.end(), {texts[i], texts[i + 1]});
     }
   } else if (change.scope == RowChange::Scope::kWhole || !change.fields.empty()) {
-    words.insert(words.end(), {Bytes(), texts[0]});
+    argv.insert(argv.end(), {Bytes(), texts[0]});
   }
-  const std::string pairs = std::to_string((words.size() - head) / 2);
-  words[head - 1] = pairs;
+  const std::string pairs = std::to_string((argv.size() - head) / 2);
+  argv[head - 1] = pairs;
   // O16. A write that sets no value inserts nothing anyway.
-  if (change.needs_row() && words.size() > head) words[2] = "UPDATE";
-  words.insert(words.end(), removed.begin(), removed.end());
-  add(words);
+  if (change.needs_row() && argv.size() > head) argv[2] = "UPDATE";
+  argv.insert(argv.end(), removed.begin(), removed.end());
+  add(argv);
 }
 
 void StoreLink::add_whole(const RowWrite& write, int64_t expiry_ms) {
   const Bytes key = row_key(write.key);
-  const Row& row = write.change->row;
+  const StoreRow& row = write.change->row;
   const std::string expiry = to_text(expiry_ms);
-  if (row.kind == Row::Kind::kString) {
-    const Bytes words[] = {"SET", key, row.texts[0], "PXAT", expiry};
-    return add(std::span(words).first(expiry_ms == kNoExpiry ? 3 : 5));
+  if (row.kind == StoreRow::Kind::kString) {
+    const Bytes argv[] = {"SET", key, row.texts[0], "PXAT", expiry};
+    return add(std::span(argv).first(expiry_ms == kNoExpiry ? 3 : 5));
   }
   if (write.change->kind != RowChange::Kind::kExpire) add({"DEL", key});
   // Redis has no hash without fields, so there the DEL stands alone.
-  if (row.kind == Row::Kind::kHash && (!row.texts.empty() || source_.socket_path().empty())) {
-    std::vector<Bytes> words = {"HSET", key};
-    words.insert(words.end(), row.texts.begin(), row.texts.end());
-    add(words);
+  if (row.kind == StoreRow::Kind::kHash && (!row.texts.empty() || source_.socket_path().empty())) {
+    std::vector<Bytes> argv = {"HSET", key};
+    argv.insert(argv.end(), row.texts.begin(), row.texts.end());
+    add(argv);
   }
   if (write.change->kind != RowChange::Kind::kDelete && expiry_ms != kNoExpiry)
     add({"PEXPIREAT", key, expiry});
@@ -199,7 +199,7 @@ void StoreLink::add_whole(const RowWrite& write, int64_t expiry_ms) {
 
 void StoreLink::begin_write(std::span<const RowWrite> writes, const WriteLimits& limits) {
   std::vector<std::optional<int64_t>> expiries_ms;
-  if (Failed failed = expiries_of(writes, &expiries_ms)) {
+  if (MaybeStoreFailure failed = expiries_of(writes, &expiries_ms)) {
     transfer_ = {.failed = std::move(failed)};
     return;
   }
@@ -216,10 +216,12 @@ void StoreLink::begin_write(std::span<const RowWrite> writes, const WriteLimits&
   ask(std::max(usual_timeout_ms(), limits.timeout_ms));
 }
 
-Failed StoreLink::end_write(std::vector<WriteResult>* results) {
-  if (Failed failed = end_transfer()) return failed;
+MaybeStoreFailure StoreLink::end_write(std::vector<WriteResult>* results) {
+  if (MaybeStoreFailure failed = end_transfer()) return failed;
   program_.note_answer();
-  if (Failed failed = source_.kind == "http" ? Failed() : first_error(replies_)) return failed;
+  if (MaybeStoreFailure failed =
+          source_.kind == "http" ? MaybeStoreFailure() : first_error(replies_))
+    return failed;
   const StoreReply& done = replies_.back();
   if (done.is(Reply::kError)) return failure_in(done.text);
   if (!done.is(Reply::kArray) || done.elements.size() != sent_writes_.back().end)
@@ -233,21 +235,21 @@ Failed StoreLink::end_write(std::vector<WriteResult>* results) {
   return std::nullopt;
 }
 
-Failed StoreLink::fence(Bytes name, Bytes owner) {
+MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
   has_fenced_ = false;
   knows_claims() ? add({"FENCE", name, owner}) : add({"FENCE", name});
-  Failed failed = exchange();
+  MaybeStoreFailure failed = exchange();
   if (is_unknown_command(failed)) return ping();
-  if (failed) failed->kind = Failure::kAway;
+  if (failed) failed->kind = Failure::kUnavailable;
   has_fenced_ = !failed;
   return failed;
 }
 
-Failed StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
+MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
   has_fenced_ = false;
   add({"CLAIM", name, owner});
-  Failed failed = exchange();
-  if (failed && !failed->ends_session()) failed->kind = Failure::kAway;
+  MaybeStoreFailure failed = exchange();
+  if (failed && !failed->ends_session()) failed->kind = Failure::kUnavailable;
   if (failed) return failed;
   has_fenced_ = true;
   const Bytes answer = replies_[0].text;
@@ -256,28 +258,28 @@ Failed StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
 }
 
 // The first link's answer waits meanwhile, so a full pooler must not take the usual timeout.
-Failed StoreLink::join(Bytes name, Bytes owner) {
+MaybeStoreFailure StoreLink::join(Bytes name, Bytes owner) {
   constexpr int64_t kJoinMs = 2000;
   add({"JOIN", name, owner});
   ask(kJoinMs);
-  Failed failed = end_transfer();
+  MaybeStoreFailure failed = end_transfer();
   if (!failed) failed = first_error(replies_);
   has_fenced_ = !failed;
   return failed;
 }
 
-Failed StoreLink::columns(std::optional<std::vector<std::string>>* names) {
+MaybeStoreFailure StoreLink::columns(std::optional<std::vector<std::string>>* names) {
   add({"COLUMNS"});
-  Failed failed = exchange();
-  if (failed) return is_unknown_command(failed) ? Failed() : failed;
+  MaybeStoreFailure failed = exchange();
+  if (failed) return is_unknown_command(failed) ? MaybeStoreFailure() : failed;
   if (!has_only_texts(replies_[0])) return broken(kUnexpected);
   *names = texts_of(replies_[0]);
   return std::nullopt;
 }
 
-Failed StoreLink::catalog(TableCatalog* catalog) {
+MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
   add({"CATALOG"});
-  if (Failed failed = exchange()) return failed;
+  if (MaybeStoreFailure failed = exchange()) return failed;
   const std::span<const StoreReply> parts = replies_[0].elements;
   if (parts.size() != 5 || !std::ranges::all_of(parts.subspan(2), has_only_texts))
     return broken(kUnexpected);
@@ -286,9 +288,9 @@ Failed StoreLink::catalog(TableCatalog* catalog) {
   return std::nullopt;
 }
 
-Failed StoreLink::scan(std::string* cursor, std::vector<std::string>* keys) {
+MaybeStoreFailure StoreLink::scan(std::string* cursor, std::vector<std::string>* keys) {
   add({"SCAN", *cursor, "COUNT", "100"});
-  if (Failed failed = exchange()) return failed;
+  if (MaybeStoreFailure failed = exchange()) return failed;
   const std::vector<StoreReply>& page = replies_[0].elements;
   if (page.size() != 2 || !page[0].is(Reply::kText) || !has_only_texts(page[1]))
     return broken(kUnexpected);
@@ -299,14 +301,14 @@ Failed StoreLink::scan(std::string* cursor, std::vector<std::string>* keys) {
 
 // ---- the connection
 
-void StoreLink::add(std::span<const Bytes> words) {
-  append_request(out_, words);
+void StoreLink::add(std::span<const Bytes> argv) {
+  append_request(out_, argv);
   added_++;
 }
 
-Failed StoreLink::broken(std::string cause) {
+MaybeStoreFailure StoreLink::broken(std::string cause) {
   close();
-  return StoreFailure{Failure::kAway, std::move(cause)};
+  return StoreFailure{Failure::kUnavailable, std::move(cause)};
 }
 
 void StoreLink::close() {
@@ -315,25 +317,25 @@ void StoreLink::close() {
   if (socket_ >= 0) ::close(std::exchange(socket_, -1));
 }
 
-Failed StoreLink::open() {
+MaybeStoreFailure StoreLink::open() {
   Result<int> connected = program_.connect();
   if (!connected.ok()) return broken(connected.error());
   socket_ = *connected;
   Result<std::string> login = program_.login();
   if (!login.ok()) return broken(login.error());
   if (login->empty()) return std::nullopt;
-  if (Failed failed = transfer(*login, 1)) return failed;
-  return replies_[0].is(Reply::kError) ? broken(kPasswordRefused) : Failed();
+  if (MaybeStoreFailure failed = transfer(*login, 1)) return failed;
+  return replies_[0].is(Reply::kError) ? broken(kPasswordRefused) : MaybeStoreFailure();
 }
 
-Failed StoreLink::exchange() {
-  const Failed failed = talk();
+MaybeStoreFailure StoreLink::exchange() {
+  const MaybeStoreFailure failed = talk();
   return failed ? failed : first_error(replies_);
 }
 
-Failed StoreLink::talk() {
+MaybeStoreFailure StoreLink::talk() {
   ask(usual_timeout_ms());
-  Failed failed = end_transfer();
+  MaybeStoreFailure failed = end_transfer();
   if (!failed) program_.note_answer();
   return failed;
 }
@@ -343,12 +345,12 @@ int64_t StoreLink::usual_timeout_ms() const {
 }
 
 void StoreLink::ask(int64_t timeout_ms) {
-  Failed failed = prepare(timeout_ms);
+  MaybeStoreFailure failed = prepare(timeout_ms);
   begin_transfer(std::exchange(out_, {}), std::exchange(added_, 0));
   transfer_.failed = std::move(failed);
 }
 
-Failed StoreLink::prepare(int64_t timeout_ms) {
+MaybeStoreFailure StoreLink::prepare(int64_t timeout_ms) {
   // A store may have closed an idle connection, or have been restarted.
   pollfd idle{.fd = socket_, .events = POLLIN};
   if (socket_ >= 0 && poll(&idle, 1, 0) != 0) {
@@ -356,17 +358,17 @@ Failed StoreLink::prepare(int64_t timeout_ms) {
     close();
   }
   if (socket_ < 0) {
-    if (Failed failed = open()) return failed;
+    if (MaybeStoreFailure failed = open()) return failed;
   }
   if (source_.socket_path().empty() && std::exchange(timeout_ms_, timeout_ms) != timeout_ms) {
     const std::string ms = to_text(timeout_ms);
-    const Bytes words[] = {"TIMEOUT", ms};
-    if (Failed failed = transfer(encode_request(words), 1)) return failed;
+    const Bytes argv[] = {"TIMEOUT", ms};
+    if (MaybeStoreFailure failed = transfer(encode_request(argv), 1)) return failed;
   }
   return std::nullopt;
 }
 
-Failed StoreLink::transfer(Bytes requests, size_t replies) {
+MaybeStoreFailure StoreLink::transfer(Bytes requests, size_t replies) {
   begin_transfer(std::string(requests), replies);
   return end_transfer();
 }
@@ -392,7 +394,7 @@ bool StoreLink::await_answer(int64_t wait_ms) {
 }
 
 // It reads while it sends, since a store may answer before it has read all.
-Failed StoreLink::transfer_some(int wait_ms) {
+MaybeStoreFailure StoreLink::transfer_some(int wait_ms) {
   constexpr size_t kReadBytes = 64 << 10;
   if (socket_ < 0) return broken(kStoreHasClosed);
   const Bytes unsent = Bytes(transfer_.requests).substr(transfer_.sent);
@@ -423,7 +425,7 @@ Failed StoreLink::transfer_some(int wait_ms) {
   return std::nullopt;
 }
 
-Failed StoreLink::end_transfer() {
+MaybeStoreFailure StoreLink::end_transfer() {
   await_answer(INT64_MAX);
   const Transfer ended = std::exchange(transfer_, {});
   if (ended.failed) return ended.failed;

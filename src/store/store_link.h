@@ -22,12 +22,12 @@ struct RowWrite {
 };
 
 struct WriteResult {
-  Failed failed;
+  MaybeStoreFailure failed;
   bool has_defaults = false;  // the row has got cells that the write did not name
 };
 struct LoadResult {
-  Row row;
-  Failed failed;
+  StoreRow row;
+  MaybeStoreFailure failed;
 };
 
 class StoreLink {
@@ -40,45 +40,46 @@ class StoreLink {
   StoreLink& operator=(const StoreLink&) = delete;
 
   // Keys have the prefix of their map, whether or not the store sees it.
-  Failed ping();
+  MaybeStoreFailure ping();
   // Without a failure of the whole, each key has a result. Only HTTP lets some fail.
-  Failed load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
+  MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
   void begin_write(std::span<const RowWrite> writes, const WriteLimits& limits);
   bool await_answer(int64_t wait_ms);  // true: it has come, or the connection has ended
-  Failed end_write(std::vector<WriteResult>* results);  // REQUIRES: await_answer()
-  Failed fence(Bytes name, Bytes owner);                // a store without FENCE passes
+  MaybeStoreFailure end_write(std::vector<WriteResult>* results);  // REQUIRES: await_answer()
+  MaybeStoreFailure fence(Bytes name, Bytes owner);                // a store without FENCE passes
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };
   bool knows_claims() const { return source_.is_sql(); }
-  Failed claim(Bytes name, Bytes owner, Claim* claim);  // REQUIRES: knows_claims()
-  Failed join(Bytes name, Bytes owner);                 // beside the link that has the name
-  Failed columns(std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
-  Failed catalog(TableCatalog* catalog);                           // REQUIRES: knows_claims()
+  MaybeStoreFailure claim(Bytes name, Bytes owner, Claim* claim);  // REQUIRES: knows_claims()
+  MaybeStoreFailure join(Bytes name, Bytes owner);  // beside the link that has the name
+  MaybeStoreFailure columns(
+      std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
+  MaybeStoreFailure catalog(TableCatalog* catalog);     // REQUIRES: knows_claims()
   // Begins and ends with the cursor "0".
-  Failed scan(std::string* cursor, std::vector<std::string>* keys);
+  MaybeStoreFailure scan(std::string* cursor, std::vector<std::string>* keys);
   void close();
 
  private:
   bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
-  void add(std::span<const Bytes> words);
-  void add(std::initializer_list<Bytes> words) { add(std::span(words.begin(), words.size())); }
+  void add(std::span<const Bytes> argv);
+  void add(std::initializer_list<Bytes> argv) { add(std::span(argv.begin(), argv.size())); }
   void add_whole(const RowWrite& write, int64_t expiry_ms);
   void add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms);
-  Failed expiries_of(std::span<const RowWrite> writes,
-                     std::vector<std::optional<int64_t>>* expiries_ms);
+  MaybeStoreFailure expiries_of(std::span<const RowWrite> writes,
+                                std::vector<std::optional<int64_t>>* expiries_ms);
   // Sends what was added, and reads its replies. The first error among them is the failure.
-  Failed exchange();
-  Failed talk();  // the same, but it leaves the errors in the replies
-  Failed open();
+  MaybeStoreFailure exchange();
+  MaybeStoreFailure talk();  // the same, but it leaves the errors in the replies
+  MaybeStoreFailure open();
   int64_t usual_timeout_ms() const;
   void ask(int64_t timeout_ms);  // begins to send what was added
-  Failed prepare(int64_t timeout_ms);
-  Failed transfer(Bytes requests, size_t replies);
+  MaybeStoreFailure prepare(int64_t timeout_ms);
+  MaybeStoreFailure transfer(Bytes requests, size_t replies);
   void begin_transfer(std::string requests, size_t replies);
-  Failed end_transfer();
-  Failed transfer_some(int wait_ms);
-  Failed broken(std::string cause);
+  MaybeStoreFailure end_transfer();
+  MaybeStoreFailure transfer_some(int wait_ms);
+  MaybeStoreFailure broken(std::string cause);
 
   StoreProgram& program_;
   const Store& store_;
@@ -98,7 +99,7 @@ class StoreLink {
     size_t replies = 0;
     size_t whole = 0, parsed = 0;  // the replies that have come, and their bytes
     int64_t heard_ms = 0;
-    Failed failed;
+    MaybeStoreFailure failed;
   } transfer_;
   struct SentWrite {
     size_t end;  // of its commands in the transaction

@@ -42,14 +42,15 @@ bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 // O7. A server that another one has fenced only reads.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
-         context_.store.fenced_role.load() == context_.server.replication.epoch.load();
+         context_.store.fenced_role_epoch.load() == context_.server.replication.role_epoch.load();
 }
 
 // Without a stream the rows would soon be dropped. During a reset no load may begin (F4).
 bool StoreLoader::may_fill() const {
-  const uint64_t role = context_.server.replication.epoch.load();
+  const uint64_t role_epoch = context_.server.replication.role_epoch.load();
   return !context_.store.source.follows ||
-         (context_.store.freshness.holds(role, monotonic_clock_ms()) && context_.has_stream.load());
+         (context_.store.freshness.is_fresh(role_epoch, monotonic_clock_ms()) &&
+          context_.has_stream.load());
 }
 
 bool StoreLoader::is_failing() const {
@@ -63,17 +64,17 @@ void StoreLoader::run(size_t index) {
   int64_t probed_ms = 0;
   bool has_probed = false;
   while (!context_.stops.load()) {
-    const std::vector<FetchPointer> question = next_question();
+    const std::vector<FetchPointer> query = next_query();
     const bool is_due =
         !has_probed || (is_failing() && monotonic_clock_ms() - probed_ms >= kProbeEveryMs);
-    if (!question.empty()) {
+    if (!query.empty()) {
       wake();  // another thread takes the rest
-      ask(link, question);
+      ask(link, query);
     } else if (index == 0 && is_due) {
-      const Failed failed = link.ping();
-      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Of::kSession,
+      const MaybeStoreFailure failed = link.ping();
+      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
                                             failed->cause)
-             : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
+             : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
       probed_ms = monotonic_clock_ms();
       has_probed = true;
     } else if (index + 1 == kThreads && is_filling_.load() && may_ask() && may_fill()) {
@@ -88,26 +89,26 @@ void StoreLoader::run(size_t index) {
 }
 
 // A load for which nobody waits any more is not asked.
-std::vector<FetchPointer> StoreLoader::next_question() {
+std::vector<FetchPointer> StoreLoader::next_query() {
   const int64_t now_ms = monotonic_clock_ms();
   const bool may = may_ask();
   const StoreHealth& health = context_.health;
   const bool cannot_fence = !may && health.is_failing(StoreHealth::kWrites);
   const std::string outage =
       cannot_fence ? health.last_error() : health.outage(StoreHealth::kLoads);
-  std::vector<FetchPointer> question;
+  std::vector<FetchPointer> query;
   const MutexLock lock(mutex_);
-  for (; !queued_.empty() && question.size() < kQuestionKeys; queued_.pop_front()) {
+  for (; !queued_.empty() && query.size() < kQueryKeysMax; queued_.pop_front()) {
     const FetchPointer& load = queued_.front();
     if (!outage.empty() || load->wanted_until_ms.load() < now_ms) {
       answer(*load, {}, outage.empty() ? "timeout" : outage);
     } else if (may) {
-      question.push_back(load);
+      query.push_back(load);
     } else {
       break;
     }
   }
-  return question;
+  return query;
 }
 
 // If one key fails a question, the others are asked without it.
@@ -117,17 +118,17 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   for (const FetchPointer& load : loads) keys.emplace_back(load->key);
   std::vector<LoadResult> results;
   const int64_t began_us = monotonic_clock_us();
-  const Failed failed = link.load(keys, &results);
+  const MaybeStoreFailure failed = link.load(keys, &results);
   StoreHealth& health = context_.health;
   health.note_duration(StoreHealth::kLoads, monotonic_clock_us() - began_us);
-  if (failed && loads.size() > 1 && may_be_of_key(link, loads, *failed)) {
+  if (failed && loads.size() > 1 && may_be_key_specific(link, loads, *failed)) {
     ask(link, loads.first(loads.size() / 2));
     return ask(link, loads.subspan(loads.size() / 2));
   }
   if (failed) results.assign(loads.size(), {{}, failed});
   const auto passed = std::ranges::count_if(results, [](const auto& each) { return !each.failed; });
   health.loads.fetch_add(static_cast<uint64_t>(passed));
-  passed > 0 ? health.note_success(StoreHealth::kLoads, StoreHealth::Of::kRequest)
+  passed > 0 ? health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest)
              : note_failure(*loads[0], *results[0].failed);
   for (size_t i = 0; i < loads.size(); i++) {
     answer(*loads[i], std::move(results[i].row), results[i].failed ? results[i].failed->cause : "");
@@ -135,8 +136,8 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
 }
 
 // A store that is said to be away, and yet answers a ping, may fail for one key alone.
-bool StoreLoader::may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads,
-                                const StoreFailure& failure) const {
+bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPointer> loads,
+                                      const StoreFailure& failure) const {
   if (!failure.ends_session()) return failure.kind != StoreFailure::Kind::kSlowDown;
   const int64_t now_ms = monotonic_clock_ms();
   const auto is_wanted = [&](const FetchPointer& load) {
@@ -151,18 +152,18 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   using Kind = StoreFailure::Kind;
   StoreHealth& health = context_.health;
   if (failure.kind == Kind::kRefused)
-    return health.note_success(StoreHealth::kLoads, StoreHealth::Of::kSession);
+    return health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
   MutexLock lock(mutex_);
   const bool is_other_key = std::exchange(failed_key_, load.key) != load.key;
   lock.unlock();
   const bool counts = is_other_key && (failure.ends_session() || failure.kind == Kind::kSlowDown);
   health.note_failure(StoreHealth::kLoads,
-                      counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
+                      counts ? StoreHealth::Operation::kRequest : StoreHealth::Operation::kSameKey,
                       failure.cause);
 }
 
 // A row waits for the request that stands later in a pipeline.
-void StoreLoader::answer(Fetch& load, Row row, std::string error) const {
+void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
   const int64_t fresh_ms = row.texts.empty() ? store.absent_ttl_ms.load() : store.timeout_ms.load();
@@ -176,16 +177,16 @@ void StoreLoader::answer(Fetch& load, Row row, std::string error) const {
 
 // False: the fill has ended.
 bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
-  if (context_.server.holds.has(Hold::kIndexBehind)) {
+  if (context_.server.pauses.has(PauseReason::kIndexBehind)) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
     return true;
   }
   std::vector<std::string> keys;
   std::string cause;
-  if (const Failed failed = link.scan(&fill.cursor, &keys)) cause = failed->cause;
+  if (const MaybeStoreFailure failed = link.scan(&fill.cursor, &keys)) cause = failed->cause;
   const std::vector<FetchPointer> loads = begin_loads(keys);
-  for (size_t at = 0; at < loads.size(); at += kQuestionKeys)
-    ask(link, std::span(loads).subspan(at, std::min(kQuestionKeys, loads.size() - at)));
+  for (size_t at = 0; at < loads.size(); at += kQueryKeysMax)
+    ask(link, std::span(loads).subspan(at, std::min(kQueryKeysMax, loads.size() - at)));
   for (const FetchPointer& load : loads) {
     if (load->error.empty()) continue;
     fill.failed_rows++;
@@ -225,7 +226,7 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
               !may_fill())
             return;
           loads.push_back(std::make_shared<Fetch>(name, shard.keyspace.clock_ms(),
-                                                  server.replication.epoch.load()));
+                                                  server.replication.role_epoch.load()));
           loads.back()->wanted_until_ms.store(INT64_MAX);
           shard.fetches.add(loads.back());
         });
@@ -260,7 +261,7 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left) {
     const Key key(load->key);
     Shard& shard = server.shards.of(key.position);
     const bool is_wanted = shard.fetches.find(key.bytes) == load &&
-                           load->role == server.replication.epoch.load() &&
+                           load->role_epoch == server.replication.role_epoch.load() &&
                            load->row.makes_key(keys.now_ms()) && !keys.peek(key);
     if (!is_wanted) continue;
     ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
@@ -268,7 +269,7 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left) {
     if (room != tier::Room::kYes) break;
     if (WriteBasis::matters_to(context_.store))
       WriteBasis(server, context_.store, key).note_load(*load, &load->row, false);
-    const bool is_kept = !server.holds_writes(shard.keyspace.clock_ms()) &&
+    const bool is_kept = !server.pauses_writes(shard.keyspace.clock_ms()) &&
                          admit_rows(server, nullptr, keys, {&key, 1}).empty() &&
                          keep_row(server, keys, key, load->row, load->row.expiry_ms);
     if (!is_kept) room = tier::Room::kNo;

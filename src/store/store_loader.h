@@ -30,18 +30,18 @@ class StoreLoader {
   bool is_filling() const { return is_filling_.load(); }
 
  private:
-  static constexpr size_t kQuestionKeys = 100;
+  static constexpr size_t kQueryKeysMax = 100;
   static constexpr size_t kQueuedMax = 100'000;
 
   bool may_ask() const;
   bool may_fill() const;
   bool is_failing() const;
-  std::vector<FetchPointer> next_question();
+  std::vector<FetchPointer> next_query();
   void ask(StoreLink& link, std::span<const FetchPointer> loads);
-  bool may_be_of_key(StoreLink& link, std::span<const FetchPointer> loads,
-                     const StoreFailure& failure) const;
+  bool may_be_key_specific(StoreLink& link, std::span<const FetchPointer> loads,
+                           const StoreFailure& failure) const;
   void note_failure(const Fetch& load, const StoreFailure& failure);
-  void answer(Fetch& load, Row row, std::string error) const;
+  void answer(Fetch& load, StoreRow row, std::string error) const;
   struct Fill {
     std::string cursor = "0";
     uint64_t failed_rows = 0;

@@ -56,12 +56,12 @@ Result<int> connect_to_store(const std::string& path, const std::string& shown) 
 // through which this process can still connect.
 Result<int> listen_without_name(int socket) {
   const char* const temporary = getenv("TMPDIR");
-  std::string folder;
+  std::string directory;
   for (const char* parent : {temporary != nullptr ? temporary : "/tmp", ".", "/dev/shm"}) {
-    folder = std::string(parent) + "/.cobnut-store-XXXXXX";
-    if (mkdtemp(folder.data()) != nullptr) break;
+    directory = std::string(parent) + "/.cobnut-store-XXXXXX";
+    if (mkdtemp(directory.data()) != nullptr) break;
   }
-  const int opened = open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+  const int opened = open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
   if (opened < 0) return system_error("cannot make a directory for the socket of cobnut-store");
   const std::string path = path_of_descriptor(opened) + "/socket";
   const sockaddr_un address = address_of(path);
@@ -72,7 +72,7 @@ Result<int> listen_without_name(int socket) {
   const Error error = system_error("cannot make the socket of cobnut-store");
   unlink(path.c_str());
   close(opened);
-  rmdir(folder.c_str());
+  rmdir(directory.c_str());
   return file >= 0 ? Result<int>(file) : error;
 }
 
@@ -169,7 +169,8 @@ Status StoreProgram::Process::start() {
   Result<int> file = listen_without_name(listener);
   if (file.ok()) socket_file_ = *file;
   Result<int> told = file.ok() ? start_logger(&logger_) : Error{file.error()};
-  Result<Child> child = told.ok() ? spawn_program(kind_, "", *told, listener) : Error{told.error()};
+  Result<ChildProcess> child =
+      told.ok() ? spawn_program(kind_, "", *told, listener) : Error{told.error()};
   if (told.ok()) close(*told);
   close(listener);
   if (!child.ok()) return Error{child.error()};
@@ -224,8 +225,8 @@ Result<std::string> StoreProgram::login() const {
   if (std::ifstream file(source_.password_file); !std::getline(file, password))
     return Error{"cannot read a password from " + source_.password_file};
   if (password.ends_with('\r')) password.pop_back();
-  const Bytes words[] = {"AUTH", password};
-  return encode_request(words);
+  const Bytes argv[] = {"AUTH", password};
+  return encode_request(argv);
 }
 
 Result<int> StoreProgram::connect() {

@@ -25,7 +25,7 @@ using Failure = StoreFailure::Kind;
 // With many shards, nearly each key has a shard of its own, which is not in the processor's cache.
 void prefetch_outboxes(const ShardMap& shards, size_t next, size_t after_next) {
   shards[next]->outbox.prefetch_tables();
-  shards[after_next]->prefetch_fields(LockMode::kAlone);
+  shards[after_next]->prefetch_fields(LockMode::kExclusive);
   prefetch(&shards[after_next]->outbox);
 }
 
@@ -46,15 +46,15 @@ void StoreWriter::run() {
   }
 }
 
-const OutboxLoad& StoreWriter::outbox_load() const {
+const OutboxUsage& StoreWriter::outbox_usage() const {
   return server_.stores.outbox_of(server_.maps.table()->find(context_.store.name));
 }
 
 int64_t StoreWriter::round() {
   tend_slow_write();
-  const uint64_t role = server_.replication.epoch.load();
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
   const int64_t now_ms = monotonic_clock_ms();
-  const OutboxLoad& load = outbox_load();
+  const OutboxUsage& load = outbox_usage();
   const bool is_idle = load.keys.load() == load.set_aside.load();
   oldest_ms_.store(is_idle ? INT64_MAX : std::min(oldest_ms_.load(), now_ms));
   if (retries_.exchange(false)) {
@@ -62,9 +62,9 @@ int64_t StoreWriter::round() {
     swept_session_ = 0;
     paused_until_ms_ = 0;
   }
-  if (const std::optional<int64_t> sleep_ms = session_.advance(role)) return *sleep_ms;
-  ASSERT_EQ(context_.store.taken_over.load(), role);   // O6
-  ASSERT_EQ(context_.store.fenced_role.load(), role);  // O7
+  if (const std::optional<int64_t> sleep_ms = session_.advance(role_epoch)) return *sleep_ms;
+  ASSERT_EQ(context_.store.taken_over.load(), role_epoch);         // O6
+  ASSERT_EQ(context_.store.fenced_role_epoch.load(), role_epoch);  // O7
   if (now_ms < paused_until_ms_) return std::min(paused_until_ms_ - now_ms, kWriterSleepMs);
   if (std::exchange(swept_session_, session_.number()) != session_.number()) {
     sweep_.abandon();
@@ -72,23 +72,23 @@ int64_t StoreWriter::round() {
   } else if (is_idle) {
     swept_ms_ = now_ms;
   }
-  if (now_ms - reach_refreshed_ms_ >= kSweepEveryMs) {
-    reach_refreshed_ms_ = now_ms;
-    reach_.refresh();
+  if (now_ms - cascade_refreshed_ms_ >= kSweepEveryMs) {
+    cascade_refreshed_ms_ = now_ms;
+    cascade_.refresh();
   }
-  if (sweep_.is_over() && !begin_sweep(role, now_ms)) {
+  if (sweep_.is_over() && !begin_sweep(role_epoch, now_ms)) {
     const int64_t delay_ms = context_.store.write_delay_ms.load();
     return std::clamp<int64_t>(std::min(delay_ms / 4, sweep_.next_retry_ms() - now_ms), 1,
                                slow_ ? kWriterSoonMs : kWriterSleepMs);
   }
-  Batch batch = collect(role);
+  Batch batch = collect(role_epoch);
   if (batch.unsent.empty()) return 0;
-  if (!await_needs(batch.needs, role)) return swept_session_ = 0, kWriterSoonMs;
-  if (send(batch)) return finish(batch, role), 0;
+  if (!await_needs(batch.needs, role_epoch)) return swept_session_ = 0, kWriterSoonMs;
+  if (send(batch)) return finish(batch, role_epoch), 0;
   deletes_.note_missed(batch.unsent[0].step);
   slow_ = std::move(batch);
-  slow_role_ = role;
-  publish_put_off(deletes_.first_planned());
+  slow_role_epoch_ = role_epoch;
+  publish_deferred(deletes_.first_planned());
   return 0;
 }
 
@@ -96,11 +96,11 @@ int64_t StoreWriter::round() {
 
 // New entries wait for write-delay, so that many changes of a key make one write. False: there is
 // nothing to send now.
-bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
+bool StoreWriter::begin_sweep(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
-  publish_put_off(deletes_.first_held());
+  publish_deferred(deletes_.first_delayed());
   store.tried_number.store(swept_number_);
-  const OutboxLoad& load = outbox_load();
+  const OutboxUsage& load = outbox_usage();
   const bool is_pressed = store.source.write == StoreWrite::kThrough || server_.stores.drains() ||
                           2 * load.keys.load() >= store.queue_keys.load() ||
                           2 * load.bytes.load() >= store.queue_bytes.load();
@@ -122,58 +122,60 @@ bool StoreWriter::begin_sweep(uint64_t role, int64_t now_ms) {
     swept_number_ = last_number;
     pipelines_.begin_sweep();
   }
-  plan_shards(role);
-  plan_deletes(role);
+  plan_shards(role_epoch);
+  plan_deletes(role_epoch);
   sweep_.sort(failed_batches_ >= kFailedBatchesMax);
   oldest_ms_.store(sweep_.oldest_ms());
   return !sweep_.is_over() && session_.is_open();
 }
 
-void StoreWriter::plan_shards(uint64_t role) {
+void StoreWriter::plan_shards(uint64_t role_epoch) {
   const FilledOutboxes& filled = server_.stores.filled_outboxes();
   // A transaction that has begun holds one of these shards until it has made all its entries.
   filled.each([&](size_t index) {
-    if (!server_.shards[index]->lock.was_left())
+    if (!server_.shards[index]->lock.is_unlocked())
       context_.with_own_shard(index, [](Shard&, MapNumber, Effects*) {});
   });
   std::vector<size_t> indexes;
   filled.each([&](size_t index) { indexes.push_back(index); });
   for (size_t i = 0; i < indexes.size(); i++) {
     if (i + 2 < indexes.size()) prefetch_outboxes(server_.shards, indexes[i + 1], indexes[i + 2]);
-    for (std::string from(prefix_of_map(context_.store.name)); plan_slice(indexes[i], role, from);)
+    for (std::string from(prefix_of_map(context_.store.name));
+         plan_slice(indexes[i], role_epoch, from);)
       continue;
   }
 }
 
 // O15. A migration may just have added a cascade.
-void StoreWriter::plan_deletes(uint64_t role) {
+void StoreWriter::plan_deletes(uint64_t role_epoch) {
   if (sweep_.deletes() > 0 && std::cmp_greater(server_.stores.outbox_keys(), sweep_.deletes()))
     session_.look_at_catalog();
   Batch refused;
-  for (Sweep::Step& step : deletes_.plan(reach_.reached_maps()))
+  for (Sweep::Step& step : deletes_.plan(cascade_.reached_maps()))
     refused.unsent.push_back({std::move(step)});
-  publish_put_off(deletes_.first_planned());
+  publish_deferred(deletes_.first_planned());
   if (refused.unsent.empty()) return;
   const std::string cause = deletes_.refusal();
-  for_each_entry(refused, role, [&](Unsent& unsent, Shard& shard, MapNumber, Effects* effects) {
-    const Key key(unsent.step.key);
-    const OutboxEntry* const found = shard.outbox.find(key.bytes);
-    if (!found || found->is_outdated() || delete_number_of(*found) != unsent.step.delete_number)
-      return;
-    context_.health.note_refusal(unsent.step.key, cause);
-    shard.outbox.edit(key, [&](OutboxEntry& entry) {
-      entry.trouble = {};
-      if (!entry.give_up(entry.next_write().first, cause)) return;
-      entry.answer = Answer::kRefused;
-      entry.refusal = cause;
-    });
-    settle_entry(shard, key, effects);
-  });
+  for_each_entry(
+      refused, role_epoch, [&](Unsent& unsent, Shard& shard, MapNumber, Effects* effects) {
+        const Key key(unsent.step.key);
+        const OutboxEntry* const found = shard.outbox.find(key.bytes);
+        if (!found || found->is_outdated() || delete_number_of(*found) != unsent.step.delete_number)
+          return;
+        context_.health.note_refusal(unsent.step.key, cause);
+        shard.outbox.edit(key, [&](OutboxEntry& entry) {
+          entry.retry_state = {};
+          if (!entry.give_up(entry.next_write().first, cause)) return;
+          entry.answer = Answer::kRefused;
+          entry.refusal = cause;
+        });
+        settle_entry(shard, key, effects);
+      });
   context_.store.note_change();
 }
 
-void StoreWriter::publish_put_off(uint64_t first_delete) {
-  context_.store.first_put_off.store(
+void StoreWriter::publish_deferred(uint64_t first_delete) {
+  context_.store.first_deferred.store(
       std::min<uint64_t>(first_delete, slow_ ? slow_->unsent[0].step.order : UINT64_MAX));
 }
 
@@ -184,11 +186,11 @@ bool StoreWriter::is_sent_here(const OutboxEntry& entry, MapNumber map) const {
 }
 
 // It also settles the entries that had to wait for that. True: the shard has more.
-bool StoreWriter::plan_slice(size_t index, uint64_t role, std::string& from) {
+bool StoreWriter::plan_slice(size_t index, uint64_t role_epoch, std::string& from) {
   constexpr size_t kLooksMax = 1000;
   bool has_more = false;
   context_.with_own_shard(index, [&](Shard& shard, MapNumber map, Effects* effects) {
-    if (server_.replication.epoch.load() != role) return;
+    if (server_.replication.role_epoch.load() != role_epoch) return;
     const Bytes prefix = prefix_of_map(context_.store.name);
     const Outbox::Entries& entries = shard.outbox.entries();
     auto at = entries.lower_bound(from);
@@ -215,9 +217,9 @@ bool StoreWriter::plan_slice(size_t index, uint64_t role, std::string& from) {
 
 // ---- one batch
 
-// Calls f(Unsent&, Shard&, MapNumber, Effects*) for each key, and enters each shard once.
+// Calls f(Unsent&, Shard&, MapNumber, Effects*) for each key, and locks each shard once.
 template <typename F>
-void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
+void StoreWriter::for_each_entry(Batch& batch, uint64_t role_epoch, F f) {
   std::vector<Unsent*> by_shard;
   by_shard.reserve(batch.unsent.size());
   for (Unsent& each : batch.unsent) by_shard.push_back(&each);
@@ -229,7 +231,7 @@ void StoreWriter::for_each_entry(Batch& batch, uint64_t role, F f) {
     if (by_shard.end() - end >= 2)
       prefetch_outboxes(server_.shards, shard_of(end[0]), shard_of(end[1]));
     context_.with_own_shard(shard_of(*begin), [&](Shard& shard, MapNumber map, Effects* effects) {
-      if (server_.replication.epoch.load() != role) return;
+      if (server_.replication.role_epoch.load() != role_epoch) return;
       ASSERT(!server_.replication.is_replica.load());  // O5
       for (Unsent* each : std::span(begin, end)) f(*each, shard, map, effects);
     });
@@ -243,42 +245,42 @@ StoreWriter::Batch StoreWriter::begin_batch() const {
   Batch batch;
   const bool is_through = store.source.write == StoreWrite::kThrough;
   batch.attempt = {.is_through = is_through,
-                   .patience_ms = is_through ? store.timeout_ms.load() / 2 : kRefusalWaitMs,
+                   .grace_ms = is_through ? store.timeout_ms.load() / 2 : kRefusalWaitMs,
                    .sweep = sweep_.number(),
-                   .mended = stores.mended.load(),
-                   .was_last_word = outbox_load().keys.load() == 1};
+                   .recovered_writes = stores.recovered_writes.load(),
+                   .was_last_pending = outbox_usage().keys.load() == 1};
   batch.others_have_tried = UINT64_MAX;
   for (const StorePointer& other : stores.all()) {
-    const OutboxLoad& load = stores.outbox_of(server_.maps.table()->find(other->name));
+    const OutboxUsage& load = stores.outbox_of(server_.maps.table()->find(other->name));
     if (load.keys.load() <= load.set_aside.load()) continue;
     if (other.get() != &store)
       batch.others_have_tried = std::min(batch.others_have_tried, other->tried_number.load());
-    const uint64_t put_off = other->first_put_off.load();
-    batch.put_off = std::min(batch.put_off, put_off);
-    if (put_off < batch.unrelated_put_off && !reach_.is_reached_from(*other))
-      batch.unrelated_put_off = put_off;
+    const uint64_t deferred = other->first_deferred.load();
+    batch.deferred = std::min(batch.deferred, deferred);
+    if (deferred < batch.unrelated_deferred && !cascade_.is_reached_from(*other))
+      batch.unrelated_deferred = deferred;
   }
   return batch;
 }
 
-StoreWriter::Batch StoreWriter::collect(uint64_t role) {
+StoreWriter::Batch StoreWriter::collect(uint64_t role_epoch) {
   Batch batch = begin_batch();
   for (Sweep::Step& step : sweep_.take(size_.keys())) batch.unsent.push_back({std::move(step)});
   const uint64_t last_number = server_.stores.last_number();
-  for_each_entry(batch, role, [&](Unsent& unsent, Shard& shard, MapNumber map, Effects*) {
+  for_each_entry(batch, role_epoch, [&](Unsent& unsent, Shard& shard, MapNumber map, Effects*) {
     const OutboxEntry* const entry = shard.outbox.find(unsent.step.key);
     if (entry == nullptr || !is_sent_here(*entry, map) || entry->answer != Answer::kNone ||
-        (!entry->set_aside.empty() && entry->trouble.retry_ms == 0))
+        (!entry->set_aside.empty() && entry->retry_state.retry_ms == 0))
       return;
-    ASSERT(!entry->is_outdated());            // O9
-    if (slow_ && entry->trouble.slow_ms > 0)  // slow writes take turns
+    ASSERT(!entry->is_outdated());                // O9
+    if (slow_ && entry->retry_state.slow_ms > 0)  // slow writes take turns
       return sweep_.note_retry(monotonic_clock_ms() + kWriterSleepMs);
     std::tie(unsent.number, unsent.change) = entry->next_write();
     unsent.after = entry->through.after;
     unsent.next_number =
         1 + std::max(unsent.number, unsent.number == entry->number ? last_number : 0);
     unsent.delete_number = delete_number_of(*entry);
-    batch.cut_off_ms = std::max(batch.cut_off_ms, entry->trouble.slow_ms);
+    batch.cut_off_ms = std::max(batch.cut_off_ms, entry->retry_state.slow_ms);
     batch.needs.raise(shard.log_needs, shard.keyspace.map_table()[map].awaits);
   });
   for (Unsent& each : batch.unsent) {
@@ -286,7 +288,7 @@ StoreWriter::Batch StoreWriter::collect(uint64_t role) {
     if (each.change == nullptr) deletes_.note_missed(each.step);
   }
   std::erase_if(batch.unsent, [](const Unsent& each) { return each.change == nullptr; });
-  pipelines_.hold_back(batch.unsent, monotonic_clock_ms());
+  pipelines_.remove_waiting(batch.unsent, monotonic_clock_ms());
   size_t bytes = 0;
   std::vector<Sweep::Step> rest;
   for (Unsent& each : batch.unsent) {
@@ -300,16 +302,16 @@ StoreWriter::Batch StoreWriter::collect(uint64_t role) {
 
 // O5: the store gets no change that a failover or a restart could take back. False: the role or the
 // lease has ended.
-bool StoreWriter::await_needs(const AwaitedPositions& needs, uint64_t role) {
+bool StoreWriter::await_needs(const AwaitedPositions& needs, uint64_t role_epoch) {
   const BackupState& backups = server_.backups;
-  for (; session_.leads(role); std::this_thread::sleep_for(std::chrono::microseconds(100))) {
-    const bool awaits_backups = backups.holds.load();
+  for (; session_.leads(role_epoch); std::this_thread::sleep_for(std::chrono::microseconds(100))) {
+    const bool awaits_backups = backups.gates_replies.load();
     const bool is_backed = !awaits_backups || needs.backups <= backups.answered.load() ||
                            backups.unanswered.load() == BackupState::Fate::kUnbacked ||
                            monotonic_clock_ms() >= backups.stores_wait_until_ms.load();
     if (is_backed &&
-        !server_.data_log.must_wait(std::max(needs.disk, awaits_backups ? needs.backups : 0)))
-      return session_.leads(role);
+        !server_.aof.must_wait(std::max(needs.disk, awaits_backups ? needs.backups : 0)))
+      return session_.leads(role_epoch);
   }
   return false;
 }
@@ -332,7 +334,7 @@ bool StoreWriter::send(Batch& batch) {
   link.begin_write(writes, batch.limits);
   for (int64_t wait_ms = batch.cut_off_ms > 0 ? kWriterSoonMs : slow_ms;
        !link.await_answer(wait_ms); wait_ms = kWriterSoonMs) {
-    const OutboxLoad& load = outbox_load();
+    const OutboxUsage& load = outbox_usage();
     if (may_be_slow && load.keys.load() - load.set_aside.load() > 1 && session_.open_second())
       return false;
   }
@@ -342,23 +344,23 @@ bool StoreWriter::send(Batch& batch) {
 void StoreWriter::tend_slow_write() {
   if (!slow_ || !session_.first_link().await_answer(0)) return;
   session_.close_second();
-  finish(*slow_, slow_role_);
+  finish(*slow_, slow_role_epoch_);
   slow_.reset();
   context_.store.is_awaited.store(true);  // the sweeps have passed over later changes of its key
 }
 
-void StoreWriter::finish(Batch& batch, uint64_t role) {
-  const Failed failed = receive(batch);
-  settle(batch, role);
+void StoreWriter::finish(Batch& batch, uint64_t role_epoch) {
+  const MaybeStoreFailure failed = receive(batch);
+  settle(batch, role_epoch);
   plan_next(batch, failed);
 }
 
 // Returns the failure that says most about the store. A batch that fails as a whole judges no key,
 // unless it has only one.
-Failed StoreWriter::receive(Batch& batch) {
+MaybeStoreFailure StoreWriter::receive(Batch& batch) {
   const size_t keys = batch.unsent.size();
   std::vector<WriteResult> results;
-  Failed failed = session_.link().end_write(&results);
+  MaybeStoreFailure failed = session_.link().end_write(&results);
   const int64_t took_us = monotonic_clock_us() - batch.began_us;
   context_.health.note_duration(StoreHealth::kWrites, took_us);
   const bool has_results = !failed;
@@ -368,10 +370,10 @@ Failed StoreWriter::receive(Batch& batch) {
     Unsent& sent = batch.unsent[i];
     sent.result = std::move(results[i]);
     sent.result.has_defaults |= sent.has_dropped_fields;
-    const Failed& own = sent.result.failed;
+    const MaybeStoreFailure& own = sent.result.failed;
     passed += !own;
     sent.is_judged = !own || (own->kind != Failure::kFenced &&
-                              (has_results ? own->kind != Failure::kLater : keys == 1));
+                              (has_results ? own->kind != Failure::kTryAgain : keys == 1));
     if (own && (!failed || own->kind == Failure::kSlowDown || own->ends_session())) failed = own;
   }
   passed > 0 ? size_.note_passed(keys, took_us / 1000) : size_.note_failed(keys);
@@ -380,7 +382,7 @@ Failed StoreWriter::receive(Batch& batch) {
   if (batch.has_passed) {
     context_.health.rows_written.fetch_add(passed);
     context_.store.write_us.store(took_us / static_cast<int64_t>(passed));
-    context_.health.note_success(StoreHealth::kWrites, StoreHealth::Of::kRequest);
+    context_.health.note_success(StoreHealth::kWrites, StoreHealth::Operation::kRequest);
     session_.note_success();
     passed_sweep_ = sweep_.number();
     failed_keys_ = failed_batches_ = 0;
@@ -391,49 +393,52 @@ Failed StoreWriter::receive(Batch& batch) {
 }
 
 // MySQL cannot cut off a statement that writes, so there the session ends in its place.
-void StoreWriter::note_delay(Batch& batch, const Failed& failed, int64_t took_ms) {
+void StoreWriter::note_delay(Batch& batch, const MaybeStoreFailure& failed, int64_t took_ms) {
   const Store& store = context_.store;
   batch.cut_off_ms = 0;
   if (!failed || !store.source.is_sql()) return;
-  const bool is_later = failed->kind == Failure::kLater;
-  if (is_later) waits_.note_in_vain(batch.limits, monotonic_clock_ms());
+  const bool is_later = failed->kind == Failure::kTryAgain;
+  if (is_later) waits_.note_try_again(batch.limits, monotonic_clock_ms());
   if (took_ms < WaitBudget::slow_ms(store.timeout_ms.load())) return;
-  if (!is_later && (failed->kind != Failure::kAway || store.source.kind != "mysql")) return;
+  if (!is_later && (failed->kind != Failure::kUnavailable || store.source.kind != "mysql")) return;
   batch.cut_off_ms = took_ms;
   size_.note_cut_off(batch.unsent.size());
 }
 
-void StoreWriter::settle(Batch& batch, uint64_t role) {
+void StoreWriter::settle(Batch& batch, uint64_t role_epoch) {
   batch.attempt.now_ms = monotonic_clock_ms();
-  for_each_entry(batch, role, [&](Unsent& sent, Shard& shard, MapNumber map, Effects* effects) {
-    const Key key(sent.step.key);
-    const Failed& failed = sent.result.failed;
-    if (failed && leaves_doubt(context_.store.source, *failed, batch.unsent.size()))
-      shard.outbox.note_doubt(key.bytes);
-    if (!sent.is_judged) return;
-    if (shard.outbox.find(key.bytes) == nullptr) {
-      // MAP.STORE DROP has taken it meanwhile, and a load may have read the older row.
-      shard.fetches.cancel(key.bytes);
-      if (!server_.holds_writes(shard.keyspace.clock_ms())) context_.forget(shard, key, effects);
-      return;
-    }
-    shard.outbox.edit(key, [&](OutboxEntry& entry) {
-      ASSERT(entry.map != map || entry.answer == Answer::kNone);  // O4: no other batch has had it
-      sent.result.failed ? note_failure(entry, sent, batch) : note_stored(entry, sent);
-    });
-    settle_entry(shard, key, effects);
-    if (sent.result.has_defaults && shard.outbox.find(key.bytes) != nullptr) {  // O17
-      shard.origins.set(key.bytes, {});
-      shard.fetches.cancel(key.bytes);
-    }
-  });
+  for_each_entry(
+      batch, role_epoch, [&](Unsent& sent, Shard& shard, MapNumber map, Effects* effects) {
+        const Key key(sent.step.key);
+        const MaybeStoreFailure& failed = sent.result.failed;
+        if (failed && leaves_doubt(context_.store.source, *failed, batch.unsent.size()))
+          shard.outbox.note_doubt(key.bytes);
+        if (!sent.is_judged) return;
+        if (shard.outbox.find(key.bytes) == nullptr) {
+          // MAP.STORE DROP has taken it meanwhile, and a load may have read the older row.
+          shard.fetches.cancel(key.bytes);
+          if (!server_.pauses_writes(shard.keyspace.clock_ms()))
+            context_.forget(shard, key, effects);
+          return;
+        }
+        shard.outbox.edit(key, [&](OutboxEntry& entry) {
+          ASSERT(entry.map != map ||
+                 entry.answer == Answer::kNone);  // O4: no other batch has had it
+          sent.result.failed ? note_failure(entry, sent, batch) : note_stored(entry, sent);
+        });
+        settle_entry(shard, key, effects);
+        if (sent.result.has_defaults && shard.outbox.find(key.bytes) != nullptr) {  // O17
+          shard.origins.set(key.bytes, {});
+          shard.fetches.cancel(key.bytes);
+        }
+      });
   context_.store.note_change();
 }
 
 // An entry leaves only if its number is still the one that was sent (O4).
 void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
-  if (entry.trouble.failures > 0) server_.stores.mended.fetch_add(1);
-  entry.trouble = {};
+  if (entry.retry_state.failures > 0) server_.stores.recovered_writes.fetch_add(1);
+  entry.retry_state = {};
   entry.lacks_defaults |= sent.result.has_defaults;
   entry.settle_tickets(sent.number, {});
   if (entry.number == sent.number) {
@@ -455,39 +460,40 @@ void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
 bool StoreWriter::have_others_tried(const OutboxEntry& entry, const Unsent& sent,
                                     const Batch& batch) {
   if (batch.others_have_tried < sent.number) return false;
-  if (sent.delete_number != 0) return batch.put_off >= sent.delete_number;
-  return batch.put_off >= entry.first_write && batch.unrelated_put_off >= sent.number;
+  if (sent.delete_number != 0) return batch.deferred >= sent.delete_number;
+  return batch.deferred >= entry.first_write && batch.unrelated_deferred >= sent.number;
 }
 
 void StoreWriter::note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch) {
   const StoreFailure& failure = *sent.result.failed;
-  const bool is_first = entry.trouble.failures == 0;
+  const bool is_first = entry.retry_state.failures == 0;
   failed_keys_ += is_first && failure.kind != Failure::kRefused && !batch.has_passed;
   batch.attempt.kind = failure.kind;
   batch.attempt.passed_sweep = failed_keys_ <= kFailedKeysMax ? passed_sweep_ : 0;
   batch.attempt.others_have_tried = have_others_tried(entry, sent, batch);
-  entry.trouble.slow_ms = batch.cut_off_ms;
-  const Judgement judgement = judge(entry.trouble, batch.attempt);
+  entry.retry_state.slow_ms = batch.cut_off_ms;
+  const RetryDecision decision = decide_retry(entry.retry_state, batch.attempt);
   // Its slot may have left meanwhile. Then it gets no retry (O9).
-  if (!entry.is_outdated()) entry.trouble = judgement.trouble;
-  sweep_.note_retry(entry.trouble.retry_ms);
-  batch.is_of_keys &= judgement.is_of_key;
-  if (!judgement.is_of_key && !context_.stops.load()) {
+  if (!entry.is_outdated()) entry.retry_state = decision.retry_state;
+  sweep_.note_retry(entry.retry_state.retry_ms);
+  batch.is_key_specific &= decision.is_key_specific;
+  if (!decision.is_key_specific && !context_.stops.load()) {
     // A write-through that the store fails gets its error soon, so it needs no outage to end it.
     const bool counts = is_first && !(entry.is_through && failure.kind == Failure::kFailed);
-    context_.health.note_failure(StoreHealth::kWrites,
-                                 counts ? StoreHealth::Of::kRequest : StoreHealth::Of::kSameKey,
-                                 failure.cause);
+    context_.health.note_failure(
+        StoreHealth::kWrites,
+        counts ? StoreHealth::Operation::kRequest : StoreHealth::Operation::kSameKey,
+        failure.cause);
   }
-  if (!judgement.gives_up) return context_.health.note_error(failure.cause);
+  if (!decision.gives_up) return context_.health.note_error(failure.cause);
   ASSERT(!failure.ends_session());  // O11
   if (!entry.set_aside.empty()) return;
   context_.health.note_refusal(sent.step.key, failure.cause);
   if (!entry.give_up(sent.number, failure.cause)) {
-    entry.trouble = {.failures = 1,
-                     .first_ms = batch.attempt.now_ms,
-                     .first_sweep = sweep_.number(),
-                     .mended = UINT64_MAX};
+    entry.retry_state = {.failures = 1,
+                         .first_ms = batch.attempt.now_ms,
+                         .first_sweep = sweep_.number(),
+                         .recovered_writes = UINT64_MAX};
     return;
   }
   entry.answer = Answer::kRefused;
@@ -500,7 +506,7 @@ void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   const bool has_no_value = entry.change == nullptr;
   if (entry.answer == Answer::kNone && !has_no_value) return;
-  if (server_.holds_writes(shard.keyspace.clock_ms()))
+  if (server_.pauses_writes(shard.keyspace.clock_ms()))
     return sweep_.note_retry(monotonic_clock_ms() + kWriterSleepMs);
   if (entry.answer == Answer::kRefused && !entry.is_through) {
     // A store's own words must not pass for one of the reasons of O9.
@@ -514,7 +520,7 @@ void StoreWriter::settle_entry(Shard& shard, const Key& key, Effects* effects) {
 }
 
 // The keys that were not judged are sent again, in smaller batches.
-void StoreWriter::plan_next(Batch& batch, const Failed& failed) {
+void StoreWriter::plan_next(Batch& batch, const MaybeStoreFailure& failed) {
   const int64_t now_ms = monotonic_clock_ms();
   std::vector<Sweep::Step> again;
   for (Unsent& each : batch.unsent) {
@@ -528,12 +534,14 @@ void StoreWriter::plan_next(Batch& batch, const Failed& failed) {
   if (!failed) return;
   const bool is_of_store = failed->ends_session() || failed->kind == Failure::kSlowDown;
   if (has_failed_whole && is_of_store && failed->kind != Failure::kFenced && !context_.stops.load())
-    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Of::kSameKey, failed->cause);
-  if (failed->ends_session()) return session_.end(*failed, batch.is_of_keys && !has_failed_whole);
+    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Operation::kSameKey,
+                                 failed->cause);
+  if (failed->ends_session())
+    return session_.end(*failed, batch.is_key_specific && !has_failed_whole);
   if (failed->kind == Failure::kSlowDown) {
     const int64_t own_ms = std::min<int64_t>(back_off_ms(++failed_batches_), 1000);
     paused_until_ms_ = now_ms + (failed->wait_ms > 0 ? failed->wait_ms : own_ms);
-  } else if (!batch.is_of_keys && ++failed_batches_ >= kFailedBatchesMax) {
+  } else if (!batch.is_key_specific && ++failed_batches_ >= kFailedBatchesMax) {
     paused_until_ms_ = now_ms + kWriterSleepMs;
     if (failed_batches_ % kFailedBatchesMax != 0) return;
     sweep_.abandon();

@@ -54,39 +54,39 @@ class StoreWriter {
     std::vector<Unsent> unsent;  // in the order of sending
     AwaitedPositions needs;
     uint64_t others_have_tried = 0;  // all changes of other maps up to this number
-    // Store::first_put_off of all maps, and of those that wait for no write of this one
-    uint64_t put_off = UINT64_MAX, unrelated_put_off = UINT64_MAX;
-    int64_t cut_off_ms = 0;  // WriteTrouble::slow_ms of its key; after sending, that of this try
+    // Store::first_deferred of all maps, and of those that wait for no write of this one
+    uint64_t deferred = UINT64_MAX, unrelated_deferred = UINT64_MAX;
+    int64_t cut_off_ms = 0;  // RetryState::slow_ms of its key; after sending, that of this try
     WriteLimits limits;
     int64_t began_us = 0;
-    Try attempt{};
-    bool has_passed = false;  // some write of it
-    bool is_of_keys = true;   // none of its failures speaks against the store
+    WriteAttempt attempt{};
+    bool has_passed = false;      // some write of it
+    bool is_key_specific = true;  // none of its failures speaks against the store
   };
 
-  const OutboxLoad& outbox_load() const;
-  bool begin_sweep(uint64_t role, int64_t now_ms);
-  void plan_shards(uint64_t role);
-  void plan_deletes(uint64_t role);
-  void publish_put_off(uint64_t first_delete);
-  bool plan_slice(size_t index, uint64_t role, std::string& from);
+  const OutboxUsage& outbox_usage() const;
+  bool begin_sweep(uint64_t role_epoch, int64_t now_ms);
+  void plan_shards(uint64_t role_epoch);
+  void plan_deletes(uint64_t role_epoch);
+  void publish_deferred(uint64_t first_delete);
+  bool plan_slice(size_t index, uint64_t role_epoch, std::string& from);
   template <typename F>
-  void for_each_entry(Batch& batch, uint64_t role, F f);
+  void for_each_entry(Batch& batch, uint64_t role_epoch, F f);
   bool is_sent_here(const OutboxEntry& entry, MapNumber map) const;
   Batch begin_batch() const;
-  Batch collect(uint64_t role);
-  bool await_needs(const AwaitedPositions& needs, uint64_t role);
+  Batch collect(uint64_t role_epoch);
+  bool await_needs(const AwaitedPositions& needs, uint64_t role_epoch);
   bool send(Batch& batch);
   void tend_slow_write();
-  void finish(Batch& batch, uint64_t role);
-  Failed receive(Batch& batch);
-  void note_delay(Batch& batch, const Failed& failed, int64_t took_ms);
-  void settle(Batch& batch, uint64_t role);
+  void finish(Batch& batch, uint64_t role_epoch);
+  MaybeStoreFailure receive(Batch& batch);
+  void note_delay(Batch& batch, const MaybeStoreFailure& failed, int64_t took_ms);
+  void settle(Batch& batch, uint64_t role_epoch);
   void note_stored(OutboxEntry& entry, const Unsent& sent);
   static bool have_others_tried(const OutboxEntry& entry, const Unsent& sent, const Batch& batch);
   void note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch);
   void settle_entry(Shard& shard, const Key& key, Effects* effects);
-  void plan_next(Batch& batch, const Failed& failed);
+  void plan_next(Batch& batch, const MaybeStoreFailure& failed);
 
   StoreContext& context_;
   Server& server_;
@@ -97,13 +97,13 @@ class StoreWriter {
   // the writer's thread; times are monotonic
   WriterSession session_;
   Sweep sweep_;
-  DeleteReach reach_{server_, context_.store};
+  DeleteCascade cascade_{server_, context_.store};
   DeleteOrder deletes_{context_, sweep_};
   BatchSize size_;
   WaitBudget waits_;
   std::optional<Batch> slow_;  // of one key. It occupies the session's first link
-  uint64_t slow_role_ = 0;
-  int64_t reach_refreshed_ms_ = 0;
+  uint64_t slow_role_epoch_ = 0;
+  int64_t cascade_refreshed_ms_ = 0;
   PipelineOrder pipelines_;
   uint64_t swept_session_ = 0;
   int64_t planned_ms_ = 0;        // when the last sweep began

@@ -1,5 +1,5 @@
 // The writer with its session, its takeover and its link. The test runs the rounds. A thread plays
-// cobnut-store, on a unix socket in a temporary folder.
+// cobnut-store, on a unix socket in a temporary directory.
 #include "store/store_writer.h"
 
 #include <doctest/doctest.h>
@@ -83,9 +83,9 @@ class FakeDatabase {
     return true;
   }
 
-  std::string answer(std::span<const StoreReply> words) {
-    const Bytes command = words[0].text;
-    if (command == "PUT" || command == "DEL") return queue(words), "+QUEUED";
+  std::string answer(std::span<const StoreReply> argv) {
+    const Bytes command = argv[0].text;
+    if (command == "PUT" || command == "DEL") return queue(argv), "+QUEUED";
     if (command == "EXEC") return commit();
     if (command == "CLAIM" || command == "FENCE" || command == "MGET") note(command);
     if (command == "CLAIM") return claim_reply;
@@ -101,11 +101,11 @@ class FakeDatabase {
   }
 
   // A write stands as its key, and then the fields and values that it names.
-  void queue(std::span<const StoreReply> words) {
+  void queue(std::span<const StoreReply> argv) {
     constexpr size_t kFieldsAt = 5;
-    std::string& write = queued_.emplace_back(words[1].text);
-    for (size_t i = kFieldsAt; i < words.size(); i++) {
-      if (!words[i].text.empty()) write.append(" ").append(words[i].text);
+    std::string& write = queued_.emplace_back(argv[1].text);
+    for (size_t i = kFieldsAt; i < argv.size(); i++) {
+      if (!argv[i].text.empty()) write.append(" ").append(argv[i].text);
     }
   }
 
@@ -130,11 +130,11 @@ class FakeDatabase {
 };
 
 // `last_run`: what stores.conf says; empty: there is no such file.
-std::unique_ptr<Tenure> tenure_in(const std::string& folder, Server& server, Bytes last_run) {
+std::unique_ptr<Tenure> tenure_in(const std::string& directory, Server& server, Bytes last_run) {
   if (!last_run.empty())
-    data_log::testing::write_file(folder + "/stores.conf", std::string(last_run));
+    aof::testing::write_file(directory + "/stores.conf", std::string(last_run));
   const std::filesystem::path before = std::filesystem::current_path();
-  std::filesystem::current_path(folder);
+  std::filesystem::current_path(directory);
   auto tenure = std::make_unique<Tenure>(server, server.options.current());
   std::filesystem::current_path(before);
   return tenure;
@@ -145,7 +145,7 @@ struct Started : testing::Harness {
   explicit Started(StoreWrite write = StoreWrite::kBehind,
                    const char* columns = testing::kStringColumns, Bytes last_run = {})
       : store(testing::add_store(server, write, columns)),
-        tenure(tenure_in(files.folder, server, last_run)) {}
+        tenure(tenure_in(files.directory, server, last_run)) {}
 
   // Calls f(Shard&, const Key&), while the shard is held. Any thread.
   template <typename F>
@@ -160,7 +160,7 @@ struct Started : testing::Harness {
     });
   }
   // As a client's command does. A string has the field without a name.
-  void change(Bytes name, Row row, const std::string& field) {
+  void change(Bytes name, StoreRow row, const std::string& field) {
     with_key(name, [&](Shard& shard, const Key& key) {
       const uint64_t number = server.stores.next_number();
       RowChange next{.row = row, .scope = RowChange::Scope::kPatch, .fields = {{field, number}}};
@@ -171,7 +171,7 @@ struct Started : testing::Harness {
   }
   void set(Bytes name, const std::string& value) {
     cache(name);
-    change(name, {Row::Kind::kString, {value}}, "");
+    change(name, {StoreRow::Kind::kString, {value}}, "");
   }
   void remove(Bytes name) {
     with_key(name, [&](Shard&, const Key& key) {
@@ -189,12 +189,12 @@ struct Started : testing::Harness {
   }
 
   void become_replica() {
-    server.replication.epoch++;
+    server.replication.role_epoch++;
     server.replication.is_replica.store(true);
   }
   void promote(Succession succession) {
     server.stores.note_promotion(succession);
-    server.replication.epoch++;
+    server.replication.role_epoch++;
     server.replication.is_replica.store(false);
   }
 
@@ -215,8 +215,8 @@ struct Started : testing::Harness {
     run_until([this] { return server.stores.unsent_keys() == 0; });
   }
 
-  data_log::testing::TestLog files;
-  const StoreSource socket{.kind = "unix:" + files.folder + "/socket"};
+  aof::testing::TestLog files;
+  const StoreSource socket{.kind = "unix:" + files.directory + "/socket"};
   FakeDatabase database{std::string(socket.socket_path())};
   testing::FakeStore& store;
   const std::unique_ptr<Tenure> tenure;
@@ -287,9 +287,9 @@ TEST_CASE_FIXTURE(Writing, "O5: a replica sends nothing") {
 TEST_CASE_FIXTURE(Writing, "O5: a change waits for the disk and the backups, or the role's end") {
   set("m:a", "1");
   shard_of("m:a").log_needs = AwaitedPositions::both(10);
-  server.data_log.holds.store(true);
-  server.backups.holds.store(true);
-  std::atomic<uint64_t>*early = &server.data_log.durable, *late = &server.backups.answered;
+  server.aof.gates_replies.store(true);
+  server.backups.gates_replies.store(true);
+  std::atomic<uint64_t>*early = &server.aof.durable, *late = &server.backups.answered;
   bool stays_master = true;
   SUBCASE("the backups are late") {}
   SUBCASE("the disk is late") { std::swap(early, late); }
@@ -323,7 +323,7 @@ TEST_CASE_FIXTURE(WritingThrough,
   cache("m:a");
   put_outbox_entry(server, Key("m:a"), server.stores.next_number(), nullptr, true, nullptr);
   promote(Succession::kAll);
-  run_until([&] { return store.fenced_role.load() == server.replication.epoch.load(); });
+  run_until([&] { return store.fenced_role_epoch.load() == server.replication.role_epoch.load(); });
   CHECK(!is_cached("m:a"));
   CHECK(server.stores.outbox_keys() == 1);
   send_all();
@@ -383,9 +383,9 @@ TEST_CASE_FIXTURE(Started, "O7: no load comes before the fence") {
 TEST_CASE("O8: a write names only the fields that have changed since the store took one") {
   for (const bool is_stored : {true, false}) {
     Writing node(StoreWrite::kBehind, testing::kHashColumns);
-    node.change("m:a", {Row::Kind::kHash, {"x", "1", "y", "0"}}, "x");
+    node.change("m:a", {StoreRow::Kind::kHash, {"x", "1", "y", "0"}}, "x");
     node.on_next_batch(is_stored ? "" : "-LATER locked", [&] {
-      node.change("m:a", {Row::Kind::kHash, {"x", "1", "y", "2"}}, "y");
+      node.change("m:a", {StoreRow::Kind::kHash, {"x", "1", "y", "2"}}, "y");
     });
     node.send_all();
     CHECK(node.database.take_log() == (is_stored ? "m:a x 1; m:a y 2" : "m:a x 1; m:a x 1 y 2"));
@@ -438,7 +438,7 @@ TEST_CASE_FIXTURE(Writing, "O9: an entry that is outdated during a failing batch
     }
     return "-LATER locked";
   };
-  run_until([&] { return entry("m:b").trouble.failures == 3; });
+  run_until([&] { return entry("m:b").retry_state.failures == 3; });
   CHECK(database.take_log() == "m:a 1, m:b 2; m:a 1; m:b 2; m:b 2; m:b 2");
 }
 
@@ -475,7 +475,7 @@ TEST_CASE_FIXTURE(Writing, "O11: a key that fails beside others that pass is set
   send_all();
   CHECK(entry("m:7").set_aside == "cause");
   CHECK(server.stores.outbox_keys() == 1);
-  CHECK(context.health.facts().rows_written == 19);
+  CHECK(context.health.stats().rows_written == 19);
 }
 
 TEST_CASE_FIXTURE(Writing, "O11: nothing is set aside while all keys fail") {
@@ -483,8 +483,9 @@ TEST_CASE_FIXTURE(Writing, "O11: nothing is set aside while all keys fail") {
   database.on_batch = [&](const std::string&) { return works ? "" : "-FAILED cause"; };
   set("m:a", "1");
   set("m:b", "2");
-  run_until(
-      [&] { return entry("m:a").trouble.failures >= 3 && entry("m:b").trouble.failures >= 3; });
+  run_until([&] {
+    return entry("m:a").retry_state.failures >= 3 && entry("m:b").retry_state.failures >= 3;
+  });
   CHECK(server.stores.unsent_keys() == 2);
   works = true;
   writer.retry();

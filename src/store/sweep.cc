@@ -20,14 +20,14 @@ void Sweep::begin(bool takes_new, uint64_t last_number, int64_t now_ms) {
 }
 
 bool Sweep::look_at(const std::string& key, const OutboxEntry& entry, size_t shard) {
-  const int64_t retry_ms = entry.trouble.retry_ms;
+  const int64_t retry_ms = entry.retry_state.retry_ms;
   note_age(entry);
   if (retry_ms > now_ms_) return note_retry(retry_ms), false;
   const uint64_t deleted = delete_number_of(entry);
   const bool is_due =
       takes_new_ ? entry.since_number <= last_number_ : deleted != 0 && deleted <= last_number_;
   if (retry_ms == 0 && !(is_due && entry.set_aside.empty())) return false;
-  steps_.push_back({key, static_cast<uint32_t>(shard), entry.trouble.failures, entry.order,
+  steps_.push_back({key, static_cast<uint32_t>(shard), entry.retry_state.failures, entry.order,
                     entry.first_write, deleted});
   deletes_ += deleted != 0;
   return true;

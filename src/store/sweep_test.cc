@@ -22,8 +22,8 @@ std::string batches_of(Sweep& sweep, size_t keys_max) {
 TEST_CASE("O11: keys go in the order of their changes, and those that have failed last and alone") {
   Sweep sweep;
   sweep.begin(true, 5, 100);
-  sweep.look_at("x", {.order = 1, .trouble = {.failures = 1, .retry_ms = 100}}, 0);
-  sweep.look_at("y", {.order = 2, .trouble = {.failures = 1, .retry_ms = 100}}, 0);
+  sweep.look_at("x", {.order = 1, .retry_state = {.failures = 1, .retry_ms = 100}}, 0);
+  sweep.look_at("y", {.order = 2, .retry_state = {.failures = 1, .retry_ms = 100}}, 0);
   sweep.look_at("c", {.order = 5}, 0);
   sweep.look_at("a", {.order = 3}, 1);
   sweep.look_at("b", {.order = 4}, 0);
@@ -54,7 +54,7 @@ TEST_CASE("a sweep leaves out what is set aside or not due") {
     sweep.begin(takes_new, 0, 100);
     sweep.look_at("new", {.since_ms = 50}, 0);
     sweep.look_at("aside", {.set_aside = "too long", .since_ms = 10}, 0);
-    sweep.look_at("later", {.since_ms = 20, .trouble = {.failures = 1, .retry_ms = 101}}, 0);
+    sweep.look_at("later", {.since_ms = 20, .retry_state = {.failures = 1, .retry_ms = 101}}, 0);
     sweep.sort(false);
     CHECK(batches_of(sweep, 10) == (takes_new ? "new " : ""));
     CHECK(sweep.next_retry_ms() == 101);

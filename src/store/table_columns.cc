@@ -50,7 +50,7 @@ bool TableColumns::set(const std::vector<std::string>& names) {
 
 std::shared_ptr<const RowChange> TableColumns::without_dropped(const RowChange& change) const {
   const MutexLock lock(mutex_);
-  if (dropped_.empty() || change.row.kind != Row::Kind::kHash) return nullptr;
+  if (dropped_.empty() || change.row.kind != StoreRow::Kind::kHash) return nullptr;
   RowChange rest = change;
   rest.row.texts.clear();
   for (size_t i = 0; i < change.row.texts.size(); i += 2) {

@@ -31,8 +31,8 @@ class TableColumns {
   // Requests that name an unknown field ask for a new look.
   uint64_t ask() { return asked_.fetch_add(1) + 1; }
   uint64_t asked() const { return asked_.load(); }
-  bool has_answered(uint64_t question) const { return answered_.load() >= question; }
-  void note_answered(uint64_t question) { answered_.store(question); }
+  bool has_answered(uint64_t query) const { return answered_.load() >= query; }
+  void note_answered(uint64_t query) { answered_.store(query); }
 
  private:
   using Names = std::set<std::string, std::less<>>;

@@ -5,7 +5,7 @@
 namespace cobnut::store {
 
 TEST_CASE("a write loses the field of a dropped column, but not that of a renamed one") {
-  const RowChange change{.row = {Row::Kind::kHash, {"x", "1", "y", "2"}},
+  const RowChange change{.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}},
                          .fields = {{"x", 1}, {"y", 1}}};
   TableColumns columns;
   CHECK(!columns.lacks("z"));

@@ -15,11 +15,11 @@ namespace {
 
 // A write-through of a predecessor has no value. Its entry stays until the writer has fenced.
 // Returns how many entries it has set aside.
-size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes doubt,
+size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes stale_reason,
                      Effects* effects) {
   std::vector<std::string> names;
   for (const auto& [name, entry] : shard.outbox.entries()) {
-    if (entry.map == map && (!doubt.empty() || shard.outbox.unsent(name) == nullptr))
+    if (entry.map == map && (!stale_reason.empty() || shard.outbox.unsent(name) == nullptr))
       names.push_back(name);
     // The answer to a batch of an earlier role was not noted (O14).
     if (entry.map == map) shard.outbox.note_doubt(name);
@@ -34,7 +34,7 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes d
         own.settle_tickets(UINT64_MAX, "another server may have taken over: the write is given up");
       });
     } else if (!entry.is_outdated()) {
-      set_outbox_entry_aside(context.server, key, doubt, effects);
+      set_outbox_entry_aside(context.server, key, stale_reason, effects);
       set_aside++;
     }
     context.forget(shard, key, effects);
@@ -54,7 +54,7 @@ void forget_origins(Shard& shard, MapNumber map, bool keeps_keys) {
 bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk& walk,
                   Effects* effects) {
   const ShardMaps& maps = shard.keyspace.maps();
-  if (maps.weight(map).keys == 0 && !maps.is_sorting()) return false;
+  if (maps.weight(map).keys == 0 && !maps.is_reassigning()) return false;
   std::vector<std::string> names;
   const bool goes_on = walk.step([&](Found found) {
     if (maps.of(0, *found.entry) == map && shard.outbox.unsent(found->key()) == nullptr)
@@ -66,7 +66,7 @@ bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk
 
 }  // namespace
 
-bool drop_all_rows(StoreContext& context, uint64_t role) {
+bool drop_all_rows(StoreContext& context, uint64_t role_epoch) {
   for (size_t i = 0; i < context.server.shards.size(); i++) {
     std::optional<SlicedWalk> walk;
     for (bool more = true; more;) {
@@ -74,28 +74,30 @@ bool drop_all_rows(StoreContext& context, uint64_t role) {
         if (!walk) walk.emplace(shard.keyspace, SlicedWalk::Expired::kSkipped, 0, 1);
         more = drop_segment(context, shard, map, *walk, effects);
       };
-      if (!context.change_own_shard(i, role, step)) return false;
+      if (!context.change_own_shard(i, role_epoch, step)) return false;
     }
   }
   return true;
 }
 
-bool take_over(StoreContext& context, uint64_t role, const Takeover& how) {
+bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) {
   size_t set_aside = 0;
   bool may = true;
   for (size_t i = 0; i < context.server.shards.size() && may; i++) {
-    may = context.change_own_shard(i, role, [&](Shard& shard, MapNumber map, Effects* effects) {
-      shard.fetches.cancel_if(
-          [&](Bytes key) { return context.server.stores.of_key(0, key) == &context.store; });
-      set_aside += judge_entries(context, shard, map, how.doubt, effects);
-      if (WriteBasis::matters_to(context.store)) forget_origins(shard, map, how.keeps_keys);
-    });
+    may =
+        context.change_own_shard(i, role_epoch, [&](Shard& shard, MapNumber map, Effects* effects) {
+          shard.fetches.cancel_if(
+              [&](Bytes key) { return context.server.stores.of_key(0, key) == &context.store; });
+          set_aside += judge_entries(context, shard, map, how.stale_reason, effects);
+          if (WriteBasis::matters_to(context.store)) forget_origins(shard, map, how.keeps_keys);
+        });
   }
   if (set_aside > 0) {
     log::warning("store", "%zu writes of map '%s' are set aside, each since %s. See MAP.STORE",
-                 set_aside, printable(context.store.name).c_str(), std::string(how.doubt).c_str());
+                 set_aside, printable(context.store.name).c_str(),
+                 std::string(how.stale_reason).c_str());
   }
-  return may && (how.keeps_keys || drop_all_rows(context, role));
+  return may && (how.keeps_keys || drop_all_rows(context, role_epoch));
 }
 
 }  // namespace cobnut::store

@@ -13,12 +13,12 @@ struct Takeover {
   bool keeps_keys = false;
   // Why the entries may be older than their rows too; empty: they cannot be. Write-behind is then
   // set aside, and write-through is given up.
-  Bytes doubt;
+  Bytes stale_reason;
 };
 
 // False: it could not finish, since the role has changed or writes are paused. Call it again.
-bool take_over(StoreContext& context, uint64_t role, const Takeover& how);
+bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how);
 // Its last step, which a reset of a followed map shares: all keys without an unsent change go.
-bool drop_all_rows(StoreContext& context, uint64_t role);
+bool drop_all_rows(StoreContext& context, uint64_t role_epoch);
 
 }  // namespace cobnut::store

@@ -26,11 +26,11 @@ constexpr int64_t kExpectedMs = 60'000;
 constexpr int64_t kSaveAgainMs = 1000;
 
 // The same after a restart, and another one for a copy of the directory.
-std::string owner_of(const Options& options, const std::string& folder) {
+std::string owner_of(const Options& options, const std::string& directory) {
   utsname machine{};
   uname(&machine);
   const Sha1 sum = sha1(std::string(machine.nodename) + " " + to_text(options.port) + " " +
-                        to_text(options.tls_port) + " " + folder);
+                        to_text(options.tls_port) + " " + directory);
   uint64_t number = 0;
   memcpy(&number, sum.data(), sizeof number);
   return std::to_string(number);
@@ -40,10 +40,10 @@ std::string owner_of(const Options& options, const std::string& folder) {
 
 Tenure::Tenure(Server& server, const Options& options)
     : server_(server),
-      folder_(current_folder()),
-      owner_(owner_of(options, folder_)),
+      directory_(current_directory()),
+      owner_(owner_of(options, directory_)),
       had_replicas_ms_(monotonic_clock_ms()) {
-  const std::string path = folder_ + kFileName;
+  const std::string path = directory_ + kFileName;
   if (access(path.c_str(), F_OK) != 0) return;
   Result<std::string> text = read_small_file(path);
   saved_ = text.ok() ? *text : "";
@@ -70,7 +70,7 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   if (replication == nullptr || server_.cluster.enabled()) return 0;
   const int64_t now_ms = monotonic_clock_ms();
   std::set<std::pair<std::string, int>> heard;
-  for (const ReplicaStats& replica : replication->facts().replicas) {
+  for (const ReplicaStats& replica : replication->stats().replicas) {
     if (replica.port != 0 && (!replica.has_keys() || now_ms - replica.silent_ms >= since_ms))
       heard.emplace(replica.address, replica.port);
   }
@@ -80,15 +80,16 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
 // In a cluster a replica starts as a replica, so only its promotion is judged.
 bool Tenure::is_current() const {
   const Stores& stores = server_.stores;
-  const uint64_t role = server_.replication.epoch.load();
-  if (!server_.data_log.on.load()) return false;
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
+  if (!server_.aof.on.load()) return false;
   if (server_.replication.is_replica.load()) return server_.cluster.enabled();
-  const bool is_trusted =
-      role == stores.first_role ? was_current_ : stores.succession_in(role) != Succession::kSome;
+  const bool is_trusted = role_epoch == stores.first_role_epoch
+                              ? was_current_
+                              : stores.succession_in(role_epoch) != Succession::kSome;
   for (const StorePointer& store : stores.all()) {
     const auto last = taken_over_.find(store->name);
-    const bool has_led = last != taken_over_.end() && last->second == role;
-    if (store->writes() && (store->facts().is_fenced || !(is_trusted || has_led))) return false;
+    const bool has_led = last != taken_over_.end() && last->second == role_epoch;
+    if (store->writes() && (store->stats().is_fenced || !(is_trusted || has_led))) return false;
   }
   return true;
 }
@@ -98,7 +99,7 @@ void Tenure::follow() {
   if (std::ranges::none_of(stores, &Store::writes)) return;
   const bool is_replica = server_.replication.is_replica.load();
   const bool works = std::ranges::all_of(
-      stores, [](const StorePointer& store) { return !store->writes() || store->facts().is_up; });
+      stores, [](const StorePointer& store) { return !store->writes() || store->stats().is_up; });
   const size_t linked = replicas_heard_since(INT64_MIN);
   const int64_t now_ms = monotonic_clock_ms();
   const MutexLock lock(mutex_);
@@ -117,9 +118,9 @@ void Tenure::expect_replica() {
   save();
 }
 
-void Tenure::note_takeover(const Store& store, uint64_t role) {
+void Tenure::note_takeover(const Store& store, uint64_t role_epoch) {
   const MutexLock lock(mutex_);
-  taken_over_[store.name] = role;
+  taken_over_[store.name] = role_epoch;
   save();
 }
 
@@ -129,10 +130,10 @@ void Tenure::save() {
                            std::to_string(replicas_) + "\n";
   const int64_t now_ms = monotonic_clock_ms();
   if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
-  if (saved_.empty() && access((folder_ + "/log").c_str(), F_OK) != 0) return;
-  const std::string path = folder_ + kFileName;
-  int error = data_log::replace_file(AT_FDCWD, path, text);
-  if (error == 0) error = data_log::sync_parent(path);
+  if (saved_.empty() && access((directory_ + "/log").c_str(), F_OK) != 0) return;
+  const std::string path = directory_ + kFileName;
+  int error = aof::replace_file(AT_FDCWD, path, text);
+  if (error == 0) error = aof::sync_parent(path);
   if (error == 0) saved_ = text;
   if (error != 0 && failed_ms_ == 0) {
     log::warning("store", "cannot write %s: %s. Until that works, a restart may send old writes",

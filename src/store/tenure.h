@@ -38,14 +38,15 @@ class Tenure {
   // These write the file if something has changed.
   void follow();  // call it now and then
   void expect_replica();
-  void note_takeover(const Store& store, uint64_t role);  // before it serves its first request
+  void note_takeover(const Store& store,
+                     uint64_t role_epoch);  // before it serves its first request
 
  private:
   bool is_current() const NEEDS(mutex_);
   void save() NEEDS(mutex_);
 
   Server& server_;
-  const std::string folder_;  // absolute
+  const std::string directory_;  // absolute
   const std::string owner_;
   bool has_moved_ = false, was_current_ = true;
 

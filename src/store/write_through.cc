@@ -11,7 +11,7 @@ bool leaves_doubt(const StoreSource& source, const StoreFailure& failure, size_t
   // An own program may have taken the writes before the one that has failed, as store.h does.
   if (source.kind != "http") return writes > 1;
   // A service, or a proxy before it, may answer 5xx or a redirect after the write.
-  return failure.kind != Kind::kRefused && failure.kind != Kind::kLater &&
+  return failure.kind != Kind::kRefused && failure.kind != Kind::kTryAgain &&
          !failure.cause.starts_with("HTTP 4");
 }
 

@@ -29,7 +29,7 @@ class PipelineOrder {
 
   // Removes the writes that have to wait. Each has `step.key`, `number` and `after`.
   template <typename Write>
-  void hold_back(std::vector<Write>& batch, int64_t now_ms) {
+  void remove_waiting(std::vector<Write>& batch, int64_t now_ms) {
     if (std::ranges::all_of(batch, [](const Write& each) { return each.after == nullptr; })) return;
     std::unordered_map<std::string, uint64_t> sent;
     std::vector<Write> kept;

@@ -21,30 +21,30 @@ constexpr int64_t kClaimsMostMs = 60'000;  // for a cluster whose lease never en
 
 }  // namespace
 
-bool WriterSession::leads(uint64_t role) const {
-  return !context_.stops.load() && server_.replication.epoch.load() == role &&
+bool WriterSession::leads(uint64_t role_epoch) const {
+  return !context_.stops.load() && server_.replication.role_epoch.load() == role_epoch &&
          server_.leads(monotonic_clock_ms());
 }
 
-std::optional<int64_t> WriterSession::advance(uint64_t role) {
-  if (!leads(role)) {
+std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
+  if (!leads(role_epoch)) {
     link_.close();  // so that a successor finds the name free
     close();
     return server_.replication.is_replica.load() ? kIdleMs : kSoonMs;
   }
   const int64_t now_ms = monotonic_clock_ms();
-  if (std::exchange(role_, role) != role) {
+  if (std::exchange(role_epoch_, role_epoch) != role_epoch) {
     role_began_ms_ = now_ms;
     is_role_judged_ = false;
     close();
-    forces_ = role != server_.stores.first_role || server_.cluster.enabled();
+    forces_ = role_epoch != server_.stores.first_role_epoch || server_.cluster.enabled();
     failures_ = 0;
     written_off_ = 0;
     context_.health.set_fenced(false);
   }
   if (has_second_ && !is_open_) return 0;
-  if (!finish_takeover(role, now_ms)) return kSoonMs;
-  if (!is_open_) return open(role, now_ms);
+  if (!finish_takeover(role_epoch, now_ms)) return kSoonMs;
+  if (!is_open_) return open(role_epoch, now_ms);
   if (!check_gap(now_ms)) return kSoonMs;
   keep_alive(now_ms);
   return is_open_ ? std::nullopt : std::optional<int64_t>(0);
@@ -54,7 +54,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role) {
 
 bool WriterSession::has_entries() const {
   const MapNumber map = server_.maps.table()->find(context_.store.name);
-  const OutboxLoad& load = server_.stores.outbox_of(map);
+  const OutboxUsage& load = server_.stores.outbox_of(map);
   return load.keys.load() > load.set_aside.load();
 }
 
@@ -69,46 +69,48 @@ std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int
 }
 
 // Nothing: it waits for replicas, which show by their return that they were not promoted.
-std::optional<Takeover> WriterSession::judge_role(uint64_t role, int64_t now_ms) {
+std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t now_ms) {
   const Stores& stores = server_.stores;
-  if (role != stores.first_role) {
-    const Succession succession = stores.succession_in(role);
+  if (role_epoch != stores.first_role_epoch) {
+    const Succession succession = stores.succession_in(role_epoch);
     const MapTablePointer maps = server_.maps.table();
     const bool is_backed = ((*maps)[maps->find(context_.store.name)].awaits & kAwaitsBackups) != 0;
     const bool has_all =
         succession == Succession::kAll || (succession == Succession::kBacked && is_backed);
-    return Takeover{.doubt = has_all ? Bytes() : outdated::kPromoted};
+    return Takeover{.stale_reason = has_all ? Bytes() : outdated::kPromoted};
   }
-  if (!context_.tenure.was_current()) return Takeover{.doubt = outdated::kOldLog};
+  if (!context_.tenure.was_current()) return Takeover{.stale_reason = outdated::kOldLog};
   const MapNumber map = server_.maps.table()->find(context_.store.name);
   if (!stores.has_all_changes && stores.outbox_of(map).keys.load() == 0) return Takeover{};
   const std::optional<bool> are_back =
       are_replicas_back(INT64_MIN, role_began_ms_ + kReplicaReturnMs, now_ms);
   if (!are_back) return std::nullopt;
   return *are_back ? Takeover{.keeps_keys = stores.has_all_changes}
-                   : Takeover{.doubt = outdated::kReplaced};
+                   : Takeover{.stale_reason = outdated::kReplaced};
 }
 
-bool WriterSession::finish_takeover(uint64_t role, int64_t now_ms) {
-  if (!is_role_judged_) takeover_ = judge_role(role, now_ms);
+bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
+  if (!is_role_judged_) takeover_ = judge_role(role_epoch, now_ms);
   is_role_judged_ |= takeover_.has_value();
   if (!takeover_) return is_role_judged_;
   context_.store.taken_over.store(UINT64_MAX);
-  if (!take_over(context_, role, *takeover_)) return false;
+  if (!take_over(context_, role_epoch, *takeover_)) return false;
   // The next start trusts the log from here on, so that must have what was set aside.
-  const bool awaits_disk = !takeover_->doubt.empty() && server_.data_log.holds.load();
-  const uint64_t position = awaits_disk ? server_.data_log.log->appended() : 0;
-  while (server_.data_log.must_wait(position) && leads(role))
+  const bool awaits_disk = !takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
+  const uint64_t position = awaits_disk ? server_.aof.log->appended() : 0;
+  while (server_.aof.must_wait(position) && leads(role_epoch))
     std::this_thread::sleep_for(std::chrono::microseconds(100));
-  if (!leads(role)) return false;
-  context_.tenure.note_takeover(context_.store, role);
+  if (!leads(role_epoch)) return false;
+  context_.tenure.note_takeover(context_.store, role_epoch);
   takeover_.reset();
-  context_.store.taken_over.store(role);
+  context_.store.taken_over.store(role_epoch);
   context_.store.note_change();
   return true;
 }
 
-void WriterSession::doubt() { takeover_ = Takeover{.doubt = outdated::kReplaced}; }
+void WriterSession::suspect_other_writer() {
+  takeover_ = Takeover{.stale_reason = outdated::kReplaced};
+}
 
 // While this node had no session, a promoted replica may have come, written and gone. False: no
 // batch may go yet. Write-through cannot wait for the next word of the replicas.
@@ -120,7 +122,7 @@ bool WriterSession::check_gap(int64_t now_ms) {
             : are_replicas_back(now_ms - kReplicaSilenceMs, now_ms, now_ms);
   if (!are_back) return false;
   gap_ended_ms_ = 0;
-  if (!*are_back) doubt();
+  if (!*are_back) suspect_other_writer();
   return *are_back;
 }
 
@@ -131,21 +133,22 @@ void WriterSession::take_by_force() {
   failures_ = 0;
 }
 
-std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
+std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
   answer_columns(context_.columns.asked());  // nobody waits for a store that is away
   // A server that has only just come waits until the name is free. One that was replaced does not.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
   if (was_fenced && !forces_ && !is_newcomer) return kIdleMs;
-  if (server_.holds.now().has_any_of({Hold::kFailover, Hold::kClusterFailover})) return kSoonMs;
+  if (server_.pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover}))
+    return kSoonMs;
   // It lasts at most a second if clients wait, or if the store answers the loader again.
   const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
                           context_.health.is_failing(StoreHealth::kLoads);
   const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
   if (now_ms < failed_ms_ + pause_ms) return std::min(failed_ms_ + pause_ms - now_ms, kIdleMs);
   StoreLink::Claim claim = StoreLink::Claim::kFree;
-  if (const Failed failed = fence(&claim)) return fail(*failed), 0;
+  if (const MaybeStoreFailure failed = fence(&claim)) return fail(*failed), 0;
   is_open_ = true;
   number_++;
   refused_until_ms_ = 0;
@@ -154,7 +157,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
     // A name that another owner has had may have been this server's at its old place.
     const bool is_used =
         claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
-    if (is_used) doubt();
+    if (is_used) suspect_other_writer();
     gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
   }
   if (takeover_) store.taken_over.store(UINT64_MAX);
@@ -162,23 +165,23 @@ std::optional<int64_t> WriterSession::open(uint64_t role, int64_t now_ms) {
   catalog_due_us_ = 0;
   look_at_catalog();
   look_at_columns();
-  store.fenced_role.store(role);
+  store.fenced_role_epoch.store(role_epoch);
   wake_loader_();
   return 0;  // the lease may have ended meanwhile
 }
 
 // A store of the user's own knows no CLAIM. Its PING may tell that another server has the name.
-Failed WriterSession::fence(StoreLink::Claim* claim) {
+MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.enabled();
   name_ = store.name + " " +
           (is_node ? server_.cluster.cluster->view()->myself().group_id : store.source.writer);
   if (!forces_ && link_.knows_claims()) return link_.claim(name_, context_.tenure.owner(), claim);
   if (!forces_ && number_ > 0 && !is_node) {
-    Failed failed = link_.ping();
+    MaybeStoreFailure failed = link_.ping();
     if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;
   }
-  Failed failed = link_.fence(name_, context_.tenure.owner());
+  MaybeStoreFailure failed = link_.fence(name_, context_.tenure.owner());
   if (!failed) forces_ = false;
   return failed;
 }
@@ -188,7 +191,7 @@ bool WriterSession::open_second() {
   constexpr int64_t kJoinPauseMs = 5000;
   const bool can_join = link_.knows_claims() && context_.store.source.kind != "sqlite";
   if (!can_join || has_second_ || monotonic_clock_ms() < second_due_ms_) return false;
-  const Failed failed = second_.join(name_, context_.tenure.owner());
+  const MaybeStoreFailure failed = second_.join(name_, context_.tenure.owner());
   has_second_ = !failed;
   if (!failed) return true;
   second_.close();
@@ -208,7 +211,7 @@ void WriterSession::keep_alive(int64_t now_ms) {
   if (context_.store.has_hashes) {
     look_at_columns();
   } else if (link_.knows_claims()) {
-    const Failed failed = link().ping();
+    const MaybeStoreFailure failed = link().ping();
     if (failed) fail(*failed);
   }
   look_at_catalog();
@@ -220,11 +223,11 @@ void WriterSession::keep_alive(int64_t now_ms) {
 
 bool WriterSession::look_at_columns() {
   if (!context_.store.has_hashes || !is_open_) return false;
-  const uint64_t question = context_.columns.asked();
+  const uint64_t query = context_.columns.asked();
   std::optional<std::vector<std::string>> names;
-  const Failed failed = link().columns(&names);
+  const MaybeStoreFailure failed = link().columns(&names);
   const bool has_changed = names && context_.columns.set(*names);
-  answer_columns(question);
+  answer_columns(query);
   if (failed && failed->ends_session()) fail(*failed);
   return has_changed;
 }
@@ -235,16 +238,16 @@ void WriterSession::look_at_catalog() {
   const int64_t began_us = monotonic_clock_us();
   if (!is_open_ || !link_.knows_claims() || began_us < catalog_due_us_) return;
   TableCatalog catalog;
-  const Failed failed = link().catalog(&catalog);
+  const MaybeStoreFailure failed = link().catalog(&catalog);
   if (!failed) context_.store.set_catalog(std::move(catalog));
   if (failed && failed->ends_session()) fail(*failed);
   const int64_t now_us = monotonic_clock_us();
   catalog_due_us_ = now_us + std::min(kPauseFactor * (now_us - began_us), kPauseMostUs);
 }
 
-void WriterSession::answer_columns(uint64_t question) {
-  if (context_.columns.has_answered(question)) return;
-  context_.columns.note_answered(question);
+void WriterSession::answer_columns(uint64_t query) {
+  if (context_.columns.has_answered(query)) return;
+  context_.columns.note_answered(query);
   context_.store.note_change();
 }
 
@@ -258,10 +261,10 @@ void WriterSession::close() {
   second_.close();
 }
 
-void WriterSession::end(const StoreFailure& failure, bool is_of_key) {
+void WriterSession::end(const StoreFailure& failure, bool is_key_specific) {
   close();
   if (failure.kind == StoreFailure::Kind::kFenced) return fail(failure);
-  failures_ = is_of_key ? 0 : failures_ + 1;
+  failures_ = is_key_specific ? 0 : failures_ + 1;
   failed_ms_ = monotonic_clock_ms();
 }
 
@@ -270,15 +273,16 @@ void WriterSession::fail(const StoreFailure& failure) {
   failures_++;
   failed_ms_ = monotonic_clock_ms();
   const bool is_fenced = failure.kind == StoreFailure::Kind::kFenced;
-  if (is_fenced) stand_back();
+  if (is_fenced) step_down();
   if (!context_.stops.load() && (!is_fenced || server_.cluster.enabled()))
-    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Of::kSession, failure.cause);
+    context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Operation::kSession,
+                                 failure.cause);
   wake_loader_();
 }
 
 // In a cluster the lease tells who may write. One that was renewed after the refusal shows that the
 // holder of the name is a predecessor.
-void WriterSession::stand_back() {
+void WriterSession::step_down() {
   if (server_.cluster.enabled()) {
     if (refused_until_ms_ == 0) {
       refused_until_ms_ =
@@ -288,7 +292,7 @@ void WriterSession::stand_back() {
   } else if (!context_.health.is_fenced()) {
     context_.store.taken_over.store(UINT64_MAX);
     context_.health.set_fenced(true);
-    doubt();
+    suspect_other_writer();
   }
 }
 

@@ -21,11 +21,11 @@ class WriterSession {
       : context_(context), server_(context.server), wake_loader_(std::move(wake_loader)) {}
 
   // Takes the next step. Returns how long to sleep before the next one; nothing: batches may go.
-  std::optional<int64_t> advance(uint64_t role);
+  std::optional<int64_t> advance(uint64_t role_epoch);
   // Rises with each session, so that the writer can forget what it had planned.
   uint64_t number() const { return number_; }
   bool is_open() const { return is_open_; }
-  bool leads(uint64_t role) const;
+  bool leads(uint64_t role_epoch) const;
 
   // While a slow write occupies the first link, a second one shares its name and does all else. If
   // the session ends, both close, and no new one opens before close_second().
@@ -34,26 +34,26 @@ class WriterSession {
   bool open_second();  // false: there is none now
   void close_second();
 
-  // After a batch that ends_session(). `is_of_key`: the store works for other keys.
-  void end(const StoreFailure& failure, bool is_of_key);
+  // After a batch that ends_session(). `is_key_specific`: the store works for other keys.
+  void end(const StoreFailure& failure, bool is_key_specific);
   void note_success() { failures_ = 0; }
   void take_by_force();    // MAP.STORE RETRY
   bool look_at_columns();  // true: they have changed
   void look_at_catalog();  // unless it has done so just now
 
  private:
-  bool finish_takeover(uint64_t role, int64_t now_ms);
-  std::optional<Takeover> judge_role(uint64_t role, int64_t now_ms);
-  std::optional<int64_t> open(uint64_t role, int64_t now_ms);
-  Failed fence(StoreLink::Claim* claim);
+  bool finish_takeover(uint64_t role_epoch, int64_t now_ms);
+  std::optional<Takeover> judge_role(uint64_t role_epoch, int64_t now_ms);
+  std::optional<int64_t> open(uint64_t role_epoch, int64_t now_ms);
+  MaybeStoreFailure fence(StoreLink::Claim* claim);
   std::optional<bool> are_replicas_back(int64_t heard_since_ms, int64_t until_ms, int64_t now_ms);
   bool check_gap(int64_t now_ms);
   void keep_alive(int64_t now_ms);
-  void answer_columns(uint64_t question);
+  void answer_columns(uint64_t query);
   void fail(const StoreFailure& failure);
   void close();
-  void stand_back();
-  void doubt();
+  void step_down();
+  void suspect_other_writer();
   bool has_entries() const;  // that are not set aside
 
   StoreContext& context_;
@@ -64,7 +64,7 @@ class WriterSession {
   int64_t second_due_ms_ = 0;  // after a failure to open it
   std::string name_;           // of the last fence
 
-  uint64_t role_ = UINT64_MAX;
+  uint64_t role_epoch_ = UINT64_MAX;
   int64_t role_began_ms_ = 0;
   bool is_role_judged_ = false;
   std::optional<Takeover> takeover_;  // that has yet to finish

@@ -7,14 +7,14 @@
 #include "store_drivers/hex.h"
 #include "store_drivers/one_line.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kQueryKeysMax = 1'000;  // also of a page of SCAN
 constexpr size_t kGatheredBytesMax = 16 << 20;
 constexpr size_t kTransactionCommandsMax = 30'000;  // 10,000 hashes with their expiries
 constexpr size_t kRequestBytesMax = 1 << 30;        // also of a transaction
-constexpr size_t kWordOverheadBytes = 64;           // counts against these limits
+constexpr size_t kArgumentOverheadBytes = 64;       // counts against these limits
 constexpr size_t kOutputBytesMax = 64 * 1024;
 constexpr size_t kOwnerBytesMax = 200;
 constexpr int64_t kScanCountDefault = 100;
@@ -24,7 +24,7 @@ std::string numbered(char type, int64_t number) { return type + to_text(number) 
 
 std::string error_code(const Failure& failure) {
   switch (failure.cause) {
-    case Failure::kAway:
+    case Failure::kUnavailable:
     case Failure::kMisconfigured:
       break;
     case Failure::kFenced:
@@ -33,7 +33,7 @@ std::string error_code(const Failure& failure) {
       return "ERR";
     case Failure::kFailed:
       return "FAILED";
-    case Failure::kLater:
+    case Failure::kTryAgain:
       return "LATER";
     case Failure::kSlowDown:
       return "SLOWDOWN " + to_text(failure.wait_ms);
@@ -50,9 +50,9 @@ std::string expiry_reply(const std::optional<Row>& row) {
   return numbered(':', row ? row->expires_ms.value_or(-1) : -2);
 }
 
-size_t bytes_of(std::span<const Bytes> words) {
+size_t bytes_of(std::span<const Bytes> argv) {
   size_t bytes = 0;
-  for (const Bytes word : words) bytes += word.size() + kWordOverheadBytes;
+  for (const Bytes arg : argv) bytes += arg.size() + kArgumentOverheadBytes;
   return bytes;
 }
 
@@ -98,18 +98,18 @@ std::optional<Write> parse_put(std::span<const Bytes> arguments, bool has_hashes
 
 }  // namespace
 
-bool Session::receive(Bytes bytes) {
+bool ClientSession::receive(Bytes bytes) {
   input_ += bytes;
   for (Bytes rest = input_;; rest.remove_prefix(parser_.consumed())) {
     arena_.reset();
     const auto outcome = parser_.next(rest, kRequestLimits, arena_);
     if (outcome == RequestParser::Outcome::kRequest) {
-      if (parser_.words().empty()) continue;
-      if (settings_.follows && !transaction_ && equal_ignore_case(parser_.words()[0], "HELLO")) {
+      if (parser_.argv().empty()) continue;
+      if (settings_.follows && !transaction_ && equal_ignore_case(parser_.argv()[0], "HELLO")) {
         subscription_ = rest;
         return false;
       }
-      run(parser_.words());
+      run(parser_.argv());
       continue;
     }
     const bool is_error = outcome == RequestParser::Outcome::kError;
@@ -124,13 +124,13 @@ bool Session::receive(Bytes bytes) {
   }
 }
 
-void Session::run(Words words) {
+void ClientSession::run(Argv argv) {
   static const std::map<Bytes, Read::Command> reads = {{"GET", Read::kGet},
                                                        {"MGET", Read::kMget},
                                                        {"HGETALL", Read::kHgetall},
                                                        {"PEXPIRETIME", Read::kPexpiretime}};
-  const std::string name = to_upper(words[0]);
-  const Words arguments = words.subspan(1);
+  const std::string name = to_upper(argv[0]);
+  const Argv arguments = argv.subspan(1);
   if (transaction_ && name != "EXEC" && name != "DISCARD") {
     if (!transaction_->failure) transaction_->failure = add_write(*transaction_, name, arguments);
     return reply("+QUEUED\r\n");
@@ -152,7 +152,7 @@ void Session::run(Words words) {
 
 // ---- Reads
 
-MaybeFailure Session::gather(Read::Command command, Words keys) {
+MaybeFailure ClientSession::gather(Read::Command command, Argv keys) {
   const bool is_expiry = command == Read::kPexpiretime;
   if (!is_expiry && settings_.loads && (command == Read::kHgetall) != settings_.has_hashes()) {
     return wrong_type(settings_);
@@ -176,7 +176,7 @@ MaybeFailure Session::gather(Read::Command command, Words keys) {
   return {};
 }
 
-void Session::load() {
+void ClientSession::load() {
   if (reads_.empty()) return;
   owed_expiries_.clear();
   const MaybeFailure failure = driver_.load(rows_);
@@ -184,7 +184,7 @@ void Session::load() {
   for (const auto& [key, row] : rows_) {
     if (row) keep_worse(worst, row->failure);
   }
-  noted(worst, Outage::kLoad);
+  noted(worst, OutageLog::kLoad);
   const std::string error = failure ? error_reply(*failure) : "";
   for (const Read& read : reads_) {
     failure ? reply(error) : answer(read);
@@ -201,7 +201,7 @@ void Session::load() {
   read_bytes_ = 0;
 }
 
-void Session::answer(const Read& read) {
+void ClientSession::answer(const Read& read) {
   if (read.command == Read::kMget) reply(numbered('*', read.rows.size()));
   for (const auto& entry : read.rows) {
     const std::optional<Row>& row = entry->second;
@@ -223,30 +223,31 @@ void Session::answer(const Read& read) {
   }
 }
 
-void Session::end_question() {
+void ClientSession::end_query() {
   if (input_.empty()) owed_expiries_.clear();
 }
 
 // ---- Writes
 
-MaybeFailure Session::begin_transaction(Words arguments) {
-  Waits waits;
+MaybeFailure ClientSession::begin_transaction(Argv arguments) {
+  TransactionTimeouts timeouts;
   if (!arguments.empty()) {
     const auto ms_of = [this](Bytes text) {
       return static_cast<int>(
           std::clamp<int64_t>(parse_int(text).value_or(-1), -1, settings_.timeout_ms));
     };
-    waits = {ms_of(arguments.front()), ms_of(arguments.back())};
-    if (arguments.size() != 2 || waits.lock_ms < 1 || waits.statement_ms < 0)
+    timeouts = {ms_of(arguments.front()), ms_of(arguments.back())};
+    if (arguments.size() != 2 || timeouts.lock_ms < 1 || timeouts.statement_ms < 0)
       return wrong_arguments("MULTI");
   }
-  transaction_ = Transaction{.waits = waits};
+  transaction_ = Transaction{.timeouts = timeouts};
   reply("+OK\r\n");
   return {};
 }
 
-MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words arguments) const {
-  const bool is_put = name == "PUT" && settings_.kind != Kind::kHttp && settings_.save_sql.empty();
+MaybeFailure ClientSession::add_write(Transaction& transaction, Bytes name, Argv arguments) const {
+  const bool is_put =
+      name == "PUT" && settings_.kind != DriverKind::kHttp && settings_.save_sql.empty();
   if (!is_put && name != "SET" && name != "DEL" && name != "HSET" && name != "PEXPIREAT") {
     return transaction_ ? refused(in_quotes(name) + " cannot be part of a transaction")
                         : unknown_command(name);
@@ -299,16 +300,16 @@ MaybeFailure Session::add_write(Transaction& transaction, Bytes name, Words argu
   return {};
 }
 
-MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
+MaybeFailure ClientSession::commit(Transaction& transaction, bool as_array) {
   if (transaction.failure) return transaction.failure;
-  settings_.waits = transaction.waits;
+  settings_.timeouts = transaction.timeouts;
   MaybeFailure failure = driver_.write(transaction.writes);
   MaybeFailure worst = failure;
   unsigned needs = 0;
   for (const Write& write : transaction.writes) {
     keep_worse(worst, write.failure);
-    if (write.action == Write::kSave) needs |= Outage::kSave;
-    if (write.action == Write::kDelete) needs |= Outage::kDelete;
+    if (write.action == Write::kSave) needs |= OutageLog::kSave;
+    if (write.action == Write::kDelete) needs |= OutageLog::kDelete;
   }
   noted(worst, needs);
   if (failure) return failure;
@@ -328,7 +329,7 @@ MaybeFailure Session::commit(Transaction& transaction, bool as_array) {
 
 // ---- The other commands
 
-MaybeFailure Session::run_other(Bytes name, Words arguments) {
+MaybeFailure ClientSession::run_other(Bytes name, Argv arguments) {
   if (name == "SCAN") return scan(arguments);
   if (name == "CATALOG") return arguments.empty() ? tell_catalog() : wrong_arguments(name);
   if (name == "FENCE" || name == "CLAIM" || name == "JOIN") return take_name(name, arguments);
@@ -369,7 +370,7 @@ MaybeFailure Session::run_other(Bytes name, Words arguments) {
   return {};
 }
 
-MaybeFailure Session::take_name(Bytes command, Words arguments) {
+MaybeFailure ClientSession::take_name(Bytes command, Argv arguments) {
   const Bytes owner = arguments.size() == 2 ? arguments[1] : Bytes();
   if (arguments.empty() || arguments.size() > 2 || owner.size() > kOwnerBytesMax ||
       (command != "FENCE" && owner.empty())) {
@@ -390,7 +391,7 @@ MaybeFailure Session::take_name(Bytes command, Words arguments) {
 }
 
 // A cursor is "k" and the last key of the previous page, in hex.
-MaybeFailure Session::scan(Words arguments) {
+MaybeFailure ClientSession::scan(Argv arguments) {
   const bool has_count = arguments.size() == 3 && equal_ignore_case(arguments[1], "COUNT");
   const int64_t count = has_count ? parse_int(arguments[2]).value_or(0) : kScanCountDefault;
   if ((arguments.size() != 1 && !has_count) || count < 1) return wrong_arguments("SCAN");
@@ -407,7 +408,7 @@ MaybeFailure Session::scan(Words arguments) {
   return {};
 }
 
-MaybeFailure Session::tell_catalog() {
+MaybeFailure ClientSession::tell_catalog() {
   TableCatalog catalog;
   if (auto failure = noted(driver_.catalog(catalog))) return failure;
   reply("*5\r\n");
@@ -420,8 +421,8 @@ MaybeFailure Session::tell_catalog() {
 }
 
 // The operator hears only of failures that end the session. Others may show a key or a value.
-MaybeFailure Session::noted(MaybeFailure failure, unsigned needs) {
-  needs |= wants_name_ ? Outage::kWriter : Outage::kReader;
+MaybeFailure ClientSession::noted(MaybeFailure failure, unsigned needs) {
+  needs |= wants_name_ ? OutageLog::kWriter : OutageLog::kReader;
   if (failure && failure->ends_session()) outage_.note_failure(needs, failure->text);
   if (!failure && driver_.has_worked()) outage_.note_success(needs);
   return failure;
@@ -429,26 +430,26 @@ MaybeFailure Session::noted(MaybeFailure failure, unsigned needs) {
 
 // ---- Replies
 
-void Session::reply(Bytes bytes) {
+void ClientSession::reply(Bytes bytes) {
   if (output_.size() + bytes.size() > kOutputBytesMax) flush();
   if (bytes.size() > kOutputBytesMax) return send_(bytes);
   output_ += bytes;
 }
 
-void Session::reply_bulk(Bytes bytes) {
+void ClientSession::reply_bulk(Bytes bytes) {
   reply(numbered('$', bytes.size()));
   reply(bytes);
   reply("\r\n");
 }
 
-void Session::reply_array(std::span<const std::string> elements) {
+void ClientSession::reply_array(std::span<const std::string> elements) {
   reply(numbered('*', elements.size()));
   for (const std::string& element : elements) reply_bulk(element);
 }
 
-void Session::flush() {
+void ClientSession::flush() {
   if (!output_.empty()) send_(output_);
   output_.clear();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -15,14 +15,14 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/outage_log.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-class Session {
+class ClientSession {
  public:
   using Sink = std::function<void(Bytes)>;
 
   // `send` gets the replies. TIMEOUT changes `settings`, which the driver reads too.
-  Session(Settings& settings, Driver& driver, Outage& outage, Sink send)
+  ClientSession(Settings& settings, Driver& driver, OutageLog& outage, Sink send)
       : settings_(settings), driver_(driver), outage_(outage), send_(std::move(send)) {}
 
   // Runs the requests that these bytes complete, except that reads are only gathered.
@@ -33,11 +33,11 @@ class Session {
   // Answers the gathered reads from one query.
   void load();
   // The client has sent nothing more so far, so its next PEXPIRETIME is a new question.
-  void end_question();
+  void end_query();
   void flush();
 
  private:
-  using Words = std::span<const Bytes>;
+  using Argv = std::span<const Bytes>;
   struct Read {
     enum Command : uint8_t { kGet, kMget, kHgetall, kPexpiretime };
     Command command;
@@ -51,19 +51,19 @@ class Session {
     std::vector<Write> writes;
     std::vector<Queued> commands;
     size_t bytes = 0;
-    Waits waits;
+    TransactionTimeouts timeouts;
     MaybeFailure failure;
   };
 
-  void run(Words words);
-  MaybeFailure gather(Read::Command command, Words keys);
+  void run(Argv argv);
+  MaybeFailure gather(Read::Command command, Argv keys);
   void answer(const Read& read);
-  MaybeFailure run_other(Bytes name, Words arguments);
-  MaybeFailure take_name(Bytes command, Words arguments);
-  MaybeFailure scan(Words arguments);
+  MaybeFailure run_other(Bytes name, Argv arguments);
+  MaybeFailure take_name(Bytes command, Argv arguments);
+  MaybeFailure scan(Argv arguments);
   MaybeFailure tell_catalog();
-  MaybeFailure begin_transaction(Words arguments);
-  MaybeFailure add_write(Transaction& transaction, Bytes name, Words arguments) const;
+  MaybeFailure begin_transaction(Argv arguments);
+  MaybeFailure add_write(Transaction& transaction, Bytes name, Argv arguments) const;
   MaybeFailure commit(Transaction& transaction, bool as_array);
   MaybeFailure noted(MaybeFailure failure, unsigned needs = 0);
   void reply(Bytes bytes);
@@ -72,7 +72,7 @@ class Session {
 
   Settings& settings_;
   Driver& driver_;
-  Outage& outage_;
+  OutageLog& outage_;
   Sink send_;
 
   RequestParser parser_;
@@ -91,4 +91,4 @@ class Session {
   bool wants_name_ = false;                 // the client has sent FENCE or CLAIM
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -15,19 +15,19 @@
 #include "base/text.h"
 #include "store_drivers/settings.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr size_t kValueBytesMax = 512 << 20;  // as the server's proto-max-bulk-len
 
 struct Failure {
   enum Cause : uint8_t {
-    kAway,           // may pass by itself
-    kMisconfigured,  // needs the operator; only --check tells it from kAway
+    kUnavailable,    // may pass by itself
+    kMisconfigured,  // needs the operator; only --check tells it from kUnavailable
     kFenced,
     // The store has answered these, and the session goes on.
     kRefused,   // lies in a key or a value
     kFailed,    // may lie in a key or a value, or in the store
-    kLater,     // is in the way of some keys for a while: a locked row, a request that was not sent
+    kTryAgain,  // is in the way of some keys for a while: a locked row, a request that was not sent
     kSlowDown,  // the store asks for fewer requests
   };
   Cause cause;
@@ -38,7 +38,7 @@ struct Failure {
 };
 using MaybeFailure = std::optional<Failure>;
 
-inline Failure away(std::string text) { return {Failure::kAway, std::move(text)}; }
+inline Failure unavailable(std::string text) { return {Failure::kUnavailable, std::move(text)}; }
 inline Failure misconfigured(std::string text) {
   return {Failure::kMisconfigured, std::move(text)};
 }
@@ -128,4 +128,4 @@ std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings);
 std::unique_ptr<Driver> make_mysql_driver(const Settings& settings);
 std::unique_ptr<Driver> make_http_driver(const Settings& settings);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 inline std::string to_hex(Bytes bytes) {
   constexpr char kDigits[] = "0123456789ABCDEF";
@@ -32,4 +32,4 @@ inline std::optional<std::string> from_hex(Bytes hex) {
   return bytes;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

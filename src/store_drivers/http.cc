@@ -14,7 +14,7 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/http_text.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kParallelRequestsMax = 16;
@@ -109,7 +109,7 @@ Failure failure_of_curl(CURLcode code) {
     case CURLE_URL_MALFORMAT:
       return misconfigured(curl_easy_strerror(code));
     default:
-      return away(curl_easy_strerror(code));
+      return unavailable(curl_easy_strerror(code));
   }
 }
 
@@ -190,13 +190,13 @@ class HttpDriver final : public Driver {
     Exchange exchange{.key = kPingKey};
     if (auto failure = perform({&exchange, 1})) return failure;
     const long status = exchange.status;
-    if (status >= 502 && status <= 504) return away("HTTP " + to_text(status) + " for GET");
+    if (status >= 502 && status <= 504) return unavailable("HTTP " + to_text(status) + " for GET");
     const MaybeFailure& failure = exchange.failure;
     if (!settings_.is_check || !failure || failure->cause == Failure::kRefused ||
         lacks_whole_value(status))
       return {};
     const bool may_pass = status >= 500 || status == 408 || status == 429;
-    return may_pass ? away(failure->text) : misconfigured(failure->text);
+    return may_pass ? unavailable(failure->text) : misconfigured(failure->text);
   }
 
   MaybeFailure load(Rows& rows) override {
@@ -299,7 +299,7 @@ class HttpDriver final : public Driver {
     const auto stop = std::ranges::find_if(begun, stops_others, &Exchange::failure);
     const std::string cause = stop == begun.end() ? "the time has run out" : stop->failure->text;
     for (Exchange& exchange : exchanges.subspan(begun.size())) {
-      exchange.failure = Failure{Failure::kLater, "the request was not sent: " + cause};
+      exchange.failure = Failure{Failure::kTryAgain, "the request was not sent: " + cause};
     }
     has_worked_ = std::ranges::any_of(begun, [](const Exchange& each) { return !each.failure; });
     return {};
@@ -410,7 +410,7 @@ class HttpDriver final : public Driver {
     add_headers(transfer);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer.headers.get());
     const CURLMcode code = curl_multi_add_handle(multi_.get(), easy);
-    return code == CURLM_OK ? MaybeFailure() : away(curl_multi_strerror(code));
+    return code == CURLM_OK ? MaybeFailure() : unavailable(curl_multi_strerror(code));
   }
 
   // Only a PUT has a Content-Type. A client's TTL replaces the operator's Cache-Control.
@@ -452,6 +452,6 @@ std::unique_ptr<Driver> make_http_driver(const Settings& settings) {
   return std::make_unique<HttpDriver>(settings);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_HTTP

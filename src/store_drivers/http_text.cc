@@ -14,7 +14,7 @@
 #include "store_drivers/hex.h"
 #include "store_drivers/one_line.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kUrlKeyBytesMax = 1'024;  // three times as many still fit into most servers' URLs
@@ -132,6 +132,6 @@ std::string excerpt_of(std::string body, std::span<const std::string> secrets) {
   return one_line(Bytes(body).substr(0, kExcerptBytesMax)) + (is_cut ? "..." : "");
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_HTTP

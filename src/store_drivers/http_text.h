@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr Bytes kKeyPlaceholder = "{key}";
 
@@ -38,4 +38,4 @@ int64_t retry_after_ms(const TimeHeaders& headers, int64_t now_ms);
 // The beginning of a body as one line, without the secrets that the service may have repeated.
 std::string excerpt_of(std::string body, std::span<const std::string> secrets);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

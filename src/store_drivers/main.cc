@@ -11,7 +11,7 @@
 #include "store_drivers/check/check.h"
 #include "store_drivers/serving.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr char kUsage[] = R"(usage: cobnut-store postgres|mysql|sqlite|http MODE SETTING...
@@ -55,27 +55,28 @@ struct Invocation {
   std::vector<std::string> settings;  // names and values
 };
 
-Result<Invocation> parse_flags(std::span<const Bytes> words) {
+Result<Invocation> parse_flags(std::span<const Bytes> arguments) {
   Invocation invocation;
-  for (size_t i = 0; i < words.size(); i++) {
-    const Bytes word = words[i];
-    if (word == "--report") {
+  for (size_t i = 0; i < arguments.size(); i++) {
+    const Bytes arg = arguments[i];
+    if (arg == "--report") {
       invocation.is_check = invocation.is_report = true;
       continue;
     }
-    if (word == "--check" || word == "--settings-from-stdin") {
-      (word == "--check" ? invocation.is_check : invocation.uses_stdin) = true;
+    if (arg == "--check" || arg == "--settings-from-stdin") {
+      (arg == "--check" ? invocation.is_check : invocation.uses_stdin) = true;
       continue;
     }
-    if (word == "--many-maps") {
+    if (arg == "--many-maps") {
       invocation.has_many_maps = true;
       continue;
     }
-    if (!word.starts_with("--")) return Error{"an argument is no flag; are quotes missing?"};
-    const size_t equals = word.find('=');
-    const std::string name(word.substr(0, equals).substr(2));
-    if (equals == Bytes::npos && ++i == words.size()) return Error{"--" + name + " needs a value"};
-    const std::string value(equals == Bytes::npos ? words[i] : word.substr(equals + 1));
+    if (!arg.starts_with("--")) return Error{"an argument is no flag; are quotes missing?"};
+    const size_t equals = arg.find('=');
+    const std::string name(arg.substr(0, equals).substr(2));
+    if (equals == Bytes::npos && ++i == arguments.size())
+      return Error{"--" + name + " needs a value"};
+    const std::string value(equals == Bytes::npos ? arguments[i] : arg.substr(equals + 1));
     if (name == "listen" || name == "listen-fd") {
       (name == "listen" ? invocation.listen : invocation.listen_fd) = value;
     } else {
@@ -88,9 +89,9 @@ Result<Invocation> parse_flags(std::span<const Bytes> words) {
   return invocation;
 }
 
-Status append_settings_of_stdin(std::vector<std::string>& words) {
+Status append_settings_of_stdin(std::vector<std::string>& arguments) {
   std::string input;
-  if (read_words(STDIN_FILENO, input, words)) return Ok{};
+  if (read_arguments(STDIN_FILENO, input, arguments)) return Ok{};
   return Error{"stdin must bring one RESP array of names and values, of at most 1 MiB"};
 }
 
@@ -108,24 +109,24 @@ int run_for_many_maps(Bytes kind, const Invocation& invocation) {
   _exit(0);
 }
 
-int run_program(std::span<const Bytes> words) {
-  if (words.empty() || words.back() == "--help" || words.back() == "-h") {
-    fputs(kUsage, words.empty() ? stderr : stdout);
-    return words.empty() ? kExitWrong : 0;
+int run_program(std::span<const Bytes> arguments) {
+  if (arguments.empty() || arguments.back() == "--help" || arguments.back() == "-h") {
+    fputs(kUsage, arguments.empty() ? stderr : stdout);
+    return arguments.empty() ? kExitWrong : 0;
   }
-  if (words[0] == "--version") {
+  if (arguments[0] == "--version") {
     printf("cobnut-store %s\n", kCobnutVersion);
     return 0;
   }
-  Result<Invocation> invocation = parse_flags(words.subspan(1));
+  Result<Invocation> invocation = parse_flags(arguments.subspan(1));
   if (!invocation) return fail(invocation.error());
-  if (invocation->has_many_maps) return run_for_many_maps(words[0], *invocation);
+  if (invocation->has_many_maps) return run_for_many_maps(arguments[0], *invocation);
   if (invocation->uses_stdin) {
     if (const Status got = append_settings_of_stdin(invocation->settings); !got) {
       return fail(got.error());
     }
   }
-  Result<Settings> settings = parse_settings(words[0], invocation->settings);
+  Result<Settings> settings = parse_settings(arguments[0], invocation->settings);
   if (!settings) return fail(settings.error());
   settings->is_check = invocation->is_check;
   if (invocation->is_check) return check_store(*settings, invocation->is_report);
@@ -137,10 +138,10 @@ int run_program(std::span<const Bytes> words) {
 }
 
 }  // namespace
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
-  const std::vector<cobnut::Bytes> words(argv + 1, argv + argc);
-  return cobnut::store_program::run_program(words);
+  const std::vector<cobnut::Bytes> arguments(argv + 1, argv + argc);
+  return cobnut::store_drivers::run_program(arguments);
 }

@@ -4,7 +4,7 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/follow/streams.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 Failure lacks_library(const Settings& settings) {
@@ -43,7 +43,9 @@ MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure&, Find
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
   return make_missing_driver(settings);
 }
-Failure stream_postgres(const Settings& settings, Subscriber&) { return lacks_library(settings); }
+Failure stream_postgres(const Settings& settings, StreamSubscriber&) {
+  return lacks_library(settings);
+}
 MaybeFailure check_postgres_stream(const Settings& settings, std::vector<std::string>&) {
   return lacks_library(settings);
 }
@@ -53,7 +55,9 @@ MaybeFailure check_postgres_stream(const Settings& settings, std::vector<std::st
 std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings) {
   return make_missing_driver(settings);
 }
-Failure stream_sqlite(const Settings& settings, Subscriber&) { return lacks_library(settings); }
+Failure stream_sqlite(const Settings& settings, StreamSubscriber&) {
+  return lacks_library(settings);
+}
 MaybeFailure check_sqlite_stream(const Settings& settings) { return lacks_library(settings); }
 #endif
 
@@ -72,4 +76,4 @@ std::unique_ptr<Driver> make_http_driver(const Settings& settings) {
 }
 #endif
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -7,7 +7,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // The text with single spaces in place of line ends and tabs, and without control characters.
 inline std::string one_line(Bytes text) {
@@ -24,4 +24,4 @@ inline std::string one_line(Bytes text) {
   return printable(line, kLineBytesMax);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -4,9 +4,9 @@
 
 #include "store_drivers/one_line.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-void Outage::note_failure(unsigned needs, Bytes cause) {
+void OutageLog::note_failure(unsigned needs, Bytes cause) {
   constexpr size_t kToldCausesMax = 16;
   const std::string line = one_line(cause);
   const MutexLock lock(mutex_);
@@ -18,7 +18,7 @@ void Outage::note_failure(unsigned needs, Bytes cause) {
   tell_(line);
 }
 
-void Outage::note_success(unsigned needs) {
+void OutageLog::note_success(unsigned needs) {
   const MutexLock lock(mutex_);
   failing_ &= ~needs;
   if (failing_ != 0 || told_.empty()) return;
@@ -26,4 +26,4 @@ void Outage::note_success(unsigned needs) {
   tell_("the store works again");
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

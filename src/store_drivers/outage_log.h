@@ -1,5 +1,5 @@
 // Tells the operator when the store fails in a new way, and when all that has failed works again.
-// The sessions of one map share one Outage, because one client's reads say nothing about
+// The sessions of one map share one OutageLog, because one client's reads say nothing about
 // another's writes. Any thread.
 #pragma once
 
@@ -11,9 +11,9 @@
 #include "base/bytes.h"
 #include "base/mutex.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-class Outage {
+class OutageLog {
  public:
   // What a request needs from the store. Each of these can fail while the others work.
   enum Need : uint8_t {
@@ -24,7 +24,7 @@ class Outage {
     kDelete = 16,
   };
 
-  explicit Outage(std::function<void(Bytes)> tell) : tell_(std::move(tell)) {}
+  explicit OutageLog(std::function<void(Bytes)> tell) : tell_(std::move(tell)) {}
 
   // `needs` has bits of Need.
   void note_failure(unsigned needs, Bytes cause);
@@ -37,4 +37,4 @@ class Outage {
   std::deque<std::string> told_ GUARDED_BY(mutex_);  // the last causes of this outage
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

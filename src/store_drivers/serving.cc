@@ -21,7 +21,7 @@
 #include "store_drivers/follow/streams.h"
 #include "store_drivers/one_line.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kClientsMax = 64;
@@ -54,22 +54,23 @@ bool has_input(int socket) {
 }
 
 void report_changes(const Settings& settings, int socket, const std::string& input) {
-  Subscriber subscriber(settings, socket, input);
+  StreamSubscriber subscriber(settings, socket, input);
   if (auto failure = subscriber.greet()) return subscriber.end(*failure);
-  const auto stream = settings.kind == Kind::kSqlite ? stream_sqlite : stream_postgres;
+  const auto stream = settings.kind == DriverKind::kSqlite ? stream_sqlite : stream_postgres;
   subscriber.end(stream(settings, subscriber));
 }
 
 // Each client has its own copy of the settings, because TIMEOUT changes them.
 // `input` has been read already.
-void converse(Settings settings, Outage& outage, int socket, Bytes input) {
+void converse(Settings settings, OutageLog& outage, int socket, Bytes input) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
-  Session session(settings, *driver, outage, [socket](Bytes bytes) { send_all(socket, bytes); });
+  ClientSession session(settings, *driver, outage,
+                        [socket](Bytes bytes) { send_all(socket, bytes); });
   std::string buffer(kReceiveBytes, '\0');
   for (bool goes_on = input.empty() || session.receive(input);;) {
     if (!goes_on || !has_input(socket)) {
       session.load();
-      if (!has_input(socket)) session.end_question();
+      if (!has_input(socket)) session.end_query();
     }
     session.flush();
     if (!goes_on) break;
@@ -81,16 +82,17 @@ void converse(Settings settings, Outage& outage, int socket, Bytes input) {
 
 void converse_about_map(Bytes kind, int socket) {
   std::string input;
-  std::vector<std::string> words;  // the map's name, and then its settings
-  if (!read_words(socket, input, words) || words.size() != 1 || !read_words(socket, input, words))
+  std::vector<std::string> argv;  // the map's name, and then its settings
+  if (!read_arguments(socket, input, argv) || argv.size() != 1 ||
+      !read_arguments(socket, input, argv))
     return send_all(socket, "-ERR a client must begin with its map and its settings\r\n");
-  const std::string name = printable(words[0]);
-  static SharedByKey<std::vector<std::string>, Outage> outages;
-  const std::shared_ptr<Outage> outage = outages.get(
-      words, [name](Bytes line) { fputs((name + "\t" + one_line(line) + "\n").c_str(), stderr); });
-  Result<Settings> settings = parse_settings(kind, std::span(words).subspan(1));
+  const std::string name = printable(argv[0]);
+  static SharedByKey<std::vector<std::string>, OutageLog> outages;
+  const std::shared_ptr<OutageLog> outage = outages.get(
+      argv, [name](Bytes line) { fputs((name + "\t" + one_line(line) + "\n").c_str(), stderr); });
+  Result<Settings> settings = parse_settings(kind, std::span(argv).subspan(1));
   if (!settings) {
-    outage->note_failure(Outage::kReader, settings.error());
+    outage->note_failure(OutageLog::kReader, settings.error());
     return send_all(socket, "-TRYAGAIN " + one_line(settings.error()) + "\r\n");
   }
   settings->map_name = name;
@@ -172,7 +174,7 @@ Result<int> inherited_listener(Bytes number) {
 }
 
 void serve(const Settings& settings, int listener, bool ends_with_stdin) {
-  static Outage outage(tell_operator);
+  static OutageLog outage(tell_operator);
   accept_clients(listener, ends_with_stdin, kClientsMax,
                  [&settings](int socket) { converse(settings, outage, socket, {}); });
 }
@@ -184,9 +186,9 @@ void serve_many_maps(Bytes kind, int listener) {
 
 std::unique_ptr<Driver> make_driver(const Settings& settings) {
   if (!settings.loads) return std::make_unique<NoRowsDriver>();
-  if (settings.kind == Kind::kPostgres) return make_postgres_driver(settings);
-  if (settings.kind == Kind::kSqlite) return make_sqlite_driver(settings);
-  if (settings.kind == Kind::kMysql) return make_mysql_driver(settings);
+  if (settings.kind == DriverKind::kPostgres) return make_postgres_driver(settings);
+  if (settings.kind == DriverKind::kSqlite) return make_sqlite_driver(settings);
+  if (settings.kind == DriverKind::kMysql) return make_mysql_driver(settings);
   return make_http_driver(settings);
 }
 
@@ -194,4 +196,4 @@ void warn_operator(Bytes text) { tell_operator(std::string(report_tag::kWarning)
 
 void tell_operator(Bytes text) { fputs((one_line(text) + "\n").c_str(), stderr); }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // A unix socket that only this user may use. It replaces one on which nobody listens.
 Result<int> listen_at(const std::string& path);
@@ -25,4 +25,4 @@ std::unique_ptr<Driver> make_driver(const Settings& settings);
 void tell_operator(Bytes text);
 void warn_operator(Bytes text);  // a warning does not fail a check
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "resp/parser.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kPasswordBytesMax = 16 * 1024;  // leaves room for a long token
@@ -66,7 +66,7 @@ Status set_sql_time_zone(Settings& settings, Bytes text) {
 
 Status set_load(Settings& settings, Bytes text) {
   settings.loads = text != "none";
-  if (!settings.loads && settings.kind == Kind::kMysql)
+  if (!settings.loads && settings.kind == DriverKind::kMysql)
     return Error{"load none needs follow, which mysql does not have"};
   settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
@@ -104,14 +104,14 @@ constexpr Setting kSettings[] = {
 
 Result<Settings> if_complete(const Settings& settings) {
   if (settings.address.empty()) return Error{"the setting address is missing"};
-  if (settings.kind == Kind::kHttp && !settings.ca_file.empty() &&
+  if (settings.kind == DriverKind::kHttp && !settings.ca_file.empty() &&
       !settings.address.starts_with("https://")) {
     return Error{"ca-file needs an address that begins with https://"};
   }
   if (has_authorization(settings.headers) && !settings.password_file.empty()) {
     return Error{"password-file sets the header Authorization, so headers must not have it"};
   }
-  if (settings.kind == Kind::kHttp) return settings;
+  if (settings.kind == DriverKind::kHttp) return settings;
   if (!settings.follows && !settings.loads) return Error{"load is none, which needs follow"};
   if (!settings.follows && !settings.follow_tables.empty())
     return Error{"follow-tables needs follow"};
@@ -131,20 +131,20 @@ Result<Settings> if_complete(const Settings& settings) {
 
 }  // namespace
 
-Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words) {
+Result<Settings> parse_settings(Bytes kind, std::span<const std::string> argv) {
   Settings settings;
   if (kind == "sqlite") {
-    settings.kind = Kind::kSqlite;
+    settings.kind = DriverKind::kSqlite;
   } else if (kind == "mysql") {
-    settings.kind = Kind::kMysql;
+    settings.kind = DriverKind::kMysql;
   } else if (kind == "http") {
-    settings.kind = Kind::kHttp;
+    settings.kind = DriverKind::kHttp;
   } else if (kind != "postgres") {
     return Error{"the first argument must be postgres, mysql, sqlite or http"};
   }
-  if (words.size() % 2 != 0) return Error{"the last setting has no value"};
-  for (size_t i = 0; i < words.size(); i += 2) {
-    const std::string &name = words[i], &value = words[i + 1];
+  if (argv.size() % 2 != 0) return Error{"the last setting has no value"};
+  for (size_t i = 0; i < argv.size(); i += 2) {
+    const std::string &name = argv[i], &value = argv[i + 1];
     const Setting* setting = std::ranges::find(kSettings, name, &Setting::name);
     if (setting == std::end(kSettings)) return Error{"there is no setting " + printable(name, 40)};
     if (value.empty()) continue;
@@ -158,7 +158,7 @@ Result<Settings> parse_settings(Bytes kind, std::span<const std::string> words) 
   return if_complete(settings);
 }
 
-bool read_words(int descriptor, std::string& input, std::vector<std::string>& words) {
+bool read_arguments(int descriptor, std::string& input, std::vector<std::string>& argv) {
   using Outcome = RequestParser::Outcome;
   RequestParser parser;
   Arena arena;
@@ -167,7 +167,7 @@ bool read_words(int descriptor, std::string& input, std::vector<std::string>& wo
     const Outcome outcome =
         input.empty() ? Outcome::kIncomplete : parser.next(input, {.args_max = 100}, arena);
     if (outcome == Outcome::kRequest) {
-      words.insert(words.end(), parser.words().begin(), parser.words().end());
+      argv.insert(argv.end(), parser.argv().begin(), parser.argv().end());
       input.erase(0, parser.consumed());
       return true;
     }
@@ -203,4 +203,4 @@ Result<std::string> read_password(const Settings& settings) {
   return text;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

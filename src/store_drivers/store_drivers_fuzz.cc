@@ -17,14 +17,14 @@
 #include "store_drivers/store.h"
 
 using namespace cobnut;
-using namespace cobnut::store_program;
+using namespace cobnut::store_drivers;
 
 namespace {
 
 // Every key exists. The keys "a" and "r" fail their whole request, and "f" fails alone.
 class EchoDriver final : public Driver {
  public:
-  MaybeFailure ping() override { return away("two\r\nlines"); }
+  MaybeFailure ping() override { return unavailable("two\r\nlines"); }
   MaybeFailure load(Rows& rows) override {
     for (auto& [key, row] : rows) row = Row{key, {{key, key}}, 7, failure_of(key)};
     return rows.contains("a") ? ping() : MaybeFailure();
@@ -65,8 +65,8 @@ std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_siz
   Settings settings{.columns = {.value = has_hashes ? "" : "body"}};
   EchoDriver driver;
   std::string replies;
-  Outage outage([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
-  Session session(settings, driver, outage, [&](Bytes bytes) { replies += bytes; });
+  OutageLog outage([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
+  ClientSession session(settings, driver, outage, [&](Bytes bytes) { replies += bytes; });
   for (size_t at = 0; at < requests.size(); at += piece_size) {
     if (!session.receive(requests.substr(at, piece_size))) break;
     session.load();
@@ -103,7 +103,7 @@ std::string replies_of_header(Bytes requests, bool follows = false) {
 std::string replies_of_subscriber(Bytes requests) {
   return replies_on_socket(requests, [](int socket) {
     const Settings settings;
-    Subscriber subscriber(settings, socket, "");
+    StreamSubscriber subscriber(settings, socket, "");
     MaybeFailure failure = subscriber.greet();
     while (!failure) failure = subscriber.wait(0);
     subscriber.end(*failure);
@@ -112,11 +112,11 @@ std::string replies_of_subscriber(Bytes requests) {
 
 // Whatever follows HELLO, the stream ends with an error of one line.
 void check_streams(const std::string& text) {
-  using Words = std::vector<Bytes>;
+  using Argv = std::vector<Bytes>;
   const std::string tracking =
-      encode_request(Words{"CLIENT", "TRACKING", "ON", "BCAST"}) + encode_request(Words{"PING"});
+      encode_request(Argv{"CLIENT", "TRACKING", "ON", "BCAST"}) + encode_request(Argv{"PING"});
   const std::string requests =
-      encode_request(Words{"HELLO", "3"}) + tracking.substr(0, text.size()) + text;
+      encode_request(Argv{"HELLO", "3"}) + tracking.substr(0, text.size()) + text;
   for (const std::string& replies :
        {replies_of_header(requests, true), replies_of_subscriber(requests)}) {
     ASSERT(replies.starts_with('%') &&
@@ -187,11 +187,11 @@ std::string requests_of(Bytes choices) {
 // Each byte chooses an argument.
 std::string put_of(Bytes choices) {
   constexpr Bytes kWords[] = {"PATCH", "KEEP", "NONE", "0", "1", "2", "-1", "9223372036854775807"};
-  std::vector<Bytes> words = {"PUT", "k", "PATCH"};
+  std::vector<Bytes> argv = {"PUT", "k", "PATCH"};
   for (const char choice : choices.substr(0, 8)) {
-    words.push_back(kWords[static_cast<uint8_t>(choice) % std::size(kWords)]);
+    argv.push_back(kWords[static_cast<uint8_t>(choice) % std::size(kWords)]);
   }
-  return encode_request(words);
+  return encode_request(argv);
 }
 
 void check_http_texts(const std::string& text) {
@@ -225,9 +225,9 @@ void check_greetings(const std::string& text) {
   const std::string greeting = encode_request(std::vector<Bytes>{text}) + encode_request(settings);
   const auto greet = [](int socket) {
     std::string input;
-    std::vector<std::string> name, words;
-    if (!read_words(socket, input, name) || !read_words(socket, input, words)) return;
-    const Result<Settings> parsed = parse_settings("mysql", words);
+    std::vector<std::string> name, argv;
+    if (!read_arguments(socket, input, name) || !read_arguments(socket, input, argv)) return;
+    const Result<Settings> parsed = parse_settings("mysql", argv);
     ASSERT(parsed || !parsed.error().empty());
     cobnut_send(socket, input.data(), input.size());
   };
@@ -292,8 +292,8 @@ void check_postgres_addresses([[maybe_unused]] const std::string& text) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string text(reinterpret_cast<const char*>(data), std::min<size_t>(size, 500));
   for (const char* name : {"table", "columns", "timeout-ms"}) {
-    const std::string words[] = {"address", "a", "table", "t", "columns", "k,v", name, text};
-    Result<Settings> settings = parse_settings("sqlite", words);
+    const std::string argv[] = {"address", "a", "table", "t", "columns", "k,v", name, text};
+    Result<Settings> settings = parse_settings("sqlite", argv);
     ASSERT(!settings || !settings->table.back().empty());
   }
   check_http_texts(text);

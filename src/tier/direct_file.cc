@@ -67,18 +67,18 @@ Result<std::unique_ptr<Disk>> open_direct_file(const std::string& directory, uin
   return std::unique_ptr<Disk>(std::move(file));
 }
 
-std::optional<std::string> file_system_doubt(const std::string& directory) {
+std::optional<std::string> file_system_warning(const std::string& directory) {
   constexpr uint32_t kZfsMagic = 0x2fc12fc1;  // the kernel's headers lack it
   struct statfs about {};
   if (directory.empty() || statfs(directory.c_str(), &about) != 0) return std::nullopt;
-  const auto doubt = [](const std::string& name, const char* harm) {
+  const auto add_suspect = [](const std::string& name, const char* harm) {
     return "tier-dir is on " + name + ", which " + harm + ": use ext4 or XFS on a local SSD";
   };
   constexpr char kCopiesOnWrite[] = "may cache cold values in memory, and cannot reserve tier-size";
   const auto type = static_cast<uint32_t>(about.f_type);
-  if (type == BTRFS_SUPER_MAGIC) return doubt("btrfs", kCopiesOnWrite);
-  if (type == kZfsMagic) return doubt("ZFS", kCopiesOnWrite);
-  if (type == TMPFS_MAGIC) return doubt("tmpfs", "takes all of tier-size from memory");
+  if (type == BTRFS_SUPER_MAGIC) return add_suspect("btrfs", kCopiesOnWrite);
+  if (type == kZfsMagic) return add_suspect("ZFS", kCopiesOnWrite);
+  if (type == TMPFS_MAGIC) return add_suspect("tmpfs", "takes all of tier-size from memory");
   return std::nullopt;
 }
 

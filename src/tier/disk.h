@@ -58,6 +58,6 @@ class Disk {
 // One unnamed file in `directory`, preallocated, with O_DIRECT and Linux's native AIO.
 Result<std::unique_ptr<Disk>> open_direct_file(const std::string& directory, uint64_t bytes);
 // A warning, if the file system accepts those calls without giving their effect.
-std::optional<std::string> file_system_doubt(const std::string& directory);
+std::optional<std::string> file_system_warning(const std::string& directory);
 
 }  // namespace cobnut::tier

@@ -8,39 +8,39 @@
 
 namespace cobnut::tier {
 
-Reader::Reader(Tier& tier, std::unique_ptr<ReadQueue> queue)
+DiskReader::DiskReader(Tier& tier, std::unique_ptr<ReadQueue> queue)
     : tier_(tier), queue_(std::move(queue)) {
-  for (Flight& flight : flights_) idle_.push_back(&flight);
+  for (InFlightRead& flight : flights_) idle_.push_back(&flight);
 }
 
 // A load and the groups that wait for it keep each other alive until it ends.
-Reader::~Reader() {
+DiskReader::~DiskReader() {
   for (const LoadPointer& load : queued_) load->end(Fault::kTimeout);
-  for (const Flight& flight : flights_) {
+  for (const InFlightRead& flight : flights_) {
     if (flight.load != nullptr && !flight.load->has_ended()) flight.load->end(Fault::kTimeout);
   }
 }
 
 // ---- for a loop
 
-void Reader::add(LoadGroupPointer group, size_t limit_bytes) {
+void DiskReader::add(LoadGroupPointer group, size_t limit_bytes) {
   group->line_up(tier_.loads, limit_bytes);
   groups_.push_back(std::move(group));
 }
 
-void Reader::submit() {
+void DiskReader::submit() {
   expire();
   begin_groups();
   submit_queued();
 }
 
 // Nobody announces the turn of a group, so the loop looks each millisecond.
-int64_t Reader::next_submit_ms() const {
+int64_t DiskReader::next_submit_ms() const {
   if (!groups_.empty() || (!queued_.empty() && awaited() == 0)) return monotonic_clock_ms() + 1;
   return awaited() == 0 ? INT64_MAX : expires_us_ / 1000 + 1;
 }
 
-void Reader::begin_groups() {
+void DiskReader::begin_groups() {
   for (; !groups_.empty() && groups_.front()->has_turn(); groups_.pop_front()) {
     claim(groups_.front()->loads());
     LoadGroup::await_loads(groups_.front());
@@ -49,19 +49,19 @@ void Reader::begin_groups() {
 
 // ---- for a thread that waits
 
-void Reader::read(std::span<const LoadPointer> loads, const Meanwhile& meanwhile) {
+void DiskReader::read(std::span<const LoadPointer> loads, const WaitCallback& on_wait) {
   if (abandoned_ > 0) reap();
   claim(loads);
   for (submit_queued(); awaited() > 0 || !queued_.empty(); submit_queued()) {
     const size_t least = queued_.empty() ? awaited() : std::min(awaited(), flights_.size() / 4);
     const int64_t left_us = std::max<int64_t>(expires_us_ - monotonic_clock_us(), 0);
-    reap(least, meanwhile ? 1 : left_us / 1000 + 1);
-    if (meanwhile) meanwhile();
+    reap(least, on_wait ? 1 : left_us / 1000 + 1);
+    if (on_wait) on_wait();
     expire();
   }
 }
 
-void Reader::refuse(std::span<const LoadPointer> loads) {
+void DiskReader::refuse(std::span<const LoadPointer> loads) {
   for (const LoadPointer& load : loads) {
     if (load->claim()) load->end(Fault::kNoMemory);
   }
@@ -69,14 +69,14 @@ void Reader::refuse(std::span<const LoadPointer> loads) {
 
 // ---- the way of a load
 
-void Reader::claim(std::span<const LoadPointer> loads) {
+void DiskReader::claim(std::span<const LoadPointer> loads) {
   for (const LoadPointer& load : loads) {
     if (load->claim() && needs_disk(*load)) queued_.push_back(load);
   }
 }
 
 // False: it has ended.
-bool Reader::needs_disk(Load& load) {
+bool DiskReader::needs_disk(ValueLoad& load) {
   if (load.is_value_ && !load.pin()) {
     load.end(Fault::kGone);
   } else if (!load.prepare(tier_.disk_->block_bytes())) {
@@ -89,7 +89,7 @@ bool Reader::needs_disk(Load& load) {
   return !load.has_ended();
 }
 
-void Reader::submit_queued() {
+void DiskReader::submit_queued() {
   if (queued_.empty() || idle_.empty()) return;
   const int64_t now_us = monotonic_clock_us();
   if (awaited() == 0) expires_us_ = now_us + tier_.settings.timeout_ms.load() * 1000;
@@ -104,14 +104,14 @@ void Reader::submit_queued() {
   queue_->submit({reads.data(), count});
 }
 
-void Reader::reap(size_t least, int64_t wait_ms) {
+void DiskReader::reap(size_t least, int64_t wait_ms) {
   std::array<DiskRead*, ReadQueue::kDepth> ended;
   const size_t count = queue_->reap(ended, least, wait_ms);
   const int64_t now_us = monotonic_clock_us();
-  for (size_t i = 0; i < count; i++) land(static_cast<Flight&>(*ended[i]), now_us);
+  for (size_t i = 0; i < count; i++) complete(static_cast<InFlightRead&>(*ended[i]), now_us);
 }
 
-void Reader::land(Flight& flight, int64_t now_us) {
+void DiskReader::complete(InFlightRead& flight, int64_t now_us) {
   LoadPointer load = std::move(flight.load);
   idle_.push_back(&flight);
   if (load->has_ended()) {
@@ -130,14 +130,14 @@ void Reader::land(Flight& flight, int64_t now_us) {
   }
 }
 
-void Reader::retry_or_fail(LoadPointer load, int error) {
+void DiskReader::retry_or_fail(LoadPointer load, int error) {
   tier_.stats.read_errors++;
   if (++load->failures_ == 1) return queued_.push_front(std::move(load));
   load->end(tier_.note_failure(load->stub_, load->is_value_, error));
 }
 
 // This thread may have been the slow one, so it first takes the answers that are there.
-void Reader::expire() {
+void DiskReader::expire() {
   if (awaited() == 0) return;
   const int64_t now_us = monotonic_clock_us();
   if (now_us < expires_us_) return;
@@ -145,7 +145,7 @@ void Reader::expire() {
   const int64_t timeout_us = tier_.settings.timeout_ms.load() * 1000;
   const size_t abandoned_before = abandoned_;
   expires_us_ = now_us + timeout_us;
-  for (const Flight& flight : flights_) {
+  for (const InFlightRead& flight : flights_) {
     if (flight.load == nullptr || flight.load->has_ended()) continue;
     if (flight.began_us + timeout_us > now_us) {
       expires_us_ = std::min(expires_us_, flight.began_us + timeout_us);

@@ -20,12 +20,12 @@ namespace cobnut::tier {
 class Tier;
 
 // What a thread does each millisecond while it waits for the disk. It may be empty.
-using Meanwhile = std::function<void()>;
+using WaitCallback = std::function<void()>;
 
-class Reader {
+class DiskReader {
  public:
-  Reader(Tier& tier, std::unique_ptr<ReadQueue> queue);
-  ~Reader();
+  DiskReader(Tier& tier, std::unique_ptr<ReadQueue> queue);
+  ~DiskReader();
 
   // -- for a loop, which never waits
   // The loads begin when all groups together take at most `limit_bytes`. It makes no system call.
@@ -35,22 +35,22 @@ class Reader {
   int descriptor() const { return queue_->descriptor(); }  // readable: reap() is due
   int64_t next_submit_ms() const;  // monotonic; INT64_MAX: only after add() or reap()
 
-  // -- for a thread that waits. It passes over the loads that another Reader has begun.
-  void read(std::span<const LoadPointer> loads, const Meanwhile& meanwhile);
-  static void refuse(std::span<const LoadPointer> loads);  // for a thread that gets no Reader
+  // -- for a thread that waits. It passes over the loads that another DiskReader has begun.
+  void read(std::span<const LoadPointer> loads, const WaitCallback& on_wait);
+  static void refuse(std::span<const LoadPointer> loads);  // for a thread that gets no DiskReader
 
  private:
-  struct Flight : DiskRead {
+  struct InFlightRead : DiskRead {
     LoadPointer load;  // the disk may write to its buffer, even after its timeout
     int64_t began_us = 0;
   };
 
   void claim(std::span<const LoadPointer> loads);
   void begin_groups();
-  bool needs_disk(Load& load);
+  bool needs_disk(ValueLoad& load);
   void submit_queued();
   void reap(size_t least, int64_t wait_ms);
-  void land(Flight& flight, int64_t now_us);
+  void complete(InFlightRead& flight, int64_t now_us);
   void retry_or_fail(LoadPointer load, int error);
   void expire();
   size_t awaited() const { return flights_.size() - idle_.size() - abandoned_; }
@@ -58,8 +58,8 @@ class Reader {
   Tier& tier_;
   std::deque<LoadGroupPointer> groups_;  // that wait for their turn
   std::deque<LoadPointer> queued_;
-  std::array<Flight, ReadQueue::kDepth> flights_;
-  std::vector<Flight*> idle_;
+  std::array<InFlightRead, ReadQueue::kDepth> flights_;
+  std::vector<InFlightRead*> idle_;
   size_t abandoned_ = 0;              // flights that have timed out
   int64_t expires_us_ = 0;            // monotonic: no flight times out before
   std::unique_ptr<ReadQueue> queue_;  // last, since it waits for the flights

@@ -30,14 +30,14 @@ Fault ReadErrors::judge(const Extent& failed, int error) {
   return Fault::kFailed;
 }
 
-void ReadErrors::doubt(uint64_t address) {
+void ReadErrors::add_suspect(uint64_t address) {
   const MutexLock lock(mutex_);
   if (recent_.size() < kManyErrors) recent_.insert(address);
 }
 
 void ReadErrors::examine(const Extent& witness,
                          const std::function<bool(const Extent&)>& is_readable) {
-  if (monotonic_clock_ms() < rests_until_ms_) return;
+  if (monotonic_clock_ms() < next_check_ms_) return;
   MutexLock lock(mutex_);
   const Suspects due = due_suspects();
   if (due.empty() && recent_.empty() && !is_away_.load()) return;
@@ -45,7 +45,7 @@ void ReadErrors::examine(const Extent& witness,
 
   note_witness(is_readable(witness));
   if (is_away_.load()) {
-    rests_until_ms_ = monotonic_clock_ms() + kAwayPeriodMs;
+    next_check_ms_ = monotonic_clock_ms() + kAwayPeriodMs;
     return;
   }
   for (const auto& [id, suspect] : due) note_suspect(id, is_readable(suspect.extent));

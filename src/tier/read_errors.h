@@ -29,12 +29,12 @@ class ReadErrors {
  public:
   static constexpr size_t kManyErrors = 16;  // at different addresses
 
-  ReadErrors(const Geometry& geometry, const Segments& segments, const Settings& settings)
+  ReadErrors(const Geometry& geometry, const Segments& segments, const Tunables& settings)
       : segment_bytes_(geometry.segment_bytes), segments_(segments), settings_(settings) {}
 
   // Returns kDamaged or kFailed. `error` is an errno, or 0 for a wrong checksum.
   Fault judge(const Extent& failed, int error);
-  void doubt(uint64_t address);  // bytes without a checksum make no sense there
+  void add_suspect(uint64_t address);  // bytes without a checksum make no sense there
 
   // Makes the reads that are due, if any. REQUIRES: one thread at a time.
   void examine(const Extent& witness, const std::function<bool(const Extent&)>& is_readable);
@@ -58,9 +58,9 @@ class ReadErrors {
 
   const size_t segment_bytes_;
   const Segments& segments_;
-  const Settings& settings_;
+  const Tunables& settings_;
   std::atomic<bool> is_away_{false};
-  int64_t rests_until_ms_ = 0;  // monotonic; only examine() uses it
+  int64_t next_check_ms_ = 0;  // monotonic; only examine() uses it
 
   Mutex mutex_;                                   // a leaf
   std::set<uint64_t> recent_ GUARDED_BY(mutex_);  // the addresses that failed after the witness

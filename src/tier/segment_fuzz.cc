@@ -12,10 +12,10 @@ namespace {
 
 constexpr size_t kPageBytes = 64;
 
-std::vector<Record> parse_checked(Bytes segment) {
-  std::vector<Record> records = parse_segment(segment, 0, kPageBytes);
+std::vector<ValueRecord> parse_checked(Bytes segment) {
+  std::vector<ValueRecord> records = parse_segment(segment, 0, kPageBytes);
   size_t end = 0;
-  for (const Record& record : records) {
+  for (const ValueRecord& record : records) {
     ASSERT(record.address >= end && record.address % kRecordAlignment == 0);
     ASSERT(!record.value.empty() && record.key.size() <= kKeyBytesMax);
     ASSERT(record.value.data() == segment.data() + record.address + kRecordHeaderBytes);
@@ -28,11 +28,11 @@ std::vector<Record> parse_checked(Bytes segment) {
 void fuzz(Bytes input) {
   parse_checked(input);
   std::string segment;
-  std::vector<Record> written;
+  std::vector<ValueRecord> written;
   for (Bytes rest = input; !rest.empty(); rest.remove_prefix(written.back().value.size())) {
     const size_t choice = static_cast<uint8_t>(rest[0]);
-    const Record& record = written.emplace_back(
-        Record{segment.size(), rest.substr(0, choice % 7), rest.substr(0, choice % 41 + 1)});
+    const ValueRecord& record = written.emplace_back(
+        ValueRecord{segment.size(), rest.substr(0, choice % 7), rest.substr(0, choice % 41 + 1)});
     const size_t end =
         segment.size() + kRecordHeaderBytes + record.key.size() + record.value.size();
     segment.resize(round_up_to(choice % 4 == 0 ? kPageBytes : kRecordAlignment, end));
@@ -42,7 +42,7 @@ void fuzz(Bytes input) {
   if (segment.empty()) return;
   const size_t damaged = checksum_of(input) % segment.size();
   segment[damaged] = input.back();
-  const std::vector<Record> found = parse_checked(segment);
+  const std::vector<ValueRecord> found = parse_checked(segment);
   for (size_t i = 0; i + 1 < written.size() && written[i + 1].address <= damaged; i++)
     ASSERT(i < found.size() && found[i].key == written[i].key &&
            found[i].value == written[i].value);

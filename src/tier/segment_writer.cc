@@ -20,8 +20,8 @@ size_t spared_by(Lane lane) { return lane == Lane::kDemoted ? kCollectorSegments
 
 }  // namespace
 
-Writer::Writer(Disk& disk, const Geometry& geometry, Segments& segments, const Settings& settings,
-               Stats& stats)
+SegmentWriter::SegmentWriter(Disk& disk, const Geometry& geometry, Segments& segments,
+                             const Tunables& settings, IoCounters& stats)
     : disk_(disk),
       geometry_(geometry),
       segments_(segments),
@@ -31,7 +31,7 @@ Writer::Writer(Disk& disk, const Geometry& geometry, Segments& segments, const S
   ASSERT_OP(disk.block_bytes(), <=, geometry.page_bytes());
 }
 
-Writer::~Writer() {
+SegmentWriter::~SegmentWriter() {
   {
     const MutexLock lock(mutex_);
     stops_ = true;
@@ -40,7 +40,7 @@ Writer::~Writer() {
   if (thread_.joinable()) thread_.join();
 }
 
-Status Writer::start() {
+Status SegmentWriter::start() {
   Result<Thread> started = start_thread(
       "tier-writer", [this] { run(); }, ThreadKind::kBackground);
   if (!started.ok()) return Error{started.error()};
@@ -51,7 +51,7 @@ Status Writer::start() {
 // ---- appending
 
 // The record is copied outside of the mutex. Nobody reads it before this call has returned.
-std::optional<Writer::Appended> Writer::append(Lane lane, Bytes key, Bytes value) {
+std::optional<SegmentWriter::Appended> SegmentWriter::append(Lane lane, Bytes key, Bytes value) {
   ASSERT(!value.empty() && value.size() <= geometry_.value_bytes_max());
   ASSERT_OP(key.size(), <=, kKeyBytesMax);
   Stub stub{.value_bytes = static_cast<uint32_t>(value.size()),
@@ -77,14 +77,14 @@ std::optional<Writer::Appended> Writer::append(Lane lane, Bytes key, Bytes value
   return Appended{stub, std::move(pin)};
 }
 
-size_t Writer::rest_of_segment(const Tail& tail) const {
+size_t SegmentWriter::rest_of_segment(const Tail& tail) const {
   if (tail.buffer == nullptr) return 0;
   const uint64_t end =
       round_up_to(geometry_.page_bytes(), tail.buffer->address + tail.buffer->used);
   return tail.buffer->pin.address() + geometry_.segment_bytes - end;
 }
 
-bool Writer::begin_buffer(Lane lane, size_t record_bytes) {
+bool SegmentWriter::begin_buffer(Lane lane, size_t record_bytes) {
   if (room_locked(lane) != Room::kYes) return false;
   Tail& tail = tails_[static_cast<size_t>(lane)];
   const bool begins_segment = rest_of_segment(tail) < record_bytes;
@@ -109,7 +109,7 @@ bool Writer::begin_buffer(Lane lane, size_t record_bytes) {
 }
 
 // A buffer that is used again needs no page faults.
-Blocks Writer::take_blocks(size_t bytes) {
+Blocks SegmentWriter::take_blocks(size_t bytes) {
   if (bytes == geometry_.buffer_bytes() && !spare_.empty()) {
     Blocks blocks = std::move(spare_.back());
     spare_.pop_back();
@@ -121,19 +121,19 @@ Blocks Writer::take_blocks(size_t bytes) {
   return blocks;
 }
 
-void Writer::drop_spare() {
+void SegmentWriter::drop_spare() {
   memory_bytes_ -= spare_.size() * geometry_.buffer_bytes();
   spare_.clear();
 }
 
 // ---- room
 
-Room Writer::room(Lane lane) {
+Room SegmentWriter::room(Lane lane) {
   const MutexLock lock(mutex_, MutexLock::Spinning{});
   return room_locked(lane);
 }
 
-Room Writer::room_locked(Lane lane) {
+Room SegmentWriter::room_locked(Lane lane) {
   const Room room = find_room(lane);
   if (lane == Lane::kDemoted && room == Room::kYes) freed_when_starved_ = UINT64_MAX;
   if (lane == Lane::kDemoted && room == Room::kNo) refused_ms_.store(monotonic_clock_ms());
@@ -142,7 +142,7 @@ Room Writer::room_locked(Lane lane) {
 
 // In a full tier the collector does not wait, since it would wait for itself. The flushed bytes are
 // read first, because they fall after the live ones.
-Room Writer::find_room(Lane lane) {
+Room SegmentWriter::find_room(Lane lane) {
   if (has_timed_out()) return Room::kNo;
   const bool may_shrink = expects_sweep_.load() || segments_.flushed_bytes() > 0;
   if (segments_.live_bytes() * 100 > geometry_.file_bytes() * kFullPercent)
@@ -154,24 +154,24 @@ Room Writer::find_room(Lane lane) {
   return has_starved() ? Room::kNo : Room::kSoon;
 }
 
-size_t Writer::largest_buffer() const {
+size_t SegmentWriter::largest_buffer() const {
   return round_up_to(geometry_.page_bytes(),
                      kRecordHeaderBytes + geometry_.value_bytes_max() + kKeyBytesMax);
 }
 
-bool Writer::has_buffer() {
+bool SegmentWriter::has_buffer() {
   return buffered_bytes_ + largest_buffer() <= geometry_.buffered_bytes_max();
 }
 
 // No segment has become free for the timeout. Snapshots or damaged records may keep them all.
-bool Writer::has_starved() {
+bool SegmentWriter::has_starved() {
   const uint64_t freed = segments_.freed_count();
   if (std::exchange(freed_when_starved_, freed) != freed) starves_since_ms_ = monotonic_clock_ms();
   return monotonic_clock_ms() - starves_since_ms_ >= settings_.timeout_ms.load();
 }
 
 // A slow drive may need more than the timeout to free one segment. That must evict no key.
-void Writer::note_transfer(int64_t began_ms) {
+void SegmentWriter::note_transfer(int64_t began_ms) {
   constexpr int64_t kSlowTransferMs = 50;
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms - began_ms < kSlowTransferMs) return;
@@ -179,44 +179,46 @@ void Writer::note_transfer(int64_t began_ms) {
   if (now_ms - starves_since_ms_ < settings_.timeout_ms.load()) starves_since_ms_ = now_ms;
 }
 
-bool Writer::has_timed_out() const {
+bool SegmentWriter::has_timed_out() const {
   const int64_t since_ms = writing_since_ms_.load();
   return since_ms != 0 && monotonic_clock_ms() - since_ms >= settings_.timeout_ms.load();
 }
 
-bool Writer::is_failing() const { return has_failed_.load() || has_timed_out(); }
+bool SegmentWriter::is_failing() const { return has_failed_.load() || has_timed_out(); }
 
-bool Writer::has_refused_lately() const { return refused_ms_.load() > monotonic_clock_ms() - 1000; }
+bool SegmentWriter::has_refused_lately() const {
+  return refused_ms_.load() > monotonic_clock_ms() - 1000;
+}
 
 // It looks each millisecond, since a free segment or a timeout wakes nobody.
-bool Writer::await_room(Lane lane) {
+bool SegmentWriter::await_room(Lane lane) {
   Room now;
   while ((now = room(lane)) == Room::kSoon) await_write(1);
   return now == Room::kYes;
 }
 
-void Writer::await_write(int64_t most_ms) {
+void SegmentWriter::await_write(int64_t most_ms) {
   const MutexLock lock(mutex_);
   has_written_.wait_for(mutex_, std::chrono::milliseconds(most_ms));
 }
 
-bool Writer::is_idle() {
+bool SegmentWriter::is_idle() {
   const MutexLock lock(mutex_);
   return full_.empty();
 }
 
 // ---- reading
 
-Extent Writer::last_write() {
+Extent SegmentWriter::last_write() {
   const MutexLock lock(mutex_);
   return last_write_;
 }
 
-std::atomic<uint16_t>& Writer::buffers_in_segment(uint64_t address) {
+std::atomic<uint16_t>& SegmentWriter::buffers_in_segment(uint64_t address) {
   return buffers_in_segments_[address / geometry_.segment_bytes];
 }
 
-bool Writer::copy_if_buffered(const Stub& stub, char* to) {
+bool SegmentWriter::copy_if_buffered(const Stub& stub, char* to) {
   if (buffers_in_segment(stub.address).load() == 0) return false;
   const auto copy_from = [&](const BufferPointer& buffer) {
     if (buffer == nullptr || stub.address - buffer->address >= buffer->used) return false;
@@ -231,7 +233,7 @@ bool Writer::copy_if_buffered(const Stub& stub, char* to) {
 
 // ---- the thread
 
-void Writer::run() {
+void SegmentWriter::run() {
   MutexLock lock(mutex_);
   int64_t pause_ms = 0;
   while (!stops_) {
@@ -250,7 +252,7 @@ void Writer::run() {
   }
 }
 
-bool Writer::write(Buffer& buffer) {
+bool SegmentWriter::write(Buffer& buffer) {
   while (buffer.fillers.load() > 0) std::this_thread::yield();
   const size_t bytes = round_up_to(geometry_.page_bytes(), buffer.used);
   memset(buffer.blocks.get() + buffer.used, 0, bytes - buffer.used);
@@ -269,7 +271,7 @@ bool Writer::write(Buffer& buffer) {
   return error == 0;
 }
 
-void Writer::retire_front() {
+void SegmentWriter::retire_front() {
   Buffer& buffer = *full_.front();
   last_write_ = {buffer.address, kWitnessBytes, checksum_of({buffer.blocks.get(), kWitnessBytes})};
   if (buffer.segment_record_bytes != 0) {

@@ -27,11 +27,11 @@ enum class Lane : uint8_t { kDemoted, kCopied };
 constexpr size_t kCollectorSegments = 2;  // the last free ones, which only Lane::kCopied gets
 constexpr uint64_t kFullPercent = 90;     // of live bytes
 
-class Writer {
+class SegmentWriter {
  public:
-  Writer(Disk& disk, const Geometry& geometry, Segments& segments, const Settings& settings,
-         Stats& stats);
-  ~Writer();
+  SegmentWriter(Disk& disk, const Geometry& geometry, Segments& segments, const Tunables& settings,
+                IoCounters& stats);
+  ~SegmentWriter();
   Status start();
 
   struct Appended {
@@ -91,8 +91,8 @@ class Writer {
   Disk& disk_;
   const Geometry geometry_;
   Segments& segments_;
-  const Settings& settings_;
-  Stats& stats_;
+  const Tunables& settings_;
+  IoCounters& stats_;
   Thread thread_;
 
   std::vector<std::atomic<uint16_t>> buffers_in_segments_;  // so that most reads take no mutex

@@ -28,12 +28,12 @@ enum class Forced : uint8_t {
   kInPlace,  // and no request waits at the gate
 };
 
-struct Settings {
+struct Tunables {
   std::atomic<int64_t> timeout_ms{5000};  // of a read, of a write, and of the wait for room
   std::atomic<Forced> forced{Forced::kNo};
 };
 
-struct alignas(64) Stats {
+struct alignas(64) IoCounters {
   // Of values from the disk. The time runs from the submission until the answer is taken.
   std::atomic<uint64_t> reads{0}, read_bytes{0}, read_us{0};
   std::atomic<uint64_t> reads_in_place{0};

@@ -14,26 +14,26 @@ namespace cobnut::tier {
 
 Result<std::unique_ptr<Tier>> Tier::open(std::unique_ptr<Disk> disk, const Geometry& geometry) {
   std::unique_ptr<Tier> tier(new Tier(std::move(disk), geometry));
-  Result<std::unique_ptr<Reader>> reader = tier->open_reader(false);
+  Result<std::unique_ptr<DiskReader>> reader = tier->open_reader(false);
   if (!reader.ok()) return Error{reader.error()};
   tier->give_back(std::move(*reader));
   if (Status started = tier->writer.start(); !started.ok()) return Error{started.error()};
   return {std::move(tier)};
 }
 
-Result<std::unique_ptr<Reader>> Tier::open_reader(bool with_descriptor) {
+Result<std::unique_ptr<DiskReader>> Tier::open_reader(bool with_descriptor) {
   Result<std::unique_ptr<ReadQueue>> queue = disk_->open_queue(with_descriptor);
   if (!queue.ok()) return Error{queue.error()};
-  return std::make_unique<Reader>(*this, std::move(*queue));
+  return std::make_unique<DiskReader>(*this, std::move(*queue));
 }
 
 // If the system allows no further queue, the thread waits for one until the timeout. It must not
 // wait for ever, since a script that rests on this thread may have the only one.
-std::unique_ptr<Reader> Tier::take_reader(const Meanwhile& meanwhile) {
+std::unique_ptr<DiskReader> Tier::take_reader(const WaitCallback& on_wait) {
   for (const int64_t until_ms = monotonic_clock_ms() + settings.timeout_ms.load();;) {
     MutexLock lock(mutex_);
     if (!idle_readers_.empty()) {
-      std::unique_ptr<Reader> reader = std::move(idle_readers_.back());
+      std::unique_ptr<DiskReader> reader = std::move(idle_readers_.back());
       idle_readers_.pop_back();
       return reader;
     }
@@ -41,35 +41,35 @@ std::unique_ptr<Reader> Tier::take_reader(const Meanwhile& meanwhile) {
     if (auto opened = open_reader(false); opened.ok()) return std::move(*opened);
     if (monotonic_clock_ms() >= until_ms) return nullptr;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    if (meanwhile) meanwhile();
+    if (on_wait) on_wait();
   }
 }
 
-void Tier::give_back(std::unique_ptr<Reader> reader) {
+void Tier::give_back(std::unique_ptr<DiskReader> reader) {
   const MutexLock lock(mutex_);
   idle_readers_.push_back(std::move(reader));
 }
 
-void Tier::read(std::span<const LoadPointer> wanted, const Meanwhile& meanwhile) {
-  std::unique_ptr<Reader> reader = take_reader(meanwhile);
-  if (reader == nullptr) return Reader::refuse(wanted);
-  reader->read(wanted, meanwhile);
+void Tier::read(std::span<const LoadPointer> wanted, const WaitCallback& on_wait) {
+  std::unique_ptr<DiskReader> reader = take_reader(on_wait);
+  if (reader == nullptr) return DiskReader::refuse(wanted);
+  reader->read(wanted, on_wait);
   give_back(std::move(reader));
 }
 
 // It does not wait for a read that a loop has begun, since this thread may be that loop.
-LoadPointer Tier::read_in_place(const Stub& stub, const Meanwhile& meanwhile) {
+LoadPointer Tier::read_in_place(const Stub& stub, const WaitCallback& on_wait) {
   LoadPointer load = loads.join(stub);
   if (load->has_ended()) return load;
   stats.reads_in_place++;
-  for (read({&load, 1}, meanwhile); !load->has_ended(); read({&load, 1}, meanwhile))
+  for (read({&load, 1}, on_wait); !load->has_ended(); read({&load, 1}, on_wait))
     load = loads.replace(stub);
   return load;
 }
 
 LoadPointer Tier::read_bytes(uint64_t address, size_t bytes) {
   const Stub range{.address = address, .value_bytes = static_cast<uint32_t>(bytes)};
-  LoadPointer load = std::make_shared<Load>(loads, range, false);
+  LoadPointer load = std::make_shared<ValueLoad>(loads, range, false);
   read({&load, 1});
   return load;
 }

@@ -29,20 +29,21 @@ class Tier {
   static Result<std::unique_ptr<Tier>> open(std::unique_ptr<Disk> disk, const Geometry& geometry);
 
   const Geometry geometry;
-  Settings settings;
-  Stats stats;
+  Tunables settings;
+  IoCounters stats;
   Segments segments{geometry};
   LoadTable loads{segments};
   ReadErrors read_errors{geometry, segments, settings};
-  Writer writer{*disk_, geometry, segments, settings, stats};
+  SegmentWriter writer{*disk_, geometry, segments, settings, stats};
 
-  Result<std::unique_ptr<Reader>> open_reader(bool with_descriptor);
+  Result<std::unique_ptr<DiskReader>> open_reader(bool with_descriptor);
 
   // -- these wait for the disk, up to the timeout
   // A load that has ended. It costs no read if somebody keeps the value from reading ahead.
   // REQUIRES: as for LoadTable::join().
-  LoadPointer read_in_place(const Stub& stub, const Meanwhile& meanwhile = {});
-  void read(std::span<const LoadPointer> wanted, const Meanwhile& meanwhile = {});  // as a Reader
+  LoadPointer read_in_place(const Stub& stub, const WaitCallback& on_wait = {});
+  void read(std::span<const LoadPointer> wanted,
+            const WaitCallback& on_wait = {});                 // as a DiskReader
   Fault read_segment(const Pin& segment, std::string& bytes);  // REQUIRES: it is sealed
   void probe();  // after a timeout or an error: finds out whether the disk works again
 
@@ -55,23 +56,23 @@ class Tier {
   std::atomic<size_t> collector_bytes{0};
 
  private:
-  friend class Reader;
+  friend class DiskReader;
   static constexpr uint64_t kNoTimeout = UINT64_MAX;
 
   Tier(std::unique_ptr<Disk> disk, const Geometry& its_geometry)
       : disk_(std::move(disk)), geometry(its_geometry) {}
   LoadPointer read_bytes(uint64_t address, size_t bytes);
-  std::unique_ptr<Reader> take_reader(const Meanwhile& meanwhile);
-  void give_back(std::unique_ptr<Reader> reader);
+  std::unique_ptr<DiskReader> take_reader(const WaitCallback& on_wait);
+  void give_back(std::unique_ptr<DiskReader> reader);
   void note_timeout(uint64_t address);
-  Fault note_failure(const Stub& stub, bool is_value, int error);  // of a Load's second read
+  Fault note_failure(const Stub& stub, bool is_value, int error);  // of a ValueLoad's second read
   bool is_readable(const Extent& extent);
 
   std::atomic<uint64_t> timed_out_at_{kNoTimeout};  // an address
   std::atomic<int64_t> next_warning_ms_{0};         // monotonic
   Mutex mutex_;                                     // a leaf
   // For threads that wait. There are as many as have ever waited at once.
-  std::vector<std::unique_ptr<Reader>> idle_readers_ GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<DiskReader>> idle_readers_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut::tier

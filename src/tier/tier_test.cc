@@ -28,7 +28,7 @@ struct Rig : FakeTier {
 
   // As EntryStore does.
   std::optional<Stub> try_put(Bytes value, Lane lane = Lane::kDemoted) const {
-    const std::optional<Writer::Appended> appended = tier->writer.append(lane, "key", value);
+    const std::optional<SegmentWriter::Appended> appended = tier->writer.append(lane, "key", value);
     if (!appended) return std::nullopt;
     tier->segments.add_stub(appended->stub);
     return appended->stub;
@@ -49,7 +49,7 @@ struct Rig : FakeTier {
   void check_all() const {
     for (size_t i = 0; i < stubs.size(); i++) REQUIRE(read(i) == value_of(i));
   }
-  std::shared_ptr<Group> begin(Reader& its, size_t first, size_t count,
+  std::shared_ptr<Group> begin(DiskReader& its, size_t first, size_t count,
                                size_t limit = 1 << 30) const {
     auto group = std::make_shared<Group>();
     for (size_t i = first; i < first + count; i++) group->add(tier->loads.join(stubs[i]));
@@ -57,12 +57,12 @@ struct Rig : FakeTier {
     its.submit();
     return group;
   }
-  static void finish(Reader& its, const Group& group) {
+  static void finish(DiskReader& its, const Group& group) {
     for (; !group.has_ended.load(); its.submit()) its.reap();
   }
 
   std::vector<Stub> stubs;  // 32 fill a segment
-  std::unique_ptr<Reader> reader = std::move(*tier->open_reader(true));
+  std::unique_ptr<DiskReader> reader = std::move(*tier->open_reader(true));
 };
 
 TEST_CASE("stub: 13 bytes hold the largest address and value") {
@@ -168,7 +168,7 @@ TEST_CASE("tier: it is full at 90 %, and keeps two segments for the collector") 
 TEST_CASE("tier: two loops share the reads of the same values") {
   Rig rig;
   rig.put(400);
-  const std::unique_ptr<Reader> other = std::move(*rig.tier->open_reader(true));
+  const std::unique_ptr<DiskReader> other = std::move(*rig.tier->open_reader(true));
   const auto first = rig.begin(*rig.reader, 0, 300), second = rig.begin(*other, 290, 10);
   CHECK(!second->has_ended.load());
   Rig::finish(*rig.reader, *first);
@@ -296,7 +296,7 @@ TEST_CASE("tier: threads append, read and free at once, while segments are reuse
   rig.put(32);
   std::atomic<int> wrong{0};
   const auto work = [&](size_t seed) {
-    const std::unique_ptr<Reader> reader = std::move(*rig.tier->open_reader(true));
+    const std::unique_ptr<DiskReader> reader = std::move(*rig.tier->open_reader(true));
     std::deque<std::pair<Stub, std::string>> own;
     for (size_t i = 0; i < 600; i++) {
       const std::string value = value_of(seed + i, 1 + (seed + i) * 37 % 2000);

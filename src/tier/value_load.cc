@@ -11,16 +11,16 @@ namespace cobnut::tier {
 LoadPointer LoadTable::join(const Stub& stub) {
   Stripe& stripe = stripe_of(stub);
   const MutexLock lock(stripe.mutex);
-  Load*& listed = stripe.loads[stub.address];
+  ValueLoad*& listed = stripe.loads[stub.address];
   LoadPointer load =
       listed != nullptr && listed->is_of(stub) ? listed->weak_from_this().lock() : nullptr;
-  if (load == nullptr) load = std::make_shared<Load>(*this, stub);
+  if (load == nullptr) load = std::make_shared<ValueLoad>(*this, stub);
   listed = load.get();
   return load;
 }
 
 LoadPointer LoadTable::replace(const Stub& stub) {
-  LoadPointer load = std::make_shared<Load>(*this, stub);
+  LoadPointer load = std::make_shared<ValueLoad>(*this, stub);
   Stripe& stripe = stripe_of(stub);
   const MutexLock lock(stripe.mutex);
   stripe.loads[stub.address] = load.get();
@@ -29,33 +29,33 @@ LoadPointer LoadTable::replace(const Stub& stub) {
 
 // ---- one load
 
-Load::~Load() {
+ValueLoad::~ValueLoad() {
   if (blocks_ != nullptr) table_.memory_bytes_ -= read_.bytes;
   LoadTable::Stripe& stripe = table_.stripe_of(stub_);
   const MutexLock lock(stripe.mutex);
   leave_table(stripe);
 }
 
-void Load::leave_table(LoadTable::Stripe& stripe) {
+void ValueLoad::leave_table(LoadTable::Stripe& stripe) {
   const auto listed = stripe.loads.find(stub_.address);
   if (listed != stripe.loads.end() && listed->second == this) stripe.loads.erase(listed);
 }
 
-bool Load::is_of(const Stub& stub) const {
+bool ValueLoad::is_of(const Stub& stub) const {
   return stub.address == stub_.address && table_.segments_.generation(stub.address) == generation_;
 }
 
-Bytes Load::value() const {
+Bytes ValueLoad::value() const {
   ASSERT(has_value());
   return {value_data(), stub_.value_bytes};
 }
 
-bool Load::pin() {
+bool ValueLoad::pin() {
   pin_ = table_.segments_.try_pin(stub_.address, generation_);
   return static_cast<bool>(pin_);
 }
 
-bool Load::prepare(size_t block_bytes) {
+bool ValueLoad::prepare(size_t block_bytes) {
   if (blocks_ != nullptr) return true;
   read_.offset = value_address() & ~uint64_t{block_bytes - 1};
   read_.bytes = round_up_to(block_bytes, value_address() + stub_.value_bytes) - read_.offset;
@@ -65,11 +65,11 @@ bool Load::prepare(size_t block_bytes) {
   return blocks_ != nullptr;
 }
 
-bool Load::is_intact() const {
+bool ValueLoad::is_intact() const {
   return !is_value_ || checksum_of({value_data(), stub_.value_bytes}) == stub_.checksum;
 }
 
-void Load::end(Fault fault) {
+void ValueLoad::end(Fault fault) {
   ASSERT(!has_ended());
   pin_ = {};
   LoadTable::Stripe& stripe = table_.stripe_of(stub_);
@@ -82,7 +82,7 @@ void Load::end(Fault fault) {
   for (const LoadGroupPointer& group : waiters) group->count_ended();
 }
 
-bool Load::add_waiter(const LoadGroupPointer& group) {
+bool ValueLoad::add_waiter(const LoadGroupPointer& group) {
   const MutexLock lock(table_.stripe_of(stub_).mutex);
   if (!has_ended()) waiters_.push_back(group);
   return !has_ended();

@@ -21,9 +21,9 @@
 
 namespace cobnut::tier {
 
-class Load;
+class ValueLoad;
 class LoadGroup;
-using LoadPointer = std::shared_ptr<Load>;
+using LoadPointer = std::shared_ptr<ValueLoad>;
 using LoadGroupPointer = std::shared_ptr<LoadGroup>;
 
 class LoadTable {
@@ -31,20 +31,20 @@ class LoadTable {
   explicit LoadTable(Segments& segments) : segments_(segments) {}
 
   // -- REQUIRES: the stub is that of an entry, or its segment is pinned
-  // The load of this value, which may be new. Until a Reader begins it, it has no buffer. A load
-  // that has failed is not found again.
+  // The load of this value, which may be new. Until a DiskReader begins it, it has no buffer. A
+  // load that has failed is not found again.
   LoadPointer join(const Stub& stub);
   LoadPointer replace(const Stub& stub);  // a new one in any case
 
   size_t memory_bytes() const { return memory_bytes_.load(); }  // of all loads
 
  private:
-  friend class Load;
+  friend class ValueLoad;
   friend class LoadGroup;
 
   struct alignas(64) Stripe {
     Mutex mutex;
-    std::unordered_map<uint64_t, Load*> loads GUARDED_BY(mutex);  // by address
+    std::unordered_map<uint64_t, ValueLoad*> loads GUARDED_BY(mutex);  // by address
   };
   Stripe& stripe_of(const Stub& stub) { return stripes_[stub.checksum % stripes_.size()]; }
 
@@ -54,15 +54,15 @@ class LoadTable {
   std::atomic<uint64_t> reserved_{0}, released_{0};  // bytes of all groups since the start
 };
 
-class Load : public std::enable_shared_from_this<Load> {
+class ValueLoad : public std::enable_shared_from_this<ValueLoad> {
  public:
   // `is_value`: false for the bytes from the stub's address on, which have no checksum.
-  Load(LoadTable& table, const Stub& stub, bool is_value = true)
+  ValueLoad(LoadTable& table, const Stub& stub, bool is_value = true)
       : table_(table),
         stub_(stub),
         generation_(table.segments_.generation(stub.address)),
         is_value_(is_value) {}
-  ~Load();
+  ~ValueLoad();
 
   const Stub& stub() const { return stub_; }
   bool is_of(const Stub& stub) const;  // REQUIRES: as LoadTable::join()
@@ -75,9 +75,9 @@ class Load : public std::enable_shared_from_this<Load> {
 
  private:
   friend class LoadGroup;
-  friend class Reader;
+  friend class DiskReader;
 
-  // -- for the Reader that has claimed it
+  // -- for the DiskReader that has claimed it
   bool claim() { return !is_claimed_.exchange(true); }
   bool pin();                        // until end(). False: the record is gone
   bool prepare(size_t block_bytes);  // False: no memory
@@ -110,18 +110,18 @@ class LoadGroup {
     if (table_ != nullptr) table_->released_ += bytes_;
   }
 
-  // -- one thread, before a Reader gets the group
+  // -- one thread, before a DiskReader gets the group
   void add(LoadPointer load);
 
   const std::vector<LoadPointer>& loads() const { return loads_; }
   size_t bytes() const { return bytes_; }  // the weight of the loads
 
  protected:
-  virtual void on_ended() = 0;  // all loads have. On the thread of any Reader
+  virtual void on_ended() = 0;  // all loads have. On the thread of any DiskReader
 
  private:
-  friend class Load;
-  friend class Reader;
+  friend class ValueLoad;
+  friend class DiskReader;
 
   void line_up(LoadTable& table, size_t limit_bytes);
   bool has_turn() const { return table_->released_.load() >= turn_at_; }

@@ -21,8 +21,8 @@ void write_record(char* to, Bytes key, Bytes value) {
   std::fill(std::copy(key.begin(), key.end(), key_at), to + sizes.record_bytes(), 0);
 }
 
-std::vector<Record> parse_segment(Bytes segment, uint64_t address, size_t page_bytes) {
-  std::vector<Record> records;
+std::vector<ValueRecord> parse_segment(Bytes segment, uint64_t address, size_t page_bytes) {
+  std::vector<ValueRecord> records;
   for (size_t at = 0; at + kRecordHeaderBytes <= segment.size();) {
     Stub sizes;
     memcpy(&sizes.value_bytes, &segment[at], sizeof sizes.value_bytes);

@@ -15,7 +15,7 @@
 
 namespace cobnut::tier {
 
-struct Record {
+struct ValueRecord {
   uint64_t address;
   Bytes key, value;
   size_t bytes = 0;  // in the file
@@ -27,6 +27,6 @@ void write_record(char* to, Bytes key, Bytes value);  // Stub::record_bytes() of
 
 // The records of a segment that begins at `address`. They end where the bytes make no sense. Any
 // of them may be damaged: only a stub tells.
-std::vector<Record> parse_segment(Bytes segment, uint64_t address, size_t page_bytes);
+std::vector<ValueRecord> parse_segment(Bytes segment, uint64_t address, size_t page_bytes);
 
 }  // namespace cobnut::tier

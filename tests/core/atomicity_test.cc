@@ -25,16 +25,16 @@ TEST_CASE("atomicity: MGET sees each MSET over several shards whole or not at al
     Connection client = server.connect();
     for (int round = 0; round < kRounds; round++) {
       if (me < 2) {
-        std::vector<std::string> words{"MSET"};
+        std::vector<std::string> argv{"MSET"};
         const std::string value = std::to_string(me) + ":" + std::to_string(round);
-        for (int i = 0; i < kKeys; i++) words.insert(words.end(), {key(i), value});
-        if (client.run(words).text() != "OK") broken++;
+        for (int i = 0; i < kKeys; i++) argv.insert(argv.end(), {key(i), value});
+        if (client.run(argv).text() != "OK") broken++;
         continue;
       }
-      std::vector<std::string> words{"MGET"};
+      std::vector<std::string> argv{"MGET"};
       // One reader goes forward and one backward: no order of taking shards may matter.
-      for (int i = 0; i < kKeys; i++) words.push_back(key(me == 2 ? i : kKeys - 1 - i));
-      const Answer answer = client.run(words);
+      for (int i = 0; i < kKeys; i++) argv.push_back(key(me == 2 ? i : kKeys - 1 - i));
+      const Answer answer = client.run(argv);
       if (answer.size() != kKeys) broken++;
       for (size_t i = 1; i < answer.size(); i++) {
         if (answer.text(i) != answer.text(0)) torn++;
@@ -66,9 +66,9 @@ TEST_CASE("atomicity: a token that RENAME moves is always in exactly one place")
         }
         continue;
       }
-      std::vector<std::string> words{round % 2 ? "EXISTS" : "MGET"};
-      for (int i = 0; i < kKeys; i++) words.push_back(key(i));
-      const Answer answer = client.run(words);
+      std::vector<std::string> argv{round % 2 ? "EXISTS" : "MGET"};
+      for (int i = 0; i < kKeys; i++) argv.push_back(key(i));
+      const Answer answer = client.run(argv);
       int found = static_cast<int>(answer.integer());
       if (round % 2 == 0) {
         found = 0;

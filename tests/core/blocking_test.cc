@@ -42,9 +42,9 @@ TEST_CASE("blocking: what a client sent before is answered before it waits, the 
 
 // Only the shards of the key that has something, and of the target of a move, are held then.
 TEST_CASE("blocking: clients are served during BGSAVE, whose file has the keys as they were") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path, "--shards", "16"});
+    ServerProcess server({"--dir", directory.path, "--shards", "16"});
     REQUIRE(server.ok());
     Connection other = server.connect();
     RawSocket popper(server.port()), mover(server.port());
@@ -63,7 +63,7 @@ TEST_CASE("blocking: clients are served during BGSAVE, whose file has the keys a
     other.run({"CONFIG", "SET", "rdb-key-save-delay", "0"});
     CHECK(eventually([&] { return info_value(other, "persistence", "rdb_saves") == "1"; }));
   }
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   CHECK(server.connect().run({"DBSIZE"}).integer() == 201);
   CHECK(server.connect().run({"LLEN", "target"}).integer() == 1);

@@ -12,10 +12,10 @@
 namespace cobnut::test {
 namespace {
 
-Finished cli(const ServerProcess& server, std::vector<std::string> words,
+Finished cli(const ServerProcess& server, std::vector<std::string> argv,
              const std::string& input = "") {
-  words.insert(words.begin(), {"redis-cli", "-p", std::to_string(server.port())});
-  return run_program(words, input);
+  argv.insert(argv.begin(), {"redis-cli", "-p", std::to_string(server.port())});
+  return run_program(argv, input);
 }
 
 TEST_CASE("clients: redis-cli in RESP2 and RESP3") {
@@ -23,9 +23,9 @@ TEST_CASE("clients: redis-cli in RESP2 and RESP3") {
   REQUIRE(server.ok());
   for (const std::string protocol : {"-2", "-3"}) {
     CAPTURE(protocol);
-    const auto ask = [&](std::vector<std::string> words) {
-      words.insert(words.begin(), protocol);
-      const Finished finished = cli(server, words);
+    const auto ask = [&](std::vector<std::string> argv) {
+      argv.insert(argv.begin(), protocol);
+      const Finished finished = cli(server, argv);
       CHECK(finished.status == 0);
       return finished.output;
     };
@@ -58,15 +58,15 @@ TEST_CASE("clients: redis-cli reads commands from its input") {
 }
 
 // One request in each form that --pipe may be fed with.
-std::string inline_request(const std::vector<std::string>& words) {
+std::string inline_request(const std::vector<std::string>& argv) {
   std::string line;
-  for (const std::string& word : words) line += word + " ";
+  for (const std::string& arg : argv) line += arg + " ";
   return line + "\r\n";
 }
-std::string resp_request(const std::vector<std::string>& words) {
-  std::string request = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words)
-    request += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+std::string resp_request(const std::vector<std::string>& argv) {
+  std::string request = "*" + std::to_string(argv.size()) + "\r\n";
+  for (const std::string& arg : argv)
+    request += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
   return request;
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("clients: redis-cli --pipe with commands of all types, in RESP and inl
     const int total = rounds(12'000);
     for (int i = 0; i < total; i++) {
       const std::string key = std::to_string(i % 100), number = std::to_string(i);
-      for (const std::vector<std::string>& words : {
+      for (const std::vector<std::string>& argv : {
                std::vector<std::string>{"SET", "string" + number, "v"},
                {"INCR", "counter" + key},
                {"RPUSH", "list" + key, number},
@@ -91,7 +91,7 @@ TEST_CASE("clients: redis-cli --pipe with commands of all types, in RESP and inl
                {"PFADD", "hll" + key, number},
                {"SETBIT", "bits" + key, number, "1"},
            })
-        mass += request(words);
+        mass += request(argv);
     }
     const Finished pipe = cli(server, {"--pipe"}, mass);
     CHECK(pipe.status == 0);
@@ -109,7 +109,7 @@ TEST_CASE("clients: redis-cli's walks over keys of every type") {
   REQUIRE(server.ok());
   Connection client = server.connect();
   std::string mass;
-  const auto add = [&](const std::vector<std::string>& words) { mass += resp_request(words); };
+  const auto add = [&](const std::vector<std::string>& argv) { mass += resp_request(argv); };
   for (int i = 0; i < 60; i++) {
     const std::string number = std::to_string(i);
     if (i < 50) add({"RPUSH", "list", number});
@@ -122,15 +122,15 @@ TEST_CASE("clients: redis-cli's walks over keys of every type") {
   // Names that are not text, and beside them what is large.
   add({"SET", std::string("\0\xff \"\r\n", 6), std::string(2000, 'v')});
   for (const char* command : {"RPUSH", "SADD", "HSET", "ZADD"}) {
-    std::vector<std::string> words{command, std::string("\xfe large ") + command};
-    for (int i = 0; i < 2000; i++) words.push_back(std::to_string(i));
-    add(words);
+    std::vector<std::string> argv{command, std::string("\xfe large ") + command};
+    for (int i = 0; i < 2000; i++) argv.push_back(std::to_string(i));
+    add(argv);
   }
   const Finished pipe = cli(server, {"--pipe"}, mass);
   CHECK(pipe.status == 0);
   CHECK_MESSAGE(contains(pipe.output, "errors: 0, replies: 125"), pipe.output);
-  const auto walk = [&](std::vector<std::string> words, std::initializer_list<const char*> lines) {
-    Finished walked = cli(server, std::move(words));
+  const auto walk = [&](std::vector<std::string> argv, std::initializer_list<const char*> lines) {
+    Finished walked = cli(server, std::move(argv));
     std::erase(walked.output, '\'');  // redis-cli 7.0 puts these around a quoted name
     CHECK(walked.status == 0);
     for (const char* line : lines) CHECK_MESSAGE(contains(walked.output, line), walked.output);
@@ -142,10 +142,10 @@ TEST_CASE("clients: redis-cli's walks over keys of every type") {
         "\"\\x00\\xff \\\"\\r\\n\" has 2000 bytes", "2 lists with 2050 items",
         "2 sets with 2060 members", "2 hashs with 1003 fields", "2 zsets with 1004 members",
         "1 streams with 2 entries", "2 strings with 2005 bytes"});
-  for (const std::vector<std::string>& words :
+  for (const std::vector<std::string>& argv :
        {std::vector<std::string>{"--memkeys"}, {"--memkeys-samples", "0"}})
-    walk(words, {"2 lists with ", "2 sets with ", "2 hashs with ", "2 zsets with ",
-                 "1 streams with ", "2 strings with "});
+    walk(argv, {"2 lists with ", "2 sets with ", "2 hashs with ", "2 zsets with ",
+                "1 streams with ", "2 strings with "});
   const Finished scan = cli(server, {"--scan"});
   CHECK(std::count(scan.output.begin(), scan.output.end(), '\n') == 11);
   walk({"--scan", "--pattern", "\\xfe*[RS]?*", "--quoted-pattern", "\"\\xfe*[RS]?*\""},
@@ -177,10 +177,10 @@ TEST_CASE("clients: redis-cli watches the server, and says what it cannot do") {
   CHECK(server.connect().run({"SET", "hot", "v"}).text() == "OK");
   const Finished hottest = cli(server, {"--hotkeys"});
   CHECK_MESSAGE(contains(hottest.output, "keyname: \"hot\""), hottest.output);
-  const Folder folder;
-  const Finished rdb = cli(server, {"--rdb", folder.path + "/copy.rdb"});
+  const Directory directory;
+  const Finished rdb = cli(server, {"--rdb", directory.path + "/copy.rdb"});
   CHECK_MESSAGE(rdb.status == 0, rdb.output);
-  const ServerProcess copy({"--dir", folder.path, "--dbfilename", "copy.rdb"});
+  const ServerProcess copy({"--dir", directory.path, "--dbfilename", "copy.rdb"});
   CHECK(copy.connect().run({"GET", "hot"}).text() == "v");
 }
 
@@ -193,8 +193,8 @@ TEST_CASE("clients: redis-cli's forms of input and output") {
   CHECK(cli(server, {"ZADD", "z", "1.5", "a", "inf", "b"}).output == "2\n");
   CHECK(cli(server, {"HSET", "h", "f", "v \"q\""}).output == "1\n");
   const std::vector<std::string> range = {"ZRANGE", "z", "0", "-1", "WITHSCORES"};
-  const auto with = [&](std::vector<std::string> flags, const std::vector<std::string>& words) {
-    flags.insert(flags.end(), words.begin(), words.end());
+  const auto with = [&](std::vector<std::string> flags, const std::vector<std::string>& argv) {
+    flags.insert(flags.end(), argv.begin(), argv.end());
     return cli(server, flags).output;
   };
   CHECK(with({"--csv"}, range) == "\"a\",\"1.5\",\"b\",\"inf\"\n");
@@ -208,10 +208,10 @@ TEST_CASE("clients: redis-cli's forms of input and output") {
 }
 
 // Runs redis-benchmark, whose output holds no error and each of `rows`.
-void benchmark(const ServerProcess& server, std::vector<std::string> words,
+void benchmark(const ServerProcess& server, std::vector<std::string> argv,
                std::initializer_list<const char*> rows) {
-  words.insert(words.begin(), {"redis-benchmark", "-p", std::to_string(server.port())});
-  const Finished run = run_program(words);
+  argv.insert(argv.begin(), {"redis-benchmark", "-p", std::to_string(server.port())});
+  const Finished run = run_program(argv);
   CHECK(run.status == 0);
   for (const char* wrong : {"rror", "WARN", "ERR"})
     CHECK_MESSAGE(!contains(run.output, wrong), run.output);
@@ -236,7 +236,7 @@ TEST_CASE("clients: redis-benchmark without an error, with and without pipelinin
 TEST_CASE("clients: redis-benchmark with everything that it does by default") {
   struct Way {
     int server_threads;
-    std::vector<std::string> words;
+    std::vector<std::string> argv;
   };
   const Way ways[] = {{1, {"-q", "-P", "1"}},
                       {1, {"-q", "-P", "16"}},
@@ -250,9 +250,9 @@ TEST_CASE("clients: redis-benchmark with everything that it does by default") {
     CAPTURE(number);
     ServerProcess server({}, way.server_threads);
     REQUIRE(server.ok());
-    std::vector<std::string> words = way.words;
-    words.insert(words.end(), {"-n", std::to_string(rounds(3000))});
-    benchmark(server, words,
+    std::vector<std::string> argv = way.argv;
+    argv.insert(argv.end(), {"-n", std::to_string(rounds(3000))});
+    benchmark(server, argv,
               {"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "LPUSH", "RPUSH", "LPOP", "RPOP",
                "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN", "LRANGE_100 (first 100 elements)",
                "LRANGE_600 (first 600 elements)", "MSET (10 keys)"});

@@ -100,9 +100,9 @@ TEST_CASE("clock: set forward and back, deadlines and ids follow it") {
 // Nobody has removed it, so it is there for a clock that says that it is not due yet.
 TEST_CASE("clock: a key that was due when the log was written anew outlives a clock set back") {
   if (is_redis()) return;
-  const Folder folder;
-  const Flags flags = {"--dir",         folder.path, "--appendonly",           "yes",
-                       "--appendfsync", "always",    "--enable-debug-command", "yes"};
+  const Directory directory;
+  const Flags flags = {"--dir",         directory.path, "--appendonly",           "yes",
+                       "--appendfsync", "always",       "--enable-debug-command", "yes"};
   {
     ShiftedServer shifted(flags);
     REQUIRE(shifted.server().ok());

@@ -16,7 +16,7 @@
 namespace cobnut::test {
 namespace {
 
-using Words = std::vector<std::string>;
+using Argv = std::vector<std::string>;
 
 const int kRounds = rounds(3'000);
 constexpr int kKeys = 6;  // without a hash tag: they spread over the shards
@@ -28,7 +28,7 @@ std::string key(int i) { return "moves:" + std::to_string(i); }
 struct Move {
   const char* name;
   const char* add;  // ADD key token
-  std::function<Words(const std::string& from, const std::string& to)> move;
+  std::function<Argv(const std::string& from, const std::string& to)> move;
   std::function<bool(const Answer&)> moved;
   std::function<bool(const Answer&)> was_elsewhere;
 };
@@ -38,17 +38,17 @@ bool is_nil(const Answer& answer) { return answer.is_nil(); }
 
 const Move kMoves[] = {
     {"LMOVE", "RPUSH",
-     [](const std::string& from, const std::string& to) -> Words {
+     [](const std::string& from, const std::string& to) -> Argv {
        return {"LMOVE", from, to, "LEFT", "RIGHT"};
      },
      is_token, is_nil},
     {"RPOPLPUSH", "RPUSH",
-     [](const std::string& from, const std::string& to) -> Words {
+     [](const std::string& from, const std::string& to) -> Argv {
        return {"RPOPLPUSH", from, to};
      },
      is_token, is_nil},
     {"SMOVE", "SADD",
-     [](const std::string& from, const std::string& to) -> Words {
+     [](const std::string& from, const std::string& to) -> Argv {
        return {"SMOVE", from, to, "token"};
      },
      [](const Answer& answer) { return answer.integer() == 1; },
@@ -79,9 +79,9 @@ void check_move(const Move& row) {
         }
         continue;
       }
-      Words words{"EXISTS"};
-      for (int i = 0; i < kKeys; i++) words.push_back(key(round % 2 == 0 ? i : kKeys - 1 - i));
-      if (client.run(words).integer() != 1) torn++;
+      Argv argv{"EXISTS"};
+      for (int i = 0; i < kKeys; i++) argv.push_back(key(round % 2 == 0 ? i : kKeys - 1 - i));
+      if (client.run(argv).integer() != 1) torn++;
     }
   });
   CHECK(torn.load() == 0);
@@ -91,37 +91,37 @@ void check_move(const Move& row) {
 
 // -- what follows from key(0) and key(1) together
 
-using Derived = std::function<std::vector<Words>(const std::string& target)>;
+using Derived = std::function<std::vector<Argv>(const std::string& target)>;
 
 struct Derivation {
   const char* name;
-  std::vector<Words> prepare;  // once; none of them may fail
+  std::vector<Argv> prepare;  // once; none of them may fail
   // Two commands, to be run in turns, each of which changes both keys, so that what is derived of
   // them stays the same.
-  std::function<std::array<Words, 2>(Connection&)> changes;
+  std::function<std::array<Argv, 2>(Connection&)> changes;
   // The last of these replies `expected`. The target is this client's own, and absent at first.
   Derived derive;
   int64_t expected;
 };
 
-std::array<Words, 2> exchange(const std::string& one, const std::string& other) {
-  return {Words{"MSET", key(0), one, key(1), other}, Words{"MSET", key(0), other, key(1), one}};
+std::array<Argv, 2> exchange(const std::string& one, const std::string& other) {
+  return {Argv{"MSET", key(0), one, key(1), other}, Argv{"MSET", key(0), other, key(1), one}};
 }
-std::array<Words, 2> rename_to_and_fro(Connection&) {
-  return {Words{"RENAME", key(0), key(1)}, Words{"RENAME", key(1), key(0)}};
+std::array<Argv, 2> rename_to_and_fro(Connection&) {
+  return {Argv{"RENAME", key(0), key(1)}, Argv{"RENAME", key(1), key(0)}};
 }
-std::array<Words, 2> exchange_hyperloglogs(Connection& client) {
+std::array<Argv, 2> exchange_hyperloglogs(Connection& client) {
   return exchange(client.run({"GET", key(2)}).text(), client.run({"GET", key(3)}).text());
 }
 // Makes key(0) a whole copy of key(2) and of key(3) in turns; what `store` needs between the target
-// and the source is `words`.
-std::function<std::array<Words, 2>(Connection&)> replace_whole(const std::string& store,
-                                                               const Words& words = {}) {
+// and the source is `argv`.
+std::function<std::array<Argv, 2>(Connection&)> replace_whole(const std::string& store,
+                                                              const Argv& argv = {}) {
   return [=](Connection&) {
-    std::array<Words, 2> both;
+    std::array<Argv, 2> both;
     for (int i = 0; i < 2; i++) {
-      Words& whole = both[static_cast<size_t>(i)] = {store, key(0)};
-      whole.insert(whole.end(), words.begin(), words.end());
+      Argv& whole = both[static_cast<size_t>(i)] = {store, key(0)};
+      whole.insert(whole.end(), argv.begin(), argv.end());
       whole.push_back(key(2 + i));
     }
     return both;
@@ -129,24 +129,24 @@ std::function<std::array<Words, 2>(Connection&)> replace_whole(const std::string
 }
 
 // `derive`, whose `{}` stands for the target, and then how many elements the target has.
-Derived stored(Words derive, const char* count) {
-  return [derive = std::move(derive), count](const std::string& target) -> std::vector<Words> {
-    Words words = derive;
-    std::replace(words.begin(), words.end(), std::string("{}"), target);
-    return {words, {count, target}};
+Derived stored(Argv derive, const char* count) {
+  return [derive = std::move(derive), count](const std::string& target) -> std::vector<Argv> {
+    Argv argv = derive;
+    std::replace(argv.begin(), argv.end(), std::string("{}"), target);
+    return {argv, {count, target}};
   };
 }
 
-const std::vector<Words> kHyperLogLogs = {{"PFADD", key(2), "a", "b", "c"},
-                                          {"PFADD", key(3), "d", "e", "f", "g", "h"}};
-const std::vector<Words> kSets = {{"SADD", key(2), "a", "b", "c"}, {"SADD", key(3), "d", "e", "f"}};
-const std::vector<Words> kPlaces = {
+const std::vector<Argv> kHyperLogLogs = {{"PFADD", key(2), "a", "b", "c"},
+                                         {"PFADD", key(3), "d", "e", "f", "g", "h"}};
+const std::vector<Argv> kSets = {{"SADD", key(2), "a", "b", "c"}, {"SADD", key(3), "d", "e", "f"}};
+const std::vector<Argv> kPlaces = {
     {"GEOADD", key(2), "13.36", "38.11", "a", "13.37", "38.12", "b", "13.38", "38.13", "c"},
     {"GEOADD", key(3), "13.39", "38.14", "d", "13.40", "38.15", "e", "13.41", "38.16", "f"}};
 // What is in key(0) or in key(1), and in key(2) with three more.
-const std::vector<Words> kSetToken = {{"SADD", key(0), "token"},
-                                      {"SADD", key(2), "token", "a", "b", "c"}};
-const std::vector<Words> kSortedToken = {
+const std::vector<Argv> kSetToken = {{"SADD", key(0), "token"},
+                                     {"SADD", key(2), "token", "a", "b", "c"}};
+const std::vector<Argv> kSortedToken = {
     {"ZADD", key(0), "1", "token"}, {"ZADD", key(2), "1", "token", "2", "a", "3", "b", "4", "c"}};
 
 const Derivation kDerivations[] = {
@@ -158,7 +158,7 @@ const Derivation kDerivations[] = {
     {"PFMERGE", kHyperLogLogs, exchange_hyperloglogs,
      stored({"PFMERGE", "{}", key(0), key(1)}, "PFCOUNT"), 8},
     {"PFCOUNT", kHyperLogLogs, exchange_hyperloglogs,
-     [](const std::string&) -> std::vector<Words> {
+     [](const std::string&) -> std::vector<Argv> {
        return {{"PFCOUNT", key(0), key(1)}};
      },
      8},
@@ -175,14 +175,14 @@ const Derivation kDerivations[] = {
     {"SDIFFSTORE", kSetToken, rename_to_and_fro,
      stored({"SDIFFSTORE", "{}", key(2), key(0), key(1)}, "SCARD"), 3},
     {"SINTERCARD", kSetToken, rename_to_and_fro,
-     [](const std::string&) -> std::vector<Words> {
+     [](const std::string&) -> std::vector<Argv> {
        return {{"SINTERCARD", "2", key(0), key(1)}};
      },
      0},
     {"ZUNIONSTORE", kSortedToken, rename_to_and_fro,
      stored({"ZUNIONSTORE", "{}", "3", key(0), key(1), key(2)}, "ZCARD"), 4},
     {"ZUNIONSTORE, the sum", kSortedToken, rename_to_and_fro,
-     [](const std::string& target) -> std::vector<Words> {
+     [](const std::string& target) -> std::vector<Argv> {
        return {{"ZUNIONSTORE", target, "2", key(0), key(1)}, {"ZCOUNT", target, "1", "1"}};
      },
      1},
@@ -203,7 +203,7 @@ const Derivation kDerivations[] = {
     {"SORT STORE",
      {{"RPUSH", key(2), "0", "1"}},
      [](Connection&) { return exchange("1", "2"); },
-     [](const std::string& target) -> std::vector<Words> {
+     [](const std::string& target) -> std::vector<Argv> {
        return {{"SORT", key(2), "BY", "moves:*", "GET", "moves:*", "STORE", target},
                {"LPOS", target, "2"}};
      },
@@ -216,15 +216,15 @@ void check_derivation(const Derivation& row) {
   ServerProcess server;
   REQUIRE(server.ok());
   Connection first = server.connect();
-  for (const Words& words : row.prepare) REQUIRE(!first.run(words).is_error());
-  const std::array<Words, 2> changes = row.changes(first);
-  for (const Words& words : changes) REQUIRE(!first.run(words).is_error());
+  for (const Argv& argv : row.prepare) REQUIRE(!first.run(argv).is_error());
+  const std::array<Argv, 2> changes = row.changes(first);
+  for (const Argv& argv : changes) REQUIRE(!first.run(argv).is_error());
   std::atomic<int> wrong{0}, failed{0}, deriving{3}, changed{0};
   in_threads(4, [&](int me) {
     Connection client = server.connect();
     if (me == 0) {
       while (deriving > 0) {
-        for (const Words& words : changes) failed += client.run(words).is_error();
+        for (const Argv& argv : changes) failed += client.run(argv).is_error();
         changed++;
       }
       return;
@@ -232,7 +232,7 @@ void check_derivation(const Derivation& row) {
     const std::string target = "derived:" + std::to_string(me);
     for (int round = 0; round < kRounds; round++) {
       int64_t last = 0;
-      for (const Words& words : row.derive(target)) last = client.run(words).integer();
+      for (const Argv& argv : row.derive(target)) last = client.run(argv).integer();
       wrong += last != row.expected;
       client.run({"DEL", target});
     }
@@ -247,18 +247,18 @@ void check_derivation(const Derivation& row) {
 
 struct Pop {
   const char* name;
-  std::function<Words(int i)> add;  // element i to key(0)
-  Words pop;                        // [key, [element, ...]], or nothing
+  std::function<Argv(int i)> add;  // element i to key(0)
+  Argv pop;                        // [key, [element, ...]], or nothing
 };
 
 const Pop kPops[] = {
     {"LMPOP",
-     [](int i) -> Words {
+     [](int i) -> Argv {
        return {"RPUSH", key(0), std::to_string(i)};
      },
      {"LMPOP", "2", key(0), key(1), "LEFT", "COUNT", "2"}},
     {"ZMPOP",
-     [](int i) -> Words {
+     [](int i) -> Argv {
        return {"ZADD", key(0), std::to_string(i), std::to_string(i)};
      },
      {"ZMPOP", "2", key(0), key(1), "MIN", "COUNT", "2"}},

@@ -50,9 +50,10 @@ TEST_CASE(
 }
 
 // A program that starts the server with fewer open files than it wants.
-std::string server_with_open_files(const Folder& folder, int files) {
-  const std::string path = folder.write("server", "#!/bin/sh\nulimit -n " + std::to_string(files) +
-                                                      "\nexec '" + server_binary() + "' \"$@\"\n");
+std::string server_with_open_files(const Directory& directory, int files) {
+  const std::string path =
+      directory.write("server", "#!/bin/sh\nulimit -n " + std::to_string(files) + "\nexec '" +
+                                    server_binary() + "' \"$@\"\n");
   std::filesystem::permissions(path, std::filesystem::perms::owner_all);
   return path;
 }
@@ -60,9 +61,9 @@ std::string server_with_open_files(const Folder& folder, int files) {
 TEST_CASE("limits: with few open files maxclients is lowered, and files can still be written") {
   if (is_redis()) return;
   constexpr int kThreads = 30;  // each needs some descriptors
-  const Folder folder;
-  ServerProcess server({"--maxclients", "500", "--appendonly", "yes", "--dir", folder.path},
-                       kThreads, server_with_open_files(folder, 300));
+  const Directory directory;
+  ServerProcess server({"--maxclients", "500", "--appendonly", "yes", "--dir", directory.path},
+                       kThreads, server_with_open_files(directory, 300));
   REQUIRE(server.ok());
   CHECK(contains(server.output(), "maxclients 500 needs more file descriptors"));
   Connection admin = server.connect();
@@ -85,8 +86,8 @@ TEST_CASE("limits: with few open files maxclients is lowered, and files can stil
 
 TEST_CASE("limits: too few open files for the threads alone is an error that says so") {
   if (is_redis()) return;
-  const Folder folder;
-  const Finished run = run_program({server_with_open_files(folder, 100), "--threads", "40",
+  const Directory directory;
+  const Finished run = run_program({server_with_open_files(directory, 100), "--threads", "40",
                                     "--port", std::to_string(free_port())});
   CHECK(run.status == 1);
   CHECK_MESSAGE(contains(run.output, "the limit of open files is too low for 40 threads"),
@@ -96,12 +97,12 @@ TEST_CASE("limits: too few open files for the threads alone is an error that say
 TEST_CASE("limits: client-query-buffer-limit is for one request, in whatever pieces it comes") {
   ServerProcess server({"--client-query-buffer-limit", "1mb"});
   REQUIRE(server.ok());
-  const std::string long_word = request({"SET", "k", std::string(3 << 20, 'x')});
-  std::string short_words = "*60001\r\n$4\r\nMSET\r\n";
+  const std::string big_arg = request({"SET", "k", std::string(3 << 20, 'x')});
+  std::string short_args = "*60001\r\n$4\r\nMSET\r\n";
   for (int i = 0; i < 30'000; i++)
-    short_words += "$1\r\nk\r\n$40\r\n" + std::string(40, 'x') + "\r\n";
+    short_args += "$1\r\nk\r\n$40\r\n" + std::string(40, 'x') + "\r\n";
   int sent = 0;
-  for (const std::string& whole : {long_word, short_words}) {
+  for (const std::string& whole : {big_arg, short_args}) {
     for (const size_t piece : {whole.size(), whole.size() / 7}) {
       for (int i = 0; i < 4; i++, sent++) {
         RawSocket client(server.port());

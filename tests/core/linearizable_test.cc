@@ -193,8 +193,8 @@ TEST_CASE("linearizable: beside eviction") {
 TEST_CASE("linearizable: the log keeps the order of changes") {
   for (const char* shards : kShardCounts) {
     CAPTURE(std::string(shards));
-    const Folder folder;
-    const Flags flags = with_log(folder, "no", with_shards(shards));
+    const Directory directory;
+    const Flags flags = with_log(directory, "no", with_shards(shards));
     std::string digest;
     {
       ServerProcess server(flags, kThreads);

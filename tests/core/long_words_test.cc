@@ -17,13 +17,13 @@
 namespace cobnut::test {
 namespace {
 
-using Words = std::vector<std::string>;
+using Argv = std::vector<std::string>;
 constexpr size_t kMiB = 1 << 20;
 
-std::string encoded(const Words& words) {
-  std::string bytes = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words)
-    bytes += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+std::string encoded(const Argv& argv) {
+  std::string bytes = "*" + std::to_string(argv.size()) + "\r\n";
+  for (const std::string& arg : argv)
+    bytes += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
   return bytes;
 }
 
@@ -43,8 +43,8 @@ class Model {
 
   // A request as it is sent; its reply is appended.
   std::string next(std::string* reply) {
-    Words words = command(reply);
-    return words.empty() ? "PING\r\n" : encoded(words);
+    Argv argv = command(reply);
+    return argv.empty() ? "PING\r\n" : encoded(argv);
   }
 
  private:
@@ -80,7 +80,7 @@ class Model {
     return found == values_.end() ? kNull : bulk(found->second);
   }
 
-  Words set(std::string* reply) {
+  Argv set(std::string* reply) {
     const std::string k = key(), v = text();
     switch (below(9)) {
       case 0:
@@ -112,28 +112,28 @@ class Model {
       default:
         *reply += kOk;
         values_[k] = v;
-        return below(2) == 0 ? Words{"SET", k, v} : Words{"SET", k, v, "EX", "100000"};
+        return below(2) == 0 ? Argv{"SET", k, v} : Argv{"SET", k, v, "EX", "100000"};
     }
   }
 
-  Words set_many(std::string* reply) {
-    Words words = {"MSET"};
+  Argv set_many(std::string* reply) {
+    Argv argv = {"MSET"};
     for (size_t pairs = 1 + below(3); pairs > 0; pairs--) {
-      words.push_back(key());
-      words.push_back(text());
-      values_[words[words.size() - 2]] = words.back();
+      argv.push_back(key());
+      argv.push_back(text());
+      values_[argv[argv.size() - 2]] = argv.back();
     }
     *reply += kOk;
-    return words;
+    return argv;
   }
 
-  Words change(std::string* reply) {
+  Argv change(std::string* reply) {
     const std::string k = key(), v = text();
     std::string& value = values_[k];
-    Words words = {"APPEND", k, v};
+    Argv argv = {"APPEND", k, v};
     if (below(2) == 0) {
       const size_t offset = below(value.size() + 10);
-      words = {"SETRANGE", k, std::to_string(offset), v};
+      argv = {"SETRANGE", k, std::to_string(offset), v};
       if (!v.empty()) {
         value.resize(std::max(value.size(), offset + v.size()));
         value.replace(offset, v.size(), v);
@@ -142,11 +142,11 @@ class Model {
       value += v;
     }
     *reply += number(value.size());
-    if (value.empty() && words[0] == "SETRANGE") values_.erase(k);
-    return words;
+    if (value.empty() && argv[0] == "SETRANGE") values_.erase(k);
+    return argv;
   }
 
-  Words command(std::string* reply) {
+  Argv command(std::string* reply) {
     const std::string k = key();
     switch (below(12)) {
       case 0:
@@ -278,9 +278,9 @@ TEST_CASE("long words: MONITOR and SLOWLOG show what was sent, though its block 
   Connection client = server.connect();
   const std::string a(kMiB + 5, 'a'), b(kMiB + 3, 'b');
   const std::string more = "... (" + std::to_string(kMiB + 5 - 128) + " more bytes)";
-  const auto shown = [&](const Words& words) {
+  const auto shown = [&](const Argv& argv) {
     client.run({"SLOWLOG", "RESET"});
-    CHECK(!client.run(words).is_error());
+    CHECK(!client.run(argv).is_error());
     const Answer log = client.run({"SLOWLOG", "GET", "1"});
     std::string line;
     const redisReply* kept = log.part(0)->element[3];

@@ -82,8 +82,8 @@ TEST_CASE("protocol: a pipeline over the members of a value that changes under i
   RawSocket socket(server.port());
   for (const Commands& type : kTypes) {
     Exchange all;
-    const auto send = [&](std::initializer_list<std::string_view> words, const char* expected) {
-      all.sent += request(words);
+    const auto send = [&](std::initializer_list<std::string_view> argv, const char* expected) {
+      all.sent += request(argv);
       all.expected += expected;
     };
     const auto add = [&](const std::string& member, const char* expected) {

@@ -10,7 +10,7 @@
 namespace cobnut::test {
 namespace {
 
-using Words = std::initializer_list<std::string_view>;
+using Argv = std::initializer_list<std::string_view>;
 
 TEST_CASE("resp3: HELLO changes the protocol there and back, RESET goes back to RESP2") {
   ServerProcess server;
@@ -33,9 +33,9 @@ TEST_CASE("resp3: kinds of replies in both versions") {
   REQUIRE(server.ok());
   RawSocket two(server.port()), three(server.port());
   REQUIRE(ask(three, 3, {"HELLO", "3"}).starts_with("%{"));
-  const auto both = [&](Words words, const std::string& in_two, const std::string& in_three) {
-    CHECK(ask(two, 2, words) == in_two);
-    CHECK(ask(three, 3, words) == in_three);
+  const auto both = [&](Argv argv, const std::string& in_two, const std::string& in_three) {
+    CHECK(ask(two, 2, argv) == in_two);
+    CHECK(ask(three, 3, argv) == in_three);
   };
   both({"MSET", "{r}a", "ohmytext", "{r}b", "mynewtext", "{r}n", "1.5"}, "+OK", "+OK");
   both({"MGET", "{r}a", "none"}, "*[\"ohmytext\", nil]", "*[\"ohmytext\", nil]");

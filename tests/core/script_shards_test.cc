@@ -47,7 +47,7 @@ std::string calls(const std::string& command, const std::string& key) {
 class Caller {
  public:
   explicit Caller(const ServerProcess& server) : socket_(server.port()) {}
-  void send(std::initializer_list<std::string_view> words) { CHECK(socket_.send(request(words))); }
+  void send(std::initializer_list<std::string_view> argv) { CHECK(socket_.send(request(argv))); }
   std::string reply() {
     const std::optional<RespValue> value = read_reply(socket_, 2);
     return value ? show(*value) : "no reply: the server hangs, or has crashed";
@@ -57,7 +57,7 @@ class Caller {
   RawSocket socket_;
 };
 
-Flags flags_of_stage(Flags flags) {
+Flags fixture_flags(Flags flags) {
   flags.insert(flags.begin(), {"--shards", std::to_string(kShards), "--busy-reply-threshold", "0",
                                "--enable-debug-command", "yes"});
   return flags;
@@ -65,7 +65,7 @@ Flags flags_of_stage(Flags flags) {
 
 struct ScriptFixture {
   explicit ScriptFixture(const Flags& flags = {}, int threads = 4)
-      : server(flags_of_stage(flags), threads) {
+      : server(fixture_flags(flags), threads) {
     REQUIRE(server.ok());
   }
   ~ScriptFixture() {
@@ -248,8 +248,8 @@ TEST_CASE("script shards: FUNCTION DELETE does not run between two scripts of an
 // ---- others learn of its writes
 
 TEST_CASE("script shards: a push to an undeclared key serves a chain of blocked clients") {
-  const Folder folder;
-  const Flags flags = with_log(folder, "no");
+  const Directory directory;
+  const Flags flags = with_log(directory, "no");
   {
     ScriptFixture fixture(flags);
     Caller first(fixture.server), second(fixture.server);
@@ -268,8 +268,8 @@ TEST_CASE("script shards: a push to an undeclared key serves a chain of blocked 
 }
 
 TEST_CASE("script shards: a write to an undeclared key reaches WATCH and the log") {
-  const Folder folder;
-  const Flags flags = with_log(folder, "no");
+  const Directory directory;
+  const Flags flags = with_log(directory, "no");
   {
     ScriptFixture fixture(flags);
     fixture.client.run({"WATCH", kLow});

@@ -19,11 +19,11 @@ constexpr int kReplies = 30;  // more than the sockets take
 
 struct SessionFixture {
   explicit SessionFixture(const std::string& appendfsync)
-      : server(folder, appendfsync, DiskFault::kNone, {"--busy-reply-threshold", "0"}),
+      : server(directory, appendfsync, DiskFault::kNone, {"--busy-reply-threshold", "0"}),
         other(server->connect()) {}
   std::string info(const std::string& name) { return info_value(other, "default", name); }
 
-  const Folder folder;
+  const Directory directory;
   FaultyServer server;
   Connection other;
   std::string id;  // of the client that waits

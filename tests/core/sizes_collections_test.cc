@@ -65,10 +65,10 @@ void check_scan(Sizes& sizes, const std::string& command, size_t count, size_t s
 }
 
 // The whole in one reply, whose memory is given back afterwards.
-void check_whole(Sizes& sizes, const Words& words, size_t count, size_t stride) {
+void check_whole(Sizes& sizes, const Strings& argv, size_t count, size_t stride) {
   const int64_t rss = sizes.server().rss_bytes();
-  sizes.step(words[0] + " all", [&] {
-    const Answer all = sizes.run(words);
+  sizes.step(argv[0] + " all", [&] {
+    const Answer all = sizes.run(argv);
     CHECK(all.size() == count * stride);
     Seen seen(count);
     for (size_t i = 0; i < all.size(); i += stride) seen.add(number_in(all.text(i)));
@@ -88,7 +88,7 @@ TEST_CASE("sizes: a huge hash") {
   const size_t n = test_elements();
   const int64_t empty = sizes.used_memory();
   sizes.step("HSET", [&] {
-    sizes.add({"HSET", kKey}, n, [](size_t i) { return Words{member(i), value(i)}; });
+    sizes.add({"HSET", kKey}, n, [](size_t i) { return Strings{member(i), value(i)}; });
   });
   sizes.expect({"HLEN", kKey}, std::to_string(n));
   sizes.expect({"OBJECT", "ENCODING", kKey}, "hashtable");
@@ -105,7 +105,7 @@ TEST_CASE("sizes: a huge hash") {
     CHECK(sizes.run({"HRANDFIELD", kKey, std::to_string(n / 2)}).size() == n / 2);
   });
   pass_around(sizes, empty, n * kMemberBytes, [](const std::string& key) {
-    return Words{"HSET", key, member(0), "other"};
+    return Strings{"HSET", key, member(0), "other"};
   });
   sizes.expect({"EXISTS", kKey}, "0");
 }
@@ -117,30 +117,30 @@ TEST_CASE("sizes: a huge hash whose fields have times to live") {
   const size_t n = test_elements();
   const int64_t empty = sizes.used_memory();
   sizes.step("HSETEX", [&] {
-    sizes.add({"HSET", kKey}, n, [](size_t i) { return Words{member(i), value(i)}; });
+    sizes.add({"HSET", kKey}, n, [](size_t i) { return Strings{member(i), value(i)}; });
     constexpr size_t kPerCommand = 100;
     sizes.load(n / kPerCommand, [&](size_t i) {
-      Words words = {"HEXPIREAT", kKey, "9000000000", "FIELDS", std::to_string(kPerCommand)};
-      for (size_t j = 0; j < kPerCommand; j++) words.push_back(member(i * kPerCommand + j));
-      return words;
+      Strings argv = {"HEXPIREAT", kKey, "9000000000", "FIELDS", std::to_string(kPerCommand)};
+      for (size_t j = 0; j < kPerCommand; j++) argv.push_back(member(i * kPerCommand + j));
+      return argv;
     });
   });
   sizes.expect({"HEXPIRETIME", kKey, "FIELDS", "1", member(n - 1)}, "[9000000000, ]");
   sizes.step("HSCAN", [&] { check_scan(sizes, "HSCAN", n, 2); });
   check_whole(sizes, {"HGETALL", kKey}, n, 2);
   pass_around(sizes, empty, n * kMemberBytes, [](const std::string& key) {
-    return Words{"HSET", key, member(0), "other"};
+    return Strings{"HSET", key, member(0), "other"};
   });
 
-  sizes.add({"HSET", kKey}, n, [](size_t i) { return Words{member(i), value(i)}; });
+  sizes.add({"HSET", kKey}, n, [](size_t i) { return Strings{member(i), value(i)}; });
   sizes.step("all fields expire at once", [&] {
     const int64_t now_s = std::stoll(sizes.run({"TIME"}).text(0));
     constexpr size_t kPerCommand = 100;
     sizes.load(n / kPerCommand, [&](size_t i) {
-      Words words = {"HEXPIREAT", kKey, std::to_string(now_s + 4), "FIELDS",
-                     std::to_string(kPerCommand)};
-      for (size_t j = 0; j < kPerCommand; j++) words.push_back(member(i * kPerCommand + j));
-      return words;
+      Strings argv = {"HEXPIREAT", kKey, std::to_string(now_s + 4), "FIELDS",
+                      std::to_string(kPerCommand)};
+      for (size_t j = 0; j < kPerCommand; j++) argv.push_back(member(i * kPerCommand + j));
+      return argv;
     });
     CHECK(eventually([&] { return sizes.run({"EXISTS", kKey}).integer() == 0; }));
   });
@@ -148,7 +148,7 @@ TEST_CASE("sizes: a huge hash whose fields have times to live") {
 
 void build_set(Sizes& sizes, const std::string& key, size_t first, size_t count, bool integers) {
   sizes.add({"SADD", key}, count, [&](size_t i) {
-    return Words{integers ? std::to_string(first + i) : member(first + i)};
+    return Strings{integers ? std::to_string(first + i) : member(first + i)};
   });
 }
 
@@ -208,7 +208,7 @@ void check_set(bool integers) {
   });
   sizes.expect({"EXISTS", kOther}, "0");
   pass_around(sizes, empty, n * (integers ? 1 : kMemberBytes), [](const std::string& key) {
-    return Words{"SADD", key, "another"};
+    return Strings{"SADD", key, "another"};
   });
 }
 
@@ -217,7 +217,7 @@ TEST_CASE("sizes: a huge set of integers") { check_set(true); }
 
 void build_zset(Sizes& sizes, const std::string& key, size_t first, size_t count) {
   sizes.add({"ZADD", key}, count, [&](size_t i) {
-    return Words{std::to_string(first + i), member(first + i)};
+    return Strings{std::to_string(first + i), member(first + i)};
   });
 }
 
@@ -283,7 +283,7 @@ TEST_CASE("sizes: a huge sorted set") {
   });
   sizes.expect({"EXISTS", kOther}, "0");
   pass_around(sizes, empty, n * kMemberBytes, [](const std::string& key) {
-    return Words{"ZADD", key, "-1", member(7)};
+    return Strings{"ZADD", key, "-1", member(7)};
   });
 }
 
@@ -293,7 +293,7 @@ TEST_CASE("sizes: a huge list") {
   const size_t n = test_elements();
   const int64_t empty = sizes.used_memory();
   sizes.step("RPUSH", [&] {
-    sizes.add({"RPUSH", kKey}, n, [](size_t i) { return Words{member(i)}; });
+    sizes.add({"RPUSH", kKey}, n, [](size_t i) { return Strings{member(i)}; });
   });
   sizes.expect({"LLEN", kKey}, std::to_string(n));
   sizes.step("LINDEX, LSET at random", [&] {
@@ -329,14 +329,14 @@ TEST_CASE("sizes: a huge list") {
   sizes.expect({"LLEN", kOther}, "10");
   sizes.expect({"DEL", kOther}, "1");
   pass_around(sizes, empty, n * kMemberBytes, [](const std::string& key) {
-    return Words{"LSET", key, "77", "other"};
+    return Strings{"LSET", key, "77", "other"};
   });
 }
 
 void build_stream(Sizes& sizes, size_t n) {
   sizes.step("XADD", [&] {
     sizes.load(n, [](size_t i) {
-      return Words{"XADD", kKey, std::to_string(i + 1) + "-0", "field", value(i)};
+      return Strings{"XADD", kKey, std::to_string(i + 1) + "-0", "field", value(i)};
     });
   });
   sizes.expect({"XGROUP", "CREATE", kKey, "group", "0"}, "OK");
@@ -388,7 +388,7 @@ TEST_CASE("sizes: a huge stream, all of it pending in a group") {
   sizes.step("XGROUP DESTROY", [&] { sizes.expect({"XGROUP", "DESTROY", kOther, "group"}, "1"); });
   sizes.expect({"DEL", kOther}, "1");
   pass_around(sizes, empty, n * 14, [](const std::string& key) {
-    return Words{"XDEL", key, "5-0"};
+    return Strings{"XDEL", key, "5-0"};
   });
 }
 
@@ -400,8 +400,8 @@ TEST_CASE("sizes: a huge geo index") {
   sizes.step("GEOADD", [&] {
     sizes.add({"GEOADD", kKey}, n, [&](size_t i) {
       const size_t column = i % 1000, row = i / 1000;
-      return Words{std::to_string(static_cast<double>(column) * 0.2 - 100),
-                   std::to_string(static_cast<double>(row) * 0.1 - 50), member(i)};
+      return Strings{std::to_string(static_cast<double>(column) * 0.2 - 100),
+                     std::to_string(static_cast<double>(row) * 0.1 - 50), member(i)};
     });
   });
   sizes.expect({"ZCARD", kKey}, std::to_string(n));
@@ -419,7 +419,7 @@ TEST_CASE("sizes: a huge geo index") {
   CHECK(sizes.digest(kOther) == sizes.digest(kKey));
   sizes.expect({"DEL", kOther}, "1");
   pass_around(sizes, empty, n * kMemberBytes, [](const std::string& key) {
-    return Words{"GEOADD", key, "1", "1", "another"};
+    return Strings{"GEOADD", key, "1", "1", "another"};
   });
 }
 

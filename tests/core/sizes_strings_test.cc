@@ -18,8 +18,8 @@ std::string noise(size_t bytes, uint64_t seed) {
   std::mt19937_64 random(seed);
   std::string text(bytes, '\0');
   for (size_t i = 0; i + 8 <= bytes; i += 8) {
-    const uint64_t word = random();
-    memcpy(text.data() + i, &word, sizeof word);
+    const uint64_t arg = random();
+    memcpy(text.data() + i, &arg, sizeof arg);
   }
   return text;
 }
@@ -27,9 +27,9 @@ std::string noise(size_t bytes, uint64_t seed) {
 int64_t bits_of(const std::string& text) {
   int64_t bits = 0;
   for (size_t i = 0; i + 8 <= text.size(); i += 8) {
-    uint64_t word;
-    memcpy(&word, text.data() + i, sizeof word);
-    bits += __builtin_popcountll(word);
+    uint64_t arg;
+    memcpy(&arg, text.data() + i, sizeof arg);
+    bits += __builtin_popcountll(arg);
   }
   return bits;
 }
@@ -91,7 +91,7 @@ TEST_CASE("sizes: a string of 512 MB") {
   sizes.expect({"GETRANGE", kKey, "998", "1007"},
                text.substr(998, 2) + "middle" + text.substr(1006, 2));
   pass_around(sizes, empty, bytes, [](const std::string& key) {
-    return Words{"APPEND", key, "x"};
+    return Strings{"APPEND", key, "x"};
   });
 }
 
@@ -137,7 +137,7 @@ TEST_CASE("sizes: long words in pieces, in pipelines and side by side") {
   reader.wait_up_to(std::chrono::minutes(2));
   const size_t bytes = std::clamp<size_t>(test_string_bytes() / 8, 1 << 20, 20 << 20);
   const std::string a = noise(bytes, 1), b = noise(bytes / 2, 2);
-  const std::vector<Words> rounds[] = {
+  const std::vector<Strings> rounds[] = {
       {{"SET", "a", a}},
       {{"SET", "a", b}, {"SET", "b", a}, {"PING"}, {"SET", "c", b}},
       {{"SET", "a", a, "EX", "1000"}, {"SET", "b", b, "KEEPTTL"}},
@@ -148,12 +148,12 @@ TEST_CASE("sizes: long words in pieces, in pipelines and side by side") {
       {{"SETEX", "a", "1000", a}, {"SETRANGE", "a", "5", a}, {"LPUSH", "list", a, b}},
   };
   std::minstd_rand random(7);
-  for (const std::vector<Words>& commands : rounds) {
+  for (const std::vector<Strings>& commands : rounds) {
     std::string bytes_sent;
-    for (const Words& words : commands) {
-      bytes_sent += "*" + std::to_string(words.size()) + "\r\n";
-      for (const std::string& word : words)
-        bytes_sent += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    for (const Strings& argv : commands) {
+      bytes_sent += "*" + std::to_string(argv.size()) + "\r\n";
+      for (const std::string& arg : argv)
+        bytes_sent += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
     }
     std::vector<std::string> left;
     for (const bool in_pieces : {false, true}) {
@@ -173,9 +173,9 @@ TEST_CASE("sizes: long words in pieces, in pipelines and side by side") {
     }
     CHECK(left[0].size() >= bytes / 2);
     CHECK(left[0] == left[1]);
-    for (const Words& words : commands) {
-      if (words[0] == "SET" && &words == &commands.back() && words.size() == 3)
-        check_equal(reader.run({"GET", words[1]}).text(), words[2]);
+    for (const Strings& argv : commands) {
+      if (argv[0] == "SET" && &argv == &commands.back() && argv.size() == 3)
+        check_equal(reader.run({"GET", argv[1]}).text(), argv[2]);
     }
   }
 }
@@ -243,12 +243,12 @@ TEST_CASE("sizes: a HyperLogLog of a million elements") {
   const size_t n = test_elements();
   const int64_t empty = sizes.used_memory();
   sizes.step("PFADD", [&] {
-    sizes.add({"PFADD", kKey}, n, [](size_t i) { return Words{"e" + std::to_string(i)}; });
+    sizes.add({"PFADD", kKey}, n, [](size_t i) { return Strings{"e" + std::to_string(i)}; });
     sizes.add({"PFADD", kOther}, n,
-              [&](size_t i) { return Words{"e" + std::to_string(n / 2 + i)}; });
+              [&](size_t i) { return Strings{"e" + std::to_string(n / 2 + i)}; });
   });
-  const auto near = [&](const Words& words, size_t wanted) {  // 0.81 % is one standard deviation
-    const auto got = static_cast<double>(sizes.run(words).integer());
+  const auto near = [&](const Strings& argv, size_t wanted) {  // 0.81 % is one standard deviation
+    const auto got = static_cast<double>(sizes.run(argv).integer());
     CHECK(got > static_cast<double>(wanted) * 0.96);
     CHECK(got < static_cast<double>(wanted) * 1.04);
   };
@@ -259,7 +259,7 @@ TEST_CASE("sizes: a HyperLogLog of a million elements") {
   CHECK(sizes.run({"STRLEN", kKey}).integer() == 12304);
   sizes.expect({"DEL", kThird, kOther}, "2");
   pass_around(sizes, empty, 12304, [](const std::string& key) {
-    return Words{"APPEND", key, "x"};
+    return Strings{"APPEND", key, "x"};
   });
 }
 

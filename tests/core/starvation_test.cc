@@ -106,8 +106,8 @@ TEST_CASE("hot key: a map in its shard shrinks to a new limit") {
 }
 
 TEST_CASE("hot key: BGSAVE ends, and has the keys of its shard") {
-  const Folder folder;
-  const Flags flags{"--dir", folder.path, "--save", ""};
+  const Directory directory;
+  const Flags flags{"--dir", directory.path, "--save", ""};
   constexpr int kKeys = 5000;
   {
     ServerProcess server(flags, 4);

@@ -16,7 +16,7 @@ struct Cache {
   explicit Cache(const ServerProcess& server) : socket(server.port()) {
     ask(socket, 3, {"HELLO", "3"});
   }
-  std::string run(std::initializer_list<std::string_view> words) { return ask(socket, 3, words); }
+  std::string run(std::initializer_list<std::string_view> argv) { return ask(socket, 3, argv); }
   std::string next() { return show(*read_reply(socket, 3)); }
   RawSocket socket;
 };

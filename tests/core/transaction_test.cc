@@ -12,13 +12,13 @@
 namespace cobnut::test {
 namespace {
 
-using Words = std::vector<std::string>;
+using Argv = std::vector<std::string>;
 
 std::string run_line(Connection& client, const std::string& line) {
   std::istringstream in(line);
-  Words words;
-  for (std::string word; in >> word;) words.push_back(word);
-  return client.run(words).line();
+  Argv argv;
+  for (std::string arg; in >> arg;) argv.push_back(arg);
+  return client.run(argv).line();
 }
 
 TEST_CASE("transaction: replies of each step, and of what is refused") {
@@ -174,7 +174,7 @@ TEST_CASE("transaction: transfers between accounts never show in the sum") {
   REQUIRE(server.ok());
   constexpr int kAccounts = 8;
   const auto account = [](int i) { return "account:" + std::to_string(i); };
-  Words accounts{"MGET"};
+  Argv accounts{"MGET"};
   for (int i = 0; i < kAccounts; i++) {
     accounts.push_back(account(i));
     REQUIRE(server.connect().run({"SET", account(i), "100"}).text() == "OK");

@@ -33,9 +33,9 @@ int fill(Connection& client, const std::string& prefix, int count, size_t bytes,
   for (int i = 0; i < count; i += kPipeline) {
     const int end = std::min(count, i + kPipeline);
     for (int k = i; k < end; k++) {
-      std::vector<std::string> words{"SET", prefix + std::to_string(k), value};
-      words.insert(words.end(), more.begin(), more.end());
-      client.append(words);
+      std::vector<std::string> argv{"SET", prefix + std::to_string(k), value};
+      argv.insert(argv.end(), more.begin(), more.end());
+      client.append(argv);
     }
     for (int k = i; k < end; k++) refused += client.answer().is_error();
   }

@@ -65,10 +65,10 @@ TEST_CASE("memory: after a large value is deleted at the limit the next write ha
     Connection client = server.connect();
     const int64_t fields = scaled(1'000'000);
     for (int64_t i = 0; i < fields; i += kPipeline) {
-      std::vector<std::string> words{"HSET", "large"};
+      std::vector<std::string> argv{"HSET", "large"};
       for (int64_t field = i; field < i + kPipeline; field++)
-        words.insert(words.end(), {"field:" + std::to_string(field), "12345678"});
-      client.run(words);
+        argv.insert(argv.end(), {"field:" + std::to_string(field), "12345678"});
+      client.run(argv);
     }
     REQUIRE(client.run({"HLEN", "large"}).integer() > fields / 2);
     fill(client, scaled(1'000'000), 100);
@@ -107,11 +107,11 @@ TEST_CASE("memory: what is left of many keys moves together, and the system gets
   REQUIRE(fill(client, keys, 64) == keys);
   const int64_t full = server.rss_bytes();
   for (int64_t i = 0; i < keys; i += kPipeline) {
-    std::vector<std::string> words{"DEL"};
+    std::vector<std::string> argv{"DEL"};
     for (int64_t k = i; k < i + kPipeline; k++) {
-      if (k % 10 != 0) words.push_back("key:" + std::to_string(k));
+      if (k % 10 != 0) argv.push_back("key:" + std::to_string(k));
     }
-    CHECK(client.run(words).integer() == kPipeline / 10 * 9);
+    CHECK(client.run(argv).integer() == kPipeline / 10 * 9);
   }
   if (is_redis() || is_sanitized()) return;
   constexpr int64_t kGapsOfShard = 100 << 10;  // bytes: its last spans are not full
@@ -158,13 +158,13 @@ TEST_CASE("memory: options of the pools take effect, and say what is legal") {
 
 TEST_CASE("memory: the log warns when tables take much of maxmemory") {
   if (is_redis()) return;
-  const Folder folder;
+  const Directory directory;
   ServerProcess server({"--maxmemory", "20mb", "--metadata-space-percentage", "2.5", "--logfile",
-                        folder.path + "/log"});
+                        directory.path + "/log"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   fill(client, 100'000, 1);
-  CHECK(eventually([&] { return contains(folder.read("log"), "metadata-space-percentage"); }));
+  CHECK(eventually([&] { return contains(directory.read("log"), "metadata-space-percentage"); }));
 }
 
 TEST_CASE("memory: small values, FLUSHALL, then large ones, and the reverse, stay near the limit") {

@@ -24,9 +24,9 @@ int check_file(const std::string& name) {
 }
 
 Finished start(const std::vector<std::string>& flags) {
-  std::vector<std::string> words{server_binary(), "--threads", "1"};
-  words.insert(words.end(), flags.begin(), flags.end());
-  return run_program(words);
+  std::vector<std::string> argv{server_binary(), "--threads", "1"};
+  argv.insert(argv.end(), flags.begin(), flags.end());
+  return run_program(argv);
 }
 
 constexpr char kCannotStart[] = "cobnut: cannot start with this configuration:\n";
@@ -49,12 +49,13 @@ TEST_CASE("configuration files: each line that must change is told with what to 
 }
 
 TEST_CASE("configuration: renamed and disabled commands") {
-  const Folder folder;
-  const std::string file = folder.write("r.conf",
-                                        "rename-command GET fetch\nrename-command SET get\n"
-                                        "rename-command KEYS \"\"\nrename-command CONFIG b840\n"
-                                        "rename-command GEORADIUSBYMEMBER_RO a-rather-long-name\n"
-                                        "save \"\"\n");
+  const Directory directory;
+  const std::string file =
+      directory.write("r.conf",
+                      "rename-command GET fetch\nrename-command SET get\n"
+                      "rename-command KEYS \"\"\nrename-command CONFIG b840\n"
+                      "rename-command GEORADIUSBYMEMBER_RO a-rather-long-name\n"
+                      "save \"\"\n");
   ServerProcess server({file});
   REQUIRE(server.ok());
   Connection client = server.connect(), monitor = server.connect();
@@ -83,8 +84,8 @@ TEST_CASE("configuration: renamed and disabled commands") {
 
 TEST_CASE("configuration: commands that cannot be renamed") {
   if (is_redis()) return;
-  const Folder folder;
-  const std::string file = folder.write(
+  const Directory directory;
+  const std::string file = directory.write(
       "r.conf",
       "rename-command nope x\nrename-command GET set\nrename-command config|get y\nsave \"\"\n");
   const Finished check = start({"--check-config", file});
@@ -98,15 +99,15 @@ TEST_CASE("configuration: commands that cannot be renamed") {
 
 TEST_CASE("configuration: why it cannot listen, on the terminal and in the log") {
   if (is_redis()) return;
-  const Folder folder;
-  const std::string log = folder.path + "/it.log";
+  const Directory directory;
+  const std::string log = directory.path + "/it.log";
   const auto fails = [&](const std::vector<std::string>& flags, const std::string& reason) {
     std::vector<std::string> all{"--logfile", log};
     all.insert(all.end(), flags.begin(), flags.end());
     const Finished run = start(all);
     CHECK(run.status == 1);
     CHECK(run.output == "cobnut: " + reason + "\n");
-    CHECK(contains(folder.read("it.log"), "server: cannot start: " + reason + "\n"));
+    CHECK(contains(directory.read("it.log"), "server: cannot start: " + reason + "\n"));
   };
   ServerProcess other;
   REQUIRE(other.ok());
@@ -118,31 +119,32 @@ TEST_CASE("configuration: why it cannot listen, on the terminal and in the log")
         "cannot listen on 192.0.2.1 port " + port +
             ": Cannot assign requested address; bind takes addresses of this machine, or * for all "
             "of them");
-  const std::string socket = folder.path + "/none/s";
+  const std::string socket = directory.path + "/none/s";
   fails({"--port", "0", "--unixsocket", socket},
         "cannot listen on the unix socket " + socket +
             ": No such file or directory; make its folder first");
-  fails({"--port", "0", "--unixsocket", folder.path + "/\x1b[2J/s"},
-        "cannot listen on the unix socket " + folder.path +
+  fails({"--port", "0", "--unixsocket", directory.path + "/\x1b[2J/s"},
+        "cannot listen on the unix socket " + directory.path +
             "/\\x1b[2J/s: No such file or directory; make its folder first");
-  fails({"--port", "0", "--unixsocket", folder.path + "/s", "--unixsocketgroup", "no-such-group"},
-        "cannot listen on the unix socket " + folder.path + "/s: there is no group no-such-group");
+  fails(
+      {"--port", "0", "--unixsocket", directory.path + "/s", "--unixsocketgroup", "no-such-group"},
+      "cannot listen on the unix socket " + directory.path + "/s: there is no group no-such-group");
 }
 
 TEST_CASE("configuration: port 80 without the right to it") {
   int first_free = 0;
   std::ifstream("/proc/sys/net/ipv4/ip_unprivileged_port_start") >> first_free;
   if (is_redis() || first_free <= 80) return;
-  const Folder folder;
-  const std::string program = folder.path + "/cobnut";  // where everybody may run it
+  const Directory directory;
+  const std::string program = directory.path + "/cobnut";  // where everybody may run it
   std::filesystem::copy_file(server_binary(), program);
-  std::vector<std::string> words{program, "--bind", "127.0.0.1", "--port", "80", "--threads", "1"};
+  std::vector<std::string> argv{program, "--bind", "127.0.0.1", "--port", "80", "--threads", "1"};
   if (geteuid() == 0) {
     const std::vector<std::string> as_nobody{"setpriv",        "--reuid",    "65534",
                                              "--clear-groups", "--inh-caps", "-all"};
-    words.insert(words.begin(), as_nobody.begin(), as_nobody.end());
+    argv.insert(argv.begin(), as_nobody.begin(), as_nobody.end());
   }
-  const Finished run = run_program(words);
+  const Finished run = run_program(argv);
   CHECK(run.status == 1);
   CHECK(contains(run.output,
                  "cobnut: cannot listen on 127.0.0.1 port 80: Permission denied; ports below 1024 "
@@ -151,8 +153,8 @@ TEST_CASE("configuration: port 80 without the right to it") {
 
 TEST_CASE("configuration: the socket belongs to the group that is asked for") {
   if (is_redis() || geteuid() != 0) return;
-  const Folder folder;
-  const std::string socket = folder.path + "/s";
+  const Directory directory;
+  const std::string socket = directory.path + "/s";
   ServerProcess server({"--unixsocket", socket, "--unixsocketgroup", "daemon"});
   REQUIRE(server.ok());
   struct stat about {};

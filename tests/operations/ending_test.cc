@@ -76,24 +76,24 @@ class Counters {
 // A start that waits at its first key until go_on().
 class HeldStart {
  public:
-  HeldStart(const Folder& folder, const Flags& flags) : port_(free_port()) {
-    std::vector<std::string> words = {server_binary(),
-                                      "--port",
-                                      std::to_string(port_),
-                                      "--bind",
-                                      "127.0.0.1",
-                                      "--threads",
-                                      "2",
-                                      "--dir",
-                                      folder.path,
-                                      "--save",
-                                      "1000 1",
-                                      "--enable-debug-command",
-                                      "yes",
-                                      "--key-load-delay",
-                                      "2000000000"};
-    words.insert(words.end(), flags.begin(), flags.end());
-    thread_ = std::thread([this, words] { finished_ = run_program(words); });
+  HeldStart(const Directory& directory, const Flags& flags) : port_(free_port()) {
+    std::vector<std::string> argv = {server_binary(),
+                                     "--port",
+                                     std::to_string(port_),
+                                     "--bind",
+                                     "127.0.0.1",
+                                     "--threads",
+                                     "2",
+                                     "--dir",
+                                     directory.path,
+                                     "--save",
+                                     "1000 1",
+                                     "--enable-debug-command",
+                                     "yes",
+                                     "--key-load-delay",
+                                     "2000000000"};
+    argv.insert(argv.end(), flags.begin(), flags.end());
+    thread_ = std::thread([this, argv] { finished_ = run_program(argv); });
     REQUIRE(eventually([this] {
       Connection client(port_);
       return client.ok() && client.run({"PING"}).text().starts_with("LOADING ");
@@ -130,22 +130,22 @@ const Requests kWrites = {
 int ask_while_reading(int port, const Requests& requests, bool will_serve) {
   Connection client(port);
   for (int refused = 0;;) {
-    for (const std::vector<std::string>& words : requests) {
-      const Answer answer = client.run(words);
+    for (const std::vector<std::string>& argv : requests) {
+      const Answer answer = client.run(argv);
       if (!answer.ok()) return refused;
       if (will_serve && !answer.text().starts_with("LOADING ")) {
         CHECK(client.run({"PING"}).text() == "PONG");
         return refused;
       }
-      CAPTURE(words[0]);
+      CAPTURE(argv[0]);
       CHECK(answer.text().starts_with("LOADING "));
       refused++;
     }
   }
 }
 
-void save_keys(const Folder& folder, const Flags& flags, const std::string& keys) {
-  Flags all = {"--dir", folder.path, "--enable-debug-command", "yes"};
+void save_keys(const Directory& directory, const Flags& flags, const std::string& keys) {
+  Flags all = {"--dir", directory.path, "--enable-debug-command", "yes"};
   all.insert(all.end(), flags.begin(), flags.end());
   ServerProcess server(all);
   REQUIRE(server.ok());
@@ -161,24 +161,24 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
   if (is_redis()) return;
   for (const Flags& kept : {Flags{}, Flags{"--appendonly", "yes"}}) {
     CAPTURE(kept.size());
-    const Folder folder;
-    save_keys(folder, kept, "100");
-    const std::string before = folder.read("dump.rdb");
-    HeldStart start(folder, kept);
+    const Directory directory;
+    save_keys(directory, kept, "100");
+    const std::string before = directory.read("dump.rdb");
+    HeldStart start(directory, kept);
     std::atomic<int> refused{0};
     std::thread asks([&] { refused = ask_while_reading(start.port(), kReads, true); });
     Connection client(start.port());
     CHECK(info_value(client, "persistence", "loading") == "1");
     CHECK(client.run({"CONFIG", "SET", "dir", "/"}).is_error());
     CHECK(client.run({"SHUTDOWN", "ABORT"}).text() == "ERR No shutdown in progress.");
-    for (const std::vector<std::string>& words : kWrites) {
-      CAPTURE(words[0]);
-      CHECK(client.run(words).text().starts_with("LOADING "));
+    for (const std::vector<std::string>& argv : kWrites) {
+      CAPTURE(argv[0]);
+      CHECK(client.run(argv).text().starts_with("LOADING "));
     }
     client.run({"MULTI"});
     CHECK(client.run({"SET", "a", "lost"}).text().starts_with("LOADING "));
     CHECK(client.run({"EXEC"}).text().starts_with("EXECABORT "));
-    CHECK(folder.read("dump.rdb") == before);
+    CHECK(directory.read("dump.rdb") == before);
     start.go_on();
     asks.join();
     CHECK(refused > 0);
@@ -191,11 +191,11 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
 
 TEST_CASE("ending: when data can't be read, the same until the process ends, and no file changes") {
   if (is_redis()) return;
-  const Folder folder;
-  save_keys(folder, {}, "100");
-  const std::string before = folder.read("dump.rdb");
+  const Directory directory;
+  save_keys(directory, {}, "100");
+  const std::string before = directory.read("dump.rdb");
   // What is wrong comes after the first key: there is no such database.
-  HeldStart start(folder, {"--databases", "2"});
+  HeldStart start(directory, {"--databases", "2"});
   Requests requests = kReads;
   requests.insert(requests.end(), kWrites.begin(), kWrites.end());
   std::atomic<int> refused{0};
@@ -210,7 +210,7 @@ TEST_CASE("ending: when data can't be read, the same until the process ends, and
   for (std::thread& thread : ask) thread.join();
   CHECK(refused > 0);
   CHECK(start.wait_for_end().status == 1);
-  CHECK(folder.read("dump.rdb") == before);
+  CHECK(directory.read("dump.rdb") == before);
 }
 
 // ---- the server stops, and waits for scripts
@@ -256,9 +256,9 @@ void expect_pongs(int port) {
 
 const std::vector<Flags> kWaysToKeep = {{"--appendonly", "yes"}, {"--save", "1000 1"}};
 
-Flags kept_in(const Folder& folder, const Flags& way) {
+Flags kept_in(const Directory& directory, const Flags& way) {
   // No script is slow, so nobody gets -BUSY.
-  Flags flags = {"--dir", folder.path, "--busy-reply-threshold", "0"};
+  Flags flags = {"--dir", directory.path, "--busy-reply-threshold", "0"};
   flags.insert(flags.end(), way.begin(), way.end());
   return flags;
 }
@@ -269,8 +269,8 @@ TEST_CASE("ending: a stop waits for a script or a transaction, and keeps all tha
     for (const bool by_signal : {true, false}) {
       CAPTURE(way[0]);
       CAPTURE(by_signal);
-      const Folder folder;
-      ServerProcess server(kept_in(folder, way));
+      const Directory directory;
+      ServerProcess server(kept_in(directory, way));
       REQUIRE(server.ok());
       Counters counters(server.port());
       CHECK(eventually([&] { return counters.all_count(); }));
@@ -284,7 +284,7 @@ TEST_CASE("ending: a stop waits for a script or a transaction, and keeps all tha
       go.send("SUBSCRIBE go\r\n");
       CHECK(server.wait_for_end() == 0);
       CHECK(stops.read_to_end().empty());
-      ServerProcess again(kept_in(folder, way));
+      ServerProcess again(kept_in(directory, way));
       REQUIRE(again.ok());
       Connection client = again.connect();
       // It runs before the last save if it has reached its shard before the script has ended.
@@ -302,8 +302,8 @@ TEST_CASE("ending: one that can't wait keeps nothing of a script, and all that w
   if (is_redis()) return;
   for (const bool by_signal : {true, false}) {
     CAPTURE(by_signal);
-    const Folder folder;
-    ServerProcess server(kept_in(folder, kWaysToKeep[0]));
+    const Directory directory;
+    ServerProcess server(kept_in(directory, kWaysToKeep[0]));
     REQUIRE(server.ok());
     Counters counters(server.port());
     CHECK(eventually([&] { return counters.all_count(); }));
@@ -316,7 +316,7 @@ TEST_CASE("ending: one that can't wait keeps nothing of a script, and all that w
       RawSocket(server.port()).send("SHUTDOWN NOSAVE\r\n");
     }
     CHECK(server.wait_for_end() == 0);
-    ServerProcess again(kept_in(folder, kWaysToKeep[0]));
+    ServerProcess again(kept_in(directory, kWaysToKeep[0]));
     REQUIRE(again.ok());
     Connection client = again.connect();
     CHECK(accounts(client) == "[50, 50, ]");
@@ -326,8 +326,8 @@ TEST_CASE("ending: one that can't wait keeps nothing of a script, and all that w
 
 TEST_CASE("ending: a data log that begins while a script is waited for gets all keys") {
   if (is_redis()) return;
-  const Folder folder;
-  ServerProcess server(kept_in(folder, {"--save", ""}));
+  const Directory directory;
+  ServerProcess server(kept_in(directory, {"--save", ""}));
   REQUIRE(server.ok());
   const Move move(server, false);
   RawSocket log_on(server.port()), go(server.port());
@@ -338,7 +338,7 @@ TEST_CASE("ending: a data log that begins while a script is waited for gets all 
   CHECK(says(server, "asked to stop"));
   go.send("SUBSCRIBE go\r\n");
   CHECK(server.wait_for_end() == 0);
-  ServerProcess again(kept_in(folder, kWaysToKeep[0]));
+  ServerProcess again(kept_in(directory, kWaysToKeep[0]));
   REQUIRE(again.ok());
   Connection after = again.connect();
   CHECK(accounts(after) == "[40, 60, ]");
@@ -346,8 +346,8 @@ TEST_CASE("ending: a data log that begins while a script is waited for gets all 
 
 TEST_CASE("ending: SHUTDOWN ABORT, while a script is waited for") {
   if (is_redis()) return;
-  const Folder folder;
-  ServerProcess server(kept_in(folder, {}));
+  const Directory directory;
+  ServerProcess server(kept_in(directory, {}));
   REQUIRE(server.ok());
   const Move move(server, false);
   RawSocket stops(server.port()), late(server.port()), go(server.port());
@@ -368,8 +368,8 @@ TEST_CASE("ending: SHUTDOWN ABORT, while a script is waited for") {
 
 TEST_CASE("ending: once the last save has begun, no write gets a reply") {
   if (is_redis()) return;
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Counters counters(server->port());
   CHECK(eventually([&] { return counters.all_count(); }));
@@ -385,7 +385,7 @@ TEST_CASE("ending: once the last save has begun, no write gets a reply") {
   CHECK(server->wait_for_end() == 0);
   CHECK(late.read_to_end().empty());
   CHECK(pops.read_to_end().empty());
-  ServerProcess again(with_log(folder, "everysec"));
+  ServerProcess again(with_log(directory, "everysec"));
   REQUIRE(again.ok());
   Connection client = again.connect();
   CHECK(client.run({"EXISTS", "list"}).integer() == 0);
@@ -394,8 +394,8 @@ TEST_CASE("ending: once the last save has begun, no write gets a reply") {
 
 TEST_CASE("ending: if the disk does not take the last changes, the server goes on") {
   if (is_redis()) return;
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Counters counters(server->port());
   CHECK(eventually([&] { return counters.all_count(); }));
@@ -408,7 +408,7 @@ TEST_CASE("ending: if the disk does not take the last changes, the server goes o
   CHECK(eventually([&] { return counters.sum() > sum; }));
   CHECK_FALSE(client.run({"SHUTDOWN"}).ok());
   CHECK(server->wait_for_end() == 0);
-  ServerProcess again(with_log(folder, "everysec"));
+  ServerProcess again(with_log(directory, "everysec"));
   REQUIRE(again.ok());
   Connection reader = again.connect();
   counters.check(reader);
@@ -416,11 +416,11 @@ TEST_CASE("ending: if the disk does not take the last changes, the server goes o
 
 TEST_CASE("ending: if the last save fails, all that waited is carried out") {
   if (is_redis()) return;
-  const Folder folder;
-  ServerProcess server(kept_in(folder, kWaysToKeep[1]));
+  const Directory directory;
+  ServerProcess server(kept_in(directory, kWaysToKeep[1]));
   REQUIRE(server.ok());
   Counters counters(server.port());
-  const std::string in_the_way = folder.path + "/temp-" + std::to_string(server.pid()) + ".rdb";
+  const std::string in_the_way = directory.path + "/temp-" + std::to_string(server.pid()) + ".rdb";
   std::filesystem::create_directory(in_the_way);
   const Move move(server, false);
   RawSocket late(server.port()), go(server.port());
@@ -434,7 +434,7 @@ TEST_CASE("ending: if the last save fails, all that waited is carried out") {
   CHECK(eventually([&] { return counters.sum() > sum; }));
   std::filesystem::remove(in_the_way);
   CHECK(server.stop(SIGTERM) == 0);
-  ServerProcess again(kept_in(folder, kWaysToKeep[1]));
+  ServerProcess again(kept_in(directory, kWaysToKeep[1]));
   REQUIRE(again.ok());
   Connection client = again.connect();
   CHECK(client.run({"GET", "late"}).text() == "1");
@@ -445,8 +445,8 @@ TEST_CASE("ending: if the last save fails, all that waited is carried out") {
 
 TEST_CASE("ending: BGSAVE and save points without a thread are an error, and the server stays") {
   if (is_redis()) return;
-  const Folder folder;
-  FaultyServer server(Flags{"--dir", folder.path, "--save", "1 1"});
+  const Directory directory;
+  FaultyServer server(Flags{"--dir", directory.path, "--save", "1 1"});
   REQUIRE(server->ok());
   Connection client = server->connect();
   server.set(DiskFault::kNoThreads);

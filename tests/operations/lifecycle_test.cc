@@ -28,9 +28,9 @@ TEST_CASE("lifecycle: a port in use is a clear error and a non-zero exit") {
 
 // Each must end soon, with a status of its own (no signal), and name what is wrong.
 void check_refused(const std::vector<std::string>& arguments, std::string_view named) {
-  std::vector<std::string> words{server_binary()};
-  words.insert(words.end(), arguments.begin(), arguments.end());
-  const Finished run = run_program(words);
+  std::vector<std::string> argv{server_binary()};
+  argv.insert(argv.end(), arguments.begin(), arguments.end());
+  const Finished run = run_program(argv);
   CHECK_MESSAGE(run.status > 0, run.output);
   CHECK_MESSAGE(run.status < 128, run.output);
   CHECK_MESSAGE(contains(run.output, named), run.output);

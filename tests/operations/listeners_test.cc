@@ -17,9 +17,9 @@ constexpr char kCannotBind[] =
     "addresses.";
 
 std::string set(Connection& client, const std::vector<std::string>& pairs) {
-  std::vector<std::string> words = {"CONFIG", "SET"};
-  words.insert(words.end(), pairs.begin(), pairs.end());
-  return client.run(words).text();
+  std::vector<std::string> argv = {"CONFIG", "SET"};
+  argv.insert(argv.end(), pairs.begin(), pairs.end());
+  return client.run(argv).text();
 }
 
 bool answers(int port) { return Connection(port).run({"PING"}).text() == "PONG"; }

@@ -36,10 +36,10 @@ TEST_CASE("monitor: every command of every connection, with its database and add
   CHECK(monitor.ask("MONITOR") == "+OK\r\n");
   Connection client = server.connect();
   const auto shown = [&] { return without_time(monitor.read_line()); };
-  const auto shows = [&](int db, const std::string& words) {
+  const auto shows = [&](int db, const std::string& argv) {
     const std::string line = shown();
     CHECK(line.starts_with("[" + std::to_string(db) + " 127.0.0.1:"));
-    CHECK(line.substr(line.find("] ") + 2) == words + "\r\n");
+    CHECK(line.substr(line.find("] ") + 2) == argv + "\r\n");
   };
   client.run({"SET", "a", std::string("x\0\n\r\t\a\b\"\\\xff'", 11)});
   shows(0, "\"SET\" \"a\" \"x\\x00\\n\\r\\t\\a\\b\\\"\\\\\\xff'\"");
@@ -62,10 +62,10 @@ TEST_CASE("monitor: a script, then the commands that it calls") {
   RawSocket monitor(server.port());
   CHECK(monitor.ask("MONITOR") == "+OK\r\n");
   Connection client = server.connect();
-  const auto shows = [&](const std::string& source, const std::string& words) {
+  const auto shows = [&](const std::string& source, const std::string& argv) {
     const std::string line = without_time(monitor.read_line());
     CHECK(line.starts_with("[" + source));
-    CHECK(line.substr(line.find("] ") + 2) == words + "\r\n");
+    CHECK(line.substr(line.find("] ") + 2) == argv + "\r\n");
   };
   const std::string script = "redis.call('SELECT', 2) return redis.call('GET', KEYS[1])";
   client.run({"EVAL", script, "1", "a"});
@@ -149,9 +149,9 @@ TEST_CASE("monitor: one that does not read is cut at client-output-buffer-limit,
   RawSocket deaf(server.port());
   CHECK(deaf.ask("MONITOR") == "+OK\r\n");
   Connection client = server.connect();
-  const std::string word(10'000, 'x');
+  const std::string arg(10'000, 'x');
   REQUIRE(eventually([&] {
-    for (int i = 0; i < 50; i++) client.append({"ECHO", word});
+    for (int i = 0; i < 50; i++) client.append({"ECHO", arg});
     for (int i = 0; i < 50; i++) client.answer();
     return !contains(client.run({"CLIENT", "LIST"}).text(), "flags=O");
   }));
@@ -173,7 +173,7 @@ TEST_CASE("slowlog: entries have Redis's form, with the client's address and nam
   RawSocket socket(server.port());
   socket.send("SLOWLOG GET 4\r\n");
   CHECK(socket.read_line() == "*4\r\n");
-  const std::vector<std::string> words = {
+  const std::vector<std::string> argv = {
       "CONFIG SET requirepass (redacted)", "AUTH (redacted) (redacted)",
       "SET a " + std::string(128, 'v') + "... (2 more bytes)", "SLOWLOG RESET"};
   const auto bulk = [&] {
@@ -182,7 +182,7 @@ TEST_CASE("slowlog: entries have Redis's form, with the client's address and nam
     return line.substr(0, line.size() - 2);
   };
   int64_t last_id = 0;
-  for (size_t i = 0; i < words.size(); i++) {
+  for (size_t i = 0; i < argv.size(); i++) {
     CHECK(socket.read_line() == "*6\r\n");
     const int64_t id = std::stoll(socket.read_line().substr(1));
     if (i > 0) CHECK(id == last_id - 1);
@@ -192,7 +192,7 @@ TEST_CASE("slowlog: entries have Redis's form, with the client's address and nam
     const int64_t count = std::stoll(socket.read_line().substr(1));
     std::string shown;
     for (int64_t w = 0; w < count; w++) shown += (w == 0 ? "" : " ") + bulk();
-    CHECK(shown == words[i]);
+    CHECK(shown == argv[i]);
     CHECK(bulk().starts_with("127.0.0.1:"));
     CHECK(bulk() == "joe");
   }
@@ -359,8 +359,8 @@ TEST_CASE("tools: redis-cli's --stat, --bigkeys, --memkeys, --latency and info")
   for (int i = 0; i < 200; i++)
     client.run({"SET", "key" + std::to_string(i), std::string(static_cast<size_t>(i), 'x')});
   const std::string port = std::to_string(server.port());
-  const auto cli = [&](const std::string& word) {
-    return run_program({"redis-cli", "-p", port, word});
+  const auto cli = [&](const std::string& arg) {
+    return run_program({"redis-cli", "-p", port, arg});
   };
   Finished big = cli("--bigkeys");
   std::erase(big.output, '\'');  // redis-cli 7.0 puts these around a quoted name

@@ -42,10 +42,10 @@ TEST_CASE("import: the first start with appendonly has the keys of redis-server"
   if (is_redis()) return;
   for (const char* preamble : {"yes", "no"}) {
     CAPTURE(preamble);
-    const Folder folder;
+    const Directory directory;
     std::string digest;
     {
-      ServerProcess redis({"--dir", folder.path, "--appendonly", "yes", "--save", "",
+      ServerProcess redis({"--dir", directory.path, "--appendonly", "yes", "--save", "",
                            "--aof-use-rdb-preamble", preamble, "--enable-debug-command", "yes"},
                           1, redis_binary());
       REQUIRE(redis.ok());
@@ -61,7 +61,7 @@ TEST_CASE("import: the first start with appendonly has the keys of redis-server"
     // Once from its files, then from the log, which has changed since.
     for (const char* const mark : {"3", "4"}) {
       ServerProcess server(
-          {"--dir", folder.path, "--appendonly", "yes", "--enable-debug-command", "yes"});
+          {"--dir", directory.path, "--appendonly", "yes", "--enable-debug-command", "yes"});
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
@@ -69,16 +69,16 @@ TEST_CASE("import: the first start with appendonly has the keys of redis-server"
       fill(client, mark);
       digest = client.run({"DEBUG", "DIGEST"}).text();
     }
-    CHECK(std::filesystem::exists(folder.path + "/appendonlydir/appendonly.aof.manifest"));
+    CHECK(std::filesystem::exists(directory.path + "/appendonlydir/appendonly.aof.manifest"));
   }
 }
 
 // Otherwise XAUTOCLAIM would give the job to a second worker.
 TEST_CASE("import: times that redis-server's commands take from the clock are those of today") {
   if (is_redis()) return;
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess redis({"--dir", folder.path, "--appendonly", "yes", "--save", ""}, 1,
+    ServerProcess redis({"--dir", directory.path, "--appendonly", "yes", "--save", ""}, 1,
                         redis_binary());
     REQUIRE(redis.ok());
     Connection client = redis.connect();
@@ -86,10 +86,10 @@ TEST_CASE("import: times that redis-server's commands take from the clock are th
     client.run({"XGROUP", "CREATE", "jobs", "g", "0"});
     CHECK(client.run({"XREADGROUP", "GROUP", "g", "w", "STREAMS", "jobs", ">"}).size() == 1);
   }
-  std::ofstream(folder.path + "/appendonlydir/appendonly.aof.1.incr.aof", std::ios::app)
+  std::ofstream(directory.path + "/appendonlydir/appendonly.aof.1.incr.aof", std::ios::app)
       << "*4\r\n$5\r\nSETEX\r\n$4\r\nlate\r\n$4\r\n9999\r\n$1\r\nx\r\n"
       << "*5\r\n$4\r\nXADD\r\n$3\r\nnew\r\n$1\r\n*\r\n$1\r\nf\r\n$1\r\nv\r\n";
-  ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
+  ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   constexpr int64_t kHourMs = 3'600'000;
@@ -105,24 +105,24 @@ TEST_CASE("import: times that redis-server's commands take from the clock are th
   CHECK(std::stoll(added.part(0)->element[0]->str) > 1'700'000'000'000);
 }
 
-// A link to itself fails for every user, as a folder without permission does for most.
+// A link to itself fails for every user, as a directory without permission does for most.
 TEST_CASE("import: files of redis-server that can't be looked at are no reason to start empty") {
   if (is_redis()) return;
-  const auto start = [](const Folder& folder) {
+  const auto start = [](const Directory& directory) {
     return run_program({server_binary(), "--port", std::to_string(free_port()), "--bind",
-                        "127.0.0.1", "--dir", folder.path, "--appendonly", "yes"});
+                        "127.0.0.1", "--dir", directory.path, "--appendonly", "yes"});
   };
   for (const std::string name : {"appendonlydir", "appendonly.aof"}) {
-    const Folder folder;
-    std::filesystem::create_symlink(name, folder.path + "/" + name);
-    const Finished run = start(folder);
+    const Directory directory;
+    std::filesystem::create_symlink(name, directory.path + "/" + name);
+    const Finished run = start(directory);
     CHECK(run.status == 1);
-    CHECK(contains(run.output, "cannot look for " + folder.path + "/" + name));
+    CHECK(contains(run.output, "cannot look for " + directory.path + "/" + name));
   }
-  const Folder folder;
-  std::filesystem::create_directory(folder.path + "/appendonlydir");
-  folder.write("appendonlydir/appendonly.aof.manifest", "");
-  const Finished run = start(folder);
+  const Directory directory;
+  std::filesystem::create_directory(directory.path + "/appendonlydir");
+  directory.write("appendonlydir/appendonly.aof.manifest", "");
+  const Finished run = start(directory);
   CHECK(run.status == 1);
   CHECK(contains(run.output, "it names no file to read"));
 }
@@ -130,9 +130,9 @@ TEST_CASE("import: files of redis-server that can't be looked at are no reason t
 // As on Redis: there is nothing to load, and nothing to save to.
 TEST_CASE("import: a start without the name of a dump.rdb") {
   for (const char* const log : {"no", "yes"}) {
-    const Folder folder;
+    const Directory directory;
     for (int start = 0; start < 2; start++) {
-      ServerProcess server({"--dir", folder.path, "--dbfilename", "", "--appendonly", log});
+      ServerProcess server({"--dir", directory.path, "--dbfilename", "", "--appendonly", log});
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"DBSIZE"}).integer() == (start == 1 && *log == 'y' ? 1 : 0));

@@ -18,26 +18,26 @@ namespace {
 
 // -- what a server says about the key
 
-Words lines_of(Connection& client, const Words& words) {
-  const Answer answer = client.run(words);
+Strings lines_of(Connection& client, const Strings& argv) {
+  const Answer answer = client.run(argv);
   if (answer.is_error() || answer.size() == 0) return {answer.text()};
-  Words lines;
+  Strings lines;
   for (size_t i = 0; i < answer.size(); i++) lines.push_back(answer.text(i));
   return lines;
 }
 
-Words sorted(Words words) {
-  std::sort(words.begin(), words.end());
-  return words;
+Strings sorted(Strings argv) {
+  std::sort(argv.begin(), argv.end());
+  return argv;
 }
 
-Words pairs_sorted(const Words& words) {
-  Words pairs;
-  for (size_t i = 0; i + 1 < words.size(); i += 2) pairs.push_back(words[i] + "=" + words[i + 1]);
+Strings pairs_sorted(const Strings& argv) {
+  Strings pairs;
+  for (size_t i = 0; i + 1 < argv.size(); i += 2) pairs.push_back(argv[i] + "=" + argv[i + 1]);
   return sorted(pairs);
 }
 
-Words contents(Connection& client, const std::string& type) {
+Strings contents(Connection& client, const std::string& type) {
   if (type == "string") return lines_of(client, {"GET", "k"});
   if (type == "set") return sorted(lines_of(client, {"SMEMBERS", "k"}));
   if (type == "hash") return pairs_sorted(lines_of(client, {"HGETALL", "k"}));
@@ -49,7 +49,7 @@ Words contents(Connection& client, const std::string& type) {
 
 struct Shown {
   std::string type, encoding, digest;
-  Words contents;
+  Strings contents;
 };
 
 Shown show(Connection& client) {
@@ -74,8 +74,8 @@ std::string without_internals(std::string line) {
 
 void make(Connection& client, const Sample& sample) {
   client.run({"DEL", "k"});
-  for (const Words& words : sample.commands) {
-    const Answer answer = client.run(words);
+  for (const Strings& argv : sample.commands) {
+    const Answer answer = client.run(argv);
     REQUIRE_MESSAGE(!answer.is_error(), answer.text());
   }
 }
@@ -133,16 +133,15 @@ TEST_CASE("dump: what is known of a stream and its groups comes along") {
     for (const auto& [from, to] : {std::pair(&real, &mine), std::pair(&mine, &real)}) {
       const std::string payload = from->run({"DUMP", "k"}).text();
       REQUIRE(to->run({"RESTORE", "k", "0", payload, "REPLACE"}).text() == "OK");
-      for (const Words& words :
-           std::vector<Words>{{"XRANGE", "k", "-", "+"},
-                              {"XINFO", "STREAM", "k"},
-                              {"XINFO", "GROUPS", "k"},
-                              {"XPENDING", "k", "from the start"},
-                              {"XPENDING", "k", "from the start", "-", "+", "200", "alice"},
-                              {"XPENDING", "k", "from the start", "-", "+", "200", "bob"},
-                              {"XPENDING", "k", "g"}}) {
-        CHECK(without_internals(mine.run(words).line()) ==
-              without_internals(real.run(words).line()));
+      for (const Strings& argv :
+           std::vector<Strings>{{"XRANGE", "k", "-", "+"},
+                                {"XINFO", "STREAM", "k"},
+                                {"XINFO", "GROUPS", "k"},
+                                {"XPENDING", "k", "from the start"},
+                                {"XPENDING", "k", "from the start", "-", "+", "200", "alice"},
+                                {"XPENDING", "k", "from the start", "-", "+", "200", "bob"},
+                                {"XPENDING", "k", "g"}}) {
+        CHECK(without_internals(mine.run(argv).line()) == without_internals(real.run(argv).line()));
       }
     }
   }
@@ -150,8 +149,8 @@ TEST_CASE("dump: what is known of a stream and its groups comes along") {
 
 TEST_CASE("dump: a consumer that never got an entry stays so after a start") {
   for (const char* const log : {"no", "yes"}) {
-    const Folder folder;
-    const Flags flags = {"--dir", folder.path, "--appendonly", log};
+    const Directory directory;
+    const Flags flags = {"--dir", directory.path, "--appendonly", log};
     {
       ServerProcess server(flags);
       REQUIRE(server.ok());

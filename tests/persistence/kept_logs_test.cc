@@ -23,15 +23,15 @@ constexpr char kScript[] = "redis.call('set', KEYS[1], 'a') redis.call('rpush', 
 constexpr char kLibrary[] = "#!lua name=lib\nredis.register_function('f', function() return 8 end)";
 
 // LONG: a value that is too long for a small collection; LATE: a time that no test will see.
-std::vector<std::string> words_of(const std::string& line) {
-  std::vector<std::string> words = *split_quoted(line);
-  for (std::string& word : words) {
-    if (word == "LONG") word = std::string(100, 'x');
-    if (word == "LATE") word = "4102444800000";
-    if (word == "SCRIPT") word = kScript;
-    if (word == "LIBRARY") word = kLibrary;
+std::vector<std::string> argv_of(const std::string& line) {
+  std::vector<std::string> argv = *split_quoted(line);
+  for (std::string& arg : argv) {
+    if (arg == "LONG") arg = std::string(100, 'x');
+    if (arg == "LATE") arg = "4102444800000";
+    if (arg == "SCRIPT") arg = kScript;
+    if (arg == "LIBRARY") arg = kLibrary;
   }
-  return words;
+  return argv;
 }
 
 // -- how such a log is made
@@ -117,7 +117,7 @@ constexpr const char* kThird[] = {
 void run_all(Connection& client, std::span<const char* const> lines) {
   for (const char* const line : lines) {
     CAPTURE(std::string(line));
-    const Answer answer = client.run(words_of(line));
+    const Answer answer = client.run(argv_of(line));
     CHECK_MESSAGE(!answer.is_error(), answer.text());
   }
 }
@@ -209,20 +209,20 @@ constexpr Fact kExtendedFacts[] = {
 void check_facts(Connection& client, std::span<const Fact> facts) {
   for (const Fact& fact : facts) {
     CAPTURE(std::string(fact.request));
-    CHECK(client.run(words_of(fact.request)).line() == std::string(fact.reply));
+    CHECK(client.run(argv_of(fact.request)).line() == std::string(fact.reply));
   }
 }
 
-void check_log(const std::string& files, int format = data_log::kFirstFormat) {
+void check_log(const std::string& files, int format = aof::kFirstFormat) {
   CAPTURE(files);
-  const Folder folder;
-  std::filesystem::copy(files, folder.path + "/log");
-  ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
+  const Directory directory;
+  std::filesystem::copy(files, directory.path + "/log");
+  ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   check_facts(client, kFacts);
-  if (format >= data_log::kModuleFormat) check_facts(client, kModuleFacts);
-  if (format >= data_log::kStreamFormat) check_facts(client, kExtendedFacts);
+  if (format >= aof::kModuleFormat) check_facts(client, kModuleFacts);
+  if (format >= aof::kStreamFormat) check_facts(client, kExtendedFacts);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
@@ -235,11 +235,11 @@ TEST_CASE("kept logs: each format version is read, with all types of values and 
   CHECK(versions > 0);
 }
 
-// $COBNUT_KEEP_LOG names a new folder that keeps the log.
+// $COBNUT_KEEP_LOG names a new directory that keeps the log.
 TEST_CASE("kept logs: the server of today writes one with the same content") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
+    ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     run_all(client, kModuleValues);
@@ -254,8 +254,8 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     run_all(client, kExtendedChanges);
     REQUIRE(client.run({"BACKUP", "all"}).text() == "OK");
   }
-  const std::string files = folder.path + "/backups/all";
-  check_log(files, data_log::kFormat);
+  const std::string files = directory.path + "/backups/all";
+  check_log(files, aof::kFormat);
   if (const char* const kept = getenv("COBNUT_KEEP_LOG")) std::filesystem::copy(files, kept);
 }
 
@@ -265,34 +265,35 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
 class LaterLog {
  public:
   void write(const std::string& from) {
-    log_.format = data_log::kSecondFormat;
+    log_.format = aof::kSecondFormat;
     log_.begin(1);
     old_value("text", false);
     in_older_files_ = true;
-    auto reader = data_log::LogReader::open(from, {});
+    auto reader = aof::LogReader::open(from, {});
     REQUIRE(reader.ok());
     for (auto file = (*reader)->next(); file.ok() && *file != nullptr; file = (*reader)->next()) {
       if ((*file)->number == 2) begin_last();
-      for (const data_log::Frame& frame : (*file)->frames) take(frame);
+      for (const aof::FileFrame& frame : (*file)->frames) take(frame);
     }
     log_.frame(clear() + store());
-    const Bookmark bookmark{.id = std::string(Bookmark::kIdDigits, 'b'), .offset = 77, .db = 0};
-    log_.copy(record_of(bookmark));
+    const ReplicationCheckpoint checkpoint{
+        .id = std::string(ReplicationCheckpoint::kIdDigits, 'b'), .offset = 77, .db = 0};
+    log_.copy(record_of(checkpoint));
   }
-  const std::string& folder() const { return log_.folder; }
+  const std::string& directory() const { return log_.directory; }
 
  private:
   // Before the end of its cycle the log has nothing that the copies don't have.
-  void take(const data_log::Frame& frame) {
+  void take(const aof::FileFrame& frame) {
     if (!in_older_files_) {
       if (!frame.records.empty()) log_.frame(std::string(frame.records));
-    } else if (data_log::cycle_in(frame).from != 0) {
-      end_cycle();
-    } else if (frame.header.flags & data_log::FrameHeader::kCollector) {
-      std::vector<Bytes> words;
+    } else if (aof::compaction_in(frame).from != 0) {
+      end_compaction();
+    } else if (frame.header.flags & aof::FrameHeader::kCompactor) {
+      std::vector<Bytes> argv;
       Record record;
       for (Bytes records = frame.records; !records.empty();) {
-        REQUIRE(read_record(&records, &words, &record));
+        REQUIRE(read_record(&records, &argv, &record));
         if (record.kind == Record::Kind::kValue) copy(record);
       }
     }
@@ -315,16 +316,16 @@ class LaterLog {
     }
   }
   void old_value(Bytes key, bool counts) {
-    log_.frame(data_log::testing::words_record({"SET", key, "wrong"}, Record::kMade));
+    log_.frame(aof::testing::command_record({"SET", key, "wrong"}, Record::kMade));
     first_.push_back(counts);
   }
-  void end_cycle() {
+  void end_compaction() {
     in_older_files_ = false;
     old_value("number", false);
-    log_.kind = data_log::FileHeader::Kind::kKept;
+    log_.kind = aof::FileHeader::Kind::kKept;
     log_.begin(1);
     for (const std::string& record : kept_) log_.copy(record);
-    log_.kind = data_log::FileHeader::Kind::kLog;
+    log_.kind = aof::FileHeader::Kind::kLog;
     log_.begin(2);
     log_.copy(later_);
     std::string marks;
@@ -335,8 +336,8 @@ class LaterLog {
       add_marks(marks, counts, db, MarksContent::File::kKept);
     }
     log_.copy(marks);
-    log_.copy(data_log::testing::cycle_record(2, 2));
-    log_.frame(data_log::testing::words_record({"SET", "map:x", "1"}, Record::kMade));
+    log_.copy(aof::testing::compaction_record(2, 2));
+    log_.frame(aof::testing::command_record({"SET", "map:x", "1"}, Record::kMade));
   }
   static void add_marks(std::string& to, const std::vector<bool>& counts, uint16_t db,
                         MarksContent::File kind) {
@@ -365,11 +366,11 @@ class LaterLog {
   static std::string store() {
     std::string record;
     const Bytes content("\1\11\0\0\0\0\0\0\0\3map\3key", 17);  // what 1, number 9
-    append_record(record, {.kind = Record::Kind::kStore, .key_word = 0, .value = content});
+    append_record(record, {.kind = Record::Kind::kStore, .key_index = 0, .value = content});
     return record;
   }
 
-  data_log::testing::TestLog log_;
+  aof::testing::TestLog log_;
   bool in_older_files_ = false;
   std::vector<bool> first_;        // whole records of 1.log: whether they count
   std::vector<std::string> kept_;  // those of 1.kept, which all do
@@ -377,13 +378,13 @@ class LaterLog {
   std::string later_;
 };
 
-// $COBNUT_KEEP_LATER_LOG names a new folder that keeps it.
+// $COBNUT_KEEP_LATER_LOG names a new directory that keeps it.
 TEST_CASE("kept logs: format 2 with all kinds of records has the same content") {
   LaterLog log;
   log.write(COBNUT_SOURCES "/tests/data/logs/1");
   if (const char* const kept = getenv("COBNUT_KEEP_LATER_LOG"))
-    std::filesystem::copy(log.folder(), kept);
-  check_log(log.folder());
+    std::filesystem::copy(log.directory(), kept);
+  check_log(log.directory());
 }
 
 }  // namespace

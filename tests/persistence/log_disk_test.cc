@@ -1,4 +1,4 @@
-// The data log on a disk that is full, broken or slow.
+// The AOF on a disk that is full, broken or slow.
 #include <doctest/doctest.h>
 #include <sys/resource.h>
 
@@ -17,9 +17,10 @@
 namespace cobnut::test {
 namespace {
 
-void check_after_kill(ServerProcess& server, const Folder& folder, const std::string& digest) {
+void check_after_kill(ServerProcess& server, const Directory& directory,
+                      const std::string& digest) {
   CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
-  ServerProcess again(with_log(folder, "always"));
+  ServerProcess again(with_log(directory, "always"));
   REQUIRE(again.ok());
   Connection client = again.connect();
   CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
@@ -27,8 +28,8 @@ void check_after_kill(ServerProcess& server, const Folder& folder, const std::st
 
 TEST_CASE(
     "log disk: while the disk is full, writes are refused and reads go on, and nothing is lost") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect();
   fill(client);
@@ -44,15 +45,15 @@ TEST_CASE(
   CHECK(eventually([&] { return !client.run({"SETNX", "text", "x"}).is_error(); }));
   CHECK(info_value(client, "default", "aof_last_write_status") == "ok");
   REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
-  check_after_kill(*server, folder, digest);
+  check_after_kill(*server, directory, digest);
 }
 
 TEST_CASE(
     "log disk: after a failed sync or write all keys go to a new file, and then writes go on") {
   for (const DiskFault fault : {DiskFault::kSyncFails, DiskFault::kWriteFails}) {
     CAPTURE(static_cast<int>(fault));
-    const Folder folder;
-    FaultyServer server(folder, "always");
+    const Directory directory;
+    FaultyServer server(directory, "always");
     REQUIRE(server->ok());
     Connection client = server->connect(), other = server->connect();
     fill(client);
@@ -63,7 +64,7 @@ TEST_CASE(
     CHECK(client.run({"GET", "late"}).text() == "x");
     server.set(DiskFault::kNone);
     CHECK(eventually([&] { return client.run({"SET", "a", "b"}).text() == "OK"; }));
-    check_after_kill(*server, folder, client.run({"DEBUG", "DIGEST"}).text());
+    check_after_kill(*server, directory, client.run({"DEBUG", "DIGEST"}).text());
   }
 }
 
@@ -84,9 +85,9 @@ class FileSizeLimit {
 };
 
 // Its files have 3 MB at most.
-std::unique_ptr<ServerProcess> server_of_small_files(const Folder& folder) {
+std::unique_ptr<ServerProcess> server_of_small_files(const Directory& directory) {
   const FileSizeLimit limit(3'000'000);
-  return std::make_unique<ServerProcess>(with_log(folder, "everysec"));
+  return std::make_unique<ServerProcess>(with_log(directory, "everysec"));
 }
 
 size_t count_of(const std::string& text, const std::string& part) {
@@ -95,9 +96,9 @@ size_t count_of(const std::string& text, const std::string& part) {
   return count;
 }
 
-size_t log_files(const Folder& folder) {
+size_t log_files(const Directory& directory) {
   size_t files = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(folder.path + "/log"))
+  for (const auto& entry : std::filesystem::directory_iterator(directory.path + "/log"))
     files += entry.path().extension() == ".log";
   return files;
 }
@@ -105,8 +106,8 @@ size_t log_files(const Folder& folder) {
 TEST_CASE("log disk: cycles that fail again and again leave no files behind, and cost no key") {
   constexpr int kKeys = 40;
   constexpr size_t kAttempts = 8;
-  const Folder folder;
-  const auto server = server_of_small_files(folder);
+  const Directory directory;
+  const auto server = server_of_small_files(directory);
   REQUIRE(server->ok());
   Connection client = server->connect();
   for (int i = 0; i < kKeys; i++)  // they expire while the server tries
@@ -120,9 +121,9 @@ TEST_CASE("log disk: cycles that fail again and again leave no files behind, and
     CHECK(eventually([&] { return failures() >= attempt; }));
     client.run({"BGREWRITEAOF"});  // at once
   }
-  CHECK(log_files(folder) <= 4);
+  CHECK(log_files(directory) <= 4);
   CHECK(server->stop(SIGKILL) == 128 + SIGKILL);
-  ServerProcess again(with_log(folder, "everysec"));
+  ServerProcess again(with_log(directory, "everysec"));
   REQUIRE(again.ok());
   Connection reader = again.connect();
   for (int i = 0; i < taken; i++)
@@ -130,25 +131,25 @@ TEST_CASE("log disk: cycles that fail again and again leave no files behind, and
 }
 
 TEST_CASE("log disk: a log that has failed rests when it is turned off, and holds up no stop") {
-  const Folder folder;
-  const auto server = server_of_small_files(folder);
+  const Directory directory;
+  const auto server = server_of_small_files(directory);
   REQUIRE(server->ok());
   Connection client = server->connect();
   client.run({"SET", "large", std::string(4'000'000, 'x')});
   CHECK(eventually([&] { return contains(client.run({"SET", "a", "b"}).text(), "MISCONF"); }));
   CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");
   CHECK(client.run({"SET", "a", "b"}).text() == "OK");
-  const size_t files = log_files(folder), warnings = count_of(server->output(), "cannot write");
+  const size_t files = log_files(directory), warnings = count_of(server->output(), "cannot write");
   CHECK(server->stop(SIGTERM) == 0);
-  CHECK(log_files(folder) == files);
+  CHECK(log_files(directory) == files);
   CHECK(count_of(server->output(), "cannot write") == warnings);
   CHECK_FALSE(contains(server->output(), "are lost"));
 }
 
 TEST_CASE(
     "log disk: with always, nothing leaves that the disk does not have, and all else goes on") {
-  const Folder folder;
-  FaultyServer server(folder, "always");
+  const Directory directory;
+  FaultyServer server(directory, "always");
   REQUIRE(server->ok());
   Connection client = server->connect(), reader = server->connect(), other = server->connect();
   fill(client);
@@ -175,8 +176,8 @@ TEST_CASE(
 
 TEST_CASE(
     "log disk: with always, a full disk holds up those that see changed keys, and no operator") {
-  const Folder folder;
-  FaultyServer server(folder, "always");
+  const Directory directory;
+  FaultyServer server(directory, "always");
   REQUIRE(server->ok());
   Connection writer = server->connect(), reader = server->connect(), other = server->connect();
   fill(writer);
@@ -197,8 +198,8 @@ TEST_CASE(
 
 TEST_CASE(
     "log disk: INFO tells what is dead in it, what writing it has cost, and how a cycle goes on") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect();
   const auto value = [&](const std::string& name) {
@@ -221,15 +222,15 @@ TEST_CASE(
 }
 
 TEST_CASE("log disk: where no thread can be made, the log is not turned on, and can be later") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec", DiskFault::kNone, {"--appendonly", "no"});
+  const Directory directory;
+  FaultyServer server(directory, "everysec", DiskFault::kNone, {"--appendonly", "no"});
   REQUIRE(server->ok());
   Connection client = server->connect();
   server.set(DiskFault::kNoThreads);
   const std::string why = client.run({"CONFIG", "SET", "appendonly", "yes"}).text();
   CHECK(contains(why, "cannot start the thread log"));
   CHECK(client.run({"SET", "a", "1"}).text() == "OK");
-  CHECK(log_files(folder) == 0);
+  CHECK(log_files(directory) == 0);
   server.set(DiskFault::kNone);
   CHECK(client.run({"CONFIG", "SET", "appendonly", "yes"}).text() == "OK");
   server.set(DiskFault::kNoThreads);  // rewrites and backups make none
@@ -241,8 +242,8 @@ TEST_CASE("log disk: where no thread can be made, the log is not turned on, and 
 }
 
 TEST_CASE("log disk: WAITAOF ends with an error when the log is turned off") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   for (const std::string replicas : {"0", "1"}) {
@@ -263,8 +264,8 @@ TEST_CASE("log disk: WAITAOF ends with an error when the log is turned off") {
 }
 
 TEST_CASE("log disk: a WAITAOF that timed out does not answer for the next one") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   server.set(DiskFault::kHangs);
@@ -278,8 +279,8 @@ TEST_CASE("log disk: a WAITAOF that timed out does not answer for the next one")
 }
 
 TEST_CASE("log disk: BACKUP waits for the disk, and nobody else does") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   fill(client);
@@ -305,8 +306,8 @@ TEST_CASE("log disk: BACKUP waits for the disk, and nobody else does") {
 TEST_CASE("log disk: a disk that is too slow stops those that write, and nobody else") {
   constexpr int kWrites = 100;
   const std::string megabyte(1 << 20, 'x');
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   other.run({"SET", "small", "x"});
@@ -326,16 +327,16 @@ TEST_CASE("log disk: a disk that is too slow stops those that write, and nobody 
 }
 
 TEST_CASE("log disk: a start on a full disk serves the keys, and takes more when there is room") {
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   {
-    ServerProcess server(with_log(folder, "everysec"));
+    ServerProcess server(with_log(directory, "everysec"));
     REQUIRE(server.ok());
     Connection client = server.connect();
     fill(client);
     digest = client.run({"DEBUG", "DIGEST"}).text();
   }
-  FaultyServer server(folder, "everysec", DiskFault::kFull);
+  FaultyServer server(directory, "everysec", DiskFault::kFull);
   REQUIRE(server->ok());
   Connection client = server->connect();
   CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
@@ -344,12 +345,12 @@ TEST_CASE("log disk: a start on a full disk serves the keys, and takes more when
   server.set(DiskFault::kNone);
   CHECK(eventually([&] { return client.run({"SET", "late", "y"}).text() == "OK"; }));
   REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
-  check_after_kill(*server, folder, client.run({"DEBUG", "DIGEST"}).text());
+  check_after_kill(*server, directory, client.run({"DEBUG", "DIGEST"}).text());
 }
 
 TEST_CASE("log disk: a BACKUP that found no room keeps nobody from writing") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect();
   fill(client);
@@ -362,8 +363,8 @@ TEST_CASE("log disk: a BACKUP that found no room keeps nobody from writing") {
 }
 
 TEST_CASE("log disk: a stop that waits for a new log to be whole ends when the log is turned off") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect();
   CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");
@@ -385,9 +386,9 @@ void turn_off_failed(FaultyServer& server, Connection& client) {
 }
 
 TEST_CASE("log disk: a log that was turned off on a broken disk is not newer than dump.rdb") {
-  const Folder folder;
+  const Directory directory;
   {
-    FaultyServer server(folder, "everysec");
+    FaultyServer server(directory, "everysec");
     REQUIRE(server->ok());
     Connection client = server->connect();
     turn_off_failed(server, client);
@@ -395,14 +396,14 @@ TEST_CASE("log disk: a log that was turned off on a broken disk is not newer tha
     CHECK(client.run({"SAVE"}).text() == "OK");
     CHECK(server->stop(SIGTERM) == 0);
   }
-  ServerProcess again(with_log(folder, "everysec"));
+  ServerProcess again(with_log(directory, "everysec"));
   REQUIRE(again.ok());
   CHECK(again.connect().run({"GET", "a"}).text() == "new");
 }
 
 TEST_CASE("log disk: a stop waits for the log that began after the disk had failed") {
-  const Folder folder;
-  FaultyServer server(folder, "everysec");
+  const Directory directory;
+  FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect();
   turn_off_failed(server, client);
@@ -413,7 +414,7 @@ TEST_CASE("log disk: a stop waits for the log that began after the disk had fail
   kill(server->pid(), SIGTERM);
   CHECK(eventually([&] { return contains(server->output(), "asked to stop"); }));
   CHECK(server->wait_for_end() == 0);
-  ServerProcess again(with_log(folder, "everysec"));
+  ServerProcess again(with_log(directory, "everysec"));
   REQUIRE(again.ok());
   CHECK(again.connect().run({"DBSIZE"}).integer() == 100'000);
 }

@@ -1,4 +1,4 @@
-// BACKUP: a folder that brings back the keys as they were, whatever happens to the server's own.
+// BACKUP: a directory that brings back the keys as they were, whatever happens to the server's own.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -16,18 +16,18 @@
 namespace cobnut::test {
 namespace {
 
-Flags with_log(const Folder& folder) {
-  return {"--dir", folder.path, "--appendonly", "yes", "--enable-debug-command", "yes"};
+Flags with_log(const Directory& directory) {
+  return {"--dir", directory.path, "--appendonly", "yes", "--enable-debug-command", "yes"};
 }
 
-// As an operator does it: the folder becomes the folder `log` of a new `dir`.
-void restore(const Folder& from, const std::string& backup, const Folder& to) {
+// As an operator does it: the directory becomes the directory `log` of a new `dir`.
+void restore(const Directory& from, const std::string& backup, const Directory& to) {
   std::filesystem::copy(from.path + "/backups/" + backup, to.path + "/log");
 }
 
-bool is_sound(const Folder& folder, const std::string& backup) {
+bool is_sound(const Directory& directory, const std::string& backup) {
   const Finished checked =
-      run_program({server_binary(), "--check-log", folder.path + "/backups/" + backup});
+      run_program({server_binary(), "--check-log", directory.path + "/backups/" + backup});
   CAPTURE(checked.output);
   CHECK(contains(checked.output, "last change: "));
   return checked.status == 0;
@@ -36,10 +36,10 @@ bool is_sound(const Folder& folder, const std::string& backup) {
 TEST_CASE("backup: a copy of it starts with a state that was, though clients were writing") {
   constexpr int kClients = 3, kBackups = 4;
   using Counts = std::array<int64_t, kClients>;
-  const Folder folder;
+  const Directory directory;
   std::vector<std::pair<Counts, Counts>> limits;  // of each backup, by what clients were told
   {
-    ServerProcess server(with_log(folder));
+    ServerProcess server(with_log(directory));
     REQUIRE(server.ok());
     std::array<std::atomic<int64_t>, kClients> told{};
     const auto counts = [&] {
@@ -77,9 +77,9 @@ TEST_CASE("backup: a copy of it starts with a state that was, though clients wer
   for (int i = 0; i < kBackups; i++) {
     CAPTURE(i);
     const std::string name = "night " + std::to_string(i);
-    CHECK(is_sound(folder, name));
-    const Folder other;
-    restore(folder, name, other);
+    CHECK(is_sound(directory, name));
+    const Directory other;
+    restore(directory, name, other);
     ServerProcess server(with_log(other), i % 2 + 1);
     REQUIRE(server.ok());
     Connection client = server.connect();
@@ -93,9 +93,9 @@ TEST_CASE("backup: a copy of it starts with a state that was, though clients wer
 }
 
 TEST_CASE("backup: it stays as it is when the log goes on, and can be taken of a restored server") {
-  const Folder folder, other;
+  const Directory directory, other;
   {
-    ServerProcess server(with_log(folder));
+    ServerProcess server(with_log(directory));
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "a", "1"});
@@ -105,7 +105,7 @@ TEST_CASE("backup: it stays as it is when the log goes on, and can be taken of a
     CHECK(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));
     client.run({"FLUSHALL"});
   }
-  restore(folder, "first", other);
+  restore(directory, "first", other);
   ServerProcess server(with_log(other));
   REQUIRE(server.ok());
   Connection client = server.connect();
@@ -115,8 +115,8 @@ TEST_CASE("backup: it stays as it is when the log goes on, and can be taken of a
 }
 
 TEST_CASE("backup: what it refuses") {
-  const Folder folder;
-  ServerProcess server({"--dir", folder.path});
+  const Directory directory;
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   const auto error = [&](const std::string& name) { return client.run({"BACKUP", name}).text(); };
@@ -135,13 +135,13 @@ TEST_CASE("backup: what it refuses") {
   CHECK(contains(error("c"), "not allowed inside a transaction"));
   client.run({"DISCARD"});
   // What a server that was killed has left behind is no backup, and is in nobody's way.
-  std::filesystem::create_directory(folder.path + "/backups/.d");
-  std::filesystem::create_directory(folder.path + "/backups/.d/1.log");
+  std::filesystem::create_directory(directory.path + "/backups/.d");
+  std::filesystem::create_directory(directory.path + "/backups/.d/1.log");
   CHECK(error("d") == "OK");
-  CHECK_FALSE(std::filesystem::exists(folder.path + "/backups/.d"));
-  // A file where the folder of all backups should be.
-  std::filesystem::remove_all(folder.path + "/backups");
-  static_cast<void>(folder.write("backups", "text"));
+  CHECK_FALSE(std::filesystem::exists(directory.path + "/backups/.d"));
+  // A file where the directory of all backups should be.
+  std::filesystem::remove_all(directory.path + "/backups");
+  static_cast<void>(directory.write("backups", "text"));
   CHECK(contains(error("e"), "Not a directory"));
   CHECK(client.run({"SET", "a", "1"}).text() == "OK");
 }

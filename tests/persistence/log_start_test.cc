@@ -1,4 +1,4 @@
-// What a start makes of the data folder: which log counts, and what happens to damage.
+// What a start makes of the data directory: which log counts, and what happens to damage.
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -15,9 +15,9 @@
 namespace cobnut::test {
 namespace {
 
-using data_log::FileHeader;
-using data_log::testing::TestLog;
-using data_log::testing::words_record;
+using aof::FileHeader;
+using aof::testing::command_record;
+using aof::testing::TestLog;
 
 Flags with_log(const std::string& dir, const Flags& more = {}) {
   Flags flags = {"--dir", dir, "--appendonly", "yes", "--appendfsync", "always"};
@@ -25,9 +25,9 @@ Flags with_log(const std::string& dir, const Flags& more = {}) {
   return flags;
 }
 
-void copy_file(const TestLog& log, uint32_t number, const Folder& folder) {
-  std::filesystem::create_directories(folder.path + "/log");
-  std::filesystem::copy(log.path(number), folder.path + "/log");
+void copy_file(const TestLog& log, uint32_t number, const Directory& directory) {
+  std::filesystem::create_directories(directory.path + "/log");
+  std::filesystem::copy(log.path(number), directory.path + "/log");
 }
 
 bool rewritten(Connection& client) {
@@ -36,31 +36,31 @@ bool rewritten(Connection& client) {
 
 // As after CONFIG SET appendonly no, then yes, and a kill before the keys were in the new log.
 TEST_CASE("log start: a log that never held all keys gives way to the one before it") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"MSET", "a", "1", "b", "2"}).text() == "OK");
   }
   TestLog newer;
   newer.begin(2, 0, FileHeader::kBesideData, 99);
-  newer.frame(words_record({"SET", "b", "3"}));
-  copy_file(newer, 2, folder);
+  newer.frame(command_record({"SET", "b", "3"}));
+  copy_file(newer, 2, directory);
   for (const std::string turn : {"1", "2", "3"}) {
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"MGET", "a", "b"}).line() == "[" + turn + ", 2, ]");
     CHECK(client.run({"INCR", "a"}).integer() == std::stoi(turn) + 1);
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  CHECK(std::filesystem::exists(folder.path + "/log/2.log.dropped"));
+  CHECK(std::filesystem::exists(directory.path + "/log/2.log.dropped"));
 }
 
 // `then` runs after CONFIG SET appendonly no, and before a kill. The next start has appendonly yes.
-std::string value_after_off(const Folder& folder, const std::vector<std::string>& then) {
+std::string value_after_off(const Directory& directory, const std::vector<std::string>& then) {
   {
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "a", "old"});
@@ -76,7 +76,7 @@ std::string value_after_off(const Folder& folder, const std::vector<std::string>
     }
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  ServerProcess server(with_log(folder.path));
+  ServerProcess server(with_log(directory.path));
   REQUIRE(server.ok());
   return server.connect().run({"GET", "a"}).text();
 }
@@ -96,11 +96,11 @@ TEST_CASE("log start: a dump.rdb that was saved after the log was turned off is 
   for (const Life& life : lives) {
     CAPTURE(life.then.size());
     CAPTURE(life.value);
-    const Folder folder;
-    CHECK(value_after_off(folder, life.then) == life.value);
+    const Directory directory;
+    CHECK(value_after_off(directory, life.then) == life.value);
     // The log goes on, and is newer than each dump.rdb again.
     {
-      ServerProcess server(with_log(folder.path));
+      ServerProcess server(with_log(directory.path));
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"GET", "a"}).text() == life.value);
@@ -108,16 +108,16 @@ TEST_CASE("log start: a dump.rdb that was saved after the log was turned off is 
       client.run({"SET", "a", "last"});
       CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
     }
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"GET", "a"}).text() == "last");
   }
 }
 
 TEST_CASE("log start: a BGSAVE from before the log was turned off is not newer than it") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server(with_log(folder.path, {"--enable-debug-command", "yes"}));
+    ServerProcess server(with_log(directory.path, {"--enable-debug-command", "yes"}));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"DEBUG", "POPULATE", "200000", "key", "100"}).text() == "OK");
@@ -128,7 +128,7 @@ TEST_CASE("log start: a BGSAVE from before the log was turned off is not newer t
         eventually([&] { return info_value(client, "default", "rdb_bgsave_in_progress") == "0"; }));
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  ServerProcess server(with_log(folder.path));
+  ServerProcess server(with_log(directory.path));
   REQUIRE(server.ok());
   CHECK(server.connect().run({"GET", "a"}).text() == "logged");
 }
@@ -137,9 +137,9 @@ TEST_CASE("log start: a new log that never held all keys does not bring back one
   constexpr int64_t kKeys = 100'000;
   for (const bool in_one_life : {true, false}) {
     CAPTURE(in_one_life);
-    const Folder folder;
+    const Directory directory;
     {
-      ServerProcess server(with_log(folder.path));
+      ServerProcess server(with_log(directory.path));
       REQUIRE(server.ok());
       Connection client = server.connect();
       client.run({"SET", "a", "1"});
@@ -147,7 +147,7 @@ TEST_CASE("log start: a new log that never held all keys does not bring back one
       if (in_one_life) CHECK(client.run({"SAVE"}).text() == "OK");
       CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
     }
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "a", "1"});
@@ -155,16 +155,16 @@ TEST_CASE("log start: a new log that never held all keys does not bring back one
     CHECK(client.run({"SAVE"}).text() == "OK");
     CHECK(client.run({"CONFIG", "SET", "appendonly", "yes"}).text() == "OK");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);  // in the first cycle
-    ServerProcess again(with_log(folder.path));
+    ServerProcess again(with_log(directory.path));
     REQUIRE(again.ok());
     CHECK(again.connect().run({"DBSIZE"}).integer() == kKeys + 1);
   }
 }
 
 TEST_CASE("log start: without the log, nobody is sent back to one that was turned off before") {
-  const Folder folder;
+  const Directory directory;
   const auto start = [&](const std::string& appendonly) {
-    return Flags{"--dir", folder.path, "--appendonly", appendonly, "--save", "900 1"};
+    return Flags{"--dir", directory.path, "--appendonly", appendonly, "--save", "900 1"};
   };
   {
     ServerProcess server(start("yes"));
@@ -186,37 +186,37 @@ TEST_CASE("log start: without the log, nobody is sent back to one that was turne
 TEST_CASE("log start: damage that was left out once is gone from the log soon after") {
   for (const std::string choice : {"skip", "cut"}) {
     CAPTURE(choice);
-    const Folder folder;
+    const Directory directory;
     TestLog log;
     log.begin(1);
-    log.frame(words_record({"SET", "a", "1"}));
+    log.frame(command_record({"SET", "a", "1"}));
     const size_t first = log.size();
-    log.frame(words_record({"SET", "b", "1"}));
-    log.frame(words_record({"SET", "c", "1"}), log.size());
-    copy_file(log, 1, folder);
-    std::string bytes = folder.read("log/1.log");
+    log.frame(command_record({"SET", "b", "1"}));
+    log.frame(command_record({"SET", "c", "1"}), log.size());
+    copy_file(log, 1, directory);
+    std::string bytes = directory.read("log/1.log");
     bytes[first + 40] ^= 1;
-    folder.write("log/1.log", bytes);
+    directory.write("log/1.log", bytes);
     const std::string rest = choice == "skip" ? "[1, nil, 1, ]" : "[1, nil, nil, ]";
     {
-      ServerProcess server(with_log(folder.path, {"--log-corrupt", choice}));
+      ServerProcess server(with_log(directory.path, {"--log-corrupt", choice}));
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"MGET", "a", "b", "c"}).line() == rest);
       CHECK(rewritten(client));
       CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
     }
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"MGET", "a", "b", "c"}).line() == rest);
   }
 }
 
-// Why the server does not start in this folder.
+// Why the server does not start in this directory.
 std::string refusal(const std::string& dir, const Flags& more = {}) {
-  Flags words = {server_binary(), "--port", std::to_string(free_port())};
-  for (const std::string& flag : with_log(dir, more)) words.push_back(flag);
-  const Finished start = run_program(words);
+  Flags argv = {server_binary(), "--port", std::to_string(free_port())};
+  for (const std::string& flag : with_log(dir, more)) argv.push_back(flag);
+  const Finished start = run_program(argv);
   CHECK(start.status == 1);
   return start.output;
 }
@@ -224,9 +224,9 @@ std::string refusal(const std::string& dir, const Flags& more = {}) {
 TEST_CASE("log start: a newest file that is missing or empty is damage, here and in a backup") {
   for (const bool is_there : {false, true}) {
     CAPTURE(is_there);
-    const Folder folder;
+    const Directory directory;
     for (const std::string key : {"a", "b"}) {
-      ServerProcess server(with_log(folder.path));
+      ServerProcess server(with_log(directory.path));
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"SET", key, "1"}).text() == "OK");
@@ -235,19 +235,19 @@ TEST_CASE("log start: a newest file that is missing or empty is damage, here and
     const std::vector<std::pair<std::string, std::string>> newest = {{"backups/all", "2.log"},
                                                                      {"log", "3.log"}};
     for (const auto& [log, name] : newest) {
-      const std::string place = folder.path + "/" + log, file = place + "/" + name;
+      const std::string place = directory.path + "/" + log, file = place + "/" + name;
       const auto check = [&] { return run_program({server_binary(), "--check-log", place}); };
       CHECK(check().status == 0);
       std::filesystem::remove(file);  // the files of a backup are links to those of the log
-      if (is_there) folder.write(log + "/" + name, "");
+      if (is_there) directory.write(log + "/" + name, "");
       const Finished checked = check();
       CHECK(checked.status == 1);
       CHECK(contains(checked.output, "no start: " + file + " is damaged at byte 0"));
     }
-    const std::string why = refusal(folder.path);
+    const std::string why = refusal(directory.path);
     CHECK(contains(why, "3.log is damaged at byte 0"));
-    CHECK(contains(why, "`cobnut --check-log " + folder.path + "/log`"));
-    ServerProcess server(with_log(folder.path, {"--log-corrupt", "skip"}));
+    CHECK(contains(why, "`cobnut --check-log " + directory.path + "/log`"));
+    ServerProcess server(with_log(directory.path, {"--log-corrupt", "skip"}));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"MGET", "a", "b"}).line() == "[1, 1, ]");
   }
@@ -255,18 +255,18 @@ TEST_CASE("log start: a newest file that is missing or empty is damage, here and
 
 TEST_CASE("log start: after skip each start brings back the same keys, however soon it comes") {
   constexpr int64_t kKeys = 10'000;  // in each file
-  const Folder folder;
+  const Directory directory;
   for (const std::string name : {"a", "b", "c"}) {
-    ServerProcess server(with_log(folder.path, {"--enable-debug-command", "yes"}));
+    ServerProcess server(with_log(directory.path, {"--enable-debug-command", "yes"}));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"DEBUG", "POPULATE", std::to_string(kKeys), name, "1000"}).text() == "OK");
   }
-  std::filesystem::remove(folder.path + "/log/2.log");
-  CHECK(contains(refusal(folder.path), "2.log is damaged at byte 0: the file is missing"));
+  std::filesystem::remove(directory.path + "/log/2.log");
+  CHECK(contains(refusal(directory.path), "2.log is damaged at byte 0: the file is missing"));
   for (int life = 0; life < 3; life++) {
     CAPTURE(life);
-    ServerProcess server(with_log(folder.path, {"--log-corrupt", life == 0 ? "skip" : "stop"}));
+    ServerProcess server(with_log(directory.path, {"--log-corrupt", life == 0 ? "skip" : "stop"}));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"DBSIZE"}).integer() == 2 * kKeys + life);
@@ -282,23 +282,23 @@ TEST_CASE("log start: a file with the name of the log's folder is found before a
     CHECK(contains(text, "`logfile`"));
     CHECK(contains(text, "`appenddirname`"));
   };
-  const Folder folder;
-  names_options(refusal(folder.path, {"--logfile", "log"}));
-  CHECK_FALSE(std::filesystem::exists(folder.path + "/log"));
-  folder.write("log", "a line\n");
-  names_options(refusal(folder.path));
-  const Finished checked =
-      run_program({server_binary(), "--check-config", "--dir", folder.path, "--appendonly", "yes"});
+  const Directory directory;
+  names_options(refusal(directory.path, {"--logfile", "log"}));
+  CHECK_FALSE(std::filesystem::exists(directory.path + "/log"));
+  directory.write("log", "a line\n");
+  names_options(refusal(directory.path));
+  const Finished checked = run_program(
+      {server_binary(), "--check-config", "--dir", directory.path, "--appendonly", "yes"});
   CHECK(checked.status == 1);
   names_options(checked.output);
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   names_options(server.connect().run({"CONFIG", "SET", "appendonly", "yes"}).text());
 }
 
 TEST_CASE(
     "log start: CONFIG SET dir takes the log to the new folder, and leaves the old one whole") {
-  const Folder old, fresh, closed;
+  const Directory old, fresh, closed;
   closed.write("log", "no folder");
   {
     ServerProcess server(with_log(old.path, {"--enable-protected-configs", "yes"}));
@@ -316,18 +316,18 @@ TEST_CASE(
     CHECK(client.run({"SET", "c", "1"}).text() == "OK");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  for (const Folder* folder : {&old, &fresh}) {
-    ServerProcess server(with_log(folder->path));
+  for (const Directory* directory : {&old, &fresh}) {
+    ServerProcess server(with_log(directory->path));
     REQUIRE(server.ok());
-    const std::string held = folder == &old ? "[1, 1, nil, ]" : "[1, 2, 1, ]";
+    const std::string held = directory == &old ? "[1, 1, nil, ]" : "[1, 2, 1, ]";
     CHECK(server.connect().run({"MGET", "a", "b", "c"}).line() == held);
   }
 }
 
 TEST_CASE("log start: files that Redis has written since are not passed over in silence") {
-  const Folder folder;
+  const Directory directory;
   const auto warns_of = [&](const std::string& name) {
-    ServerProcess server(with_log(folder.path));
+    ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"SAVE"}).text() == "OK");  // a dump.rdb of our own
     return contains(server.output(), name + " is newer than the data log");
@@ -337,9 +337,9 @@ TEST_CASE("log start: files that Redis has written since are not passed over in 
         path, std::filesystem::file_time_type::clock::now() + std::chrono::hours(1));
   };
   CHECK_FALSE(warns_of(""));
-  make_newer(folder.path + "/dump.rdb");
+  make_newer(directory.path + "/dump.rdb");
   CHECK_FALSE(warns_of(""));
-  const std::string aof = folder.write("appendonly.aof", "*1\r\n$4\r\nPING\r\n");
+  const std::string aof = directory.write("appendonly.aof", "*1\r\n$4\r\nPING\r\n");
   make_newer(aof);
   CHECK(warns_of(aof));
 }

@@ -1,4 +1,4 @@
-// The data log: what clients were told survives the end of the process, however it ends.
+// The AOF: what clients were told survives the end of the process, however it ends.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -19,11 +19,11 @@ namespace {
 TEST_CASE("log: what was acknowledged is there after a kill, with every type and database") {
   for (const std::string policy : {"always", "everysec", "no"}) {
     CAPTURE(policy);
-    const Folder folder;
+    const Directory directory;
     std::string digest;
     for (int round = 0; round < 3; round++) {
       CAPTURE(round);
-      ServerProcess server(with_log(folder, policy), round + 1);
+      ServerProcess server(with_log(directory, policy), round + 1);
       REQUIRE(server.ok());
       Connection client = server.connect();
       if (round > 0) {
@@ -42,11 +42,11 @@ TEST_CASE("log: what was acknowledged is there after a kill, with every type and
 
 TEST_CASE("log: with always, no counter is below what its clients were told") {
   constexpr int kClients = 4;
-  const Folder folder;
+  const Directory directory;
   std::vector<int64_t> told(kClients);
   for (int round = 0; round < 3; round++) {
     CAPTURE(round);
-    ServerProcess server(with_log(folder, "always"));
+    ServerProcess server(with_log(directory, "always"));
     REQUIRE(server.ok());
     Connection reader = server.connect();
     for (int i = 0; i < kClients; i++) {
@@ -71,20 +71,20 @@ TEST_CASE("log: with always, no counter is below what its clients were told") {
   }
 }
 
-size_t log_files(const Folder& folder) {
+size_t log_files(const Directory& directory) {
   size_t files = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(folder.path + "/log"))
+  for (const auto& entry : std::filesystem::directory_iterator(directory.path + "/log"))
     files += entry.path().extension() == ".log";
   return files;
 }
 
 TEST_CASE(
     "log: BGREWRITEAOF drops what is not needed, while databases are swapped and keys change") {
-  const Folder folder;
+  const Directory directory;
   const std::string value(20'000, 'x');
   std::string digest;
   {
-    ServerProcess server(with_log(folder, "everysec"));
+    ServerProcess server(with_log(directory, "everysec"));
     REQUIRE(server.ok());
     Connection client = server.connect();
     fill(client);
@@ -93,7 +93,7 @@ TEST_CASE(
     for (int i = 0; i < 20'000; i++) client.append({"SET", "small " + std::to_string(i), "v"});
     for (int i = 0; i < 20'000; i++) client.answer();
     REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
-    CHECK(log_files(folder) > 4);
+    CHECK(log_files(directory) > 4);
     CHECK(client.run({"BGREWRITEAOF"}).text() == "Background append only file rewriting started");
     for (int i = 0; info_value(client, "default", "aof_rewrites") == "0"; i++) {
       client.run({"SWAPDB", "0", "5"});
@@ -101,13 +101,13 @@ TEST_CASE(
       client.run({"RENAME", "small " + std::to_string(i), "moved " + std::to_string(i)});
       client.run({"INCR", "turns"});
     }
-    CHECK(log_files(folder) <= 3);
+    CHECK(log_files(directory) <= 3);
     client.run({"SET", "after", "the end"});
     digest = client.run({"DEBUG", "DIGEST"}).text();
     REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  ServerProcess server(with_log(folder, "everysec"));
+  ServerProcess server(with_log(directory, "everysec"));
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
@@ -117,8 +117,8 @@ TEST_CASE(
 TEST_CASE("log: cycles end while clients write without pause") {
   constexpr int64_t kCycles = 3;
   const std::string value(10'000, 'x');
-  const Folder folder;
-  ServerProcess server(with_log(folder, "everysec", {"--auto-aof-rewrite-min-size", "1mb"}));
+  const Directory directory;
+  ServerProcess server(with_log(directory, "everysec", {"--auto-aof-rewrite-min-size", "1mb"}));
   REQUIRE(server.ok());
   std::atomic<bool> over{false};
   std::thread writer([&] {
@@ -136,8 +136,8 @@ TEST_CASE("log: cycles end while clients write without pause") {
 }
 
 TEST_CASE("log: a small log is written anew when it has grown, and then rests") {
-  const Folder folder;
-  ServerProcess server(with_log(folder, "everysec", {"--auto-aof-rewrite-min-size", "1mb"}));
+  const Directory directory;
+  ServerProcess server(with_log(directory, "everysec", {"--auto-aof-rewrite-min-size", "1mb"}));
   REQUIRE(server.ok());
   Connection client = server.connect();
   const auto rewrites = [&] { return std::stoll(info_value(client, "default", "aof_rewrites")); };
@@ -162,10 +162,10 @@ TEST_CASE("log: a small log is written anew when it has grown, and then rests") 
 // ---- DEBUG LOADAOF
 
 TEST_CASE("log: DEBUG LOADAOF drops all keys and reads them from the log, which goes on") {
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   {
-    ServerProcess server(with_log(folder, "everysec"));
+    ServerProcess server(with_log(directory, "everysec"));
     REQUIRE(server.ok());
     Connection client = server.connect(), waiting = server.connect();
     waiting.append({"BLPOP", "nothing", "0"});
@@ -188,7 +188,7 @@ TEST_CASE("log: DEBUG LOADAOF drops all keys and reads them from the log, which 
     REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  ServerProcess server(with_log(folder, "everysec"));
+  ServerProcess server(with_log(directory, "everysec"));
   REQUIRE(server.ok());
   CHECK(server.connect().run({"DEBUG", "DIGEST"}).text() == digest);
 }
@@ -198,9 +198,9 @@ TEST_CASE("log: it follows DEBUG RELOAD, with functions, even when there is no f
       "#!lua name=lib\nredis.register_function('f', function() return 8 end)";
   for (const bool has_file : {true, false}) {
     CAPTURE(has_file);
-    const Folder folder;
+    const Directory directory;
     {
-      ServerProcess server(with_log(folder, "always"));
+      ServerProcess server(with_log(directory, "always"));
       REQUIRE(server.ok());
       Connection client = server.connect();
       client.run({"SET", "a", "1"});
@@ -212,7 +212,7 @@ TEST_CASE("log: it follows DEBUG RELOAD, with functions, even when there is no f
       CHECK(client.run({"DEBUG", "RELOAD", "NOSAVE"}).is_error() != has_file);
       CHECK(client.run({"DBSIZE"}).integer() == (has_file ? 1 : 0));
     }
-    ServerProcess server(with_log(folder, "always"));
+    ServerProcess server(with_log(directory, "always"));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"MGET", "a", "b"}).line() == (has_file ? "[1, nil, ]" : "[nil, nil, ]"));
@@ -222,8 +222,8 @@ TEST_CASE("log: it follows DEBUG RELOAD, with functions, even when there is no f
 
 TEST_CASE("log: no change is lost when others write and a cycle runs during DEBUG LOADAOF") {
   constexpr int kClients = 3, kTurns = 300;
-  const Folder folder;
-  ServerProcess server(with_log(folder, "always"));
+  const Directory directory;
+  ServerProcess server(with_log(directory, "always"));
   REQUIRE(server.ok());
   std::atomic<int> busy{kClients};
   std::thread loads([&] {
@@ -243,9 +243,9 @@ TEST_CASE("log: no change is lost when others write and a cycle runs during DEBU
 }
 
 TEST_CASE("log: DEBUG LOADAOF that cannot load costs no key") {
-  const Folder folder;
+  const Directory directory;
   ServerProcess server(
-      {"--dir", folder.path, "--enable-debug-command", "yes", "--appendfsync", "always"});
+      {"--dir", directory.path, "--enable-debug-command", "yes", "--appendfsync", "always"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   client.run({"SET", "a", "1"});
@@ -262,7 +262,7 @@ TEST_CASE("log: DEBUG LOADAOF that cannot load costs no key") {
   CHECK(client.run({"DEBUG", "LOADAOF"}).text() == "OK");
   CHECK(client.run({"MGET", "a", "b"}).line() == "[1, 2, ]");
   constexpr uintmax_t kHeaderBytes = 128;
-  for (const auto& entry : std::filesystem::directory_iterator(folder.path + "/log")) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory.path + "/log")) {
     if (entry.path().extension() == ".log") std::filesystem::resize_file(entry, kHeaderBytes);
   }
   CHECK(contains(client.run({"DEBUG", "LOADAOF"}).text(), "the end of the file is missing"));
@@ -270,10 +270,10 @@ TEST_CASE("log: DEBUG LOADAOF that cannot load costs no key") {
 }
 
 TEST_CASE("log: it can be turned on and off, and takes the keys that are there with it") {
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   {
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"BGREWRITEAOF"}).text() == "Background append only file rewriting started");
@@ -292,17 +292,17 @@ TEST_CASE("log: it can be turned on and off, and takes the keys that are there w
     REQUIRE(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  ServerProcess server(with_log(folder, "everysec"));
+  ServerProcess server(with_log(directory, "everysec"));
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
 }
 
 TEST_CASE("log: without one, the start takes dump.rdb into a new one") {
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   {
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     fill(client);
@@ -311,41 +311,41 @@ TEST_CASE("log: without one, the start takes dump.rdb into a new one") {
   }
   for (int round = 0; round < 2; round++) {
     CAPTURE(round);
-    ServerProcess server(with_log(folder, "everysec"));
+    ServerProcess server(with_log(directory, "everysec"));
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
-    std::filesystem::remove(folder.path + "/dump.rdb");
+    std::filesystem::remove(directory.path + "/dump.rdb");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
 }
 
 TEST_CASE("log: a folder is for one server") {
-  const Folder folder;
-  ServerProcess server(with_log(folder, "everysec"));
+  const Directory directory;
+  ServerProcess server(with_log(directory, "everysec"));
   REQUIRE(server.ok());
-  std::vector<std::string> words = {server_binary(), "--port", std::to_string(free_port())};
-  const Flags flags = with_log(folder, "everysec");
-  words.insert(words.end(), flags.begin(), flags.end());
-  const Finished second = run_program(words);
+  std::vector<std::string> argv = {server_binary(), "--port", std::to_string(free_port())};
+  const Flags flags = with_log(directory, "everysec");
+  argv.insert(argv.end(), flags.begin(), flags.end());
+  const Finished second = run_program(argv);
   CHECK(second.status == 1);
   CHECK(contains(second.output, "another server uses this data log"));
 }
 
 TEST_CASE("log: a folder that was moved away while the log was off stays as it was") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server(with_log(folder, "everysec"));
+    ServerProcess server(with_log(directory, "everysec"));
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "before", "x"});
     CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");
-    std::filesystem::rename(folder.path + "/log", folder.path + "/old");
+    std::filesystem::rename(directory.path + "/log", directory.path + "/old");
     CHECK(client.run({"CONFIG", "SET", "appendonly", "yes"}).text() == "OK");
     CHECK(rewritten(client, 0));
     client.run({"SET", "after", "x"});
   }
-  ServerProcess server(with_log(folder, "everysec"));
+  ServerProcess server(with_log(directory, "everysec"));
   REQUIRE(server.ok());
   CHECK(server.connect().run({"EXISTS", "before", "after"}).integer() == 2);
 }

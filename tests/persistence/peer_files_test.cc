@@ -35,15 +35,15 @@ bool knows(Connection& client, const std::string& command) {
 // Requests for which a server must know this command; empty: every server does.
 struct Later {
   std::string command;
-  std::vector<Words> requests;
+  std::vector<Strings> requests;
 };
 
 const std::string kLate = "4000000000000";  // a deadline, Unix ms
 const std::string kLong(100, 'y');          // too long for a small collection
 
 std::vector<Later> later_samples() {
-  Words large = {"HSET", "large hash with deadlines"},
-        fields = {"HPEXPIREAT", large[1], kLate, "FIELDS", "300"};
+  Strings large = {"HSET", "large hash with deadlines"},
+          fields = {"HPEXPIREAT", large[1], kLate, "FIELDS", "300"};
   for (int i = 0; i < 600; i++) {
     large.insert(large.end(), {"f" + std::to_string(i), std::to_string(i)});
     if (i % 2) fields.push_back("f" + std::to_string(i));
@@ -102,9 +102,9 @@ std::vector<Later> later_samples() {
   };
 }
 
-void run_all(Connection& client, const std::string& name, const std::vector<Words>& requests) {
-  for (const Words& words : requests) {
-    const Answer answer = client.run(words);
+void run_all(Connection& client, const std::string& name, const std::vector<Strings>& requests) {
+  for (const Strings& argv : requests) {
+    const Answer answer = client.run(argv);
     REQUIRE_MESSAGE(!answer.is_error(), name << ": " << answer.text());
   }
 }
@@ -113,13 +113,13 @@ void run_all(Connection& client, const std::string& name, const std::vector<Word
 void fill_later(Connection& client, const std::string& mark, bool large) {
   for (const Later& later : later_samples()) {
     if (!later.command.empty() && !knows(client, later.command)) continue;
-    std::vector<Words> requests;
-    for (Words words : later.requests) {
-      size_t key = words[0] == "XGROUP" || words[0] == "PFDEBUG" || words[0] == "MSETEX" ? 2 : 1;
-      if (words[0] == "XREADGROUP") key = words.size() - 2;
-      if (!large && (words[key].starts_with("large") || words[key] == "dense")) continue;
-      if (words[0] != "SELECT") words[key] = mark + words[key];
-      requests.push_back(words);
+    std::vector<Strings> requests;
+    for (Strings argv : later.requests) {
+      size_t key = argv[0] == "XGROUP" || argv[0] == "PFDEBUG" || argv[0] == "MSETEX" ? 2 : 1;
+      if (argv[0] == "XREADGROUP") key = argv.size() - 2;
+      if (!large && (argv[key].starts_with("large") || argv[key] == "dense")) continue;
+      if (argv[0] != "SELECT") argv[key] = mark + argv[key];
+      requests.push_back(argv);
     }
     run_all(client, later.command, requests);
   }
@@ -134,8 +134,8 @@ void fill(Connection& client, const std::string& mark, const std::vector<AddSamp
   std::vector<Sample> samples;
   for (const AddSamples add : types) add(samples);
   for (Sample& sample : samples) {
-    for (Words& words : sample.commands)
-      std::replace(words.begin(), words.end(), std::string("k"), mark + sample.name);
+    for (Strings& argv : sample.commands)
+      std::replace(argv.begin(), argv.end(), std::string("k"), mark + sample.name);
     run_all(client, sample.name, sample.commands);
   }
   fill_later(client, mark, true);
@@ -165,20 +165,20 @@ void append_facts(std::string& to, const redisReply& reply, const Names& left_ou
   if (reply.type == REDIS_REPLY_ARRAY) to += ']';
 }
 
-Words texts_of(const Answer& answer) {
-  Words texts;
+Strings texts_of(const Answer& answer) {
+  Strings texts;
   for (size_t i = 0; i < answer.size(); i++) texts.push_back(answer.text(i));
   return texts;
 }
 
-Words sorted(Words words) {
-  std::sort(words.begin(), words.end());
-  return words;
+Strings sorted(Strings argv) {
+  std::sort(argv.begin(), argv.end());
+  return argv;
 }
 
-Words hash_of(Connection& client, const std::string& key, bool deadlines) {
-  const Words pairs = texts_of(client.run({"HGETALL", key}));
-  Words ask = {"HPEXPIRETIME", key, "FIELDS", std::to_string(pairs.size() / 2)}, lines;
+Strings hash_of(Connection& client, const std::string& key, bool deadlines) {
+  const Strings pairs = texts_of(client.run({"HGETALL", key}));
+  Strings ask = {"HPEXPIRETIME", key, "FIELDS", std::to_string(pairs.size() / 2)}, lines;
   for (size_t i = 0; i < pairs.size(); i += 2) ask.push_back(pairs[i]);
   const Answer times = deadlines ? client.run(ask) : Answer(nullptr);
   for (size_t i = 0; i < pairs.size(); i += 2) {
@@ -189,8 +189,8 @@ Words hash_of(Connection& client, const std::string& key, bool deadlines) {
 }
 
 // Redis 7.0 writes some scores with more digits than they need.
-Words zset_of(Connection& client, const std::string& key) {
-  Words texts = texts_of(client.run({"ZRANGE", key, "0", "-1", "WITHSCORES"}));
+Strings zset_of(Connection& client, const std::string& key) {
+  Strings texts = texts_of(client.run({"ZRANGE", key, "0", "-1", "WITHSCORES"}));
   for (size_t i = 1; i < texts.size(); i += 2) {
     char exact[64];
     snprintf(exact, sizeof exact, "%a", strtod(texts[i].c_str(), nullptr));
@@ -204,9 +204,9 @@ struct HowToRead {
   Names left_out = kInternals;  // of XINFO
 };
 
-Words facts_of(Connection& client, const std::string& key, const HowToRead& how) {
+Strings facts_of(Connection& client, const std::string& key, const HowToRead& how) {
   const std::string type = client.run({"TYPE", key}).text();
-  Words facts;
+  Strings facts;
   if (type == "string") facts = {client.run({"GET", key}).text()};
   if (type == "list") facts = texts_of(client.run({"LRANGE", key, "0", "-1"}));
   if (type == "set") facts = sorted(texts_of(client.run({"SMEMBERS", key})));
@@ -236,12 +236,12 @@ void check_same(Connection& here, Connection& there, HowToRead how) {
   size_t keys = 0;
   for (int db = 0; db < kDatabases; db++) {
     for (Connection* client : {&here, &there}) client->run({"SELECT", std::to_string(db)});
-    const Words names = sorted(texts_of(there.run({"KEYS", "*"})));
+    const Strings names = sorted(texts_of(there.run({"KEYS", "*"})));
     CHECK(sorted(texts_of(here.run({"KEYS", "*"}))) == names);
     keys += names.size();
     for (const std::string& name : names) {
       CAPTURE(name);
-      const Words ours = facts_of(here, name, how), theirs = facts_of(there, name, how);
+      const Strings ours = facts_of(here, name, how), theirs = facts_of(there, name, how);
       REQUIRE(ours.size() == theirs.size());
       const auto differ = std::mismatch(ours.begin(), ours.end(), theirs.begin());
       if (differ.first != ours.end())
@@ -259,7 +259,7 @@ const char* const kLibrary =
 
 TEST_CASE("peer files: dump.rdb, and ours on the way back") {
   if (is_redis()) return;
-  const Folder theirs, ours;
+  const Directory theirs, ours;
   ServerProcess peer({"--dir", theirs.path, "--list-compress-depth", "1"}, 1, peer_binary());
   REQUIRE(peer.ok());
   Connection there = peer.connect();
@@ -293,8 +293,8 @@ TEST_CASE("peer files: dump.rdb, and ours on the way back") {
 // of its keys. COBNUT_KEEP_DUMP names a new one, without its ending, which COBNUT_TEST_PEER then
 // writes.
 void write_kept(const std::string& path) {
-  const Folder folder;
-  ServerProcess peer({"--dir", folder.path}, 1, peer_binary());
+  const Directory directory;
+  ServerProcess peer({"--dir", directory.path}, 1, peer_binary());
   REQUIRE(peer.ok());
   Connection client = peer.connect();
   fill_later(client, "", false);
@@ -307,7 +307,7 @@ void write_kept(const std::string& path) {
     said << '\n';
   }
   REQUIRE(client.run({"SAVE"}).text() == "OK");
-  std::filesystem::copy(folder.path + "/dump.rdb", path + ".rdb",
+  std::filesystem::copy(directory.path + "/dump.rdb", path + ".rdb",
                         std::filesystem::copy_options::overwrite_existing);
 }
 
@@ -320,15 +320,15 @@ TEST_CASE("peer files: kept ones") {
     if (entry.path().extension() != ".rdb") continue;
     CAPTURE(entry.path().string());
     files++;
-    const Folder folder;
-    std::filesystem::copy(entry.path(), folder.path + "/dump.rdb");
-    ServerProcess server({"--dir", folder.path});
+    const Directory directory;
+    std::filesystem::copy(entry.path(), directory.path + "/dump.rdb");
+    ServerProcess server({"--dir", directory.path});
     REQUIRE(server.ok());
     Connection client = server.connect();
     std::ifstream said(std::filesystem::path(entry.path()).replace_extension(".txt"));
     int64_t keys = 0;
     for (std::string line; std::getline(said, line); keys++) {
-      Words facts = *split_quoted(line);
+      Strings facts = *split_quoted(line);
       const std::string key = facts[0];
       facts.erase(facts.begin());
       CAPTURE(key);
@@ -346,7 +346,7 @@ TEST_CASE("peer files: append-only files, as RDB and as commands") {
   for (const char* preamble : {"yes", "no"}) {
     CAPTURE(preamble);
     if (is_sanitized() && *preamble == 'y') continue;  // nearly a dump.rdb, which is read above
-    const Folder theirs, ours;
+    const Directory theirs, ours;
     ServerProcess peer(
         {"--dir", theirs.path, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble}, 1,
         peer_binary());

@@ -13,10 +13,10 @@
 namespace cobnut::test {
 namespace {
 
-using testing::Asker;
 using testing::KeptEffects;
+using testing::RequestGenerator;
+using testing::Strings;
 using testing::TestServer;
-using testing::Words;
 
 bool sets_member_deadline(const std::string& command) {
   if (command == "hsetex" || command == "hgetex") return true;
@@ -25,13 +25,13 @@ bool sets_member_deadline(const std::string& command) {
                         command.find("persist") != std::string::npos);
 }
 
-bool extends_stream(const Words& request) {
+bool extends_stream(const Strings& request) {
   return request[0] == "xcfgset" || request[0] == "xidmprecord" || request[0] == "xnack" ||
          (request[0] == "xadd" && request[2].starts_with("idmp"));
 }
 
 // A value as a replica gets it.
-Words restore_request(const Record& record) {
+Strings restore_request(const Record& record) {
   rdb::Writer payload;
   payload.raw(record.value);
   const int64_t expiry_ms = std::max<int64_t>(record.expiry_ms, 0);
@@ -40,10 +40,10 @@ Words restore_request(const Record& record) {
       "ABSTTL"};
 }
 
-Words request_of(const Record& record) {
+Strings request_of(const Record& record) {
   if (record.kind == Record::Kind::kValue) return restore_request(record);
   const std::optional<RenameContent> rename = rename_in(record);
-  if (!rename) return {record.words.begin(), record.words.end()};
+  if (!rename) return {record.argv.begin(), record.argv.end()};
   const bool is_move = rename->command == RenameContent::Command::kMove;
   return {std::string(rename->command_name()), std::string(rename->from),
           is_move ? std::to_string(rename->to_db) : std::string(rename->to)};
@@ -60,10 +60,10 @@ class Replica {
       run(request_of(record));
     });
   }
-  Answer run(const Words& words) {
-    Answer answer = client_.run(words);
+  Answer run(const Strings& argv) {
+    Answer answer = client_.run(argv);
     std::string text;
-    for (const std::string& word : words) text += testing::in_quotes(word.substr(0, 200)) + " ";
+    for (const std::string& arg : argv) text += testing::in_quotes(arg.substr(0, 200)) + " ";
     REQUIRE_MESSAGE(!answer.is_error(), text << " -> " << answer.text());
     return answer;
   }
@@ -85,8 +85,8 @@ void compare_scores(Replica& replica, TestServer& server, int db) {
     const Answer pairs = replica.run({"ZRANGE", key, "0", "-1", "WITHSCORES"});
     for (size_t i = 0; i < pairs.size(); i += 2) {
       // CH counts the member if it is new, or had another score.
-      CHECK(server.run(Words{"zadd", key, "ch", pairs.text(i + 1), pairs.text(i)}) == ":0");
-      const Words reset = {"zadd", key, "0", pairs.text(i)};
+      CHECK(server.run(Strings{"zadd", key, "ch", pairs.text(i + 1), pairs.text(i)}) == ":0");
+      const Strings reset = {"zadd", key, "0", pairs.text(i)};
       server.run(reset);
       replica.run(reset);
     }
@@ -102,14 +102,14 @@ TEST_CASE("records: redis-server understands them") {
   server.now_ms = wall_clock_ms() + 3'600'000;
   REQUIRE(server.server.options
               .update([](Options& options) -> Status {
-                options.enable_debug_command = Access::kYes;
+                options.enable_debug_command = AllowFrom::kYes;
                 return Ok{};
               })
               .ok());
   KeptEffects kept(server);
-  Asker asker(server, 1);
+  RequestGenerator asker(server, 1);
   for (int step = 0; step < rounds(20'000); step++) {
-    const Words request = asker.request();
+    const Strings request = asker.request();
     // redis-server 7.0 has neither deadlines of members nor keys that eviction spares.
     if (sets_member_deadline(request[0]) || request[0] == "bless" || request[0] == "stick")
       continue;

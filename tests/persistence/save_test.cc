@@ -38,12 +38,12 @@ void fill(Connection& client) {
 }
 
 TEST_CASE("save: a new process has all keys of all types and databases") {
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   for (const std::string command : {"SAVE", "BGSAVE"}) {
     CAPTURE(command);
     {
-      ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+      ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
       REQUIRE(server.ok());
       Connection client = server.connect();
       client.run({"FLUSHALL"});
@@ -55,7 +55,7 @@ TEST_CASE("save: a new process has all keys of all types and databases") {
       CHECK(info_value(client, "default", "rdb_changes_since_last_save") == "0");
       client.run({"SET", "after", "the save"});
     }
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"}, 1);
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"}, 1);
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"DEBUG", "DIGEST"}).text() == digest);
@@ -79,9 +79,9 @@ TEST_CASE("save: how often and how long ago a key was used comes back") {
       CAPTURE(way.reader);
       CAPTURE(way.log);
       CAPTURE(counted);
-      const Folder folder;
+      const Directory directory;
       const Flags flags = {"--dir",
-                           folder.path,
+                           directory.path,
                            "--maxmemory-policy",
                            counted ? "allkeys-lfu" : "allkeys-lru",
                            "--lfu-decay-time",
@@ -118,9 +118,9 @@ TEST_CASE("save: how often and how long ago a key was used comes back") {
 TEST_CASE("save: eviction spares the same keys after a start, and Redis reads the file") {
   for (const std::string command : {"SAVE", "BGSAVE"}) {
     CAPTURE(command);
-    const Folder folder;
+    const Directory directory;
     {
-      ServerProcess server({"--dir", folder.path});
+      ServerProcess server({"--dir", directory.path});
       REQUIRE(server.ok());
       Connection client = server.connect();
       client.run({"MSET", "a", "1", "b", "2", "c", "3"});
@@ -130,7 +130,7 @@ TEST_CASE("save: eviction spares the same keys after a start, and Redis reads th
       CHECK(saved_again(client, "0"));
     }
     {
-      ServerProcess server({"--dir", folder.path});
+      ServerProcess server({"--dir", directory.path});
       REQUIRE(server.ok());
       Connection client = server.connect();
       CHECK(client.run({"BLESS", "GET", "a"}).line() == "[NO-EVICT, ]");
@@ -138,7 +138,7 @@ TEST_CASE("save: eviction spares the same keys after a start, and Redis reads th
       CHECK(client.run({"BLESS", "GET", "c"}).line() == "[]");
       CHECK(client.run({"TTL", "a"}).integer() > 900);
     }
-    ServerProcess redis({"--dir", folder.path}, 1, redis_binary());
+    ServerProcess redis({"--dir", directory.path}, 1, redis_binary());
     REQUIRE(redis.ok());
     CHECK(redis.connect().run({"MGET", "a", "b", "c"}).line() == "[1, 2, 3, ]");
   }
@@ -147,9 +147,9 @@ TEST_CASE("save: eviction spares the same keys after a start, and Redis reads th
 // Amounts move between keys all the time. Only a file of one moment has the right sum.
 TEST_CASE("save: BGSAVE writes one moment while clients write") {
   constexpr int kAccounts = 2000, kAmount = 100;
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path});
+    ServerProcess server({"--dir", directory.path});
     REQUIRE(server.ok());
     Connection client = server.connect();
     for (int i = 0; i < kAccounts; i++)
@@ -177,7 +177,7 @@ TEST_CASE("save: BGSAVE writes one moment while clients write") {
       }
     });
   }
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(client.run({"DBSIZE"}).integer() == kAccounts);
@@ -188,9 +188,9 @@ TEST_CASE("save: BGSAVE writes one moment while clients write") {
 }
 
 TEST_CASE("save: save points, and the end of the process") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path, "--save", "1 1"});
+    ServerProcess server({"--dir", directory.path, "--save", "1 1"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "a", "1"});
@@ -199,7 +199,7 @@ TEST_CASE("save: save points, and the end of the process") {
     client.run({"SET", "b", "2"});
   }  // SIGTERM
   {
-    ServerProcess server({"--dir", folder.path, "--save", "1000 1"});
+    ServerProcess server({"--dir", directory.path, "--save", "1000 1"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(client.run({"GET", "b"}).text() == "2");
@@ -207,14 +207,14 @@ TEST_CASE("save: save points, and the end of the process") {
     client.run({"SHUTDOWN", "NOSAVE"});
     CHECK(server.wait_for_end() == 0);
   }
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(client.run({"GET", "b"}).text() == "2");
   client.run({"SET", "b", "4"});
   client.run({"SHUTDOWN", "SAVE"});
   CHECK(server.wait_for_end() == 0);
-  ServerProcess last({"--dir", folder.path});
+  ServerProcess last({"--dir", directory.path});
   REQUIRE(last.ok());
   CHECK(last.connect().run({"GET", "b"}).text() == "4");
 }
@@ -223,9 +223,9 @@ TEST_CASE("save: BGSAVE writes the keys that were there when it began, though th
   const std::vector<std::string> kFlushes[] = {{"FLUSHALL"}, {"FLUSHDB"}, {"SWAPDB", "0", "1"}};
   for (const std::vector<std::string>& flush : kFlushes) {
     INFO(flush[0]);
-    const Folder folder;
+    const Directory directory;
     {
-      ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+      ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
       REQUIRE(server.ok());
       Connection client = server.connect();
       client.run({"DEBUG", "POPULATE", "200000"});
@@ -236,14 +236,14 @@ TEST_CASE("save: BGSAVE writes the keys that were there when it began, though th
       CHECK(client.run({"EXEC"}).size() == 3);
       CHECK(bgsave_ended(client));
     }
-    ServerProcess server({"--dir", folder.path});
+    ServerProcess server({"--dir", directory.path});
     REQUIRE(server.ok());
     CHECK(server.connect().run({"DBSIZE"}).integer() == 200'000);
   }
 }
 
 TEST_CASE("save: BGSAVE writes into the folder that was `dir` when it began") {
-  const Folder before, after;
+  const Directory before, after;
   ServerProcess server({"--dir", before.path, "--enable-protected-configs", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
@@ -260,9 +260,9 @@ TEST_CASE("save: BGSAVE writes into the folder that was `dir` when it began") {
 }
 
 TEST_CASE("save: BGSAVE writes the functions that were there when it began") {
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path});
+    ServerProcess server({"--dir", directory.path});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"FUNCTION", "LOAD",
@@ -274,7 +274,7 @@ TEST_CASE("save: BGSAVE writes the functions that were there when it began") {
     CHECK(bgsave_ended(client));
     CHECK(client.run({"FCALL", "f", "0"}).is_error());
   }
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   CHECK(server.connect().run({"FCALL", "f", "0"}).integer() == 7);
 }
@@ -284,8 +284,8 @@ TEST_CASE("save: a stored library that does not load stops no start, and is not 
   const std::string accepted = "local a = 0 ", refused = "goto a ::a::";
   const std::string code =
       "#!lua name=old\n" + accepted + " redis.register_function('f', function() return 7 end)";
-  const Folder folder;
-  const Flags flags{"--dir", folder.path, "--rdbchecksum", "no", "--rdbcompression", "no"};
+  const Directory directory;
+  const Flags flags{"--dir", directory.path, "--rdbchecksum", "no", "--rdbcompression", "no"};
   {
     ServerProcess server(flags);
     REQUIRE(server.ok());
@@ -295,7 +295,7 @@ TEST_CASE("save: a stored library that does not load stops no start, and is not 
     REQUIRE(client.run({"SAVE"}).text() == "OK");
     CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
   }
-  std::fstream file(folder.path + "/dump.rdb", std::ios::in | std::ios::out | std::ios::binary);
+  std::fstream file(directory.path + "/dump.rdb", std::ios::in | std::ios::out | std::ios::binary);
   const std::string bytes{std::istreambuf_iterator<char>(file), {}};
   const size_t at = bytes.find(accepted);
   REQUIRE(at != std::string::npos);
@@ -304,7 +304,7 @@ TEST_CASE("save: a stored library that does not load stops no start, and is not 
   file.close();
   Flags with_log = flags;
   with_log.insert(with_log.end(), {"--appendonly", "yes"});
-  // From dump.rdb, from the one that it saves when it ends, into the data log, and from there.
+  // From dump.rdb, from the one that it saves when it ends, into the AOF, and from there.
   for (const Flags& now : {flags, flags, with_log, with_log}) {
     ServerProcess server(now);
     REQUIRE(server.ok());
@@ -319,8 +319,8 @@ TEST_CASE("save: a stored library that does not load stops no start, and is not 
 }
 
 TEST_CASE("save: with save points, FLUSHALL empties the file at once") {
-  const Folder folder;
-  const Flags flags{"--dir", folder.path, "--save", "1000 1000"};
+  const Directory directory;
+  const Flags flags{"--dir", directory.path, "--save", "1000 1000"};
   {
     ServerProcess server(flags);
     REQUIRE(server.ok());
@@ -338,9 +338,9 @@ TEST_CASE("save: with save points, FLUSHALL empties the file at once") {
 
 TEST_CASE("save: a stop while keys are loaded leaves the file as it is") {
   const int kKeys = rounds(500'000);
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"DEBUG", "POPULATE", std::to_string(kKeys)});
@@ -352,36 +352,36 @@ TEST_CASE("save: a stop while keys are loaded leaves the file as it is") {
     Connection(port).run({"SHUTDOWN", "SAVE"});
   });
   const Finished finished = run_program({server_binary(), "--port", std::to_string(port), "--bind",
-                                         "127.0.0.1", "--dir", folder.path, "--save", "1000 1"});
+                                         "127.0.0.1", "--dir", directory.path, "--save", "1000 1"});
   operates.join();
   CHECK(finished.status == 0);
-  ServerProcess server({"--dir", folder.path});
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   CHECK(server.connect().run({"DBSIZE"}).integer() == kKeys);
 }
 
 TEST_CASE("save: a stop just after the data log was turned on waits until that has all keys") {
   const int kKeys = rounds(300'000);
-  const Folder folder;
+  const Directory directory;
   {
-    ServerProcess server({"--dir", folder.path, "--enable-debug-command", "yes"});
+    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"DEBUG", "POPULATE", std::to_string(kKeys)});
     CHECK(client.run({"CONFIG", "SET", "appendonly", "yes"}).text() == "OK");
   }  // SIGTERM
-  ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
+  ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   CHECK(server.connect().run({"DBSIZE"}).integer() == kKeys);
 }
 
 TEST_CASE("save: a server that can't save does not stop when it is asked to") {
-  const Folder folder;
-  ServerProcess server({"--dir", folder.path, "--save", "1000 1000"});
+  const Directory directory;
+  ServerProcess server({"--dir", directory.path, "--save", "1000 1000"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   client.run({"SET", "a", "1"});
-  const std::string in_the_way = folder.path + "/temp-" + std::to_string(server.pid()) + ".rdb";
+  const std::string in_the_way = directory.path + "/temp-" + std::to_string(server.pid()) + ".rdb";
   std::filesystem::create_directory(in_the_way);
   REQUIRE(kill(server.pid(), SIGTERM) == 0);
   CHECK(eventually([&] { return contains(server.output(), "so the server goes on"); }));
@@ -390,17 +390,18 @@ TEST_CASE("save: a server that can't save does not stop when it is asked to") {
   std::filesystem::remove(in_the_way);
 }
 
-Finished start_in(const Folder& folder, const Flags& flags) {
-  std::vector<std::string> words = {server_binary(),         "--port", "0",        "--unixsocket",
-                                    folder.path + "/socket", "--dir",  folder.path};
-  words.insert(words.end(), flags.begin(), flags.end());
-  return run_program(words);
+Finished start_in(const Directory& directory, const Flags& flags) {
+  std::vector<std::string> argv = {
+      server_binary(), "--port",      "0", "--unixsocket", directory.path + "/socket",
+      "--dir",         directory.path};
+  argv.insert(argv.end(), flags.begin(), flags.end());
+  return run_program(argv);
 }
 
 TEST_CASE("save: a file that can't be read stops the start") {
-  const Folder folder;
-  folder.write("dump.rdb", "not a dump");
-  const Finished finished = start_in(folder, {});
+  const Directory directory;
+  directory.write("dump.rdb", "not a dump");
+  const Finished finished = start_in(directory, {});
   CHECK(finished.status == 1);
   CHECK(contains(finished.output, "dump.rdb: it does not begin as a dump.rdb does; to start "));
 }
@@ -408,8 +409,8 @@ TEST_CASE("save: a file that can't be read stops the start") {
 TEST_CASE("save: fewer databases than the keys use stop the start, which says how many it takes") {
   if (is_redis()) return;
   for (const Flags& kept : {Flags{}, Flags{"--appendonly", "yes", "--log-corrupt", "skip"}}) {
-    const Folder folder;
-    Flags flags = {"--dir", folder.path};
+    const Directory directory;
+    Flags flags = {"--dir", directory.path};
     flags.insert(flags.end(), kept.begin(), kept.end());
     {
       ServerProcess server(flags);
@@ -420,7 +421,7 @@ TEST_CASE("save: fewer databases than the keys use stop the start, which says ho
     }
     Flags fewer = kept;
     fewer.insert(fewer.end(), {"--databases", "2"});
-    const Finished finished = start_in(folder, fewer);
+    const Finished finished = start_in(directory, fewer);
     CHECK(finished.status == 1);
     CHECK(contains(finished.output,
                    ": it uses database 3, but there are only 2: set `databases` to 4 or more"));
@@ -434,15 +435,15 @@ TEST_CASE("save: fewer databases than the keys use stop the start, which says ho
 }
 
 TEST_CASE("save: while saving fails and there are save points, nobody writes") {
-  const Folder folder;
-  ServerProcess server({"--dir", folder.path, "--save", "1000 1000"});
+  const Directory directory;
+  ServerProcess server({"--dir", directory.path, "--save", "1000 1000"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   client.run({"SET", "a", "1"});
   // The names that the file has while it is written.
   const std::string pid = std::to_string(server.pid()) + ".rdb";
-  const std::string in_the_way[] = {folder.path + "/temp-" + pid,
-                                    folder.path + "/temp-bgsave-" + pid};
+  const std::string in_the_way[] = {directory.path + "/temp-" + pid,
+                                    directory.path + "/temp-bgsave-" + pid};
   for (const std::string& path : in_the_way) std::filesystem::create_directory(path);
   CHECK(contains(client.run({"SAVE"}).text(), "Is a directory"));
   client.run({"BGSAVE"});
@@ -463,8 +464,8 @@ void limit_files(const ServerProcess& server, rlim_t bytes) {
 }
 
 TEST_CASE("save: a limit on the size of files makes BGSAVE fail, and the server goes on") {
-  const Folder folder;
-  ServerProcess server({"--dir", folder.path});
+  const Directory directory;
+  ServerProcess server({"--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   for (int i = 0; i < 20'000; i++) client.append({"SET", "key:" + std::to_string(i), "value"});
@@ -480,8 +481,8 @@ TEST_CASE("save: a limit on the size of files makes BGSAVE fail, and the server 
 
 TEST_CASE("save: a limit on the size of files makes the data log fail until it is gone") {
   if (is_redis()) return;
-  const Folder folder;
-  ServerProcess server({"--dir", folder.path, "--appendonly", "yes"});
+  const Directory directory;
+  ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   limit_files(server, 100'000);

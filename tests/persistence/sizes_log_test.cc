@@ -1,4 +1,4 @@
-// Huge values (sizes.h) and the data log. The tables say how long a client of the same shard waits
+// Huge values (sizes.h) and the AOF. The tables say how long a client of the same shard waits
 // during a compaction. A restart must bring back what a twin without a log has.
 #include <doctest/doctest.h>
 
@@ -14,8 +14,8 @@ namespace {
 
 constexpr const char* kFarFuture = "9000000000000";  // Unix ms
 
-Flags with_log_on_request(const Folder& folder) {
-  return with_log(folder, "everysec", {"--auto-aof-rewrite-percentage", "0"});
+Flags with_log_on_request(const Directory& directory) {
+  return with_log(directory, "everysec", {"--auto-aof-rewrite-percentage", "0"});
 }
 
 // Runs one compaction, and calls `meanwhile` until it has ended.
@@ -38,17 +38,17 @@ struct Family {
   std::string name, add, remove, expire, expiry, members;
 
   static std::string member(size_t i) { return "member:" + std::to_string(i); }
-  Words element(size_t i, size_t value) const {
+  Strings element(size_t i, size_t value) const {
     if (add == "SADD") return {member(i)};
     const std::string number = std::to_string(value);
-    return add == "HSET" ? Words{member(i), number} : Words{number, member(i)};
+    return add == "HSET" ? Strings{member(i), number} : Strings{number, member(i)};
   }
   // A command whose outcome depends on other members, or on the member's old value.
-  Words dependent(size_t i) const {
+  Strings dependent(size_t i) const {
     if (add == "SADD") return {"SMOVE", kKey, kOther, member(i)};
     if (add == "HSET") return {"HINCRBY", kKey, member(i), "3"};
     if (i % 3 == 0) return {"ZINCRBY", kKey, "-1000", member(i)};
-    return i % 3 == 1 ? Words{"ZPOPMIN", kKey} : Words{"ZREMRANGEBYRANK", kKey, "500", "500"};
+    return i % 3 == 1 ? Strings{"ZPOPMIN", kKey} : Strings{"ZREMRANGEBYRANK", kKey, "500", "500"};
   }
 };
 
@@ -77,7 +77,7 @@ class Twins {
   }
 
   void check_same(Connection& client) {
-    Words deadlines = {family_.expiry, kKey, family_.members, std::to_string(expiring_.size())};
+    Strings deadlines = {family_.expiry, kKey, family_.members, std::to_string(expiring_.size())};
     deadlines.insert(deadlines.end(), expiring_.begin(), expiring_.end());
     send(client, {{"DEBUG", "DIGEST-VALUE", kKey, kOther},
                   {"OBJECT", "ENCODING", kKey},
@@ -86,22 +86,22 @@ class Twins {
   }
 
  private:
-  Words added(size_t first, size_t count) {
-    Words words = {family_.add, kKey};
+  Strings added(size_t first, size_t count) {
+    Strings argv = {family_.add, kKey};
     for (size_t i = first; i < first + count; i++) {
-      for (std::string& word : family_.element(i, random_() % 1'000'000))
-        words.push_back(std::move(word));
+      for (std::string& arg : family_.element(i, random_() % 1'000'000))
+        argv.push_back(std::move(arg));
     }
-    return words;
+    return argv;
   }
 
   // Both must give the same replies.
-  void send(Connection& client, const std::vector<Words>& requests) {
-    for (const Words& request : requests) {
+  void send(Connection& client, const std::vector<Strings>& requests) {
+    for (const Strings& request : requests) {
       client.append(request);
       twin_.append(request);
     }
-    for (const Words& request : requests) {
+    for (const Strings& request : requests) {
       const Answer answer = client.answer();
       const bool is_same =
           answer.ok() && !answer.is_error() && answer.line() == twin_.answer().line();
@@ -113,14 +113,14 @@ class Twins {
   ServerProcess twin_server_;
   Connection twin_;
   std::mt19937_64 random_{1};
-  Words expiring_;  // members that were given a deadline
+  Strings expiring_;  // members that were given a deadline
 };
 
 void check_twins(const Family& family) {
-  const Folder folder;
+  const Directory directory;
   Twins twins(family);
   {
-    Sizes sizes(family.name + " with a log", with_log_on_request(folder));
+    Sizes sizes(family.name + " with a log", with_log_on_request(directory));
     REQUIRE(sizes.ok());
     Connection client = sizes.server().connect();
     twins.fill(client);
@@ -132,7 +132,7 @@ void check_twins(const Family& family) {
   }
   // The second server compacts what it has loaded, with more threads. The third reads that.
   for (const int threads : {4, 1}) {
-    ServerProcess server(with_log_on_request(folder), threads);
+    ServerProcess server(with_log_on_request(directory), threads);
     REQUIRE(server.ok());
     Connection client = server.connect();
     twins.check_same(client);
@@ -155,25 +155,26 @@ TEST_CASE("sizes: a huge sorted set changes during compactions, and a restart br
 
 TEST_CASE("sizes: a huge list, stream and string go through a compaction whole") {
   if (is_redis()) return;
-  const Folder folder;
+  const Directory directory;
   std::string digest;
   {
-    Sizes sizes("whole values with a log", with_log_on_request(folder));
+    Sizes sizes("whole values with a log", with_log_on_request(directory));
     REQUIRE(sizes.ok());
     Connection client = sizes.server().connect();
     sizes.watch_shard_of_key();
-    sizes.add({"RPUSH", kKey}, test_elements(), [](size_t i) { return Words{Family::member(i)}; });
+    sizes.add({"RPUSH", kKey}, test_elements(),
+              [](size_t i) { return Strings{Family::member(i)}; });
     sizes.step("compaction of a list", [&] { compact(client); });
     sizes.expect({"RENAME", kKey, kOther}, "OK");
     sizes.load(test_elements(), [](size_t i) {
-      return Words{"XADD", kKey, "*", "name", Family::member(i)};
+      return Strings{"XADD", kKey, "*", "name", Family::member(i)};
     });
     sizes.step("compaction of a stream", [&] { compact(client); });
     const std::string text(test_string_bytes() / 8, 'x');
     sizes.step("SET of a long string", [&] { sizes.expect({"SET", "{foo}:text", text}, "OK"); });
     digest = sizes.run({"DEBUG", "DIGEST"}).text();
   }
-  const ServerProcess server(with_log_on_request(folder));
+  const ServerProcess server(with_log_on_request(directory));
   REQUIRE(server.ok());
   CHECK(server.connect().run({"DEBUG", "DIGEST"}).text() == digest);
 }

@@ -32,12 +32,12 @@ bool is_up(Connection& replica) {
 
 // What a dump.rdb with this key holds.
 std::string dump_of(const std::vector<std::string>& request) {
-  const Folder folder;
-  const ServerProcess server({"--dir", folder.path});
+  const Directory directory;
+  const ServerProcess server({"--dir", directory.path});
   Connection client = server.connect();
   CHECK(!client.run(request).is_error());
   CHECK(client.run({"SAVE"}).text() == "OK");
-  return folder.read("dump.rdb");
+  return directory.read("dump.rdb");
 }
 
 // ---- a real master
@@ -47,7 +47,7 @@ void add_samples(Connection& client) {
   std::vector<Sample> all;
   for (auto* const add : {add_strings, add_lists, add_sets, add_hashes, add_streams}) add(all);
   for (const Sample& sample : all) {
-    for (const Words& words : sample.commands) CHECK(!client.run(words).is_error());
+    for (const Strings& argv : sample.commands) CHECK(!client.run(argv).is_error());
     CHECK(client.run({"RENAME", "k", sample.name}).text() == "OK");
   }
 }
@@ -69,16 +69,16 @@ TEST_CASE("a replica of Redis has its keys, and each change") {
   CHECK(replica.run({"EXISTS", "old"}).integer() == 0);
 
   to_master.run({"SELECT", "3"});
-  for (const char* word : {"MULTI", "INCR n", "SET k v", "EXEC"}) {
-    const std::string line = word;
+  for (const char* arg : {"MULTI", "INCR n", "SET k v", "EXEC"}) {
+    const std::string line = arg;
     const size_t blank = line.find(' ');
-    std::vector<std::string> words = {line.substr(0, blank)};
+    std::vector<std::string> argv = {line.substr(0, blank)};
     if (blank != std::string::npos) {
       const std::string rest = line.substr(blank + 1);
-      words.push_back(rest.substr(0, rest.find(' ')));
-      if (rest.find(' ') != std::string::npos) words.push_back(rest.substr(rest.find(' ') + 1));
+      argv.push_back(rest.substr(0, rest.find(' ')));
+      if (rest.find(' ') != std::string::npos) argv.push_back(rest.substr(rest.find(' ') + 1));
     }
-    CHECK(!to_master.run(words).is_error());
+    CHECK(!to_master.run(argv).is_error());
   }
   to_master.run(
       {"EVAL", "redis.call('SET', 'by script', 1) redis.call('SPOP', KEYS[1])", "1", "s"});

@@ -52,10 +52,10 @@ TEST_CASE("a replica that reads slowly gets every byte, and then nothing more is
 }
 
 TEST_CASE("a replica has the deadlines of members that its kind knows") {
-  const Folder folder;  // redis-server keeps what it gets from its master in a file
+  const Directory directory;  // redis-server keeps what it gets from its master in a file
   const ServerProcess server(kDebug), same(kDebug);
-  const ServerProcess other({"--enable-debug-command", "yes", "--save", "", "--dir", folder.path},
-                            1, redis_binary());
+  const ServerProcess other(
+      {"--enable-debug-command", "yes", "--save", "", "--dir", directory.path}, 1, redis_binary());
   Connection master = server.connect(), replica = same.connect(), redis = other.connect();
   const std::string at = "33000000000000";  // ms
   const auto add = [&](const std::string& name) {
@@ -92,8 +92,8 @@ TEST_CASE("a replica has the deadlines of members that its kind knows") {
 }
 
 TEST_CASE("with appendfsync always, a replica gets only what is on the master's disk") {
-  const Folder folder;
-  FaultyServer server(folder, "always");
+  const Directory directory;
+  FaultyServer server(directory, "always");
   const ServerProcess other(kDebug);
   Connection master = server->connect(), reader = server->connect(), replica = other.connect();
   master.run({"SET", "k", "old"});

@@ -41,7 +41,7 @@ void add_samples(Connection& client) {
     // A tenth of the largest values has the same encodings.
     if (is_sanitized() && (contains(sample.name, " of 20000") || contains(sample.name, " of 5000")))
       sample.commands.resize(sample.commands.size() / 10);
-    for (const Words& words : sample.commands) CHECK(!client.run(words).is_error());
+    for (const Strings& argv : sample.commands) CHECK(!client.run(argv).is_error());
     CHECK(client.run({"RENAME", "k", sample.name}).text() == "OK");
   }
 }
@@ -75,9 +75,9 @@ TEST_CASE("a replica of the same kind has all keys and each change") {
 }
 
 TEST_CASE("so has redis-server") {
-  const Folder folder;  // it keeps what it gets from its master in a file
-  check_replica(ServerProcess({"--save", "", "--enable-debug-command", "yes", "--dir", folder.path},
-                              1, redis_binary()));
+  const Directory directory;  // it keeps what it gets from its master in a file
+  check_replica(ServerProcess(
+      {"--save", "", "--enable-debug-command", "yes", "--dir", directory.path}, 1, redis_binary()));
 }
 
 TEST_CASE("messages reach the subscribers of a replica, after the changes before them") {
@@ -183,7 +183,7 @@ bool counts(Connection& client, const std::string& name, int count) {
 void await_replica(Connection& client) { CHECK(client.run({"WAIT", "1", "0"}).integer() == 1); }
 
 // The key "due" and a field of "hash" have expired, and stay at both servers.
-void add_due(Connection& client, Connection& replica) {
+void add_expired(Connection& client, Connection& replica) {
   client.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
   client.run({"HSET", "hash", "due", "1", "other", "2"});
   client.run({"HPEXPIRE", "hash", "2", "FIELDS", "1", "due"});
@@ -196,13 +196,13 @@ void add_due(Connection& client, Connection& replica) {
 TEST_CASE("a master that starts again goes on, and its replica hears what has expired") {
   for (const Flags& keeps : {Flags{"--save", "3600 1"}, Flags{"--appendonly", "yes"}}) {
     CAPTURE(keeps[0]);
-    const Folder folder;
-    const Flags flags = flags_with({"--dir", folder.path, keeps[0], keeps[1]});
+    const Directory directory;
+    const Flags flags = flags_with({"--dir", directory.path, keeps[0], keeps[1]});
     std::optional<ServerProcess> master(flags);
     const ServerProcess other(kFlags);
     Connection client = master->connect(), replica = other.connect();
     follow(replica, *master);
-    add_due(client, replica);
+    add_expired(client, replica);
     master.emplace(flags);
     client = master->connect();
     replica.run({"REPLICAOF", "127.0.0.1", std::to_string(master->port())});
@@ -218,15 +218,15 @@ TEST_CASE("a master that starts again goes on, and its replica hears what has ex
 TEST_CASE("a replica goes on from its dump.rdb, in the same database and with what is due") {
   for (const std::string save : {"SAVE", "BGSAVE"}) {
     CAPTURE(save);
-    const Folder folder;
+    const Directory directory;
     const ServerProcess master(kFlags);
     const Flags flags = flags_with(
-        {"--dir", folder.path, "--replicaof", "127.0.0.1 " + std::to_string(master.port())});
+        {"--dir", directory.path, "--replicaof", "127.0.0.1 " + std::to_string(master.port())});
     std::optional<ServerProcess> other(flags);
     Connection client = master.connect(), replica = other->connect();
     await_replica(client);
     for (Connection* each : {&client, &replica}) each->run({"SELECT", "3"});
-    add_due(client, replica);
+    add_expired(client, replica);
     replica.run({save});
     CHECK(eventually([&] { return info_value(replica, "persistence", "rdb_saves") == "1"; }));
     other->stop(SIGKILL);
@@ -245,7 +245,7 @@ TEST_CASE("the replica of a replica gets what is due, and the database that is s
   Connection first = one.connect(), second = two.connect(), third = three.connect();
   for (Connection* each : {&first, &second, &third}) each->run({"SELECT", "3"});
   follow(second, one);
-  add_due(first, second);
+  add_expired(first, second);
   follow(third, two);
   first.run({"SET", "k", "without a SELECT before it"});
   CHECK(eventually([&] { return third.run({"DBSIZE"}).integer() == 3; }));
@@ -269,8 +269,8 @@ TEST_CASE("a replica that is promoted right after a full sync has the history of
 }
 
 TEST_CASE("the keys of DEBUG LOADAOF reach the replicas") {
-  const Folder folder;
-  const ServerProcess master(flags_with({"--dir", folder.path, "--appendonly", "yes"}));
+  const Directory directory;
+  const ServerProcess master(flags_with({"--dir", directory.path, "--appendonly", "yes"}));
   const ServerProcess other(kFlags);
   Connection client = master.connect(), replica = other.connect();
   client.run({"SET", "k", "in the log"});
@@ -312,7 +312,7 @@ TEST_CASE("a writable replica removes its own keys when they expire, and not tho
   Connection client = master.connect(), replica = other.connect();
   follow(replica, master);
   replica.run({"SET", "due", "until the master takes it", "EX", "4000"});
-  add_due(client, replica);
+  add_expired(client, replica);
   replica.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
   replica.run({"SET", "own", "1", "PX", "2"});
   replica.run({"SET", "kept", "1", "PX", "2"});

@@ -11,7 +11,7 @@
 namespace cobnut::cluster {
 namespace {
 
-using How = cluster_order::Failover::How;
+using How = admin_request::Failover::How;
 constexpr int64_t kSecondMs = 1000;
 
 // Unless replicas are spread, they all belong to machine 0, and the other masters are only
@@ -89,8 +89,8 @@ class BackedCluster : public SimulatedCluster {
           !contains(roster->lists[0].copies, NodeId(machine.id)) ||
           roster->lists[0].backup_count != static_cast<size_t>(machine.settings.backup_count))
         return false;
-      const BackupStats& facts = machine.process.backups;
-      if (!facts.is_whole || (machine.process.role.is_master && !facts.is_settled)) return false;
+      const BackupStats& info = machine.process.backups;
+      if (!info.is_whole || (machine.process.role.is_master && !info.is_settled)) return false;
     }
     return serves_all();
   }
@@ -269,7 +269,7 @@ TEST_CASE("backups: FORCE and TAKEOVER make a dropped replica lead, and lose wri
     BackedCluster cluster(3, 1, {.backup_count = 1});
     strand_replica(cluster);
     cluster.run_for(3 * kSecondMs);
-    CHECK(cluster.order(3, cluster_order::Failover{how}) == "OK");
+    CHECK(cluster.administer(3, admin_request::Failover{how}) == "OK");
     CHECK(cluster.answers_within(3 * kSecondMs));
     CHECK(cluster.losses() == 1);
     cluster.start(0);
@@ -291,7 +291,7 @@ TEST_CASE("backups: after failover-after a dropped replica stops waiting") {
 TEST_CASE("backups: CLUSTER FAILOVER loses nothing, there and back") {
   BackedCluster cluster(3, 2, {.backup_count = 1});
   for (const size_t heir : {3, 4, 0}) {
-    CHECK(cluster.order(heir, cluster_order::Failover{How::kAgreed}) == "OK");
+    CHECK(cluster.administer(heir, admin_request::Failover{How::kAgreed}) == "OK");
     CHECK(cluster.leads_without_loss(heir, kSecondMs));
     REQUIRE(cluster.becomes_safe());
   }
@@ -302,7 +302,7 @@ TEST_CASE("backups: the old master does not undo a CLUSTER FAILOVER whose winner
     CAPTURE(dies);
     BackedCluster cluster(3, 1, {.backup_count = 1});
     cluster.set_node_timeout(4 * kSecondMs);
-    CHECK(cluster.order(3, cluster_order::Failover{How::kAgreed}) == "OK");
+    CHECK(cluster.administer(3, admin_request::Failover{How::kAgreed}) == "OK");
     REQUIRE(cluster.run_until([&] { return cluster[0].voted_epoch != 0; }, kSecondMs, 1));
     if (dies) {
       cluster.kill(3);
@@ -336,7 +336,7 @@ TEST_CASE("backups: FORGET ends the wait for a copy that never returns") {
   cluster.kill(0);
   CHECK_FALSE(cluster.answers_within(5 * kSecondMs));
   CHECK(cluster[3].process.backups.waits_for.size() == 2);
-  CHECK(cluster.order(3, cluster_order::Forget{cluster[4].id}) == "OK");
+  CHECK(cluster.administer(3, admin_request::Forget{cluster[4].id}) == "OK");
   CHECK(cluster.answers_within(5 * kSecondMs));
   CHECK(cluster.serves(3, 0));
 }
@@ -349,13 +349,13 @@ TEST_CASE("backups: a master that returns empty waits for a successor that it ha
     cluster.kill(0, Death::kWipedData);
     REQUIRE(cluster.run_until([&] { return cluster.serves_all(); }, 10 * kSecondMs));
     const Machine& heir = cluster[cluster.serves(3, 0) ? 3 : 6];
-    REQUIRE(cluster.order(kNewcomer, cluster_order::Reset{true}) == "OK");
-    cluster.order(kNewcomer,
-                  cluster_order::Meet{heir.ip, heir.settings.port, heir.settings.bus_port});
+    REQUIRE(cluster.administer(kNewcomer, admin_request::Reset{true}) == "OK");
+    cluster.administer(kNewcomer,
+                       admin_request::Meet{heir.ip, heir.settings.port, heir.settings.bus_port});
     cluster.run_for(3 * kSecondMs);
-    REQUIRE(cluster.order(kNewcomer, cluster_order::Replicate{heir.id}) == "OK");
+    REQUIRE(cluster.administer(kNewcomer, admin_request::Replicate{heir.id}) == "OK");
     cluster.run_for(3 * kSecondMs);
-    cluster.order(kNewcomer, cluster_order::Failover{How::kAgreed});
+    cluster.administer(kNewcomer, admin_request::Failover{How::kAgreed});
     REQUIRE(cluster.leads_without_loss(kNewcomer));
     cluster.cut(kNewcomer, 0, kSecondMs / 2);
     cluster.start(0);

@@ -6,7 +6,7 @@
 namespace cobnut::cluster {
 namespace {
 
-using namespace cluster_order;
+using namespace admin_request;
 constexpr int64_t kT = SimulatedCluster::kTimeoutMs;
 
 Meet meeting(const Machine& machine) {
@@ -27,8 +27,8 @@ TEST_CASE("bus: nodes that meet one node find each other, and take different epo
     network.start(i);
     const SlotRange range = {static_cast<uint16_t>(i * 4096),
                              static_cast<uint16_t>(i * 4096 + 4095)};
-    CHECK(network.order(i, AddSlots{{range}}) == "OK");
-    CHECK(network.order(i, meeting(network[0])) == "OK");
+    CHECK(network.administer(i, AddSlots{{range}}) == "OK");
+    CHECK(network.administer(i, meeting(network[0])) == "OK");
   }
   for (size_t i = 0; i < 4; i++) CHECK(comes_to_serve(network, i, i * 4096, 500));
   network.run_for(20'000);
@@ -45,8 +45,8 @@ TEST_CASE("bus: nodes that meet one node find each other, and take different epo
 TEST_CASE("bus: a handshake without an answer ends") {
   Network network(2, 1, {.node_timeout_ms = kT});
   network.start(0);
-  network.order(0, meeting(network[1]));
-  network.order(0, meeting(network[1]));
+  network.administer(0, meeting(network[1]));
+  network.administer(0, meeting(network[1]));
   CHECK(network.view(0).nodes.size() == 2);
   network.run_for(2 * kT);
   CHECK(network.view(0).nodes.size() == 1);
@@ -152,7 +152,7 @@ TEST_CASE("bus: CLUSTER FAILOVER") {
   SimulatedCluster cluster(4, 3);
   SUBCASE("loses no write") {
     cluster[0].offset += 100;
-    CHECK(cluster.order(3, Failover{Failover::How::kAgreed}) == "OK");
+    CHECK(cluster.administer(3, Failover{Failover::How::kAgreed}) == "OK");
     REQUIRE(comes_to_serve(cluster, 3, 0, 50));
     CHECK(!cluster.serves(0, 0));
     CHECK(cluster[3].offset >= cluster[0].offset);
@@ -160,7 +160,7 @@ TEST_CASE("bus: CLUSTER FAILOVER") {
   }
   SUBCASE("times out, and the master goes on") {
     cluster.cut(0, 3, 10 * kT);
-    cluster.order(3, Failover{Failover::How::kAgreed});
+    cluster.administer(3, Failover{Failover::How::kAgreed});
     cluster.run_for(10);
     CHECK(!comes_to_serve(cluster, 0, 0, 5000));
     CHECK(comes_to_serve(cluster, 0, 0, 2000));
@@ -168,14 +168,14 @@ TEST_CASE("bus: CLUSTER FAILOVER") {
   SUBCASE("FORCE needs no master") {
     cluster.kill(0);
     cluster.run_for(10);
-    CHECK(cluster.order(3, Failover{Failover::How::kAgreed}) ==
+    CHECK(cluster.administer(3, Failover{Failover::How::kAgreed}) ==
           "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
-    cluster.order(3, Failover{Failover::How::kForce});
+    cluster.administer(3, Failover{Failover::How::kForce});
     CHECK(comes_to_serve(cluster, 3, 0, 50));
   }
   SUBCASE("TAKEOVER needs no votes") {
     for (const size_t master : {0, 1, 2}) cluster.pause(master, kT);
-    cluster.order(3, Failover{Failover::How::kTakeover});
+    cluster.administer(3, Failover{Failover::How::kTakeover});
     CHECK(cluster.serves(3, 0));
     CHECK(cluster.settles());
     CHECK(follows(cluster, 0, 3));
@@ -202,7 +202,7 @@ TEST_CASE("bus: a replaced master that is elected right after its start serves a
   REQUIRE(cluster.settles());
   cluster.start(0);
   cluster.run_for(kT / 2);
-  cluster.order(0, Failover{Failover::How::kAgreed});
+  cluster.administer(0, Failover{Failover::How::kAgreed});
   CHECK(comes_to_serve(cluster, 0, 0, 50));
 }
 
@@ -225,16 +225,16 @@ TEST_CASE("bus: a master that restarts without nodes.conf is replaced, and can b
   CHECK(cluster.view(0).nodes.size() == 1);
   CHECK(cluster.view(1).find(old_id)->has(node_flag::kNoAddress));
   cluster.run_for(kT);
-  CHECK(cluster.order(1, Forget{old_id}) == "OK");
+  CHECK(cluster.administer(1, Forget{old_id}) == "OK");
   cluster.run_for(2 * kT);
   for (const size_t i : {1, 2, 3}) CHECK(cluster.view(i).nodes.size() == 3);
-  CHECK(cluster.order(2, Forget{old_id}) == "OK");
+  CHECK(cluster.administer(2, Forget{old_id}) == "OK");
 }
 
 TEST_CASE("bus: a master that restarts with the nodes.conf of its time as a replica is replaced") {
   SimulatedCluster cluster(4, 3);
   const std::string old_disk = cluster[3].disk;
-  cluster.order(3, Failover{Failover::How::kAgreed});
+  cluster.administer(3, Failover{Failover::How::kAgreed});
   cluster.run_for(kT);
   REQUIRE(follows(cluster, 0, 3));
   cluster.kill(3);
@@ -254,26 +254,26 @@ TEST_CASE("bus: a master without a replica gets one of a larger group") {
 
 TEST_CASE("bus: a moving slot stays open while its source fails over") {
   SimulatedCluster cluster(4, 3);
-  CHECK(cluster.order(1, SetSlot{7, SetSlot::How::kImporting, cluster[0].id}) == "OK");
-  CHECK(cluster.order(0, SetSlot{7, SetSlot::How::kMigrating, cluster[1].id}) == "OK");
+  CHECK(cluster.administer(1, SetSlot{7, SetSlot::How::kImporting, cluster[0].id}) == "OK");
+  CHECK(cluster.administer(0, SetSlot{7, SetSlot::How::kMigrating, cluster[1].id}) == "OK");
   CHECK(cluster[0].process.slots[7] == SlotState::kMigrating);
   cluster.kill(0);
   CHECK(cluster.settles());
   const ClusterView view = cluster.view(1);
   CHECK(view.nodes[view.open_slots.at(0).node].id == cluster[3].id);
   CHECK(cluster[1].process.slots[7] == SlotState::kImporting);
-  CHECK(cluster.order(1, SetSlot{7, SetSlot::How::kNode, cluster[1].id}) == "OK");
+  CHECK(cluster.administer(1, SetSlot{7, SetSlot::How::kNode, cluster[1].id}) == "OK");
   CHECK(cluster.settles());
   CHECK(cluster.serves(1, 7));
   CHECK(!cluster.serves(3, 7));
-  CHECK(!cluster.step(2, input::Order{1, SetSlot{7, SetSlot::How::kNode, cluster[1].id}}).saves);
+  CHECK(!cluster.step(2, input::Admin{1, SetSlot{7, SetSlot::How::kNode, cluster[1].id}}).saves);
 }
 
 TEST_CASE("bus: a master follows its last slot once its keys are gone") {
   SimulatedCluster cluster(3, 2);
   const SlotRange range = cluster.view(0).myself().slots[0];
-  cluster.order(1, DeleteSlots{{range}});
-  cluster.order(1, AddSlots{{range}});
+  cluster.administer(1, DeleteSlots{{range}});
+  cluster.administer(1, AddSlots{{range}});
   cluster.run_for(kT);
   CHECK(follows(cluster, 2, 1));
   CHECK(!follows(cluster, 0, 1));
@@ -306,21 +306,21 @@ TEST_CASE("bus: a publication waits in a link that is still opening") {
 
 TEST_CASE("bus: a node that was reset stays out") {
   SimulatedCluster cluster(3, 2);
-  CHECK(cluster.order(2, Reset{.is_hard = false, .has_keys = true}) == "OK");
+  CHECK(cluster.administer(2, Reset{.is_hard = false, .has_keys = true}) == "OK");
   CHECK(cluster[2].process.role.drops_keys);
   cluster.run_for(5 * kT);
   CHECK(cluster.view(2).nodes.size() == 1);
   CHECK(cluster.view(2).myself().id == cluster[2].id);
-  cluster.order(2, Reset{.is_hard = true});
+  cluster.administer(2, Reset{.is_hard = true});
   CHECK(cluster.view(2).myself().id != cluster[2].id);
-  CHECK(cluster.order(2, BumpEpoch{}) == "BUMPED 1");
-  CHECK(cluster.order(2, BumpEpoch{}) == "STILL 1");
+  CHECK(cluster.administer(2, BumpEpoch{}) == "BUMPED 1");
+  CHECK(cluster.administer(2, BumpEpoch{}) == "STILL 1");
 }
 
 TEST_CASE("bus: a refused order has the words of Redis, and changes nothing") {
   SimulatedCluster cluster(3, 2);
   const std::string &own = cluster[0].id, &other = cluster[1].id, &replica = cluster[2].id;
-  const std::pair<ClusterOrder, std::string> refusals[] = {
+  const std::pair<AdminRequest, std::string> refusals[] = {
       {Meet{"nowhere", 1, 2}, "Invalid node address specified: nowhere:1"},
       {Meet{"::1", 60000, 70000}, "Invalid node address specified: ::1:60000"},
       {Forget{"a\nb"}, "Unknown node a\\nb"},
@@ -340,9 +340,9 @@ TEST_CASE("bus: a refused order has the words of Redis, and changes nothing") {
       {SetConfigEpoch{-1}, "Invalid config epoch specified: -1"}};
   const std::string before = write_nodes_conf(cluster.view(0));
   for (const auto& refusal : refusals)
-    CHECK(cluster.order(0, refusal.first) == "ERR " + refusal.second);
+    CHECK(cluster.administer(0, refusal.first) == "ERR " + refusal.second);
   CHECK(write_nodes_conf(cluster.view(0)) == before);
-  CHECK(cluster.order(2, Forget{own}) == "ERR Can't forget my master!");
+  CHECK(cluster.administer(2, Forget{own}) == "ERR Can't forget my master!");
 }
 
 }  // namespace

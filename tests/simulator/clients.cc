@@ -38,7 +38,7 @@ void Clients::run(size_t machine, const Request& request) {
   const uint16_t slot = slot_of_key(request.key);
   const SlotState state = process.slots[slot];
   if (!is_owned(state) && !(state == SlotState::kImporting && request.is_asking)) return;
-  if (!process.is_writable(network_.now_ms()) || process.mover->is_closed(slot) ||
+  if (!process.is_writable(network_.now_ms()) || process.slot_migrator->is_closed(slot) ||
       (request.writes && migrating == std::pair(machine, slot)))
     return;
   SimulatedWriter* const writer = is_stored(request.key) ? process.writer.get() : nullptr;
@@ -113,7 +113,7 @@ void Reshard::begin(size_t key, size_t source, size_t target) {
 }
 
 void Reshard::advance() {
-  using How = cluster_order::SetSlot::How;
+  using How = admin_request::SetSlot::How;
   constexpr int64_t kTimeoutMs = 400;
   if (is_idle() || network_.now_ms() < waits_until_ms_) return;
   if (waits_until_ms_ != 0 && step_ <= Step::kKeys) step_ = Step::kImporting;  // it has timed out
@@ -151,26 +151,26 @@ std::function<void()> Reshard::on_reply(Step next) {
   };
 }
 
-void Reshard::set_slot(size_t machine, cluster_order::SetSlot::How how, size_t other, Step next) {
-  cluster_order::SetSlot order = {slot_of_key(first_key_), how, network_[other].id};
+void Reshard::set_slot(size_t machine, admin_request::SetSlot::How how, size_t other, Step next) {
+  admin_request::SetSlot set_slot = {slot_of_key(first_key_), how, network_[other].id};
   network_.at(network_.now_ms(), machine, [=, this, request = request_]() mutable {
     if (request != request_) return;
     const Change& data = network_[machine].copy->newest();
-    order.has_keys = data.keys[first_key_] != 0 || data.keys[first_key_ + 1] != 0;
-    if (how == cluster_order::SetSlot::How::kImporting) {
-      const auto has_slot = [&](const auto& named) { return named.second.slots[order.slot]; };
-      order.has_keys &= std::ranges::any_of(data.records->moves, has_slot);
+    set_slot.has_keys = data.keys[first_key_] != 0 || data.keys[first_key_ + 1] != 0;
+    if (how == admin_request::SetSlot::How::kImporting) {
+      const auto has_slot = [&](const auto& named) { return named.second.slots[set_slot.slot]; };
+      set_slot.has_keys &= std::ranges::any_of(data.records->migrations, has_slot);
     } else if (const SimulatedWriter* const writer = network_[machine].process.writer.get()) {
-      order.has_keys |= network_[machine].copy->has_entries(SlotSet().set(order.slot));
-      order.awaits_fence = writer->awaits_fence();
+      set_slot.has_keys |= network_[machine].copy->has_entries(SlotSet().set(set_slot.slot));
+      set_slot.awaits_fence = writer->awaits_fence();
     }
     // An attempt that has timed out may have worked, and the slot may have moved on since.
-    const SlotState state = network_[machine].process.slots[order.slot];
+    const SlotState state = network_[machine].process.slots[set_slot.slot];
     const bool is_open = state == SlotState::kImporting || state == SlotState::kMigrating;
     if (step_ >= Step::kNodeAtTarget && !is_open && network_[machine].process.role.is_master)
       return network_[machine].copy->reply_after_all(on_reply(next));
-    const std::string answer = network_.order(machine, order);
-    network_.say(machine, "SETSLOT " + std::to_string(order.slot) + ", step " +
+    const std::string answer = network_.administer(machine, set_slot);
+    network_.say(machine, "SETSLOT " + std::to_string(set_slot.slot) + ", step " +
                               std::to_string(static_cast<int>(step_)) + ": " + answer);
     is_open_ |= step_ == Step::kMigrating && answer == "OK";
     if (answer == "OK") return network_[machine].copy->reply_after_all(on_reply(next));
@@ -194,7 +194,8 @@ bool Reshard::awaits_store(size_t source, size_t key) {
     const bool goes_on = awaited && awaited->second <= log.size() &&
                          log[awaited->second - 1].number == awaited->first;
     if (goes_on && copy.is_answered(awaited->second)) return false;
-    awaited_ = goes_on ? *awaited : std::pair<uint64_t, Place>(log.back().number, log.size());
+    awaited_ =
+        goes_on ? *awaited : std::pair<uint64_t, StreamPosition>(log.back().number, log.size());
   }
   clients_.migrating = {source, slot_of_key(key)};
   writer->hurry();
@@ -219,10 +220,10 @@ void Reshard::migrate_key(size_t source, size_t target) {
   if (writer != nullptr && is_stored(key)) writer->in_doubt = key;
   clients_.migrating = {source, slot};
   has_sent_key_ = true;
-  const auto remove = [=, this, &from, role = from.role(), life = network_[source].life] {
+  const auto remove = [=, this, &from, role = from.role_epoch(), life = network_[source].life] {
     if (network_[source].life != life) return;
     network_.at(network_.arrival_ms(target, source, Port::kClients), source, [=, this, &from] {
-      if (!is_ready(source, SlotState::kMigrating) || from.role() != role) return;
+      if (!is_ready(source, SlotState::kMigrating) || from.role_epoch() != role) return;
       from.set_key(key, 0);
       if (writer != nullptr) writer->in_doubt.reset();
       clients_.migrating.reset();

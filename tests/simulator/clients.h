@@ -67,7 +67,7 @@ class Reshard {
   };
 
   std::function<void()> on_reply(Step next);
-  void set_slot(size_t machine, cluster_order::SetSlot::How how, size_t other, Step next);
+  void set_slot(size_t machine, admin_request::SetSlot::How how, size_t other, Step next);
   bool awaits_store(size_t source, size_t key);
   void migrate_key(size_t source, size_t target);
 
@@ -79,7 +79,7 @@ class Reshard {
   bool is_open_ = false;  // the source may have the slot open
   bool has_sent_key_ = false;
   // MIGRATE waits until the backups of the source have this change, and its place.
-  std::optional<std::pair<uint64_t, Place>> awaited_;
+  std::optional<std::pair<uint64_t, StreamPosition>> awaited_;
   uint64_t request_ = 0;  // replies to earlier ones are ignored
   int64_t waits_until_ms_ = 0;
 };

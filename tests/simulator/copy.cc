@@ -53,7 +53,7 @@ void SimulatedCopy::end(Death death) {
   } else if (death == Death::kCrash) {
     log_.resize(on_disk_ + network_.random_below(log_.size() - on_disk_ + 1));
   }
-  // A bookmark says where data are in the stream. A master writes one only now and then.
+  // A checkpoint says where data are in the stream. A master writes one only now and then.
   const bool is_own = newest().roster == nullptr || newest().roster->master == NodeId(self().id);
   if (death != Death::kShutdown)
     has_history_ = !log_.empty() && (!is_own || network_.random_below(2) == 0);
@@ -86,14 +86,16 @@ void SimulatedCopy::sync_soon() {
   if (durability_ == Durability::kNoLog || run_.loads || std::exchange(run_.syncs, true)) return;
   run_.synced_ms = now_ms();
   const int64_t done_ms = now_ms() + network_.save_ms + (log_counts_ ? 0 : kCycleMs);
-  network_.at(done_ms, machine_, [this, place = log_.size(), full_syncs = full_syncs_] {
+  network_.at(done_ms, machine_, [this, position = log_.size(), full_syncs = full_syncs_] {
     run_.syncs = false;
     if (full_syncs == full_syncs_) {
-      on_disk_ = place;
+      on_disk_ = position;
       log_counts_ = true;
     }
-    const Place needed = durability_ == Durability::kAlways ? log_.size() : newest().roster_place;
-    if (!log_counts_ || on_disk_ < std::max(needed, std::min<Place>(run_.secured_at, log_.size())))
+    const StreamPosition needed =
+        durability_ == Durability::kAlways ? log_.size() : newest().roster_position;
+    if (!log_counts_ ||
+        on_disk_ < std::max(needed, std::min<StreamPosition>(run_.secured_at, log_.size())))
       sync_soon();
     look();
   });
@@ -129,7 +131,7 @@ void SimulatedCopy::drop_group_data() {
   if (network_.random_below(2) == 0) {
     change.records = nothing.records;
     change.roster = nullptr;
-    change.roster_place = 0;
+    change.roster_position = 0;
     run_.term.reset();
     run_.holds = false;
   }
@@ -145,7 +147,7 @@ void SimulatedCopy::change_role(const action::SetRole& role) {
   break_streams();
   run_.link_up_ms.reset();
   run_.retry_ms = 0;
-  role_++;
+  role_epoch_++;
   if (role.drops_keys) drop_keys(~SlotSet());
   if ((role.drops_keys || role.changes_group) && network_.database != nullptr) {
     drop_group_data();
@@ -156,7 +158,7 @@ void SimulatedCopy::change_role(const action::SetRole& role) {
   run_.peers.clear();
   run_.waiting.clear();
   run_.holds = run_.owes_final_offset = false;
-  run_.answered = run_.all_need = run_.slots_place = 0;
+  run_.answered = run_.all_need = run_.slots_position = 0;
   run_.slot_needs.clear();
 }
 
@@ -171,33 +173,33 @@ void SimulatedCopy::set_gate(const Gate& gate) {
   look();
 }
 
-input::Tick SimulatedCopy::facts() {
+input::Tick SimulatedCopy::info() {
   input::Tick tick = {.has_keys = newest().has_keys(),
                       .replaces_keys = run_.loads,
                       .syncs = run_.receives || run_.loads};
-  CopyFacts& facts = tick.copy;
-  if (has_history_) facts.offset = log_.size();
+  CopyInfo& info = tick.copy;
+  if (has_history_) info.offset = log_.size();
   if (self().process.role.is_master) {
-    tick.offset = facts.offset.value_or(0);
+    tick.offset = info.offset.value_or(0);
     write_tokens();
-    tell_of_peers(facts);
+    tell_of_peers(info);
   } else {
     if (run_.is_streaming) run_.link_up_ms = now_ms();
     tick.offset = run_.link_up_ms ? log_.size() : 0;
     tick.link_down_ms = run_.link_up_ms ? now_ms() - *run_.link_up_ms : kForever;
   }
-  facts.roster = newest().roster;
-  facts.tokens = newest().records->tokens;
-  facts.slots = newest().records->slots;
-  facts.loads = full_syncs_;
-  facts.slot_writes_answered = is_answered(run_.slots_place) ? run_.slot_writes : 0;
-  facts.gate = run_.gate.number;
-  facts.is_still = run_.gate.epoch == 0 && !run_.loads;
+  info.roster = newest().roster;
+  info.tokens = newest().records->tokens;
+  info.slots = newest().records->slots;
+  info.loads = full_syncs_;
+  info.slot_writes_answered = is_answered(run_.slots_position) ? run_.slot_writes : 0;
+  info.gate = run_.gate.number;
+  info.is_still = run_.gate.epoch == 0 && !run_.loads;
   if (log_counts_) {
-    facts.offered = durability_ == Durability::kAlways ? Trust::kAll : Trust::kBeginning;
+    info.offered = durability_ == Durability::kAlways ? Trust::kAll : Trust::kBeginning;
     if (on_disk_ >= run_.secured_at) run_.secured = run_.gate.wanted;
   }
-  facts.secured = run_.secured;
+  info.secured = run_.secured;
   return tick;
 }
 

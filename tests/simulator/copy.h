@@ -1,4 +1,4 @@
-// What runtime/local_copy.h, replication and the data log do on one simulated machine: it obeys the
+// What runtime/local_copy.h, replication and the AOF do on one simulated machine: it obeys the
 // gate, streams changes or acknowledges them, and holds back the replies to clients.
 //
 // Streams are delayed and cut like the links of the bus. A snapshot takes time to arrive, and then
@@ -43,7 +43,7 @@ class SimulatedCopy {
   void unmark_snapshot();
 
   // -- a master, for clients and moves
-  uint64_t role() const { return role_; }
+  uint64_t role_epoch() const { return role_epoch_; }
   void set_key(size_t key, Value value);
   void drop_keys(const SlotSet& slots);
   void write_row(size_t key, Value value);  // the key and its entry
@@ -52,8 +52,8 @@ class SimulatedCopy {
   void remove_entry(size_t key);
   void set_aside(const std::function<bool(size_t key, const SimulatedEntry&)>& is_meant);
   void change_records(const std::function<void(SimulatedRecords&)>& change);
-  bool is_answered(Place place) const { return place <= answerable(); }
-  Place needs_of(uint16_t slot) { return std::max(run_.all_need, run_.slot_needs[slot]); }
+  bool is_answered(StreamPosition position) const { return position <= answerable(); }
+  StreamPosition needs_of(uint16_t slot) { return std::max(run_.all_need, run_.slot_needs[slot]); }
   // Calls `leave` when a reply that shows this slot may leave, which may be never.
   void reply(uint16_t slot, std::function<void()> leave);
   void reply_after_all(std::function<void()> leave) { await(log_.size(), std::move(leave)); }
@@ -70,11 +70,11 @@ class SimulatedCopy {
   void set_gate(const Gate& gate);
   void await_final_offset() { run_.owes_final_offset = true; }
   void break_streams();
-  input::Tick facts();
+  input::Tick info();
 
  private:
   struct Report {
-    std::optional<Place> applied, kept;
+    std::optional<StreamPosition> applied, kept;
     std::string token;
     bool operator==(const Report&) const = default;
   };
@@ -83,7 +83,7 @@ class SimulatedCopy {
     size_t master, replica;
     uint64_t master_life, replica_life;
     int64_t to_master_ms = 0, to_replica_ms = 0;  // the last arrivals
-    Place sent = 0;
+    StreamPosition sent = 0;
   };
   using StreamPtr = std::shared_ptr<Stream>;
   struct Peer {
@@ -92,7 +92,7 @@ class SimulatedCopy {
     std::string token;
   };
   struct Term {
-    Place first_place;
+    StreamPosition first_position;
     Acknowledgements acks;
   };
   // What is lost when the process ends.
@@ -100,7 +100,7 @@ class SimulatedCopy {
     Gate gate;
     uint64_t first_gate = 0;
     Trust secured = Trust::kNone;
-    Place secured_at = 0;
+    StreamPosition secured_at = 0;
     bool syncs = false;
     int64_t synced_ms = 0, asked_ms = 0;
 
@@ -109,12 +109,12 @@ class SimulatedCopy {
     std::vector<StreamPtr> streams;
     std::map<NodeId, Peer> peers;
     bool holds = false;  // replies wait for backups
-    Place answered = 0;
-    std::vector<std::pair<Place, std::function<void()>>> waiting;  // replies
-    std::map<uint16_t, Place> slot_needs;  // what a reply that shows the slot waits for
-    Place all_need = 0;
+    StreamPosition answered = 0;
+    std::vector<std::pair<StreamPosition, std::function<void()>>> waiting;  // replies
+    std::map<uint16_t, StreamPosition> slot_needs;  // what a reply that shows the slot waits for
+    StreamPosition all_need = 0;
     uint64_t slot_writes = 0;
-    Place slots_place = 0;
+    StreamPosition slots_position = 0;
     bool looks_soon = false;
     bool owes_final_offset = false;
 
@@ -133,7 +133,7 @@ class SimulatedCopy {
   void beat();
   void look();
   void sync_soon();
-  Place on_disk() const { return log_counts_ ? on_disk_ : 0; }
+  StreamPosition on_disk() const { return log_counts_ ? on_disk_ : 0; }
   Trust trust_to_keep() const;
   void drop_group_data();
   bool is_at_end_of(const StreamPtr& stream) const;
@@ -144,15 +144,17 @@ class SimulatedCopy {
   Change& append();
   void write();
   void write_tokens();
-  void accept(const StreamPtr& stream, Place has, uint64_t last_number);
-  Place sendable() const { return durability_ == Durability::kAlways ? on_disk() : log_.size(); }
+  void accept(const StreamPtr& stream, StreamPosition has, uint64_t last_number);
+  StreamPosition sendable() const {
+    return durability_ == Durability::kAlways ? on_disk() : log_.size();
+  }
   void send_changes();
   void take_report(size_t replica, const Report& report);
   void count_acknowledgements();
-  Place answerable() const;
-  void await(Place place, std::function<void()> leave);
+  StreamPosition answerable() const;
+  void await(StreamPosition position, std::function<void()> leave);
   void answer();
-  void tell_of_peers(CopyFacts& facts);
+  void tell_of_peers(CopyInfo& info);
 
   // -- a replica: copy_replica.cc
   void follow();
@@ -167,12 +169,12 @@ class SimulatedCopy {
   Changes log_;
   bool has_history_ = false;  // its offset is known
   bool log_counts_ = durability_ != Durability::kNoLog;
-  Place on_disk_ = 0;
+  StreamPosition on_disk_ = 0;
   Changes stored_;  // what the disk has while the log does not count
   Changes snapshot_;
   std::string snapshot_group_;  // empty: there is no snapshot
   bool is_snapshot_ = false;
-  uint64_t full_syncs_ = 0, role_ = 0, outdated_until_ = 0;
+  uint64_t full_syncs_ = 0, role_epoch_ = 0, outdated_until_ = 0;
   Run run_;
 };
 

@@ -33,8 +33,8 @@ void SimulatedCopy::write() {
       run_.waiting.size() == kPipelineMax)
     return;
   append().has_plain_writes = true;
-  reply_after_all([this, slot = *process.first_slot, place = log_.size()] {
-    network_.take_answer(machine_, slot, place);
+  reply_after_all([this, slot = *process.first_slot, position = log_.size()] {
+    network_.take_answer(machine_, slot, position);
   });
 }
 
@@ -82,9 +82,9 @@ void SimulatedCopy::change_slots(std::span<const action::SetSlot> changes) {
   Machine::Process& process = self().process;
   SlotSet dropped;
   for (const action::SetSlot& change : changes) {
-    const SlotState before = std::exchange(process.slots[change.slot], change.role);
-    if (is_owned(before) && !is_owned(change.role)) forfeit_if_lapsed();
-    const bool keeps = is_owned(change.role) || change.role == SlotState::kImporting ||
+    const SlotState before = std::exchange(process.slots[change.slot], change.state);
+    if (is_owned(before) && !is_owned(change.state)) forfeit_if_lapsed();
+    const bool keeps = is_owned(change.state) || change.state == SlotState::kImporting ||
                        before == SlotState::kMigrating;
     if (change.drops_keys && !keeps) dropped.set(change.slot);
   }
@@ -105,14 +105,14 @@ void SimulatedCopy::write_slots(const action::WriteSlots& action) {
 
 void SimulatedCopy::await_slots(uint64_t write) {
   run_.slot_writes = write;
-  run_.slots_place = log_.size();
+  run_.slots_position = log_.size();
 }
 
 void SimulatedCopy::write_roster(const action::WriteRoster& action) {
   if (action.gives_up_writes && run_.holds) run_.waiting.clear();
   Change& change = append();
   change.roster = action.roster;
-  change.roster_place = log_.size();
+  change.roster_position = log_.size();
   sync_soon();
   if (action.is_first || !run_.term) run_.term = Term{log_.size()};
   if (action.is_first) run_.all_need = log_.size();
@@ -133,7 +133,7 @@ void SimulatedCopy::write_tokens() {
 // ---- replicas
 
 // `has`: how many changes the replica has; 0 if it knows no history.
-void SimulatedCopy::accept(const StreamPtr& stream, Place has, uint64_t last_number) {
+void SimulatedCopy::accept(const StreamPtr& stream, StreamPosition has, uint64_t last_number) {
   run_.streams.push_back(stream);
   if (!self().process.role.is_master || self().process.serve.refuses_replicas) return close(stream);
   has_history_ = true;
@@ -146,7 +146,7 @@ void SimulatedCopy::accept(const StreamPtr& stream, Place has, uint64_t last_num
     carry(stream, [snapshot = Changes(log_.begin(), log_.begin() + stream->sent)](
                       SimulatedCopy& replica) { replica.load(snapshot); });
   }
-  const Place end = std::max(stream->sent, sendable());
+  const StreamPosition end = std::max(stream->sent, sendable());
   carry(stream, [changes = Changes(log_.begin() + stream->sent, log_.begin() + end)](
                     SimulatedCopy& replica) { replica.apply(changes); });
   stream->sent = end;
@@ -167,7 +167,7 @@ void SimulatedCopy::take_report(size_t replica, const Report& report) {
   peer.is_linked = true;
   peer.token = report.token;
   const bool counts = run_.term && newest().roster->has_backups();
-  const std::optional<Place> has = counts ? report.kept : report.applied;
+  const std::optional<StreamPosition> has = counts ? report.kept : report.applied;
   if (!has) return;
   peer.had_all_ms =
       std::max(peer.had_all_ms, *has == log_.size() ? now_ms() : log_.at(*has).written_ms);
@@ -175,7 +175,7 @@ void SimulatedCopy::take_report(size_t replica, const Report& report) {
   look();
 }
 
-void SimulatedCopy::tell_of_peers(CopyFacts& facts) {
+void SimulatedCopy::tell_of_peers(CopyInfo& info) {
   std::erase_if(run_.peers, [this](const auto& entry) {
     return !entry.second.is_linked &&
            !(run_.term && contains(newest().roster->copies(), entry.first));
@@ -184,12 +184,12 @@ void SimulatedCopy::tell_of_peers(CopyFacts& facts) {
   for (auto& [id, peer] : run_.peers) {
     if (was_stopped) peer.had_all_ms = std::max(peer.had_all_ms, now_ms() - kProcessStoppedMs);
     const int64_t late_ms = now_ms() - peer.had_all_ms;
-    facts.peers.push_back(
+    info.peers.push_back(
         {id, peer.is_linked, peer.is_linked && late_ms < kPeerCaughtUpMs, late_ms});
   }
   if (!run_.term) return;
-  facts.roster_place = newest().roster_place;
-  facts.acks = run_.term->acks;
+  info.roster_position = newest().roster_position;
+  info.acks = run_.term->acks;
 }
 
 // ---- replies
@@ -198,7 +198,7 @@ void SimulatedCopy::count_acknowledgements() {
   if (!run_.term) return;
   Acknowledgements& acks = run_.term->acks;
   const Roster& roster = *newest().roster;
-  const Place end = log_.size(), roster_place = newest().roster_place;
+  const StreamPosition end = log_.size(), roster_position = newest().roster_position;
   if (!roster.has_backups()) {
     acks.take(roster.master, end);
     run_.holds = false;
@@ -206,15 +206,16 @@ void SimulatedCopy::count_acknowledgements() {
   if (!run_.holds) return;
   if (run_.gate.epoch == roster.version.epoch) {
     acks.take(roster.master,
-              may_acknowledge(trust_to_keep(), end, roster_place, on_disk()) ? end : on_disk());
-    const Place reach = acks.answerable(roster, run_.term->first_place);
+              may_acknowledge(trust_to_keep(), end, roster_position, on_disk()) ? end : on_disk());
+    const StreamPosition reach = acks.answerable(roster, run_.term->first_position);
     run_.answered = std::max(run_.answered, std::min(reach, acks.of(roster.master)));
   }
-  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 && run_.answered >= roster_place)
+  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 &&
+      run_.answered >= roster_position)
     run_.holds = false;
 }
 
-Place SimulatedCopy::answerable() const {
+StreamPosition SimulatedCopy::answerable() const {
   return std::min(run_.holds ? run_.answered : log_.size(), sendable());
 }
 
@@ -222,9 +223,9 @@ void SimulatedCopy::reply(uint16_t slot, std::function<void()> leave) {
   await(needs_of(slot), std::move(leave));
 }
 
-void SimulatedCopy::await(Place place, std::function<void()> leave) {
-  if (is_answered(place) && now_ms() < self().process.serve.until_ms) return leave();
-  run_.waiting.emplace_back(place, std::move(leave));
+void SimulatedCopy::await(StreamPosition position, std::function<void()> leave) {
+  if (is_answered(position) && now_ms() < self().process.serve.until_ms) return leave();
+  run_.waiting.emplace_back(position, std::move(leave));
 }
 
 // Replies that wait for the lease will never leave.
@@ -233,7 +234,7 @@ void SimulatedCopy::forfeit_if_lapsed() {
 }
 
 void SimulatedCopy::answer() {
-  for (auto& [place, leave] : std::exchange(run_.waiting, {})) await(place, std::move(leave));
+  for (auto& [position, leave] : std::exchange(run_.waiting, {})) await(position, std::move(leave));
   const bool is_final = !run_.holds || run_.answered == log_.size();
   if (is_final && std::exchange(run_.owes_final_offset, false))
     network_.step(machine_, input::WritesPaused{log_.size()});

@@ -56,7 +56,7 @@ void SimulatedCopy::apply(const Changes& changes) {
   if (run_.stream != nullptr && !std::exchange(run_.is_streaming, true)) run_.reported = {};
   has_history_ = true;
   log_.insert(log_.end(), changes.begin(), changes.end());
-  if (durability_ == Durability::kAlways || !log_counts_ || on_disk_ < newest().roster_place)
+  if (durability_ == Durability::kAlways || !log_counts_ || on_disk_ < newest().roster_position)
     sync_soon();
   if (run_.is_streaming) report();
 }
@@ -66,12 +66,13 @@ void SimulatedCopy::report() {
   Report report = {log_.size(), run_.reported.kept, run_.gate.token};
   const Trust trust = trust_to_keep();
   const bool may_keep = run_.gate.epoch != 0 && (log_counts_ || trust == Trust::kNone);
-  for (Place place = log_.size(); may_keep && place > report.kept.value_or(0); place--) {
-    const Change& change = log_[place - 1];
+  for (StreamPosition position = log_.size(); may_keep && position > report.kept.value_or(0);
+       position--) {
+    const Change& change = log_[position - 1];
     if (change.roster == nullptr || !change.roster->has_backups()) break;
     if (change.roster->version.epoch <= run_.gate.epoch &&
-        may_acknowledge(trust, place, change.roster_place, on_disk()))
-      report.kept = place;
+        may_acknowledge(trust, position, change.roster_position, on_disk()))
+      report.kept = position;
   }
   if (report == run_.reported && now_ms() - run_.reported_ms < kReportMs) return;
   run_.reported = report;

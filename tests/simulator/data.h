@@ -38,7 +38,7 @@ using SimulatedOutbox = std::map<size_t, SimulatedEntry>;  // by key
 struct SimulatedRecords {
   std::string tokens;
   std::shared_ptr<const SlotRecord> slots;
-  std::map<std::string, MoveRecord> moves;
+  std::map<std::string, MigrationRecord> migrations;
 };
 
 // A write or a group record, with what the data hold after it.
@@ -48,7 +48,7 @@ struct Change {
   bool has_plain_writes = false;  // of the client that a Ledger judges
   std::array<Value, kSimulatedKeys> keys{};
   std::shared_ptr<const Roster> roster;
-  Place roster_place = 0;
+  StreamPosition roster_position = 0;
   std::shared_ptr<const SimulatedRecords> records;  // never nullptr
   std::shared_ptr<const SimulatedOutbox> outbox;    // the same
 
@@ -74,7 +74,7 @@ class Ledger {
 
   // A master with this log has answered the write at `place`. That may be late: its successor may
   // have answered more by now.
-  void take_answer(const Changes& log, Place place) {
+  void take_answer(const Changes& log, StreamPosition place) {
     answers_++;
     const size_t common = std::min<size_t>(place, line_.size());
     if (common > 0 && line_[common - 1] != log[common - 1].number) {

@@ -1,5 +1,5 @@
-// The MoveHost of a simulated machine. The product's own Moves run on it, over links that are
-// delayed and cut like all others.
+// The MigrationHost of a simulated machine. The product's own MigrationManager run on it, over
+// links that are delayed and cut like all others.
 #pragma once
 
 #include "cluster/slot_migration/migration_manager.h"
@@ -10,13 +10,13 @@ class Network;
 class SimulatedCopy;
 struct Machine;
 
-class SimulatedMover final : private MoveHost {
+class SimulatedMigrator final : private MigrationHost {
  public:
-  SimulatedMover(Network& network, size_t machine);
-  ~SimulatedMover() override { moves_.end_all(); }
+  SimulatedMigrator(Network& network, size_t machine);
+  ~SimulatedMigrator() override { migrations_.end_all(); }
 
-  Moves& moves() { return moves_; }
-  bool start(const ExportOrder& order);  // false: it was refused
+  MigrationManager& migrations() { return migrations_; }
+  bool start(const ExportRequest& request);  // false: it was refused
   bool is_closed(uint16_t slot) const { return closed_[slot]; }
 
  private:
@@ -28,34 +28,34 @@ class SimulatedMover final : private MoveHost {
   Machine& self() const;
   SimulatedCopy& copy() const;
   void wake_at(int64_t due_ms);
-  void accept(const std::shared_ptr<Pipe>& pipe, const std::vector<std::string>& request);
+  void accept(const std::shared_ptr<Pipe>& pipe, const std::vector<std::string>& argv);
 
-  // -- MoveHost
+  // -- MigrationHost
   std::shared_ptr<const ClusterView> view() const override;
-  uint64_t role() const override;
-  bool leads(uint64_t role) const override;
-  std::vector<MoveRecord> all_records() const override;
+  uint64_t role_epoch() const override;
+  bool leads(uint64_t role_epoch) const override;
+  std::vector<MigrationRecord> all_records() const override;
   SlotRecord slot_record() const override;
   SlotState state_of(uint32_t slot) const override;
   uint64_t position() const override;
   bool is_answered(uint64_t position) const override;
-  void hold(const Job& job) override { job(); }
-  bool write(uint64_t role, const Job& job) override;
-  bool store(const MoveRecord& record) override;
-  void erase(const MoveRecord& record) override;
-  void order(const cluster_order::MoveSlots& order) override;
+  void with_all_shards(const Job& job) override { job(); }
+  bool write(uint64_t role_epoch, const Job& job) override;
+  bool store(const MigrationRecord& record) override;
+  void erase(const MigrationRecord& record) override;
+  void administer(const admin_request::MigrateSlots& request) override;
   void set_state(const SlotSet& slots, SlotState state) override;
   bool drop_keys(const SlotSet& slots) override;
   void set_closed(const SlotSet& slots, bool closed) override;
-  std::unique_ptr<MoveLink> connect(const NodeView& target) override;
-  std::unique_ptr<KeySender> send_keys(const SlotSet& slots, MoveLink& link) override;
+  std::unique_ptr<MigrationLink> connect(const NodeView& target) override;
+  std::unique_ptr<KeySender> send_keys(const SlotSet& slots, MigrationLink& link) override;
   std::unique_ptr<KeyReceiver> receive_keys(const SlotSet& slots) override;
 
   Network& network_;
   const size_t machine_;
   SlotSet closed_;
   int64_t due_ms_ = kForever;
-  Moves moves_;
+  MigrationManager migrations_;
 };
 
 }  // namespace cobnut::cluster

@@ -44,7 +44,8 @@ Network::Network(size_t machines, uint64_t seed, const BusSettings& settings,
 }
 
 Network::~Network() {
-  for (Machine& machine : machines_) machine.process.mover.reset();  // its links say goodbye
+  for (Machine& machine : machines_)
+    machine.process.slot_migrator.reset();  // its links say goodbye
 }
 
 const std::shared_ptr<const ClusterView>& Network::cached_view(size_t machine) {
@@ -99,8 +100,8 @@ bool Network::run_until(const std::function<bool()>& is_met, int64_t limit_ms, i
   return true;
 }
 
-std::string Network::order(size_t machine, const ClusterOrder& order) {
-  return step(machine, input::Order{1, order}).answers.at(0).text;
+std::string Network::administer(size_t machine, const AdminRequest& request) {
+  return step(machine, input::Admin{1, request}).answers.at(0).text;
 }
 
 void Network::start_cluster(size_t machines, size_t masters, bool spreads_replicas) {
@@ -143,15 +144,15 @@ void Network::start(size_t machine) {
   if (self.copy != nullptr) {
     self.copy->start(saved && !saved->copy.group_id.empty());
     start.is_snapshot = self.copy->is_snapshot() && self.settings.keeps(Safeguard::kSnapshotMark);
-    start.copy = self.copy->facts().copy;
+    start.copy = self.copy->info().copy;
     start.slots_with_keys = self.copy->slots_with_keys();
     has_plain_writes = self.copy->newest().has_plain_writes;
   }
   if (has_plain_writes && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
   if (database != nullptr) self.process.writer = std::make_unique<SimulatedWriter>(*this, machine);
-  if (move_settings) {
-    self.process.mover = std::make_unique<SimulatedMover>(*this, machine);
-    self.process.mover->moves().prepare(start);
+  if (migration_settings) {
+    self.process.slot_migrator = std::make_unique<SimulatedMigrator>(*this, machine);
+    self.process.slot_migrator->migrations().prepare(start);
   }
   self.process.serve =
       step(machine, start).serve.value();  // it holds before the first client comes
@@ -166,7 +167,7 @@ void Network::kill(size_t machine, Death death) {
     step(machine, input::End{});
     self.disk = write_nodes_conf(view(machine));
   }
-  self.process.mover.reset();
+  self.process.slot_migrator.reset();
   if (self.process.writer != nullptr) self.process.writer->end_session();
   if (self.copy != nullptr) self.copy->end(death);
   while (!self.process.links.empty()) close(machine, self.process.links.begin()->first);
@@ -205,7 +206,8 @@ Actions Network::step(size_t machine, const Input& input) {
   for (const LinkId link : actions.closes) close(machine, link);
   for (const Seed& seed : actions.look_ups)
     at(now_ms_ + 1, machine, [=, this] { step(machine, input::LookedUp{seed, names[seed.host]}); });
-  if (actions.gift && process.mover == nullptr) process.gift = actions.gift;
+  if (actions.slot_export && process.slot_migrator == nullptr)
+    process.slot_export = actions.slot_export;
   process.may_stop |= actions.may_stop;
   if (actions.backups) process.backups = *actions.backups;
   const auto* const received = std::get_if<input::Received>(&input);
@@ -219,7 +221,7 @@ Actions Network::step(size_t machine, const Input& input) {
   if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
   std::string conf = actions.saves && fills_disks ? write_nodes_conf(view(machine)) : "";
   const bool is_only_sends = !actions.saves && !actions.gate && !actions.serve &&
-                             !actions.pause_writes_until_ms && !actions.gift;
+                             !actions.pause_writes_until_ms && !actions.slot_export;
   if (is_only_sends && done_ms < now_ms_) {
     for (const action::Send& send : actions.sends) transmit(machine, send);
   } else if (!is_only_sends || !actions.sends.empty()) {
@@ -239,7 +241,7 @@ void Network::tell_shards(size_t machine, Actions& actions) {
   Machine::Process& process = machines_[machine].process;
   SimulatedCopy* const copy = machines_[machine].copy.get();
   if (actions.role || actions.slot_record) process.view.reset();
-  if (process.mover != nullptr) process.mover->moves().amend(actions.slots);
+  if (process.slot_migrator != nullptr) process.slot_migrator->migrations().amend(actions.slots);
   if (actions.role) {
     process.role = *actions.role;
     process.synced_ms = 0;
@@ -248,7 +250,7 @@ void Network::tell_shards(size_t machine, Actions& actions) {
   }
   if (copy == nullptr) {
     if (actions.slot_record) process.slot_writes = actions.slot_record->number;
-    for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.role;
+    for (const action::SetSlot& set : actions.slots) process.slots[set.slot] = set.state;
     return;
   }
   if (actions.slot_record) copy->write_slots(*actions.slot_record);
@@ -274,7 +276,7 @@ void Network::change_role_of_store(size_t machine, const action::SetRole& role) 
   self.process.writer->change_role();
 }
 
-void Network::take_answer(size_t machine, uint16_t slot, Place place) {
+void Network::take_answer(size_t machine, uint16_t slot, StreamPosition place) {
   Ledger& ledger = ledgers[slot];
   const uint64_t losses = ledger.losses();
   ledger.take_answer(machines_[machine].copy->log(), place);
@@ -297,7 +299,8 @@ void Network::finish(size_t machine, const Actions& actions, const std::string& 
   if (actions.serve && actions.serve->is_down && self.copy != nullptr)
     self.copy->forfeit_if_lapsed();
   if (actions.serve) self.process.serve = *actions.serve;
-  if (actions.gift && self.process.mover != nullptr) self.process.mover->start(*actions.gift);
+  if (actions.slot_export && self.process.slot_migrator != nullptr)
+    self.process.slot_migrator->start(*actions.slot_export);
   if (actions.pause_writes_until_ms) {
     self.process.writes_paused_until_ms = *actions.pause_writes_until_ms;
     const bool pauses = *actions.pause_writes_until_ms != 0;
@@ -319,12 +322,13 @@ void Network::tick(size_t machine) {
   if (now_ms_ < process.tick_ms) return;
   process.tick_ms = kForever;
   if (self.copy != nullptr) {
-    input::Tick facts = self.copy->facts();
-    if (process.mover != nullptr) facts.moves_active = process.mover->moves().board().active();
-    step(machine, facts);
+    input::Tick info = self.copy->info();
+    if (process.slot_migrator != nullptr)
+      info.migrations_active = process.slot_migrator->migrations().status().active();
+    step(machine, info);
     return;
   }
-  input::Tick facts;
+  input::Tick info;
   if (process.role.is_master) {
     if (self.takes_writes && process.is_writable(now_ms_)) self.offset++;
   } else {
@@ -335,13 +339,13 @@ void Network::tick(size_t machine) {
       self.offset = master->offset;
       process.synced_ms = now_ms_;
     }
-    facts.link_down_ms = process.synced_ms == 0 ? kForever : now_ms_ - process.synced_ms;
+    info.link_down_ms = process.synced_ms == 0 ? kForever : now_ms_ - process.synced_ms;
   }
-  facts.offset = facts.link_down_ms == kForever ? 0 : self.offset;
-  facts.has_keys = self.offset > 0;
-  facts.copy.slot_writes_answered = process.slot_writes;
-  facts.moves_active = process.moves_active + (process.gift ? 1 : 0);
-  step(machine, facts);
+  info.offset = info.link_down_ms == kForever ? 0 : self.offset;
+  info.has_keys = self.offset > 0;
+  info.copy.slot_writes_answered = process.slot_writes;
+  info.migrations_active = process.migrations_active + (process.slot_export ? 1 : 0);
+  step(machine, info);
 }
 
 int64_t Network::cut_until_ms(size_t from, size_t to, Port port) const {

@@ -4,7 +4,7 @@
 // Links behave like TCP: they keep their order, and a cut holds their bytes back until it ends. The
 // data of a node are only an offset, which rises while a master serves, and which replicas copy.
 // Tests of backups ask for more: then each machine has a SimulatedCopy. Those of the whole cluster
-// also give it a SimulatedMover and, with a database, a SimulatedWriter.
+// also give it a SimulatedMigrator and, with a database, a SimulatedWriter.
 //
 // These rules are checked all the time: a node votes once in an epoch, also across restarts; no
 // epoch has two winners; and every message and nodes.conf that a node writes can be read.
@@ -49,13 +49,13 @@ struct Machine {
     int64_t tick_ms = kForever, disk_busy_until_ms = 0, writes_paused_until_ms = 0;
     int64_t synced_ms = 0;  // 0: never, with this master
     int64_t paused_until_ms = 0;
-    std::vector<std::function<void()>> held;  // the events that came during the pause
-    std::optional<ExportOrder> gift;          // without a mover, the test carries it out
-    size_t moves_active = 0;
+    std::vector<std::function<void()>> held;   // the events that came during the pause
+    std::optional<ExportRequest> slot_export;  // without a slot migrator, the test carries it out
+    size_t migrations_active = 0;
     uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;
     std::unique_ptr<SimulatedWriter> writer;
-    std::unique_ptr<SimulatedMover> mover;
+    std::unique_ptr<SimulatedMigrator> slot_migrator;
     std::shared_ptr<const ClusterView> view;  // nullptr: it is out of date
 
     bool is_writable(int64_t now_ms) const {
@@ -100,7 +100,7 @@ class Network {
   void run_for(int64_t ms);
   // False: the condition was not met within the limit.
   bool run_until(const std::function<bool()>& is_met, int64_t limit_ms, int64_t step_ms = 10);
-  std::string order(size_t machine, const ClusterOrder& order);  // returns the answer
+  std::string administer(size_t machine, const AdminRequest& request);  // returns the answer
   Actions step(size_t machine, const Input& input);
 
   void say(size_t machine, const std::string& text) const;  // with SIMULATION_LOG
@@ -120,9 +120,10 @@ class Network {
   Machine* machine_at(const std::string& ip, uint16_t port);  // nullptr: nobody listens there
   size_t index_of(const Machine& machine) const { return &machine - machines_.data(); }
 
-  std::optional<MoveSettings> move_settings;    // machines that start with them get a mover
+  std::optional<MigrationSettings>
+      migration_settings;                       // machines that start with them get a slot migrator
   std::unique_ptr<SimulatedDatabase> database;  // machines that start with it get a writer
-  std::function<void(size_t machine, Bytes step)> on_move_step;  // it has sent that step
+  std::function<void(size_t machine, Bytes step)> on_migration_step;  // it has sent that step
   bool fills_disks = true;  // false saves time, if no machine will restart
   int64_t delay_ms_max = 2, save_ms = 2;
   int64_t snapshot_ms_max = 100;       // for its transfer, and as long for its load
@@ -144,7 +145,7 @@ class Network {
   void tick(size_t machine);
   void tell_shards(size_t machine, Actions& actions);
   void change_role_of_store(size_t machine, const action::SetRole& role);
-  void take_answer(size_t machine, uint16_t slot, Place place);
+  void take_answer(size_t machine, uint16_t slot, StreamPosition place);
   void finish(size_t machine, const Actions& actions, const std::string& conf);
   void connect(size_t machine, const action::Connect& wanted);
   void carry(size_t machine, LinkId link, const Arrival& arrive);

@@ -11,7 +11,7 @@ TEST_CASE("simulator: a seed repeats its run") {
     Network network(2, seed, {.node_timeout_ms = 1000});
     network.start(0);
     network.start(1);
-    network.order(0, cluster_order::Meet{network[1].ip, kFirstPort + 1, kFirstPort + 1});
+    network.administer(0, admin_request::Meet{network[1].ip, kFirstPort + 1, kFirstPort + 1});
     network.run_for(3000);
     return nodes_reply(network.view(0));
   };

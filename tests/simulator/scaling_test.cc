@@ -12,10 +12,10 @@ namespace {
 
 using Counts = std::vector<size_t>;
 
-// All machines are seeds under one name. The slots of a gift arrive after kMoveMs.
+// All machines are seeds under one name. The slots of a gift arrive after kMigrationMs.
 class SeededCluster : public Network {
  public:
-  static constexpr int64_t kTimeoutMs = 2000, kMoveMs = 500, kLookMs = 100;
+  static constexpr int64_t kTimeoutMs = 2000, kMigrationMs = 500, kLookMs = 100;
 
   SeededCluster(size_t machines, int64_t replicas, uint64_t seed = 1)
       : Network(machines, seed, {.node_timeout_ms = kTimeoutMs, .async_backup_count = replicas}) {
@@ -29,7 +29,7 @@ class SeededCluster : public Network {
   // Starts the first machines, and gives all slots to one of them.
   void begin(size_t machines) {
     for (size_t i = 0; i < machines; i++) start(i);
-    REQUIRE(order(0, cluster_order::AddSlots{{{0, kSlots - 1}}}) == "OK");
+    REQUIRE(administer(0, admin_request::AddSlots{{{0, kSlots - 1}}}) == "OK");
   }
 
   void pass(int64_t ms) {
@@ -46,7 +46,7 @@ class SeededCluster : public Network {
 
   // The groups come to have these sizes, in descending order, and equal shares of the slots.
   bool comes_to_rest(const Counts& sizes) {
-    return comes_to([&] { return !move_ && group_sizes() == sizes && is_even() && agrees(); });
+    return comes_to([&] { return !migration_ && group_sizes() == sizes && is_even() && agrees(); });
   }
 
   // Returns when the node is alone, and ends its process.
@@ -83,11 +83,11 @@ class SeededCluster : public Network {
     return count;
   }
 
-  size_t moved_slots = 0, failed_moves = 0;
-  bool moves_fail = false;
+  size_t moved_slots = 0, failed_migrations = 0;
+  bool migrations_fail = false;
 
  private:
-  struct Move {
+  struct SlotMigration {
     size_t source, target;
     int64_t ends_ms;
     bool has_arrived = false;
@@ -121,35 +121,38 @@ class SeededCluster : public Network {
 
   void move_slots() {
     for (size_t source = 0; source < size(); source++) {
-      const std::optional<ExportOrder>& gift = (*this)[source].process.gift;
-      if (!gift || (move_ && move_->source == source)) continue;
-      REQUIRE_MESSAGE(!move_, "two moves run at once");
+      const std::optional<ExportRequest>& slot_export = (*this)[source].process.slot_export;
+      if (!slot_export || (migration_ && migration_->source == source)) continue;
+      REQUIRE_MESSAGE(!migration_, "two moves run at once");
       size_t target = 0;
-      while ((*this)[target].id != gift->target) target++;
-      move_ = Move{source, target, now_ms() + kMoveMs};
-      (*this)[target].process.moves_active = 1;
+      while ((*this)[target].id != slot_export->target) target++;
+      migration_ = SlotMigration{source, target, now_ms() + kMigrationMs};
+      (*this)[target].process.migrations_active = 1;
     }
-    if (move_ && now_ms() >= move_->ends_ms) end_move(*move_);
+    if (migration_ && now_ms() >= migration_->ends_ms) end_migration(*migration_);
   }
 
-  void end_move(Move& move) {
-    std::optional<ExportOrder>& gift = (*this)[move.source].process.gift;
-    const bool works = gift && (*this)[move.target].process.moves_active > 0 && !moves_fail;
+  void end_migration(SlotMigration& move) {
+    std::optional<ExportRequest>& slot_export = (*this)[move.source].process.slot_export;
+    const bool works =
+        slot_export && (*this)[move.target].process.migrations_active > 0 && !migrations_fail;
     if (works && !std::exchange(move.has_arrived, true)) {
-      using cluster_order::MoveSlots;
-      REQUIRE(order(move.source, MoveSlots{MoveSlots::Step::kGive, gift->ranges}) == "OK");
-      REQUIRE(order(move.target, MoveSlots{MoveSlots::Step::kTake, gift->ranges,
-                                           view(move.source).myself().group_id}) == "OK");
-      for (const SlotRange& range : gift->ranges) moved_slots += range.last - range.first + 1;
+      using admin_request::MigrateSlots;
+      REQUIRE(administer(move.source,
+                         MigrateSlots{MigrateSlots::Step::kGive, slot_export->ranges}) == "OK");
+      REQUIRE(administer(move.target, MigrateSlots{MigrateSlots::Step::kTake, slot_export->ranges,
+                                                   view(move.source).myself().group_id}) == "OK");
+      for (const SlotRange& range : slot_export->ranges)
+        moved_slots += range.last - range.first + 1;
     }
-    if (works && is_owned((*this)[move.source].process.slots[gift->ranges[0].first])) return;
-    failed_moves += works ? 0 : 1;
-    gift.reset();
-    (*this)[move.target].process.moves_active = 0;
-    move_.reset();
+    if (works && is_owned((*this)[move.source].process.slots[slot_export->ranges[0].first])) return;
+    failed_migrations += works ? 0 : 1;
+    slot_export.reset();
+    (*this)[move.target].process.migrations_active = 0;
+    migration_.reset();
   }
 
-  std::optional<Move> move_;
+  std::optional<SlotMigration> migration_;
 };
 
 TEST_CASE("seeds: nodes stay alone until one has slots, and two that have them stay apart") {
@@ -160,7 +163,7 @@ TEST_CASE("seeds: nodes stay alone until one has slots, and two that have them s
   };
   CHECK(!cluster.run_until(knows_another, 2500, 50));
   cluster.kill(2);
-  for (size_t i = 0; i < 2; i++) cluster.order(i, cluster_order::AddSlots{{{0, kSlots - 1}}});
+  for (size_t i = 0; i < 2; i++) cluster.administer(i, admin_request::AddSlots{{{0, kSlots - 1}}});
   CHECK(!cluster.run_until(knows_another, 2500, 50));
 }
 
@@ -215,9 +218,9 @@ TEST_CASE("zones: of two replicas, that one leaves for another group which adds 
     REQUIRE(cluster.comes_to_rest({2, 2}));
     cluster.start(4);
     const BusSettings& first = cluster[0].settings;
-    cluster.order(4, cluster_order::Meet{cluster[0].ip, first.port, first.bus_port});
+    cluster.administer(4, admin_request::Meet{cluster[0].ip, first.port, first.bus_port});
     cluster.pass(3000);
-    REQUIRE(cluster.order(4, cluster_order::Replicate{cluster[0].id}) == "OK");
+    REQUIRE(cluster.administer(4, admin_request::Replicate{cluster[0].id}) == "OK");
     cluster.kill(3);
     REQUIRE(cluster.comes_to_rest({2, 2}));
     cluster.pass(2 * kRegroupMs);
@@ -239,9 +242,9 @@ TEST_CASE("joining: after CLUSTER MEET the operator picks the role") {
   SeededCluster cluster(2, 0);
   cluster.begin(2);
   const BusSettings& first = cluster[0].settings;
-  cluster.order(1, cluster_order::Meet{cluster[0].ip, first.port, first.bus_port});
+  cluster.administer(1, admin_request::Meet{cluster[0].ip, first.port, first.bus_port});
   cluster.pass(5000);
-  CHECK(cluster.order(1, cluster_order::Replicate{cluster[0].id}) == "OK");
+  CHECK(cluster.administer(1, admin_request::Replicate{cluster[0].id}) == "OK");
   cluster.pass(10'000);
   CHECK(cluster.with_role(true) == Counts{0});
 }
@@ -257,12 +260,12 @@ TEST_CASE("balance: no move begins while a node is failing, nor soon after one h
   cluster.pass(8000);
   CHECK(cluster.view(3).nodes.size() == 4);
   CHECK(cluster.slots_of(3) == 0);
-  cluster.moves_fail = true;
+  cluster.migrations_fail = true;
   cluster.start(2);
-  REQUIRE(cluster.comes_to([&] { return cluster.failed_moves == 1; }));
+  REQUIRE(cluster.comes_to([&] { return cluster.failed_migrations == 1; }));
   cluster.pass(6000);
-  CHECK(cluster.failed_moves == 3);
-  cluster.moves_fail = false;
+  CHECK(cluster.failed_migrations == 3);
+  cluster.migrations_fail = false;
   CHECK(cluster.comes_to_rest({1, 1, 1, 1}));
 }
 
@@ -271,14 +274,14 @@ TEST_CASE("balance: a master without seeds keeps its slots, and takes those of o
   cluster[0].settings.seeds.clear();
   cluster.start(0);
   cluster.start(1);
-  cluster.order(0, cluster_order::AddSlots{{{0, kSlots - 2}}});
-  cluster.order(1, cluster_order::AddSlots{{{kSlots - 1, kSlots - 1}}});
-  CHECK(cluster.order(0, cluster_order::Leave{}).starts_with("ERR No other master"));
+  cluster.administer(0, admin_request::AddSlots{{{0, kSlots - 2}}});
+  cluster.administer(1, admin_request::AddSlots{{{kSlots - 1, kSlots - 1}}});
+  CHECK(cluster.administer(0, admin_request::Leave{}).starts_with("ERR No other master"));
   const BusSettings& first = cluster[0].settings;
-  cluster.order(1, cluster_order::Meet{cluster[0].ip, first.port, first.bus_port});
+  cluster.administer(1, admin_request::Meet{cluster[0].ip, first.port, first.bus_port});
   cluster.pass(4000);
   CHECK(cluster.moved_slots == 0);
-  CHECK(cluster.order(1, cluster_order::Leave{}) == "OK");
+  CHECK(cluster.administer(1, admin_request::Leave{}) == "OK");
   CHECK(cluster.has_left(1));
   CHECK(cluster.view(0).nodes.size() == 1);
   CHECK(cluster.slots_of(0) == kSlots);
@@ -289,7 +292,7 @@ TEST_CASE("leaving: four groups shrink to three, whichever roles leave") {
   cluster.begin(8);
   REQUIRE(cluster.comes_to_rest({2, 2, 2, 2}));
   const auto leaves = [&](size_t machine) {
-    return cluster.order(machine, cluster_order::Leave{}) == "OK" && cluster.has_left(machine);
+    return cluster.administer(machine, admin_request::Leave{}) == "OK" && cluster.has_left(machine);
   };
   REQUIRE(leaves(0));
   REQUIRE(cluster.comes_to_rest({3, 2, 2}));
@@ -308,7 +311,7 @@ TEST_CASE("leaving: two masters leave at once, and stay away") {
   SeededCluster cluster(4, 0);
   cluster.begin(4);
   REQUIRE(cluster.comes_to_rest({1, 1, 1, 1}));
-  for (size_t i = 0; i < 2; i++) CHECK(cluster.order(i, cluster_order::Leave{}) == "OK");
+  for (size_t i = 0; i < 2; i++) CHECK(cluster.administer(i, admin_request::Leave{}) == "OK");
   CHECK(cluster.comes_to([&] { return cluster.view(2).nodes.size() == 2; }));
   cluster.pass(3000);
   CHECK(cluster.has_left(0));
@@ -348,7 +351,7 @@ TEST_CASE("long simulation: 100 clusters form and shrink by themselves" * doctes
     }
     REQUIRE(cluster.comes_to_rest({2, 2, 2, 2}));
     const size_t leaver = cluster.with_role(true).at(cluster.random_below(4));
-    REQUIRE(cluster.order(leaver, cluster_order::Leave{}) == "OK");
+    REQUIRE(cluster.administer(leaver, admin_request::Leave{}) == "OK");
     cluster.pass(cluster.random_below(2000));
     const size_t victim = (leaver + 1 + cluster.random_below(7)) % cluster.size();
     cluster.kill(victim);

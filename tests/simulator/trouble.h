@@ -56,7 +56,7 @@ inline void make_trouble(Network& network, size_t victim, const std::function<vo
       machine.clock_error_ms = network.random_below(20 * timeout_ms) - 10 * timeout_ms;
       return;
     case Trouble::kFailover:
-      network.order(victim, cluster_order::Failover{cluster_order::Failover::How::kAgreed});
+      network.administer(victim, admin_request::Failover{admin_request::Failover::How::kAgreed});
       return;
     default:
       return cut_links(network, trouble, victim, ms);

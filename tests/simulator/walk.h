@@ -37,14 +37,14 @@ struct Copy {
   Log log;
   Log old_log;             // it is on disk until a full sync is complete
   bool log_counts = true;  // false during a full sync
-  Place on_disk = 0;
+  StreamPosition on_disk = 0;
   bool fsyncs_always = false;
   bool is_whole = true;
   Promise promise;
   uint64_t epoch = 0;  // of the master that it is or follows
   // After a lost end: the epoch of the master that it has met, and how much that one had then.
   std::optional<uint64_t> met_epoch;
-  Place needed = 0;
+  StreamPosition needed = 0;
 
   bool is_master = false;
   Acknowledgements acks;
@@ -76,13 +76,15 @@ class Walk {
   struct LateAck {
     uint64_t epoch;
     size_t from;
-    Place place;
+    StreamPosition position;
   };
   struct Answer {
     uint64_t epoch;
-    Place place;
+    StreamPosition position;
     uint32_t entry;
-    bool is_in(const Log& log) const { return log.size() >= place && log[place - 1] == entry; }
+    bool is_in(const Log& log) const {
+      return log.size() >= position && log[position - 1] == entry;
+    }
   };
   struct Win {
     size_t who;
@@ -116,8 +118,8 @@ class Walk {
   // ---- what the product's classes get, true or distorted: walk_inputs.cc
   Trust trust_after_crash(const Copy& copy, Flaw ignores_fsync) const;
   void sync_rosters(Copy& copy) const;
-  Place acknowledged_by(const Copy& copy, Flaw ignores_fsync) const;
-  Holding holding_of(const Copy& copy) const;
+  StreamPosition acknowledged_by(const Copy& copy, Flaw ignores_fsync) const;
+  DataVersion data_version_of(const Copy& copy) const;
   const Acknowledgements& acks_of(size_t i);
   const RosterRound& round_of(size_t i);
   void begin_round(Copy& master);
@@ -126,7 +128,7 @@ class Walk {
   bool may_win(const Attempt& attempt);
 
   // ---- the judge: walk_judge.cc
-  void judge_answer(const Copy& master, Place place);
+  void judge_answer(const Copy& master, StreamPosition position);
   void judge_winner(const Log& log, uint64_t epoch);
   bool has_all_answered(const Log& log, uint64_t before_epoch) const;
   size_t with_lost_end() const;
@@ -141,13 +143,13 @@ class Walk {
   bool one_in(size_t times) { return below(times) == 0; }
   bool is(Flaw flaw) const { return flaw_ == flaw; }
   // The place of the newest roster up to `end`; 0: there is none.
-  Place roster_place(const Log& log, Place end) const {
+  StreamPosition roster_position(const Log& log, StreamPosition end) const {
     while (end > 0 && entries_[log[end - 1]] == nullptr) end--;
     return end;
   }
-  Place roster_place(const Log& log) const { return roster_place(log, log.size()); }
+  StreamPosition roster_position(const Log& log) const { return roster_position(log, log.size()); }
   const Roster& newest_roster(const Log& log) const {
-    return *entries_[log[roster_place(log) - 1]];
+    return *entries_[log[roster_position(log) - 1]];
   }
   static char name(size_t copy) { return static_cast<char>('A' + copy); }
   template <typename... Parts>

@@ -12,14 +12,15 @@ void Walk::ask(size_t i) {
   } else if (is_calm_) {  // as with ranks, the copy with the newest data asks soonest
     bool is_behind = false;
     for (size_t other = 0; other < copies_.size(); other++)
-      is_behind |= !has(dead_, other) && holding_of(copies_[other]).is_newer_than(holding_of(copy));
+      is_behind |= !has(dead_, other) &&
+                   data_version_of(copies_[other]).is_newer_than(data_version_of(copy));
     if (!one_in(is_behind ? 200 : 20)) return;
   }
   current_epoch_ = std::max(current_epoch_ + below(2), copy.promise.epoch() + 1);
   if (!copy.promise.give(current_epoch_)) return;
   copy.is_master = false;
   attempts_.push_back({i, newest_roster(copy.log).version,
-                       Candidacy(copy_id(i), current_epoch_, holding_of(copy))});
+                       Candidacy(copy_id(i), current_epoch_, data_version_of(copy))});
   say(name(i), " asks in ", current_epoch_);
 }
 
@@ -38,7 +39,7 @@ void Walk::promise(size_t i) {
   if (!promise.give(epoch) || (copy.is_master && !one_in(6))) return;  // masters seldom hand over
   copy.promise = promise;
   copy.is_master = false;
-  attempt.candidacy.take_answer(copy_id(i), epoch, holding_of(copy));
+  attempt.candidacy.take_answer(copy_id(i), epoch, data_version_of(copy));
   say(name(i), " promises ", name(attempt.who), " ", epoch, ", has ", copy.log.size());
 }
 

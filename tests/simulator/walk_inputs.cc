@@ -48,7 +48,7 @@ Set set_of(const NodeIds& ids) {
 // Without fsync always, a copy syncs as much as it must to acknowledge all that it has.
 void Walk::sync_rosters(Copy& copy) const {
   const Trust trust = copy.log_counts ? Trust::kBeginning : Trust::kNone;
-  const Place roster = is(Flaw::kLazyRoster) ? 0 : roster_place(copy.log);
+  const StreamPosition roster = is(Flaw::kLazyRoster) ? 0 : roster_position(copy.log);
   while (!may_acknowledge(trust, copy.log.size(), roster, copy.on_disk)) copy.on_disk++;
 }
 
@@ -58,23 +58,23 @@ Trust Walk::trust_after_crash(const Copy& copy, Flaw ignores_fsync) const {
 }
 
 // A master sends as much as it acknowledges to itself.
-Place Walk::acknowledged_by(const Copy& copy, Flaw ignores_fsync) const {
+StreamPosition Walk::acknowledged_by(const Copy& copy, Flaw ignores_fsync) const {
   const Trust trust = trust_after_crash(copy, ignores_fsync);
-  Place place = copy.log.size();
-  for (; place > 0; place--) {
-    const Place roster = is(Flaw::kLazyRoster) ? 0 : roster_place(copy.log, place);
-    if (may_acknowledge(trust, place, roster, copy.on_disk)) break;
+  StreamPosition position = copy.log.size();
+  for (; position > 0; position--) {
+    const StreamPosition roster = is(Flaw::kLazyRoster) ? 0 : roster_position(copy.log, position);
+    if (may_acknowledge(trust, position, roster, copy.on_disk)) break;
   }
-  return place;
+  return position;
 }
 
-Holding Walk::holding_of(const Copy& copy) const {
+DataVersion Walk::data_version_of(const Copy& copy) const {
   RosterVersion roster = copy.log.empty() ? RosterVersion() : newest_roster(copy.log).version;
   if (is(Flaw::kOffsetOnly) && !copy.log.empty()) roster = {0, 1};
   if (is(Flaw::kHeaderEpoch))
     return {{copy.epoch, copy.log.empty() ? 0U : 1U}, copy.log.size(), copy.is_whole};
   const bool is_whole = copy.is_whole || is(Flaw::kCountLost);
-  return Holding::of(is_whole ? Trust::kAll : Trust::kBeginning, roster, copy.log.size());
+  return DataVersion::of(is_whole ? Trust::kAll : Trust::kBeginning, roster, copy.log.size());
 }
 
 // ---- a master
@@ -89,7 +89,7 @@ void Walk::begin_round(Copy& master) {
   NodeIds believed;  // to have stored it
   if (is(Flaw::kNoWitness)) believed = roster.witnesses();
   if (is(Flaw::kEarlierRoster) && roster.version.serial > 1) believed = master.round.stored_by();
-  master.round = RosterRound(roster, roster_place(master.log));
+  master.round = RosterRound(roster, roster_position(master.log));
   for (const NodeId& witness : believed) master.round.take_stored(witness, roster.version);
 }
 
@@ -105,7 +105,7 @@ const RosterRound& Walk::round_of(size_t i) {
     if (is(Flaw::kNewWitnesses)) list.witnesses = roster.lists.back().witnesses;
   }
   const RosterVersion version = roster.version;
-  distorted_round_ = RosterRound(std::move(roster), roster_place(master.log));
+  distorted_round_ = RosterRound(std::move(roster), roster_position(master.log));
   for (const NodeId& witness : with_phantoms(master.round.stored_by()))
     distorted_round_.take_stored(witness, version);
   return distorted_round_;
@@ -139,8 +139,8 @@ bool Walk::may_win(const Attempt& attempt) {
   for (const Attempt& old : attempts_) {
     if (!is(Flaw::kOldAnswers) || old.who != attempt.who) continue;
     for (size_t i = 0; i < copies_.size(); i++)
-      if (const Holding* holding = old.candidacy.answer_of(copy_id(i)))
-        candidacy.take_answer(copy_id(i), candidacy.epoch(), *holding);
+      if (const DataVersion* data_version = old.candidacy.answer_of(copy_id(i)))
+        candidacy.take_answer(copy_id(i), candidacy.epoch(), *data_version);
   }
 
   Roster roster = newest_roster(candidate.log);

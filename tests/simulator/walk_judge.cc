@@ -17,12 +17,12 @@ size_t failures_borne(const CopyList& list) {
 
 // ---- no answered write is lost
 
-void Walk::judge_answer(const Copy& master, Place place) {
+void Walk::judge_answer(const Copy& master, StreamPosition position) {
   // With backup-count 0 nothing is promised. When it rises, the promise begins with that roster.
   const Roster& roster = newest_roster(master.log);
   if (roster.lists.back().backup_count == 0) return;
-  if (roster.lists.front().backup_count == 0 && place < roster_place(master.log)) return;
-  answers_.push_back({master.epoch, place, master.log[place - 1]});
+  if (roster.lists.front().backup_count == 0 && position < roster_position(master.log)) return;
+  answers_.push_back({master.epoch, position, master.log[position - 1]});
   counts_.answers++;
   for (auto win = wins_.upper_bound(master.epoch); win != wins_.end(); ++win)
     if (!answers_.back().is_in(win->second.log))
@@ -74,10 +74,11 @@ bool Walk::must_go_on(size_t master) {
   // copy or a witness knows.
   std::vector<const Roster*> rosters;
   const Log& log = copies_[master].log;
-  const Place answered = acks_of(master).answerable(newest_roster(log), 0);
-  for (Place place = roster_place(log); place > 0; place = roster_place(log, place - 1)) {
-    rosters.push_back(entries_[log[place - 1]].get());
-    if (place <= answered) break;
+  const StreamPosition answered = acks_of(master).answerable(newest_roster(log), 0);
+  for (StreamPosition position = roster_position(log); position > 0;
+       position = roster_position(log, position - 1)) {
+    rosters.push_back(entries_[log[position - 1]].get());
+    if (position <= answered) break;
   }
   Set failed = dead_, gone = 0;
   for (size_t i = 0; i < copies_.size(); i++) {

@@ -98,10 +98,10 @@ void Walk::replicate(size_t to) {
   Copy& copy = copies_[to];
   Copy& master = copies_[from];
   if (has(silent_, to) || has(dead_, from) || !master.is_master || copy.is_master) return;
-  const Place sent = acknowledged_by(master, Flaw::kSendEarly);
+  const StreamPosition sent = acknowledged_by(master, Flaw::kSendEarly);
   if (sent == 0 || !copy.promise.follow(master.epoch)) return;
   copy.epoch = master.epoch;
-  Place end = sent;
+  StreamPosition end = sent;
   if (!copy.log.empty() && copy.log.size() <= sent &&
       std::equal(copy.log.begin(), copy.log.end(), master.log.begin())) {
     end = copy.log.size() + below(sent - copy.log.size() + 1);
@@ -121,7 +121,7 @@ void Walk::replicate(size_t to) {
     say(name(to), " is whole again");
   }
   if (copy.fsyncs_always && copy.log_counts && !one_in(2)) copy.on_disk = end;
-  const Place told = acknowledged_by(copy, Flaw::kAckMemory);
+  const StreamPosition told = acknowledged_by(copy, Flaw::kAckMemory);
   say(name(to), " has ", end, " of ", name(from), ", tells ", told);
   if (one_in(4)) return late_.push_back({master.epoch, to, told});
   master.acks.take(copy_id(to), told);
@@ -135,17 +135,17 @@ void Walk::deliver_late() {
   late_.erase(at);
   const size_t i = wins_[ack.epoch].who;
   if (!copies_[i].is_master || copies_[i].epoch != ack.epoch) return;
-  copies_[i].acks.take(copy_id(ack.from), ack.place);
+  copies_[i].acks.take(copy_id(ack.from), ack.position);
   answer(i);
 }
 
 void Walk::answer(size_t i) {
   const Copy& master = copies_[i];
-  const Place first_roster = wins_[master.epoch].log.size() + 1;
-  const Place place = acks_of(i).answerable(round_of(i).roster(), first_roster);
-  if (place == 0) return;
-  say(name(i), " answers up to ", place);
-  judge_answer(master, std::min<Place>(place, master.log.size()));
+  const StreamPosition first_roster = wins_[master.epoch].log.size() + 1;
+  const StreamPosition position = acks_of(i).answerable(round_of(i).roster(), first_roster);
+  if (position == 0) return;
+  say(name(i), " answers up to ", position);
+  judge_answer(master, std::min<StreamPosition>(position, master.log.size()));
 }
 
 // The master ends the change that it has begun, or begins one.

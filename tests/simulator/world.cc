@@ -51,7 +51,7 @@ World::World(const WorldShape& shape, uint64_t seed, Safeguard left_out, WorldCo
       shape_(shape),
       counts_(counts),
       fates_(size()) {
-  move_settings = {.silence_ms = 2 * kTimeoutMs, .closed_ms = kTimeoutMs};
+  migration_settings = {.silence_ms = 2 * kTimeoutMs, .closed_ms = kTimeoutMs};
   if (shape.has_store) database = std::make_unique<SimulatedDatabase>(static_cast<Network&>(*this));
   clients_.judge().expects_losses = shape.loses_writes;
   names["seeds"] = {(*this)[0].ip};
@@ -79,7 +79,7 @@ void World::form() {
   const bool has_records = chance(2);
   for (size_t i = 0; i < shape_.masters && has_records; i++) {
     const std::vector<SlotRange> ranges = view(i).myself().slots;
-    order(i, cluster_order::MoveSlots{cluster_order::MoveSlots::Step::kTake, ranges});
+    administer(i, admin_request::MigrateSlots{admin_request::MigrateSlots::Step::kTake, ranges});
   }
   serves_all_keys();
 }
@@ -90,7 +90,7 @@ std::string World::run() {
     shape_.has_store ? store_episode() : episode();
     pass(random_below(chance(2) ? kTimeoutMs / 10 : 2 * kTimeoutMs));
   }
-  on_move_step = nullptr;
+  on_migration_step = nullptr;
   delay_ms_max = save_ms = 2;
   pass(faults_end_ms_ - now_ms());
   say(0, "All faults have ended");
@@ -165,7 +165,7 @@ void World::forget_lost_nodes() {
         return false;
     }
     for (size_t i = 0; i < size(); i++)
-      if ((*this)[i].is_alive()) order(i, cluster_order::Forget{id});
+      if ((*this)[i].is_alive()) administer(i, admin_request::Forget{id});
     return true;
   });
 }
@@ -179,9 +179,9 @@ void World::take_back_slots() {
   };
   for (size_t i = 0; i < size(); i++) {
     if (!(*this)[i].is_alive() || is_paused(i)) continue;
-    for (const auto& [name, record] : (*this)[i].copy->newest().records->moves) {
-      if (record.kind == MoveRecord::Kind::kGiven && !exists(record.peer_group))
-        (*this)[i].process.mover->moves().board().cancel_exports();
+    for (const auto& [name, record] : (*this)[i].copy->newest().records->migrations) {
+      if (record.kind == MigrationRecord::Kind::kGiven && !exists(record.peer_group))
+        (*this)[i].process.slot_migrator->migrations().status().cancel_exports();
     }
   }
 }
@@ -194,7 +194,7 @@ bool World::is_at_rest() {
   for (size_t i = 0; i < size(); i++) {
     if (!(*this)[i].is_alive()) continue;
     const SimulatedRecords& records = *(*this)[i].copy->newest().records;
-    if (fates_[i].leaves || (is_master(i) && !records.moves.empty())) return false;
+    if (fates_[i].leaves || (is_master(i) && !records.migrations.empty())) return false;
   }
   return reshard_.is_idle();
 }
@@ -221,7 +221,7 @@ void World::show_tables() {
     const SimulatedRecords& records = *(*this)[i].copy->newest().records;
     std::string text = write_nodes_conf(view(i));
     if (records.slots != nullptr) text += write_slot_record(*records.slots) + "\n";
-    for (const auto& [name, record] : records.moves) text += value_of(record) + "\n";
+    for (const auto& [name, record] : records.migrations) text += value_of(record) + "\n";
     for (const std::string& id : (*this)[i].process.backups.waits_for) text += "Waits for " + id;
     say(i, "\n" + text);
   }

@@ -27,7 +27,7 @@ struct WorldShape {
 
 // What has happened in some runs. A mechanism whose count stays 0 was not tested.
 struct WorldCounts {
-  uint64_t replies = 0, elections = 0, atomic_moves = 0, reshards = 0, data_losses = 0;
+  uint64_t replies = 0, elections = 0, atomic_migrations = 0, reshards = 0, data_losses = 0;
   uint64_t strangers = 0, joins = 0, leaves = 0, stops = 0, partitions = 0;
   uint64_t rows = 0, fenced_batches = 0, resets = 0, returns = 0, old_logs = 0;  // with a store
   int64_t simulated_ms = 0;
@@ -102,11 +102,11 @@ class World : private Network {
   void come_back(size_t machine);
   void restore(size_t master);
   void leave_and_return();
-  void reset_during_move();
+  void reset_during_migration();
   void hand_on_unsent_key();
   void hand_on_after_failover();
   void cut_off_during_failover();
-  void restore_after_move();
+  void restore_after_migration();
 
   struct Fate {
     int64_t starts_ms = kForever;  // while it is dead

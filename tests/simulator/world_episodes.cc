@@ -37,7 +37,7 @@ void World::move_atomically() {
   const ClusterView table = view(source);
   const SlotSet own = slots_in(table.myself().slots);
   const auto owns = [&](size_t key) { return own[slot_of_key(key % kSimulatedKeys)]; };
-  // Half of the moves pass the slots of the last one on, or back.
+  // Half of the migrations pass the slots of the last one on, or back.
   size_t key = chance(2) ? hot_key_ : random_below(kSimulatedKeys);
   for (size_t tries = 0; tries < kSimulatedKeys && !owns(key); tries++) key++;
   hot_key_ = key % kSimulatedKeys / 2 * 2;
@@ -50,15 +50,15 @@ void World::move_atomically() {
   say(source, "MIGRATESLOTS " + ranges_text(slots) + " to #" + std::to_string(target));
   if (chance(6)) strike_pair(source, target);
   if (!is_running(source) ||
-      !(*this)[source].process.mover->start({ranges_of(slots), (*this)[target].id}))
+      !(*this)[source].process.slot_migrator->start({ranges_of(slots), (*this)[target].id}))
     return;
-  counts_.atomic_moves++;
+  counts_.atomic_migrations++;
   bool is_reached = false;
-  on_move_step = [&, wanted = kSteps[random_below(std::size(kSteps))]](size_t, Bytes step) {
+  on_migration_step = [&, wanted = kSteps[random_below(std::size(kSteps))]](size_t, Bytes step) {
     is_reached |= step == wanted;
   };
   run_until([&] { return is_reached; }, kTimeoutMs / 4, 1);
-  on_move_step = nullptr;
+  on_migration_step = nullptr;
   run_for(random_below(2) * random_below(20));
   if (!chance(5)) strike_pair(source, target);
 }
@@ -95,20 +95,20 @@ void World::join() {
     joiners.push_back(i);
     const Machine& met = (*this)[*host];
     if (!shape_.has_seeds)
-      order(i, cluster_order::Meet{met.ip, met.settings.port, met.settings.bus_port});
+      administer(i, admin_request::Meet{met.ip, met.settings.port, met.settings.bus_port});
   }
   if (joiners.empty()) return;
   pass(random_below(3 * kTimeoutMs));
   if (!shape_.has_seeds && shape_.backup_count > 0 && is_running(joiners[0]))
-    order(joiners[0], cluster_order::Replicate{(*this)[*host].id});
+    administer(joiners[0], admin_request::Replicate{(*this)[*host].id});
   pass(random_below(kTimeoutMs));
   strike(chance(2) ? joiners[0] : pick_voter().value_or(joiners[0]));
 }
 
 void World::leave() {
   const std::optional<size_t> leaver = pick([this](size_t i) {
-    const bool has_heir = cached_view(i)->size > 3 || pick_mate(i).has_value();
-    return cached_view(i)->nodes.size() > 4 && (!has_slots(i) || has_heir);
+    const bool has_successor = cached_view(i)->size > 3 || pick_mate(i).has_value();
+    return cached_view(i)->nodes.size() > 4 && (!has_slots(i) || has_successor);
   });
   if (!leaver || leaves_ == 2 || had_stranger_ || std::ranges::any_of(fates_, &Fate::leaves))
     return;
@@ -116,7 +116,7 @@ void World::leave() {
   if (mate != *leaver && chance(3)) crash(mate);
   if (had_stranger_) return;
   pass(random_below(2) * random_below(kTimeoutMs));
-  if (!is_running(*leaver) || order(*leaver, cluster_order::Leave{}) != "OK") return;
+  if (!is_running(*leaver) || administer(*leaver, admin_request::Leave{}) != "OK") return;
   say(*leaver, "CLUSTER LEAVE");
   fates_[*leaver].leaves = true;
   leaves_++;

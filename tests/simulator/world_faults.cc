@@ -152,7 +152,7 @@ void World::strike(size_t victim) {
     default: {
       const size_t heir = is_master(victim) ? pick_mate(victim).value_or(victim) : victim;
       say(heir, "CLUSTER FAILOVER");
-      order(heir, cluster_order::Failover{cluster_order::Failover::How::kAgreed});
+      administer(heir, admin_request::Failover{admin_request::Failover::How::kAgreed});
     }
   }
 }

@@ -92,10 +92,10 @@ void World::store_episode() {
     return;
   }
   if (chance(2)) return episode();
-  if (shape_.backup_count == 0) return restore_after_move();
+  if (shape_.backup_count == 0) return restore_after_migration();
   const int64_t kind = random_below(4);
   if (kind == 0) return leave_and_return();
-  if (kind == 1) return reset_during_move();
+  if (kind == 1) return reset_during_migration();
   kind == 2 ? hand_on_unsent_key() : hand_on_after_failover();
 }
 
@@ -116,8 +116,8 @@ void World::move_hot_slot(size_t source, size_t target) {
       std::ranges::count((*this)[source].process.slots, SlotState::kServed) < 2)
     return;
   say(source, "MIGRATESLOTS " + std::to_string(slot) + " to #" + std::to_string(target));
-  if ((*this)[source].process.mover->start({{{slot, slot}}, (*this)[target].id}))
-    counts_.atomic_moves++;
+  if ((*this)[source].process.slot_migrator->start({{{slot, slot}}, (*this)[target].id}))
+    counts_.atomic_migrations++;
 }
 
 // The node counts as a copy that has lost its data. After a hard reset its id never returns.
@@ -131,7 +131,7 @@ bool World::reset(size_t replica) {
   reset_machine_ = replica;
   counts_.resets++;
   say(replica, is_hard ? "CLUSTER RESET HARD" : "CLUSTER RESET");
-  order(replica, cluster_order::Reset{is_hard});
+  administer(replica, admin_request::Reset{is_hard});
   return true;
 }
 
@@ -145,10 +145,10 @@ void World::come_back(size_t machine) {
   say(machine, "Returns");
   counts_.returns++;
   const Machine& met = (*this)[*host];
-  order(machine, cluster_order::Meet{met.ip, met.settings.port, met.settings.bus_port});
+  administer(machine, admin_request::Meet{met.ip, met.settings.port, met.settings.bus_port});
   pass(kTimeoutMs + random_below(kTimeoutMs));
   if (shape_.has_seeds || !is_running(machine)) return;
-  if (chance(4)) return static_cast<void>(order(machine, cluster_order::Replicate{met.id}));
+  if (chance(4)) return static_cast<void>(administer(machine, admin_request::Replicate{met.id}));
   move_hot_slot(*host, machine);
   pass(random_below(kTimeoutMs));
 }
@@ -163,7 +163,7 @@ void World::leave_and_return() {
   pass(kTimeoutMs / 3);
   if (chance(2)) return reset(*replica) ? come_back(*replica) : void();
   if (!is_running(*replica) || is_master(*replica) ||
-      order(*replica, cluster_order::Leave{}) != "OK")
+      administer(*replica, admin_request::Leave{}) != "OK")
     return;
   say(*replica, "CLUSTER LEAVE");
   leaves_++;
@@ -181,7 +181,7 @@ void World::leave_and_return() {
 }
 
 // A replica of the target is reset while its data say that the slots were taken.
-void World::reset_during_move() {
+void World::reset_during_migration() {
   const auto pair = pick_source_and_target();
   const std::optional<size_t> replica = pair ? pick_mate(pair->second) : std::nullopt;
   if (!replica || !heat_slot_of(pair->first)) return;
@@ -191,9 +191,9 @@ void World::reset_during_move() {
 }
 
 bool World::has_taken_record(size_t machine) {
-  return std::ranges::any_of((*this)[machine].copy->newest().records->moves, [](const auto& named) {
-    return named.second.kind == MoveRecord::Kind::kTaken;
-  });
+  return std::ranges::any_of(
+      (*this)[machine].copy->newest().records->migrations,
+      [](const auto& named) { return named.second.kind == MigrationRecord::Kind::kTaken; });
 }
 
 // The source's backups miss that the last entry of a migrating slot is sent. Then the source dies.
@@ -264,7 +264,7 @@ void World::cut_off_during_failover() {
   const std::optional<size_t> heir = master ? pick_mate(*master) : std::nullopt;
   if (!heir || !heat_slot_of(*master)) return;
   say(*heir, "CLUSTER FAILOVER");
-  order(*heir, cluster_order::Failover{cluster_order::Failover::How::kAgreed});
+  administer(*heir, admin_request::Failover{admin_request::Failover::How::kAgreed});
   run_for(random_below(12));
   partition({*master}, chance(2) ? Port::kBus : Port::kBoth);
   pass(random_below(kTimeoutMs / 2));
@@ -275,7 +275,7 @@ void World::cut_off_during_failover() {
 
 // A master without backups restores a log snapshot from before a migration, or from its middle. Its
 // own keys go back, as the operator wants. All others must stay as they are.
-void World::restore_after_move() {
+void World::restore_after_migration() {
   if (!comes_to_rest()) return;
   const auto pair = pick_source_and_target();
   if (!pair || !heat_slot_of(pair->first)) return;
@@ -312,7 +312,7 @@ void World::restore(size_t master) {
   for (uint16_t slot = 0; slot < kSlots; slot++) {
     if (machine.process.slots[slot] != SlotState::kImporting) continue;
     machine.copy->drop_keys(SlotSet().set(slot));
-    order(master, cluster_order::SetSlot{slot, cluster_order::SetSlot::How::kStable});
+    administer(master, admin_request::SetSlot{slot, admin_request::SetSlot::How::kStable});
   }
 }
 

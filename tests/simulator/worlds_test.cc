@@ -45,7 +45,7 @@ TEST_CASE("whole cluster: no acknowledged write is lost, and it serves again") {
   CHECK(counts.replies > 0);
   if (!kHasFewSlots) return;
   for (const uint64_t count :
-       {counts.elections, counts.atomic_moves, counts.reshards, counts.data_losses,
+       {counts.elections, counts.atomic_migrations, counts.reshards, counts.data_losses,
         counts.strangers, counts.joins, counts.leaves, counts.stops, counts.partitions})
     CHECK(count > 0);
 }
@@ -55,7 +55,7 @@ TEST_CASE("whole cluster with a store: no row goes back, and all writes arrive")
   CHECK(counts.rows > 0);
   if (!kHasFewSlots) return;
   for (const uint64_t count :
-       {counts.elections, counts.atomic_moves, counts.reshards, counts.leaves,
+       {counts.elections, counts.atomic_migrations, counts.reshards, counts.leaves,
         counts.fenced_batches, counts.resets, counts.returns, counts.old_logs})
     CHECK(count > 0);
 }
@@ -109,7 +109,7 @@ WorldCounts run_many(Shapes shapes, uint64_t usual_runs) {
       "%lu runs of %ld s in all: %lu replies, %lu elections, %lu atomic and %lu key-by-key "
       "migrations, %lu losses of a copy, %lu strangers, %lu joins, %lu leaves, %lu stops, %lu "
       "partitions\n",
-      runs, counts.simulated_ms / 1000, counts.replies, counts.elections, counts.atomic_moves,
+      runs, counts.simulated_ms / 1000, counts.replies, counts.elections, counts.atomic_migrations,
       counts.reshards, counts.data_losses, counts.strangers, counts.joins, counts.leaves,
       counts.stops, counts.partitions);
   return counts;

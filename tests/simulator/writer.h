@@ -50,7 +50,7 @@ class SimulatedWriter {
     int64_t refused_until_ms = kForever;  // the end of the lease under which it was first refused
     int64_t sweeps_ms = 0, retries_ms = 0;
     SimulatedOutbox batch;
-    Place batch_needs = 0;
+    StreamPosition batch_needs = 0;
     SimulatedOutbox stored;  // to be removed from the outbox
     std::vector<Ticket> tickets;
   };

@@ -113,7 +113,7 @@ class CountingClient {
     Command eval{"EVAL", kScript, "0"};
     for (const Command& command : commands) {
       std::string& line = eval.emplace_back();
-      for (const std::string& word : command) line.append(word).append(" ");
+      for (const std::string& arg : command) line.append(arg).append(" ");
     }
     connection_.append(eval);
     return {commands};

@@ -1,4 +1,4 @@
-// What tests/support/preload/disk_faults.cc can make of the disk of a server's data log, and of its
+// What tests/support/preload/disk_faults.cc can make of the disk of a server's AOF, and of its
 // threads.
 #pragma once
 

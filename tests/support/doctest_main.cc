@@ -7,8 +7,8 @@
 #include <fstream>
 #include <string>
 
-int main(int count, char** words) {
-  doctest::Context context(count, words);
+int main(int count, char** argv) {
+  doctest::Context context(count, argv);
   if (const char* const path = getenv("COBNUT_TEST_LEFT_OUT")) {
     std::ifstream file(path);
     for (std::string name; std::getline(file, name);) {

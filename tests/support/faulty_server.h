@@ -14,9 +14,9 @@ namespace cobnut::test {
 class FaultyServer {
  public:
   explicit FaultyServer(const Flags& flags, DiskFault fault = DiskFault::kNone);
-  FaultyServer(const Folder& folder, const std::string& policy, DiskFault fault = DiskFault::kNone,
-               const Flags& more = {})
-      : FaultyServer(with_log(folder, policy, more), fault) {}
+  FaultyServer(const Directory& directory, const std::string& policy,
+               DiskFault fault = DiskFault::kNone, const Flags& more = {})
+      : FaultyServer(with_log(directory, policy, more), fault) {}
   ~FaultyServer();
   FaultyServer(const FaultyServer&) = delete;
   FaultyServer& operator=(const FaultyServer&) = delete;

@@ -1,4 +1,4 @@
-// A folder for one test, removed with all that is in it.
+// A directory for one test, removed with all that is in it.
 #pragma once
 
 #include <filesystem>
@@ -10,12 +10,12 @@
 
 namespace cobnut::test {
 
-struct Folder {
+struct Directory {
   std::string path = temporary_path("");
-  Folder() { std::filesystem::create_directory(path); }
-  ~Folder() { std::filesystem::remove_all(path); }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
+  Directory() { std::filesystem::create_directory(path); }
+  ~Directory() { std::filesystem::remove_all(path); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
 
   std::string write(const std::string& name, const std::string& text) const {
     std::ofstream(path + "/" + name, std::ios::binary) << text;

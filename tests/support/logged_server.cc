@@ -6,9 +6,9 @@
 
 namespace cobnut::test {
 
-Flags with_log(const Folder& folder, const std::string& policy, const Flags& more) {
-  Flags flags = {"--dir",         folder.path, "--appendonly",           "yes",
-                 "--appendfsync", policy,      "--enable-debug-command", "yes"};
+Flags with_log(const Directory& directory, const std::string& policy, const Flags& more) {
+  Flags flags = {"--dir",         directory.path, "--appendonly",           "yes",
+                 "--appendfsync", policy,         "--enable-debug-command", "yes"};
   flags.insert(flags.end(), more.begin(), more.end());
   return flags;
 }

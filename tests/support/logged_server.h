@@ -1,4 +1,4 @@
-// What tests of the data log have in common: a server that keeps it, keys of all types, the end of
+// What tests of the AOF have in common: a server that keeps it, keys of all types, the end of
 // a cycle.
 #pragma once
 
@@ -10,7 +10,7 @@
 
 namespace cobnut::test {
 
-Flags with_log(const Folder& folder, const std::string& policy, const Flags& more = {});
+Flags with_log(const Directory& directory, const std::string& policy, const Flags& more = {});
 void fill(Connection& client);  // with all types, a script and a library
 // Waits until more cycles than these have ended.
 bool rewritten(Connection& client, int64_t rewrites);

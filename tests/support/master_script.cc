@@ -34,8 +34,8 @@ std::vector<std::string> MasterScript::accept() {
   cut();
   fd_ = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
   for (;;) {
-    std::vector<std::string> words = read_request();
-    if (words.empty() || words[0] == "PSYNC") return words;
+    std::vector<std::string> argv = read_request();
+    if (argv.empty() || argv[0] == "PSYNC") return argv;
     send("+OK\r\n");
   }
 }
@@ -55,8 +55,8 @@ void MasterScript::send_keys(std::string_view id, int64_t offset, std::string_vi
 
 std::vector<std::string> MasterScript::read(bool acks) {
   for (;;) {
-    std::vector<std::string> words = read_request();
-    if (acks || words.size() < 2 || !equal_ignore_case(words[1], "ack")) return words;
+    std::vector<std::string> argv = read_request();
+    if (acks || argv.size() < 2 || !equal_ignore_case(argv[1], "ack")) return argv;
   }
 }
 
@@ -64,16 +64,16 @@ std::vector<std::string> MasterScript::read(bool acks) {
 std::vector<std::string> MasterScript::read_request() {
   std::string line = read_line();
   while (line == "\n") line = read_line();  // a replica that loads says that it lives
-  std::vector<std::string> words;
-  if (!line.starts_with('*')) return words;
+  std::vector<std::string> argv;
+  if (!line.starts_with('*')) return argv;
   for (int count = std::stoi(line.substr(1)); count > 0; count--) {
     const size_t size = std::stoul(read_line().substr(1));
-    std::string word(size + 2, '\0');
-    if (recv(fd_, word.data(), word.size(), MSG_WAITALL) <= 0) return {};
-    word.resize(size);
-    words.push_back(std::move(word));
+    std::string arg(size + 2, '\0');
+    if (recv(fd_, arg.data(), arg.size(), MSG_WAITALL) <= 0) return {};
+    arg.resize(size);
+    argv.push_back(std::move(arg));
   }
-  return words;
+  return argv;
 }
 
 std::string MasterScript::read_line() {

@@ -32,8 +32,8 @@ namespace {
 
 using linearizability::Access;
 using linearizability::Transaction;
-using Words = std::vector<std::string>;
-using Commands = std::vector<Words>;
+using Argv = std::vector<std::string>;
+using Commands = std::vector<Argv>;
 
 constexpr int kWorkers = 6, kCounters = 3, kTrails = 2, kLinks = 4, kTokens = 2;
 constexpr std::chrono::seconds kSilenceMax{60};
@@ -57,7 +57,7 @@ std::string numbered(const std::string& name, int number) {
 int64_t steady_ns() { return std::chrono::steady_clock::now().time_since_epoch().count(); }
 
 // The names of keys are the only words with a colon.
-bool is_key(const std::string& word) { return contains(word, ":"); }
+bool is_key(const std::string& arg) { return contains(arg, ":"); }
 
 // ---- what a client sends
 
@@ -75,7 +75,7 @@ class Planner {
   Plan next() {
     const int way = below(load_.only_commands ? 4 : 8);
     if (way < 4) {
-      const Words command = way < (load_.only_commands ? 3 : 2) ? read() : write();
+      const Argv command = way < (load_.only_commands ? 3 : 2) ? read() : write();
       return {command[0], {command}, {command}};
     }
     const Commands first = some_commands(), second = some_commands();
@@ -98,7 +98,7 @@ class Planner {
   }
   std::string next_version() { return std::to_string(++version_); }
 
-  Words read() {
+  Argv read() {
     const int other = below(kWorkers);
     switch (below(6)) {
       case 0:
@@ -110,15 +110,15 @@ class Planner {
       case 3:
         return {"MGET", own(other, 0), counter(), own(below(kWorkers), 1), own(other, 1)};
       default: {  // a long one, so that a writer that does not wait for it comes in between
-        Words words{"MGET", own(other, 0)};
-        for (int left = below(60); left >= 0; left--) words.push_back(counter());
-        words.insert(words.end(), {own(other, 1), own(other, 0)});
-        return words;
+        Argv argv{"MGET", own(other, 0)};
+        for (int left = below(60); left >= 0; left--) argv.push_back(counter());
+        argv.insert(argv.end(), {own(other, 1), own(other, 0)});
+        return argv;
       }
     }
   }
 
-  Words write() {
+  Argv write() {
     switch (below(7)) {
       case 0:
         return {"SET", own(me_, below(2)), next_version()};
@@ -155,20 +155,20 @@ class Planner {
   }
 
   // Its KEYS are at most the first `declared` keys of the commands.
-  Words script(const Commands& commands, int declared) {
+  Argv script(const Commands& commands, int declared) {
     constexpr int kSlowCount = 100'000;  // about half a millisecond
-    Words keys, arguments{std::to_string(below(40) == 0 ? kSlowCount : below(1000))};
-    for (const Words& command : commands) {
+    Argv keys, arguments{std::to_string(below(40) == 0 ? kSlowCount : below(1000))};
+    for (const Argv& command : commands) {
       arguments.push_back(std::to_string(command.size()));
-      for (const std::string& word : command) {
-        arguments.push_back(word);
-        if (is_key(word) && declared-- > 0) keys.push_back(word);
+      for (const std::string& arg : command) {
+        arguments.push_back(arg);
+        if (is_key(arg) && declared-- > 0) keys.push_back(arg);
       }
     }
-    Words words{"EVAL", kRunsCommands, std::to_string(keys.size())};
-    words.insert(words.end(), keys.begin(), keys.end());
-    words.insert(words.end(), arguments.begin(), arguments.end());
-    return words;
+    Argv argv{"EVAL", kRunsCommands, std::to_string(keys.size())};
+    argv.insert(argv.end(), keys.begin(), keys.end());
+    argv.insert(argv.end(), arguments.begin(), arguments.end());
+    return argv;
   }
 
   const int me_;
@@ -180,7 +180,7 @@ class Planner {
 // ---- what the replies tell
 
 // Appends the texts of all parts that are no arrays. That of a nil is empty.
-void flatten(const redisReply& reply, Words& texts) {
+void flatten(const redisReply& reply, Argv& texts) {
   if (reply.type == REDIS_REPLY_ARRAY) {
     for (size_t i = 0; i < reply.elements; i++) flatten(*reply.element[i], texts);
   } else if (reply.type == REDIS_REPLY_INTEGER) {
@@ -195,21 +195,21 @@ void flatten(const redisReply& reply, Words& texts) {
 int64_t version_in(const std::string& text) { return text.empty() ? 0 : std::stoll(text); }
 
 // Returns what is wrong with the replies by themselves; empty: nothing.
-std::string interpret(const Commands& commands, const Words& texts, std::vector<Access>& accesses) {
+std::string interpret(const Commands& commands, const Argv& texts, std::vector<Access>& accesses) {
   size_t expected = 0;
-  for (const Words& words : commands) expected += words[0] == "MGET" ? words.size() - 1 : 1;
+  for (const Argv& argv : commands) expected += argv[0] == "MGET" ? argv.size() - 1 : 1;
   const auto is_error = [](const std::string& text) { return text.starts_with("-"); };
   if (texts.size() != expected || std::ranges::any_of(texts, is_error)) return "a wrong reply";
   auto text = texts.begin();
   int64_t links = 0, tokens = 0;
-  for (const Words& words : commands) {
-    const std::string& name = words[0];
-    if (name == "LLEN" && words[1].starts_with("chain")) {
+  for (const Argv& argv : commands) {
+    const std::string& name = argv[0];
+    if (name == "LLEN" && argv[1].starts_with("chain")) {
       tokens += version_in(*text);
       if (++links % kLinks == 0 && std::exchange(tokens, 0) != kTokens)
         return "a wrong sum of tokens";
     } else if (name == "GET" || name == "MGET" || name == "LLEN") {
-      for (const std::string& key : std::span(words).subspan(1)) {
+      for (const std::string& key : std::span(argv).subspan(1)) {
         const bool is_missed = key.starts_with("brief") && text->empty();
         accesses.push_back(is_missed ? Access{Access::How::kMisses, key, accesses.back().version}
                                      : Access{Access::How::kReads, key, version_in(*text)});
@@ -217,10 +217,10 @@ std::string interpret(const Commands& commands, const Words& texts, std::vector<
       }
       continue;
     } else if (name == "INCR" || name == "RPUSH") {
-      accesses.push_back({Access::How::kWrites, words[1], version_in(*text)});
+      accesses.push_back({Access::How::kWrites, argv[1], version_in(*text)});
     } else if (name == "SET" || name == "MSET") {
-      for (size_t i = 1; i < words.size() && is_key(words[i]); i += 2)
-        accesses.push_back({Access::How::kWrites, words[i], version_in(words[i + 1])});
+      for (size_t i = 1; i < argv.size() && is_key(argv[i]); i += 2)
+        accesses.push_back({Access::How::kWrites, argv[i], version_in(argv[i + 1])});
     }
     ++text;
   }
@@ -284,7 +284,7 @@ class Clients {
       std::vector<Plan> plans(static_cast<size_t>(load_.depth));
       for (Plan& plan : plans) {
         plan = planner.next();
-        for (const Words& request : plan.requests) client.append(request);
+        for (const Argv& request : plan.requests) client.append(request);
       }
       const int64_t called = steady_ns();
       for (const Plan& plan : plans) {
@@ -295,7 +295,7 @@ class Clients {
         if (!answer.ok()) return kStalled + plan.name;
         if (is_refusal(answer)) continue;
         history.push_back({.called = called, .returned = steady_ns(), .name = plan.name});
-        Words texts;
+        Argv texts;
         flatten(answer.whole(), texts);
         const std::string wrong = interpret(plan.commands, texts, history.back().accesses);
         if (!wrong.empty()) return plan.name + " got " + wrong + ": " + answer.line();
@@ -316,7 +316,7 @@ void check_mixed_load(ServerProcess& server, const MixedLoad& load) {
   for (int i = 0; i < kTokens; i++) client.run({"RPUSH", numbered("chain", 0), std::to_string(i)});
   Clients clients(server, load);
   std::vector<std::vector<Transaction>> histories(kWorkers);
-  Words failures(kWorkers + kLinks);
+  Argv failures(kWorkers + kLinks);
   in_threads(kWorkers + kLinks, [&](int me) {
     const auto index = static_cast<size_t>(me);
     const int link = me - kWorkers;

@@ -109,11 +109,11 @@ std::string RawSocket::ask(std::string_view line) {
   return read_line();
 }
 
-std::string request(std::initializer_list<std::string_view> words) {
-  std::string bytes = "*" + std::to_string(words.size()) + "\r\n";
-  for (std::string_view word : words) {
-    bytes += "$" + std::to_string(word.size()) + "\r\n";
-    bytes.append(word);
+std::string request(std::initializer_list<std::string_view> argv) {
+  std::string bytes = "*" + std::to_string(argv.size()) + "\r\n";
+  for (std::string_view arg : argv) {
+    bytes += "$" + std::to_string(arg.size()) + "\r\n";
+    bytes.append(arg);
     bytes += "\r\n";
   }
   return bytes;

@@ -39,6 +39,6 @@ class RawSocket {
 };
 
 // The request as clients send it: *n $len word ...
-std::string request(std::initializer_list<std::string_view> words);
+std::string request(std::initializer_list<std::string_view> argv);
 
 }  // namespace cobnut::test

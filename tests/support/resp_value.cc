@@ -134,8 +134,8 @@ std::string show(const RespValue& value) {
   return shown + (map ? "}" : "]");
 }
 
-std::string ask(RawSocket& socket, int protocol, std::initializer_list<std::string_view> words) {
-  if (!socket.send(request(words))) return "(closed)";
+std::string ask(RawSocket& socket, int protocol, std::initializer_list<std::string_view> argv) {
+  if (!socket.send(request(argv))) return "(closed)";
   const std::optional<RespValue> reply = read_reply(socket, protocol);
   return reply ? show(*reply) : "(not a reply of RESP" + std::to_string(protocol) + ")";
 }

@@ -25,6 +25,6 @@ std::optional<RespValue> read_reply(RawSocket& socket, int protocol);
 std::string show(const RespValue& value);
 
 // One round trip: show() of the reply, or what was wrong with it.
-std::string ask(RawSocket& socket, int protocol, std::initializer_list<std::string_view> words);
+std::string ask(RawSocket& socket, int protocol, std::initializer_list<std::string_view> argv);
 
 }  // namespace cobnut::test

@@ -14,32 +14,32 @@ std::string text_of(size_t bytes, bool compressible) {
   return text;
 }
 
-const Words kIntegers = {"0",
-                         "1",
-                         "-1",
-                         "12",
-                         "13",
-                         "127",
-                         "128",
-                         "-128",
-                         "-129",
-                         "4095",
-                         "-4096",
-                         "4096",
-                         "32767",
-                         "32768",
-                         "-32769",
-                         "8388607",
-                         "8388608",
-                         "-8388609",
-                         "010",
-                         "-0",
-                         "2147483647",
-                         "2147483648",
-                         "-2147483649",
-                         "9223372036854775807",
-                         "-9223372036854775808",
-                         "9223372036854775808"};
+const Strings kIntegers = {"0",
+                           "1",
+                           "-1",
+                           "12",
+                           "13",
+                           "127",
+                           "128",
+                           "-128",
+                           "-129",
+                           "4095",
+                           "-4096",
+                           "4096",
+                           "32767",
+                           "32768",
+                           "-32769",
+                           "8388607",
+                           "8388608",
+                           "-8388609",
+                           "010",
+                           "-0",
+                           "2147483647",
+                           "2147483648",
+                           "-2147483649",
+                           "9223372036854775807",
+                           "-9223372036854775808",
+                           "9223372036854775808"};
 
 std::string member_of(size_t i, size_t bytes) {
   std::string text = "m" + std::to_string(i) + "-";
@@ -48,13 +48,13 @@ std::string member_of(size_t i, size_t bytes) {
 }
 
 // One command that names `count` elements, each by the words of `element`.
-Sample built(const std::string& name, Words command, size_t count,
-             const std::function<Words(size_t)>& element) {
+Sample built(const std::string& name, Strings command, size_t count,
+             const std::function<Strings(size_t)>& element) {
   Sample sample{name + " of " + std::to_string(count), {}};
   constexpr size_t kPerCommand = 1000;
-  const Words head = command;
+  const Strings head = command;
   for (size_t i = 0; i < count; i++) {
-    for (const std::string& word : element(i)) command.push_back(word);
+    for (const std::string& arg : element(i)) command.push_back(arg);
     if ((i + 1) % kPerCommand != 0 && i + 1 < count) continue;
     sample.commands.push_back(command);
     command = head;
@@ -80,12 +80,12 @@ void add_sets(std::vector<Sample>& samples) {
     samples.push_back({"set of " + integer, {{"SADD", "k", "7", integer}}});
   for (const size_t count : {1, 2, 127, 128, 129, 511, 512, 513, 20'000}) {
     samples.push_back(built("set of integers", {"SADD", "k"}, count, [](size_t i) {
-      return Words{std::to_string(static_cast<int64_t>(i * 1'000'003) - 5'000'000)};
+      return Strings{std::to_string(static_cast<int64_t>(i * 1'000'003) - 5'000'000)};
     }));
     samples.push_back(built("set of texts", {"SADD", "k"}, count,
-                            [](size_t i) { return Words{member_of(i, 12)}; }));
+                            [](size_t i) { return Strings{member_of(i, 12)}; }));
     samples.push_back(built("mixed set", {"SADD", "k"}, count, [](size_t i) {
-      return Words{i % 2 ? std::to_string(i) : member_of(i, 3)};
+      return Strings{i % 2 ? std::to_string(i) : member_of(i, 3)};
     }));
   }
   for (const size_t bytes : {0, 63, 64, 65, 255, 256, 257, 100'000}) {
@@ -101,7 +101,7 @@ void add_lists(std::vector<Sample>& samples) {
   for (const size_t count : {1, 2, 128, 1000, 20'000}) {
     for (const size_t bytes : {1, 12, 100}) {
       samples.push_back(built("list of texts of " + std::to_string(bytes), {"RPUSH", "k"}, count,
-                              [&](size_t i) { return Words{member_of(i, bytes)}; }));
+                              [&](size_t i) { return Strings{member_of(i, bytes)}; }));
     }
   }
   for (const size_t bytes : {0, 63, 64, 4095, 4096, 8191, 8192, 8193, 100'000}) {
@@ -118,11 +118,11 @@ void add_zsets(std::vector<Sample>& samples) {
         {"sorted set with " + score, {{"ZADD", "k", "1", "a", score, "b", "3", "7"}}});
   for (const size_t count : {1, 2, 127, 128, 129, 20'000}) {
     samples.push_back(built("sorted set", {"ZADD", "k"}, count, [](size_t i) {
-      return Words{std::to_string(static_cast<int>(i * 7919 % 1000)) + (i % 2 ? ".25" : ""),
-                   member_of(i, 12)};
+      return Strings{std::to_string(static_cast<int>(i * 7919 % 1000)) + (i % 2 ? ".25" : ""),
+                     member_of(i, 12)};
     }));
     samples.push_back(built("sorted set of integers", {"ZADD", "k"}, count, [](size_t i) {
-      return Words{std::to_string(i), std::to_string(i * 100)};
+      return Strings{std::to_string(i), std::to_string(i * 100)};
     }));
   }
   for (const size_t bytes : {0, 63, 64, 65, 255, 256, 257, 100'000}) {
@@ -136,7 +136,7 @@ void add_hashes(std::vector<Sample>& samples) {
     samples.push_back({"hash of " + integer, {{"HSET", "k", integer, integer, "f", integer}}});
   for (const size_t count : {1, 2, 511, 512, 513, 20'000}) {
     samples.push_back(built("hash", {"HSET", "k"}, count, [](size_t i) {
-      return Words{"f" + std::to_string(i), std::to_string(i * i)};
+      return Strings{"f" + std::to_string(i), std::to_string(i * i)};
     }));
   }
   for (const size_t bytes : {0, 63, 64, 65, 255, 256, 257, 100'000}) {
@@ -153,13 +153,13 @@ void add_streams(std::vector<Sample>& samples) {
     Sample sample{"stream of " + std::to_string(count), {}};
     for (size_t i = 0; i < count; i++) {
       const std::string id = std::to_string(1'000'000 + i / 3) + "-" + std::to_string(1 + i % 3);
-      Words words = {"XADD", "k", id, "a", std::to_string(i), "b", text_of(i % 40, false)};
-      if (i % 7 == 3) words.insert(words.end(), {"another", "field"});
-      sample.commands.push_back(words);
+      Strings argv = {"XADD", "k", id, "a", std::to_string(i), "b", text_of(i % 40, false)};
+      if (i % 7 == 3) argv.insert(argv.end(), {"another", "field"});
+      sample.commands.push_back(argv);
     }
     samples.push_back(sample);
     sample.name += " with groups";
-    const auto add = [&](const Words& words) { sample.commands.push_back(words); };
+    const auto add = [&](const Strings& argv) { sample.commands.push_back(argv); };
     add({"XGROUP", "CREATE", "k", "from the start", "0"});
     add({"XGROUP", "CREATE", "k", "from the end", "$", "ENTRIESREAD", "1"});
     add({"XGROUP", "CREATECONSUMER", "k", "from the end", "idle"});

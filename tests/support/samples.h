@@ -7,12 +7,12 @@
 
 namespace cobnut::test {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 // A value by the commands that make it, for the key "k".
 struct Sample {
   std::string name;
-  std::vector<Words> commands;
+  std::vector<Strings> commands;
 };
 
 void add_strings(std::vector<Sample>& samples);

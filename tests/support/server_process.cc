@@ -36,9 +36,9 @@ std::string read_file(const std::string& path) {
 }
 
 // Starts a program whose stdin is `in` and whose stdout and stderr are `out`; it dies with us.
-pid_t spawn(const std::vector<std::string>& words, int in, int out) {
+pid_t spawn(const std::vector<std::string>& arguments, int in, int out) {
   std::vector<char*> argv;
-  for (const std::string& word : words) argv.push_back(const_cast<char*>(word.c_str()));
+  for (const std::string& arg : arguments) argv.push_back(const_cast<char*>(arg.c_str()));
   argv.push_back(nullptr);
   const pid_t pid = fork();
   if (pid != 0) return pid;
@@ -147,18 +147,18 @@ int free_port() {
 
 std::string temporary_path(std::string_view suffix) {
   static std::atomic<int> next{0};
-  const char* folder = getenv("TMPDIR");
-  return std::string(folder ? folder : "/tmp") + "/cobnut_test_" + std::to_string(getpid()) + "_" +
-         std::to_string(next++) + std::string(suffix);
+  const char* directory = getenv("TMPDIR");
+  return std::string(directory ? directory : "/tmp") + "/cobnut_test_" + std::to_string(getpid()) +
+         "_" + std::to_string(next++) + std::string(suffix);
 }
 
-Finished run_program(const std::vector<std::string>& words, const std::string& input,
+Finished run_program(const std::vector<std::string>& arguments, const std::string& input,
                      std::chrono::seconds within) {
   const std::string in_path = temporary_path(".in"), out_path = temporary_path(".out");
   std::ofstream(in_path, std::ios::binary) << input;
   const int in = open(in_path.c_str(), O_RDONLY | O_CLOEXEC);
   const int out = open(out_path.c_str(), O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0600);
-  const pid_t pid = spawn(words, in, out);
+  const pid_t pid = spawn(arguments, in, out);
   close(in);
   close(out);
   Finished finished;
@@ -212,14 +212,14 @@ void Connection::wait_up_to(std::chrono::seconds time) {
   redisSetTimeout(context_.get(), timeval{time.count(), 0});
 }
 
-void Connection::append(const std::vector<std::string>& words) {
+void Connection::append(const std::vector<std::string>& arguments) {
   std::vector<const char*> starts;
   std::vector<size_t> lengths;
-  for (const std::string& word : words) {
-    starts.push_back(word.data());
-    lengths.push_back(word.size());
+  for (const std::string& arg : arguments) {
+    starts.push_back(arg.data());
+    lengths.push_back(arg.size());
   }
-  redisAppendCommandArgv(context_.get(), static_cast<int>(words.size()), starts.data(),
+  redisAppendCommandArgv(context_.get(), static_cast<int>(arguments.size()), starts.data(),
                          lengths.data());
 }
 
@@ -237,8 +237,8 @@ std::string info_value(Connection& client, const std::string& section, const std
   return text.substr(begin, text.find("\r\n", begin) - begin);
 }
 
-Answer Connection::run(const std::vector<std::string>& words) {
-  append(words);
+Answer Connection::run(const std::vector<std::string>& arguments) {
+  append(arguments);
   return answer();
 }
 
@@ -253,23 +253,23 @@ ServerProcess::ServerProcess(const Flags& flags, int threads, const std::string&
 ServerProcess::Started ServerProcess::start(const Flags& flags, int threads,
                                             const std::string& binary) {
   port_ = free_port();
-  std::vector<std::string> words{binary};
+  std::vector<std::string> arguments{binary};
   const bool file_first = !flags.empty() && !flags[0].starts_with("-");
-  if (file_first) words.push_back(flags[0]);
+  if (file_first) arguments.push_back(flags[0]);
   if (!has_flag(flags, "--port")) {
-    words.insert(words.end(), {"--port", std::to_string(port_)});
+    arguments.insert(arguments.end(), {"--port", std::to_string(port_)});
   }
-  if (!has_flag(flags, "--bind")) words.insert(words.end(), {"--bind", "127.0.0.1"});
+  if (!has_flag(flags, "--bind")) arguments.insert(arguments.end(), {"--bind", "127.0.0.1"});
   if (names_redis(binary)) {
-    words.insert(words.end(), {"--save", "", "--enable-debug-command", "yes"});
+    arguments.insert(arguments.end(), {"--save", "", "--enable-debug-command", "yes"});
   } else if (!has_flag(flags, "--threads")) {
-    words.insert(words.end(), {"--threads", std::to_string(threads)});
+    arguments.insert(arguments.end(), {"--threads", std::to_string(threads)});
   }
-  words.insert(words.end(), flags.begin() + (file_first ? 1 : 0), flags.end());
+  arguments.insert(arguments.end(), flags.begin() + (file_first ? 1 : 0), flags.end());
   output_path_ = temporary_path(".log");
   const int out = open(output_path_.c_str(), O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0600);
   const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-  pid_ = spawn(words, in, out);
+  pid_ = spawn(arguments, in, out);
   close(in);
   close(out);
   const auto socket_flag = std::find(flags.begin(), flags.end(), "--unixsocket");

@@ -43,7 +43,7 @@ struct Finished {
   int status = -1;  // exit status; 128 + signal when a signal ended it; -1 when it had to be killed
   std::string output;  // stdout and stderr together
 };
-Finished run_program(const std::vector<std::string>& words, const std::string& input = "",
+Finished run_program(const std::vector<std::string>& arguments, const std::string& input = "",
                      std::chrono::seconds within = std::chrono::seconds(120));
 
 // One reply, owned.
@@ -76,8 +76,8 @@ class Connection {
   int fd() const { return context_->fd; }
   void wait_up_to(std::chrono::seconds time);  // instead of 120 s
 
-  Answer run(const std::vector<std::string>& words);   // one round trip
-  void append(const std::vector<std::string>& words);  // queues it: sent by the first answer()
+  Answer run(const std::vector<std::string>& arguments);   // one round trip
+  void append(const std::vector<std::string>& arguments);  // queues it: sent by the first answer()
   Answer answer();
 
  private:

@@ -48,7 +48,7 @@ void Pulse::run() {
   while (!stop_) {
     sent_us_ = clock_us();
     const char* const key = key_;
-    if (!client_.run(key != nullptr ? Words{"GET", key} : Words{"PING"}).ok()) return;
+    if (!client_.run(key != nullptr ? Strings{"GET", key} : Strings{"PING"}).ok()) return;
     note_wait();
     sent_us_ = 0;
     std::this_thread::sleep_for(kPulsePause);
@@ -124,7 +124,7 @@ Sizes::~Sizes() {
       "%s, ms | RSS: peak of the step, MiB more | after, MiB |\n",
       apart_column_);
   printf("|---|---|---|---|---|---|---|\n");
-  for (const Row& row : rows_) {
+  for (const Measurement& row : rows_) {
     printf("| %-32s | %5.0f | %5.0f | %6.1f | %6.1f | %5.0f | %5.0f |\n", row.name.c_str(), row.ms,
            row.cpu_ms, row.beside_ms, row.apart_ms, row.peak_mb, row.after_mb);
   }
@@ -164,14 +164,14 @@ void Sizes::freeing(const std::string& name, int64_t before, const std::function
   });
 }
 
-void Sizes::expect(const Words& words, const std::string& reply) {
-  CAPTURE(words[0]);
-  if (words.size() > 1) CAPTURE(words[1].substr(0, 100));
-  const std::string got = run(words).line();
+void Sizes::expect(const Strings& argv, const std::string& reply) {
+  CAPTURE(argv[0]);
+  if (argv.size() > 1) CAPTURE(argv[1].substr(0, 100));
+  const std::string got = run(argv).line();
   CHECK_MESSAGE(got == reply, got.substr(0, 200) << " instead of " << reply.substr(0, 200));
 }
 
-void Sizes::load(size_t count, const std::function<Words(size_t)>& command) {
+void Sizes::load(size_t count, const std::function<Strings(size_t)>& command) {
   constexpr size_t kAtOnce = 500;
   size_t wrong = 0;
   std::string first;
@@ -187,14 +187,15 @@ void Sizes::load(size_t count, const std::function<Words(size_t)>& command) {
   CHECK_MESSAGE(wrong == 0, first);
 }
 
-void Sizes::add(const Words& prefix, size_t count, const std::function<Words(size_t)>& element) {
+void Sizes::add(const Strings& prefix, size_t count,
+                const std::function<Strings(size_t)>& element) {
   constexpr size_t kPerCommand = 100;
   load((count + kPerCommand - 1) / kPerCommand, [&](size_t i) {
-    Words words = prefix;
+    Strings argv = prefix;
     for (size_t j = i * kPerCommand; j < std::min(count, (i + 1) * kPerCommand); j++) {
-      for (std::string& word : element(j)) words.push_back(std::move(word));
+      for (std::string& arg : element(j)) argv.push_back(std::move(arg));
     }
-    return words;
+    return argv;
   });
 }
 
@@ -252,7 +253,7 @@ void dump_and_restore(Sizes& sizes, const std::string& digest) {
 }
 
 void copy_and_change(Sizes& sizes, const std::string& digest,
-                     const std::function<Words(const std::string& key)>& change) {
+                     const std::function<Strings(const std::string& key)>& change) {
   sizes.step("COPY", [&] { sizes.expect({"COPY", kKey, "{hello}:copy"}, "1"); });
   CHECK(sizes.digest("{hello}:copy") == digest);
   CHECK(!sizes.run(change("{hello}:copy")).is_error());
@@ -286,7 +287,7 @@ void rename_and_move(Sizes& sizes, const std::string& digest) {
 }  // namespace
 
 void pass_around(Sizes& sizes, int64_t empty, size_t payload,
-                 const std::function<Words(const std::string& key)>& change) {
+                 const std::function<Strings(const std::string& key)>& change) {
   const std::string digest = sizes.digest(kKey);
   CHECK(digest.size() == 40);
   const int64_t usage = sizes.run({"MEMORY", "USAGE", kKey, "SAMPLES", "0"}).integer();

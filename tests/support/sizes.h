@@ -18,7 +18,7 @@
 
 namespace cobnut::test {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 constexpr size_t kStringMax = size_t{512} << 20;  // bytes: Redis's longest string
 
@@ -73,19 +73,19 @@ class Sizes {
   // A step that ends when used_memory is back at what it was when `before` was taken, nearly.
   void freeing(const std::string& name, int64_t before, const std::function<void()>& body);
 
-  Answer run(const Words& words) { return client_->run(words); }
+  Answer run(const Strings& argv) { return client_->run(argv); }
   // The same; a failure unless the reply reads so.
-  void expect(const Words& words, const std::string& reply);
+  void expect(const Strings& argv, const std::string& reply);
   // `count` commands in a pipeline, none of whose replies may be an error.
-  void load(size_t count, const std::function<Words(size_t)>& command);
+  void load(size_t count, const std::function<Strings(size_t)>& command);
   // Elements added by `prefix`, many a command: each by the words of element(i).
-  void add(const Words& prefix, size_t count, const std::function<Words(size_t)>& element);
+  void add(const Strings& prefix, size_t count, const std::function<Strings(size_t)>& element);
 
   int64_t used_memory();  // bytes, INFO
   std::string digest(const std::string& key, int db = 0);
 
  private:
-  struct Row {
+  struct Measurement {
     std::string name;
     double ms, cpu_ms, beside_ms, apart_ms, peak_mb, after_mb;
   };
@@ -99,13 +99,13 @@ class Sizes {
   std::unique_ptr<Connection> client_;
   std::unique_ptr<Pulse> beside_, apart_;
   const char* apart_column_ = "other loop and shard";
-  std::vector<Row> rows_;
+  std::vector<Measurement> rows_;
 };
 
 // What every value goes through once it stands at kKey: DUMP, RESTORE, COPY, RENAME, MOVE and all
 // the ways to go, memory included. `change` is a command that changes the value at the key that it
 // is given. `payload`: bytes that the value holds at least. The value is gone afterwards.
 void pass_around(Sizes& sizes, int64_t empty, size_t payload,
-                 const std::function<Words(const std::string& key)>& change);
+                 const std::function<Strings(const std::string& key)>& change);
 
 }  // namespace cobnut::test

@@ -93,7 +93,7 @@ struct Exchange {
 Exchange exchange_of(Bytes name) {
   const std::string key = std::string(kKeyPrefix) + std::string(kKeyDigits, '0');
   const std::string value(64, 'x'), found = "$64\r\n" + value + "\r\n", ok = "+OK\r\n";
-  const auto request = [](const std::vector<Bytes>& words) { return encode_request(words); };
+  const auto request = [](const std::vector<Bytes>& argv) { return encode_request(argv); };
   if (name == "get") return {request({"GET", key}), found};
   if (name == "set") return {request({"SET", key, value}), ok};
   if (name == "script") return {request({"EVALSHA", script_sha(kScript), "1", key}), ok};
@@ -102,15 +102,15 @@ Exchange exchange_of(Bytes name) {
             ok + repeated("+QUEUED\r\n", 5) + "*5\r\n" + repeated(ok, 5)};
   }
   if (name == "mset") {
-    std::vector<Bytes> words{"MSET"};
-    for (size_t i = 0; i < 10; i++) words.insert(words.end(), {key, value});
-    return {request(words), ok};
+    std::vector<Bytes> argv{"MSET"};
+    for (size_t i = 0; i < 10; i++) argv.insert(argv.end(), {key, value});
+    return {request(argv), ok};
   }
   if (name != "mget" && name != "mget100") fail(kUsage);
   const size_t keys = name == "mget" ? 10 : 100;
-  std::vector<Bytes> words(1 + keys, key);
-  words[0] = "MGET";
-  return {request(words), "*" + std::to_string(keys) + "\r\n" + repeated(found, keys)};
+  std::vector<Bytes> argv(1 + keys, key);
+  argv[0] = "MGET";
+  return {request(argv), "*" + std::to_string(keys) + "\r\n" + repeated(found, keys)};
 }
 
 Load load_of(Bytes name) {
@@ -153,7 +153,7 @@ class Process {
  public:
   Process(const Options& options, acl::UserList users)
       : server_(options, static_cast<size_t>(options.threads)) {
-    server_.lifecycle.enter(Phase::kReading);
+    server_.lifecycle.enter(Phase::kLoading);
     server_.users.replace(nullptr, std::move(users));
     checked(prepare_shards(server_, options, server_.counters.size()));
     for (size_t i = 0; i < server_.counters.size(); i++) {
@@ -217,13 +217,13 @@ class Process {
  private:
   Server server_;
   std::vector<std::unique_ptr<BenchLoop>> loops_;
-  data_log::ChangeFeed feed_{server_};
+  aof::ChangeFeed feed_{server_};
   std::optional<DumpSaver> saver_;  // these two need the shards
-  std::optional<data_log::LogKeeper> keeper_;
+  std::optional<aof::AofManager> keeper_;
 };
 
-int64_t number_in(Bytes word, int64_t least, int64_t most) {
-  const std::optional<int64_t> number = parse_int(word);
+int64_t number_in(Bytes arg, int64_t least, int64_t most) {
+  const std::optional<int64_t> number = parse_int(arg);
   if (!number || *number < least || *number > most) fail(kUsage);
   return *number;
 }
@@ -239,18 +239,18 @@ Process start_process(std::span<const char* const> flags) {
   return {options, checked(configured_users(table, options, line.users))};
 }
 
-void measure(std::span<const char* const> words) {
-  constexpr size_t kOwnWords = 5;
-  if (words.size() < kOwnWords) fail(kUsage);
-  const auto keys = static_cast<size_t>(number_in(words[2], 1, kKeysMax));
-  const int64_t run_ms = number_in(words[3], 1, INT32_MAX);
-  const bool is_beside = Bytes(words[0]) == "get-beside-scripts";
-  Load load = load_of(is_beside ? "get" : words[0]), scripts = load_of("script");
-  load.socket_us = scripts.socket_us = number_in(words[4], 0, INT32_MAX);
-  load.keys = draw_keys(words[1], keys);
+void measure(std::span<const char* const> argv) {
+  constexpr size_t kOwnArgs = 5;
+  if (argv.size() < kOwnArgs) fail(kUsage);
+  const auto keys = static_cast<size_t>(number_in(argv[2], 1, kKeysMax));
+  const int64_t run_ms = number_in(argv[3], 1, INT32_MAX);
+  const bool is_beside = Bytes(argv[0]) == "get-beside-scripts";
+  Load load = load_of(is_beside ? "get" : argv[0]), scripts = load_of("script");
+  load.socket_us = scripts.socket_us = number_in(argv[4], 0, INT32_MAX);
+  load.keys = draw_keys(argv[1], keys);
   if (is_beside) scripts.keys = load.keys;
 
-  Process process = start_process(words.subspan(kOwnWords));
+  Process process = start_process(argv.subspan(kOwnArgs));
   process.fill(keys);
 
   const uint64_t waited_before = process.waited();
@@ -263,12 +263,12 @@ void measure(std::span<const char* const> words) {
          100 * static_cast<double>(process.waited() - waited_before) / all);
 }
 
-void measure_costs(std::span<const char* const> words) {
-  constexpr size_t kOwnWords = 2;
-  if (words.size() < kOwnWords) fail(kUsage);
-  const auto keys = static_cast<size_t>(number_in(words[0], 1, kKeysMax));
-  const int64_t run_ms = number_in(words[1], 1, INT32_MAX);
-  Process process = start_process(words.subspan(kOwnWords));
+void measure_costs(std::span<const char* const> argv) {
+  constexpr size_t kOwnArgs = 2;
+  if (argv.size() < kOwnArgs) fail(kUsage);
+  const auto keys = static_cast<size_t>(number_in(argv[0], 1, kKeysMax));
+  const int64_t run_ms = number_in(argv[1], 1, INT32_MAX);
+  Process process = start_process(argv.subspan(kOwnArgs));
   process.fill(keys);
 
   std::map<std::string, std::vector<uint32_t>> drawn;

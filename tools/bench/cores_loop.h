@@ -34,7 +34,7 @@ struct Load {
   std::vector<uint32_t> keys;  // numbers, which each loop goes through from another place
 };
 
-class BenchLoop final : public LoopPort, private Flusher {
+class BenchLoop final : public Mailbox, private Flusher {
  public:
   static constexpr size_t kClients = 50;
 
@@ -142,7 +142,7 @@ class BenchLoop final : public LoopPort, private Flusher {
 
   void flush(Session& session) override {
     auto& client = static_cast<Client&>(session);
-    if (executor_.home().gate.holds(client)) return client.output.detach_from_arena();
+    if (executor_.home().gate.withholds(client)) return client.output.detach_from_arena();
     while (!client.output.empty()) {
       const Bytes reply(client.output.segments()->data, client.output.segments()->size);
       ASSERT(reply == Bytes(load_->replies).substr(client.replied, reply.size()));

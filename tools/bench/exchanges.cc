@@ -41,11 +41,11 @@ const std::string kValue(64, 'v');
   exit(1);
 }
 
-void add(std::string& out, std::initializer_list<std::string_view> words) {
-  out += "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string_view word : words) {
-    out += "$" + std::to_string(word.size()) + "\r\n";
-    (out += word) += "\r\n";
+void add(std::string& out, std::initializer_list<std::string_view> argv) {
+  out += "*" + std::to_string(argv.size()) + "\r\n";
+  for (const std::string_view arg : argv) {
+    out += "$" + std::to_string(arg.size()) + "\r\n";
+    (out += arg) += "\r\n";
   }
 }
 

@@ -57,9 +57,9 @@ class Numbers {
 
 class Request {
  public:
-  explicit Request(std::span<char*> words) : text_("*" + std::to_string(words.size()) + "\r\n") {
-    for (const std::string word : words)
-      text_ += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+  explicit Request(std::span<char*> argv) : text_("*" + std::to_string(argv.size()) + "\r\n") {
+    for (const std::string arg : argv)
+      text_ += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
     for (size_t at = 0; (at = text_.find(kNumber, at)) != std::string::npos; at++)
       places_.push_back(at);
   }
@@ -97,14 +97,14 @@ struct Client {
 
 int main(int count, char** arguments) {
   if (count < 6) fail("usage: log_writes PORT KEYS WRITES ORDER WORD...");
-  const std::span words(arguments, static_cast<size_t>(count));
-  Numbers numbers(words[4], strtoull(words[2], nullptr, 10));
-  Request request(words.subspan(5));
+  const std::span argv(arguments, static_cast<size_t>(count));
+  Numbers numbers(argv[4], strtoull(argv[2], nullptr, 10));
+  Request request(argv.subspan(5));
   std::vector<Client> clients(kClients);
   for (Client& client : clients)
-    client.socket = connect_to(static_cast<int>(strtol(words[1], nullptr, 10)));
+    client.socket = connect_to(static_cast<int>(strtol(argv[1], nullptr, 10)));
   std::string pipeline;
-  for (uint64_t left = strtoull(words[3], nullptr, 10), turn = 0; left > 0; turn++) {
+  for (uint64_t left = strtoull(argv[3], nullptr, 10), turn = 0; left > 0; turn++) {
     Client& client = clients[turn % kClients];
     client.await_replies();
     client.awaited = std::min(left, kPipeline);

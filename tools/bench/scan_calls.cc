@@ -28,10 +28,10 @@ class Connection {
  public:
   explicit Connection(int port) : socket_(connect_to(port)) {}
 
-  void add(std::initializer_list<std::string_view> words) {
-    out_ += "*" + std::to_string(words.size()) + "\r\n";
-    for (const std::string_view word : words)
-      out_.append("$").append(std::to_string(word.size())).append("\r\n").append(word) += "\r\n";
+  void add(std::initializer_list<std::string_view> argv) {
+    out_ += "*" + std::to_string(argv.size()) + "\r\n";
+    for (const std::string_view arg : argv)
+      out_.append("$").append(std::to_string(arg.size())).append("\r\n").append(arg) += "\r\n";
   }
 
   void flush() {

@@ -1,4 +1,4 @@
-// A few commands, for the tests and the fuzz target of this folder.
+// A few commands, for the tests and the fuzz target of this directory.
 #pragma once
 
 #include "acl/catalog.h"

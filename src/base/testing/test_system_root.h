@@ -1,4 +1,4 @@
-// For tests: a folder with files of /proc and /sys as the kernel shows them.
+// For tests: a directory with files of /proc and /sys as the kernel shows them.
 #pragma once
 
 #include <cstdlib>

@@ -11,45 +11,46 @@ constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWan
 
 }  // namespace
 
-std::string write_note(const Note& note) {
+std::string write_backup_message(const BackupMessage& message) {
   std::string data(kModuleId);
   put_number(data, kNoteBytes, 4);
-  put_number(data, static_cast<uint8_t>(note.kind), 1);
-  data += note.group.bytes();
-  const Holding& holding = note.holding;
-  for (const uint64_t number :
-       {note.epoch, note.promise, holding.roster.epoch, holding.roster.serial, holding.offset})
+  put_number(data, static_cast<uint8_t>(message.kind), 1);
+  data += message.group.bytes();
+  const DataVersion& data_version = message.data_version;
+  for (const uint64_t number : {message.epoch, message.promise, data_version.roster.epoch,
+                                data_version.roster.serial, data_version.offset})
     put_number(data, number, 8);
-  put_number(data, static_cast<uint8_t>(note.role), 1);
+  put_number(data, static_cast<uint8_t>(message.role), 1);
   put_number(data,
-             (holding.is_whole ? kCaughtUp : 0) | (note.is_granted ? kGranted : 0) |
-                 (note.is_heard ? kHeard : 0) | (note.has_backups ? kHasBackups : 0) |
-                 (note.wants_out ? kWantsOut : 0),
+             (data_version.is_whole ? kCaughtUp : 0) | (message.is_granted ? kGranted : 0) |
+                 (message.is_heard ? kHeard : 0) | (message.has_backups ? kHasBackups : 0) |
+                 (message.wants_out ? kWantsOut : 0),
              1);
   return data;
 }
 
-std::optional<Note> read_note(Bytes data) {
+std::optional<BackupMessage> read_backup_message(Bytes data) {
   if (data.size() < kModuleHeadBytes + kNoteBytes || !data.starts_with(kModuleId))
     return std::nullopt;
   data.remove_prefix(kModuleHeadBytes - 1);
-  Note note = {.kind = static_cast<Note::Kind>(take_number(data, 1)), .group = NodeId(data)};
+  BackupMessage message = {.kind = static_cast<BackupMessage::Kind>(take_number(data, 1)),
+                           .group = NodeId(data)};
   data.remove_prefix(kNodeIdBytes);
-  Holding& holding = note.holding;
-  for (uint64_t* number :
-       {&note.epoch, &note.promise, &holding.roster.epoch, &holding.roster.serial, &holding.offset})
+  DataVersion& data_version = message.data_version;
+  for (uint64_t* number : {&message.epoch, &message.promise, &data_version.roster.epoch,
+                           &data_version.roster.serial, &data_version.offset})
     *number = take_number(data, 8);
-  note.role = static_cast<Note::Role>(take_number(data, 1));
+  message.role = static_cast<BackupMessage::Role>(take_number(data, 1));
   const uint64_t flags = take_number(data, 1);
-  holding.is_whole = (flags & kCaughtUp) != 0;
-  note.is_granted = (flags & kGranted) != 0;
-  note.is_heard = (flags & kHeard) != 0;
-  note.has_backups = (flags & kHasBackups) != 0;
-  note.wants_out = (flags & kWantsOut) != 0;
-  if (note.kind > Note::Kind::kStored || note.role > Note::Role::kDeposed ||
-      !is_node_id(note.group.bytes()))
+  data_version.is_whole = (flags & kCaughtUp) != 0;
+  message.is_granted = (flags & kGranted) != 0;
+  message.is_heard = (flags & kHeard) != 0;
+  message.has_backups = (flags & kHasBackups) != 0;
+  message.wants_out = (flags & kWantsOut) != 0;
+  if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||
+      !is_node_id(message.group.bytes()))
     return std::nullopt;
-  return note;
+  return message;
 }
 
 }  // namespace cobnut::cluster

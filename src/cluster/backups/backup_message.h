@@ -1,5 +1,5 @@
-// What Cobnut nodes tell each other about backups. A note is the data of a MODULE message, which is
-// sent only to Cobnut nodes. Any thread, no state.
+// What Cobnut nodes tell each other about backups. A message is the data of a MODULE message, which
+// is sent only to Cobnut nodes. Any thread, no state.
 //
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
 //   40   group       u64  epoch        u64  promise
@@ -16,7 +16,7 @@
 
 namespace cobnut::cluster {
 
-struct Note {
+struct BackupMessage {
   enum class Kind : uint8_t {
     kStatus,  // to the nodes of the group, again and again
     kAskCopy,
@@ -37,16 +37,17 @@ struct Note {
   NodeId group;
   uint64_t epoch = 0;          // of the candidacy. In a status: that of a master's rosters; 0: none
   uint64_t promise = 0;        // of the sender, as a copy or as a witness
-  Holding holding;             // of the sender; to and from witnesses only the roster counts
+  DataVersion data_version;    // of the sender; to and from witnesses only the roster counts
   Role role = Role::kReplica;  // in a status
   bool is_granted = false;     // in the three replies; in a master's status: it lets the replica go
   bool is_heard = false;       // in a master's status: most masters answer it
   bool has_backups = false;    // in kTellRoster
   bool wants_out = false;      // in a replica's status: it asks to be taken off the roster
-  bool operator==(const Note&) const = default;
+  bool operator==(const BackupMessage&) const = default;
 };
 
-std::string write_note(const Note& note);
-std::optional<Note> read_note(Bytes data);  // nothing: it is of another module, or malformed
+std::string write_backup_message(const BackupMessage& message);
+std::optional<BackupMessage> read_backup_message(
+    Bytes data);  // nothing: it is of another module, or malformed
 
 }  // namespace cobnut::cluster

@@ -10,13 +10,13 @@ namespace {
 constexpr int64_t kStirredTickMsMin = 2, kTicksWhileStirred = 4;
 
 // A node that has left a group has none of its data. The roster of a candidate may still name it.
-void answer_former_group(BusContext& bus, const NodeId& candidate, const Note& request) {
+void answer_former_group(BusContext& bus, const NodeId& candidate, const BackupMessage& request) {
   if (!bus.settings.keeps(Safeguard::kReleaseBeforeRegroup)) return;
-  send_note(bus, candidate,
-            {.kind = Note::Kind::kAnswer,
-             .group = request.group,
-             .epoch = request.epoch,
-             .is_granted = true});
+  send_backup_message(bus, candidate,
+                      {.kind = BackupMessage::Kind::kAnswer,
+                       .group = request.group,
+                       .epoch = request.epoch,
+                       .is_granted = true});
 }
 
 bool has_all_backups(const BusContext& bus) {
@@ -49,43 +49,48 @@ void Backups::start(BusContext& bus, bool is_snapshot) {
   own_.start(bus);
 }
 
-void Backups::take(BusContext& bus, const NodeId& sender, const Note& note) {
-  if (note.kind == Note::Kind::kTellRoster) return take_told_roster(bus, sender, note);
-  if (note.kind == Note::Kind::kAskWitness) return take_witness_request(bus, sender, note);
-  if (note.group != bus.copy.group && note.kind == Note::Kind::kAskCopy)
-    return answer_former_group(bus, sender, note);
-  if (note.group != bus.copy.group) return;
-  if (note.kind == Note::Kind::kStatus) return own_.take_status(bus, sender, note);
-  if (note.kind == Note::Kind::kStored) return lead_.take_stored(bus, sender, note);
-  if (note.kind != Note::Kind::kAskCopy) return campaign_.take_reply(bus, sender, note);
+void Backups::take(BusContext& bus, const NodeId& sender, const BackupMessage& message) {
+  if (message.kind == BackupMessage::Kind::kTellRoster)
+    return take_told_roster(bus, sender, message);
+  if (message.kind == BackupMessage::Kind::kAskWitness)
+    return take_witness_request(bus, sender, message);
+  if (message.group != bus.copy.group && message.kind == BackupMessage::Kind::kAskCopy)
+    return answer_former_group(bus, sender, message);
+  if (message.group != bus.copy.group) return;
+  if (message.kind == BackupMessage::Kind::kStatus) return own_.take_status(bus, sender, message);
+  if (message.kind == BackupMessage::Kind::kStored)
+    return leader_.take_stored(bus, sender, message);
+  if (message.kind != BackupMessage::Kind::kAskCopy)
+    return campaign_.take_reply(bus, sender, message);
   // A copy with newer data tries the next epoch at once.
-  if (own_.take_request(bus, sender, note) && !own_holding(bus).is_newer_than(note.holding))
-    campaign_.rest(bus);
+  if (own_.take_request(bus, sender, message) &&
+      !own_data_version(bus).is_newer_than(message.data_version))
+    campaign_.back_off(bus);
 }
 
 bool Backups::rules_election(const BusContext& bus, const ManualFailover& manual) {
   const Node* const master = bus.myself().master;
-  const Note* const status = master != nullptr ? last_status(bus, master->id) : nullptr;
+  const BackupMessage* const status = master != nullptr ? last_status(bus, master->id) : nullptr;
   const bool is_ruled =
-      bus.copy.is_ruled ||
-      (status != nullptr ? status->role >= Note::Role::kLeader : has_replicated_roster(bus));
+      bus.copy.is_ruled || (status != nullptr ? status->role >= BackupMessage::Role::kLeader
+                                              : has_replicated_roster(bus));
   return is_ruled && (!manual.wants_votes(bus) || manual.is_agreed());
 }
 
 void Backups::advance(BusContext& bus, Election& election, const ManualFailover& manual) {
-  own_.look_at_data(bus);
+  own_.check_data(bus);
   follow_role(bus);
-  take_own_notes(bus);
-  if (bus.myself().is_master()) lead_.advance(bus);
+  take_own_messages(bus);
+  if (bus.myself().is_master()) leader_.advance(bus);
   if (rules_election(bus, manual)) {
-    campaign_.advance(bus, election, lead_, manual.wants_votes(bus));
+    campaign_.advance(bus, election, leader_, manual.wants_votes(bus));
   } else {
     campaign_ = {};
   }
   bus.show(scaling_flag::kBacked, has_all_backups(bus));
-  own_.tell(bus, lead_);
+  own_.tell(bus, leader_);
   report(bus);
-  const int64_t pause_ms = bus.since(bus.copy.stirred_ms) / kTicksWhileStirred;
+  const int64_t pause_ms = bus.since(bus.copy.fast_ticks_since_ms) / kTicksWhileStirred;
   if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kStirredTickMsMin));
 }
 
@@ -94,41 +99,41 @@ void Backups::follow_role(BusContext& bus) {
   const Node& myself = bus.myself();
   if (std::exchange(was_master_, myself.is_master()) == myself.is_master()) return;
   if (!myself.is_master()) {
-    lead_.end(bus);
+    leader_.end(bus);
   } else if (campaign_.wins_by_rule(myself.config_epoch) && bus.copy.roster != nullptr) {
-    lead_.begin_term(bus, myself.config_epoch);
+    leader_.begin_term(bus, myself.config_epoch);
   } else if (bus.copy.is_ruled) {
-    lead_.begin_anew(bus);
+    leader_.begin_anew(bus);
   }
   // FORCE and failover-after win votes without the promises, so acknowledged writes may be missing.
   if (bus.actions->role) bus.actions->role->has_backups &= bus.copy.has_won_term;
   campaign_ = {};
 }
 
-void Backups::take_own_notes(BusContext& bus) {
-  auto& notes = bus.copy.own_notes;
+void Backups::take_own_messages(BusContext& bus) {
+  auto& notes = bus.copy.own_messages;
   while (!notes.empty() && notes.front().first <= bus.replication.copy.gate) {
-    const Note note = notes.front().second;
+    const BackupMessage message = notes.front().second;
     notes.pop_front();
-    take(bus, bus.myself().id, note);
+    take(bus, bus.myself().id, message);
   }
 }
 
 void Backups::report(BusContext& bus) {
   const CopyState& copy = bus.copy;
-  BackupStats facts = {.other_backup_counts = count_other_backup_counts(bus),
-                       .is_settled = lead_.is_settled(bus),
-                       .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
-  for (const NodeId& id : campaign_.waits_for()) facts.waits_for.emplace_back(id.bytes());
+  BackupStats info = {.other_backup_counts = count_other_backup_counts(bus),
+                      .is_settled = leader_.is_settled(bus),
+                      .is_whole = !copy.is_ruled || copy.trust == Trust::kAll};
+  for (const NodeId& id : campaign_.waits_for()) info.waits_for.emplace_back(id.bytes());
   const Roster* const roster = copy.is_ruled ? copy.roster.get() : nullptr;
   for (size_t i = 0; roster != nullptr && i < roster->lists.size(); i++)
-    facts.roster += (i == 0 ? "" : ";") + joined(roster->lists[i].copies);
+    info.roster += (i == 0 ? "" : ";") + joined(roster->lists[i].copies);
   if (bus.myself().is_master()) {
     size_t linked = 0;
-    for (const PeerFacts& peer : bus.replication.copy.peers) {
+    for (const PeerInfo& peer : bus.replication.copy.peers) {
       const bool is_listed = roster != nullptr && contains(roster->copies(), peer.id);
       if (!peer.is_linked && !is_listed) continue;
-      BackupStats::Copy& shown = facts.copies.emplace_back();
+      BackupStats::Copy& shown = info.copies.emplace_back();
       shown.id = peer.id.bytes();
       shown.behind_bytes = peer.behind_bytes;
       linked += peer.is_linked ? 1 : 0;
@@ -136,13 +141,13 @@ void Backups::report(BusContext& bus) {
     const auto wanted =
         static_cast<size_t>(bus.settings.backup_count + bus.settings.async_backup_count);
     const size_t had = roster != nullptr ? roster->lists.back().copies.size() - 1 : linked;
-    if (bus.myself().is_voter()) facts.backups_missing = wanted - std::min(wanted, had);
+    if (bus.myself().is_voter()) info.backups_missing = wanted - std::min(wanted, had);
   }
-  if (facts.other_backup_counts > reported_.other_backup_counts)
+  if (info.other_backup_counts > reported_.other_backup_counts)
     bus.warn("This node has backup-count " + std::to_string(bus.settings.backup_count) + ", and " +
-             std::to_string(facts.other_backup_counts) +
+             std::to_string(info.other_backup_counts) +
              " of the others have another. A group keeps only the promise of its present master");
-  if (facts != reported_) bus.actions->backups = reported_ = std::move(facts);
+  if (info != reported_) bus.actions->backups = reported_ = std::move(info);
 }
 
 }  // namespace cobnut::cluster

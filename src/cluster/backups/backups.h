@@ -10,7 +10,7 @@ namespace cobnut::cluster {
 class Backups {
  public:
   void start(BusContext& bus, bool is_snapshot);
-  void take(BusContext& bus, const NodeId& sender, const Note& note);
+  void take(BusContext& bus, const NodeId& sender, const BackupMessage& message);
   // After each tick and each change, when the role of this node is settled.
   void advance(BusContext& bus, Election& election, const ManualFailover& manual);
 
@@ -20,11 +20,11 @@ class Backups {
 
  private:
   void follow_role(BusContext& bus);
-  void take_own_notes(BusContext& bus);
+  void take_own_messages(BusContext& bus);
   void report(BusContext& bus);
 
   OwnCopy own_;
-  Lead lead_;
+  Leader leader_;
   Campaign campaign_;
   bool was_master_ = true;
   BackupStats reported_;

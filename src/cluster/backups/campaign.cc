@@ -18,8 +18,8 @@ bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
   if (bus.settings.replica_no_failover) return false;
-  const Note* const status = fresh_status(bus, myself.master->id);
-  if (status != nullptr && status->is_heard) return status->role == Note::Role::kDeposed;
+  const BackupMessage* const status = fresh_status(bus, myself.master->id);
+  if (status != nullptr && status->is_heard) return status->role == BackupMessage::Role::kDeposed;
   return myself.master->is_failed();
 }
 
@@ -29,9 +29,9 @@ bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
   const uint64_t promised = bus.copy.promise.epoch();
   if (!bus.paused_offset || promised == own_attempt || promised <= bus.copy.term) return false;
   return std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
-    const Note* const status = fresh_status(bus, entry.first);
+    const BackupMessage* const status = fresh_status(bus, entry.first);
     return status != nullptr && status->promise >= promised &&
-           !own_holding(bus).is_newer_than(status->holding);
+           !own_data_version(bus).is_newer_than(status->data_version);
   });
 }
 
@@ -43,14 +43,15 @@ bool may_be_in_own_group(const BusContext& bus, const Node& node) {
 }
 
 // Among copies with the same data, the one that is first by this order begins.
-auto precedence(const Roster* roster, const NodeId& id, const Holding& holding, bool is_master) {
+auto precedence(const Roster* roster, const NodeId& id, const DataVersion& data_version,
+                bool is_master) {
   const bool is_listed = roster != nullptr && contains(roster->copies(), id);
-  return std::tuple(!holding.is_whole, !is_master, !is_listed, id);
+  return std::tuple(!data_version.is_whole, !is_master, !is_listed, id);
 }
 
 }  // namespace
 
-void Campaign::advance(BusContext& bus, Election& election, Lead& lead, bool is_ordered) {
+void Campaign::advance(BusContext& bus, Election& election, Leader& leader, bool is_ordered) {
   const bool is_wanted = bus.can_save && (is_ordered || lacks_leader(bus));
   const bool has_ended = !is_wanted || bus.copy.promise.epoch() != epoch_ || bus.is_due(retry_ms_);
   if (stage_ != Stage::kWaits && has_ended) {
@@ -70,36 +71,36 @@ void Campaign::advance(BusContext& bus, Election& election, Lead& lead, bool is_
   const int64_t patience_ms = bus.settings.failover_after_ms;
   const bool is_late = patience_ms > 0 && !is_ordered && bus.since(began_ms_) >= patience_ms;
   if (stage_ == Stage::kWaits) {
-    if (bus.myself().is_master() && is_alone_with_nothing(bus)) return lead.begin_anew(bus);
-    if (!(is_ordered ? bus.is_due(rests_until_ms_) : is_our_turn(bus))) return;
-    if (own_holding(bus).is_empty() && !is_late) return;
+    if (bus.myself().is_master() && is_alone_with_nothing(bus)) return leader.begin_anew(bus);
+    if (!(is_ordered ? bus.is_due(backoff_until_ms_) : is_our_turn(bus))) return;
+    if (own_data_version(bus).is_empty() && !is_late) return;
     begin(bus);
   }
   if (stage_ == Stage::kStopsData && stands_still(bus)) {
-    candidacy_.emplace(bus.myself().id, epoch_, own_holding(bus));
+    candidacy_.emplace(bus.myself().id, epoch_, own_data_version(bus));
     stage_ = Stage::kAsks;
   }
   if (stage_ != Stage::kAsks) return;
-  if (!candidacy_->newer_copies().empty()) return rest(bus);
-  if (!own_holding(bus).is_empty()) {
+  if (!candidacy_->newer_copies().empty()) return back_off(bus);
+  if (!own_data_version(bus).is_empty()) {
     const Roster roster = bus.copy.roster->without(forgotten_nodes(bus, *bus.copy.roster));
     ask(bus, roster);
-    if (has_promises(bus, roster, is_ordered)) return finish(bus, election, lead);
+    if (has_promises(bus, roster, is_ordered)) return finish(bus, election, leader);
   }
   gives_up_ = is_late && bus.since(asked_first_ms_) >= turn_ms(bus);
-  if (gives_up_) finish(bus, election, lead);
+  if (gives_up_) finish(bus, election, leader);
 }
 
 // A master without data needs no election if no other node of its group has any. Its successor may
 // be in the table as a master, or not at all. A first roster would outrank that of a successor.
 bool Campaign::is_alone_with_nothing(const BusContext& bus) {
-  if (!own_holding(bus).is_empty()) return false;
+  if (!own_data_version(bus).is_empty()) return false;
   const bool minds_syncs = bus.settings.keeps(Safeguard::kLastCopy);
   waits_for_.clear();
   for (const auto& node : bus.members.others()) {
     if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
-    const Note* const status = fresh_status(bus, node->id);
-    if (status == nullptr || !status->holding.is_empty() || (node->syncs && minds_syncs))
+    const BackupMessage* const status = fresh_status(bus, node->id);
+    if (status == nullptr || !status->data_version.is_empty() || (node->syncs && minds_syncs))
       waits_for_.push_back(node->id);
   }
   return waits_for_.empty() && !bus.myself().lacks_data &&
@@ -111,15 +112,15 @@ bool Campaign::is_our_turn(BusContext& bus) {
   if (awaits_successor(bus, epoch_)) return false;
   const Node& myself = bus.myself();
   const Roster* const roster = bus.copy.roster.get();
-  const Holding own = own_holding(bus);
+  const DataVersion own = own_data_version(bus);
   const auto own_precedence = precedence(roster, myself.id, own, myself.is_master());
   NodeIds newer;
   int64_t rank = 0;
   for (const auto& [id, last] : bus.copy.statuses) {
-    const Note* const status = fresh_status(bus, id);
-    const bool is_master = last.note.role != Note::Role::kReplica;
+    const BackupMessage* const status = fresh_status(bus, id);
+    const bool is_master = last.message.role != BackupMessage::Role::kReplica;
     if (status == nullptr || (is_master && !status->is_heard)) continue;
-    const Holding& theirs = status->holding;
+    const DataVersion& theirs = status->data_version;
     if (theirs.is_newer_than(own)) {
       rank++;
       if (roster == nullptr || contains(roster->copies(), id)) newer.push_back(id);
@@ -130,7 +131,7 @@ bool Campaign::is_our_turn(BusContext& bus) {
   if (!newer.empty() || (own.is_empty() && !myself.is_master()))
     waits_for_ = newer.empty() ? NodeIds{myself.master->id} : newer;
   const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
-  return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, rests_until_ms_));
+  return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, backoff_until_ms_));
 }
 
 void Campaign::begin(BusContext& bus) {
@@ -150,19 +151,19 @@ void Campaign::begin(BusContext& bus) {
 void Campaign::ask(BusContext& bus, const Roster& roster) {
   if (bus.since(asked_ms_) < kAskAgainMs) return;
   asked_ms_ = bus.now_ms;
-  Note request = {.kind = Note::Kind::kAskCopy,
-                  .group = bus.copy.group,
-                  .epoch = epoch_,
-                  .holding = own_holding(bus)};
+  BackupMessage request = {.kind = BackupMessage::Kind::kAskCopy,
+                           .group = bus.copy.group,
+                           .epoch = epoch_,
+                           .data_version = own_data_version(bus)};
   NodeIds copies = roster.copies();
   add_once(copies, bus.myself().head().id);
   for (const NodeId& copy : copies)
-    if (candidacy_->answer_of(copy) == nullptr) send_note(bus, copy, request);
-  request.kind = Note::Kind::kAskWitness;
+    if (candidacy_->answer_of(copy) == nullptr) send_backup_message(bus, copy, request);
+  request.kind = BackupMessage::Kind::kAskWitness;
   NodeIds witnesses = roster.witnesses();
   for (const NodeId& voter : cobnut_voters(bus)) add_once(witnesses, voter);
   for (const NodeId& witness : witnesses)
-    if (!contains(candidacy_->allowed_by(), witness)) send_note(bus, witness, request);
+    if (!contains(candidacy_->allowed_by(), witness)) send_backup_message(bus, witness, request);
 }
 
 bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is_ordered) {
@@ -188,7 +189,7 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
   return waits_for_.empty() && candidacy_->may_win(roster);
 }
 
-void Campaign::finish(BusContext& bus, Election& election, Lead& lead) {
+void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
   Node& myself = bus.myself();
   if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
   if (gives_up_)
@@ -201,7 +202,7 @@ void Campaign::finish(BusContext& bus, Election& election, Lead& lead) {
     bus.announces = true;
     stage_ = Stage::kWaits;
     retry_ms_ = kForever;
-    return gives_up_ ? lead.begin_anew(bus) : lead.begin_term(bus, epoch_);
+    return gives_up_ ? leader.begin_anew(bus) : leader.begin_term(bus, epoch_);
   }
   stage_ = Stage::kVotes;
   is_forced_ = gives_up_ || candidacy_->answer_of(myself.master->id) != nullptr;
@@ -210,24 +211,24 @@ void Campaign::finish(BusContext& bus, Election& election, Lead& lead) {
   retry_soon(bus, std::max(kVotesMs, std::min(bus.timeout_ms() / 4, turn_ms(bus) / 2)));
 }
 
-void Campaign::take_reply(BusContext& bus, const NodeId& sender, const Note& note) {
-  if (stage_ != Stage::kAsks || note.epoch != epoch_) return;
+void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMessage& message) {
+  if (stage_ != Stage::kAsks || message.epoch != epoch_) return;
   bus.has_changed = true;
-  if (note.is_granted && note.kind == Note::Kind::kAnswer) {
-    candidacy_->take_answer(sender, note.epoch, note.holding);
-  } else if (note.is_granted) {
-    candidacy_->take_allowance(sender, note.epoch);
-  } else if (note.holding.roster > own_holding(bus).roster) {
+  if (message.is_granted && message.kind == BackupMessage::Kind::kAnswer) {
+    candidacy_->take_answer(sender, message.epoch, message.data_version);
+  } else if (message.is_granted) {
+    candidacy_->take_allowance(sender, message.epoch);
+  } else if (message.data_version.roster > own_data_version(bus).roster) {
     is_outdated_ = true;
     bus.copy.is_outdated = bus.myself().is_master();
   } else {  // it has promised this epoch to another candidate, or a later one
-    bus.current_epoch = std::max(bus.current_epoch, note.promise);
+    bus.current_epoch = std::max(bus.current_epoch, message.promise);
     retry_soon(bus, kOvertakenMs);
   }
 }
 
-void Campaign::rest(BusContext& bus) {
-  rests_until_ms_ = bus.now_ms + turn_ms(bus);
+void Campaign::back_off(BusContext& bus) {
+  backoff_until_ms_ = bus.now_ms + turn_ms(bus);
   if (stage_ != Stage::kWaits) retry_ms_ = bus.now_ms;
   bus.tick_at(bus.now_ms);
 }

@@ -16,9 +16,9 @@ namespace cobnut::cluster {
 class Campaign {
  public:
   // In each step. `is_ordered`: CLUSTER FAILOVER wants an election now.
-  void advance(BusContext& bus, Election& election, Lead& lead, bool is_ordered);
-  void take_reply(BusContext& bus, const NodeId& sender, const Note& note);
-  void rest(BusContext& bus);  // it leaves the election to another candidate for a while
+  void advance(BusContext& bus, Election& election, Leader& leader, bool is_ordered);
+  void take_reply(BusContext& bus, const NodeId& sender, const BackupMessage& message);
+  void back_off(BusContext& bus);  // it leaves the election to another candidate for a while
 
   // Whether the votes that it has asked for are to count although the master lives.
   bool is_forced() const { return stage_ == Stage::kVotes && is_forced_; }
@@ -35,12 +35,12 @@ class Campaign {
   void begin(BusContext& bus);
   void ask(BusContext& bus, const Roster& roster);
   bool has_promises(const BusContext& bus, const Roster& roster, bool is_ordered);
-  void finish(BusContext& bus, Election& election, Lead& lead);
+  void finish(BusContext& bus, Election& election, Leader& leader);
   void retry_soon(BusContext& bus, int64_t pause_ms);
 
   Stage stage_ = Stage::kWaits;
   int64_t began_ms_ = kNever, jitter_ms_ = 0;
-  int64_t rests_until_ms_ = kNever;
+  int64_t backoff_until_ms_ = kNever;
   int64_t attempts_ = 0;
   NodeIds waits_for_;
 

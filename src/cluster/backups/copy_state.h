@@ -32,7 +32,7 @@ struct CopyState {
   int64_t asked_out_ms = kNever;  // when it last wanted to leave its group
 
   struct Status {
-    Note note;
+    BackupMessage message;
     int64_t heard_ms;
   };
   std::map<NodeId, Status> statuses;  // of the other nodes in the group
@@ -41,8 +41,9 @@ struct CopyState {
   uint64_t needed_gate = 0;  // what this node has promised holds from this gate on
   // Notes of this node to itself, each with the gate after which it may be read. So it hears of its
   // own promises no sooner than others would.
-  std::deque<std::pair<uint64_t, Note>> own_notes;
-  int64_t stirred_ms = kNever;  // something has begun then, so ticks come often for a while
+  std::deque<std::pair<uint64_t, BackupMessage>> own_messages;
+  int64_t fast_ticks_since_ms =
+      kNever;  // something has begun then, so ticks come often for a while
 };
 
 struct WitnessedGroup {

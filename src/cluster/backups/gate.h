@@ -27,7 +27,7 @@ struct Gate {
 };
 
 // A replica, as its master sees it.
-struct PeerFacts {
+struct PeerInfo {
   NodeId id;
   bool is_linked = false;
   bool is_caught_up = false;
@@ -35,7 +35,7 @@ struct PeerFacts {
   uint64_t behind_bytes = 0;
 };
 
-struct CopyFacts {
+struct CopyInfo {
   std::shared_ptr<const Roster> roster;     // the newest in the data; nullptr: there is none
   std::optional<uint64_t> offset;           // of the data; nothing: it is not known
   std::string tokens;                       // those that the stream has brought
@@ -45,13 +45,13 @@ struct CopyFacts {
 
   uint64_t gate = 0;             // the number of the one in force
   bool is_still = false;         // it is closed, and the data will not change
-  Trust offered = Trust::kNone;  // what the data log can keep through a crash
+  Trust offered = Trust::kNone;  // what the AOF can keep through a crash
   Trust secured = Trust::kNone;  // what the disk has of all that was acknowledged
 
   // -- of a master that has written `roster`
-  Place roster_place = 0;
+  StreamPosition roster_position = 0;
   Acknowledgements acks;
-  std::vector<PeerFacts> peers;  // also without a roster
+  std::vector<PeerInfo> peers;  // also without a roster
 };
 
 }  // namespace cobnut::cluster

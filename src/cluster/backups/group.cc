@@ -16,24 +16,24 @@ bool has_backup_option(const BusContext& bus) {
 
 // A master may have lost the end of its log, and then have removed keys that were due. So its
 // offset says nothing. If it is whole, it has all that any copy has of its own stream.
-Holding own_holding(const BusContext& bus) {
+DataVersion own_data_version(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (copy.roster == nullptr) return {};
   const std::optional<uint64_t> offset = bus.replication.copy.offset;
   const RosterVersion version = copy.roster->version;
   if (copy.roster->master == bus.myself().id)
-    return Holding::of(copy.trust, version,
-                       copy.trust == Trust::kAll ? offset.value_or(UINT64_MAX) : 0);
-  if (offset) return Holding::of(copy.trust, version, *offset);
-  return Holding::of(std::min(copy.trust, Trust::kBeginning), version, 0);
+    return DataVersion::of(copy.trust, version,
+                           copy.trust == Trust::kAll ? offset.value_or(UINT64_MAX) : 0);
+  if (offset) return DataVersion::of(copy.trust, version, *offset);
+  return DataVersion::of(std::min(copy.trust, Trust::kBeginning), version, 0);
 }
 
 bool stands_still(const BusContext& bus) {
-  const CopyFacts& facts = bus.replication.copy;
-  const bool is_written = bus.copy.term == 0 || facts.roster == nullptr ||
+  const CopyInfo& info = bus.replication.copy;
+  const bool is_written = bus.copy.term == 0 || info.roster == nullptr ||
                           bus.copy.roster == nullptr ||
-                          facts.roster->version == bus.copy.roster->version;
-  return facts.is_still && facts.gate >= bus.copy.needed_gate && is_written;
+                          info.roster->version == bus.copy.roster->version;
+  return info.is_still && info.gate >= bus.copy.needed_gate && is_written;
 }
 
 bool give_promise(BusContext& bus, uint64_t epoch) {
@@ -53,12 +53,12 @@ void depose(BusContext& bus, Bytes why) {
 }
 
 uint64_t need_gate(BusContext& bus) {
-  stir(bus);
+  tick_fast(bus);
   return bus.copy.needed_gate = bus.copy.gate.number + 1;
 }
 
-void stir(BusContext& bus) {
-  bus.copy.stirred_ms = bus.now_ms;
+void tick_fast(BusContext& bus) {
+  bus.copy.fast_ticks_since_ms = bus.now_ms;
   bus.has_changed = true;
 }
 
@@ -73,9 +73,9 @@ bool may_leave_group(BusContext& bus, Safeguard safeguard) {
       !bus.settings.keeps(safeguard))
     return true;
   copy.asked_out_ms = bus.now_ms;
-  const Note* const status = fresh_status(bus, master->id);
+  const BackupMessage* const status = fresh_status(bus, master->id);
   return status != nullptr && status->is_granted &&
-         (copy.roster == nullptr || copy.roster->version <= status->holding.roster);
+         (copy.roster == nullptr || copy.roster->version <= status->data_version.roster);
 }
 
 bool wants_out(const BusContext& bus) {
@@ -92,16 +92,16 @@ bool is_left_behind(const BusContext& bus) {
          });
 }
 
-const Note* last_status(const BusContext& bus, const NodeId& id) {
+const BackupMessage* last_status(const BusContext& bus, const NodeId& id) {
   const auto found = bus.copy.statuses.find(id);
-  return found == bus.copy.statuses.end() ? nullptr : &found->second.note;
+  return found == bus.copy.statuses.end() ? nullptr : &found->second.message;
 }
 
-const Note* fresh_status(const BusContext& bus, const NodeId& id) {
+const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id) {
   const auto found = bus.copy.statuses.find(id);
   const bool is_fresh =
       found != bus.copy.statuses.end() && bus.since(found->second.heard_ms) < bus.timeout_ms();
-  return is_fresh ? &found->second.note : nullptr;
+  return is_fresh ? &found->second.message : nullptr;
 }
 
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER
@@ -140,20 +140,20 @@ bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
   const auto vouches = [&](const NodeId& id) {
     const auto status = copy.statuses.find(id);
     return status != copy.statuses.end() && status->second.heard_ms >= since_ms &&
-           status->second.note.promise <= copy.term;
+           status->second.message.promise <= copy.term;
   };
   return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
 }
 
-void send_note(BusContext& bus, const NodeId& to, const Note& note) {
+void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message) {
   if (to == bus.myself().id) {
-    if (bus.copy.own_notes.size() < kOwnNotesMax)
-      bus.copy.own_notes.emplace_back(need_gate(bus), note);
+    if (bus.copy.own_messages.size() < kOwnNotesMax)
+      bus.copy.own_messages.emplace_back(need_gate(bus), message);
     return;
   }
   const Node* const node = bus.members.find(to.bytes());
   if (node == nullptr || node->make != Node::Make::kCobnut) return;
-  send(bus, *node, own_message(bus, MessageType::kModule, write_note(note)));
+  send(bus, *node, own_message(bus, MessageType::kModule, write_backup_message(message)));
 }
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,5 @@
-// What the rules of backups ask about this node's group, and how they send notes. The bus thread.
+// What the rules of backups ask about this node's group, and how they send messages. The bus
+// thread.
 #pragma once
 
 #include "cluster/state/context.h"
@@ -9,8 +10,8 @@ namespace cobnut::cluster {
 
 // Whether its group has backups, or will have them as soon as it has slots.
 bool has_backup_option(const BusContext& bus);
-Holding own_holding(const BusContext& bus);
-// Whether the promise of this node holds in replication, so that own_holding() is final (I29).
+DataVersion own_data_version(const BusContext& bus);
+// Whether the promise of this node holds in replication, so that own_data_version() is final (I29).
 bool stands_still(const BusContext& bus);
 // Promises an epoch to a candidate, which may be this node. False: it has promised that before.
 bool give_promise(BusContext& bus, uint64_t epoch);
@@ -19,7 +20,7 @@ void depose(BusContext& bus, Bytes why);
 // Replication gets a new gate in this step. Returns its number.
 uint64_t need_gate(BusContext& bus);
 // A step of a roster or an election has begun, so the next ticks come soon.
-void stir(BusContext& bus);
+void tick_fast(BusContext& bus);
 // So long a candidate has for its election before other copies begin theirs.
 int64_t turn_ms(const BusContext& bus);
 
@@ -34,8 +35,10 @@ bool is_in_own_group(const BusContext& bus, const Node& node);
 // This master was replaced, and its successors have given all slots away and left the group. So its
 // data count for nothing.
 bool is_left_behind(const BusContext& bus);
-const Note* last_status(const BusContext& bus, const NodeId& id);   // nullptr: there was none
-const Note* fresh_status(const BusContext& bus, const NodeId& id);  // at most a node timeout old
+const BackupMessage* last_status(const BusContext& bus,
+                                 const NodeId& id);  // nullptr: there was none
+const BackupMessage* fresh_status(const BusContext& bus,
+                                  const NodeId& id);  // at most a node timeout old
 // The nodes of the roster that CLUSTER FORGET has named. They will never return.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
 // The masters with slots that are Cobnut nodes, in the order of their ids.
@@ -44,6 +47,6 @@ NodeIds cobnut_voters(const BusContext& bus);
 bool is_vouched_for(const BusContext& bus, int64_t since_ms);
 
 // It is lost if the node is unknown, has no open link, or is no Cobnut node.
-void send_note(BusContext& bus, const NodeId& to, const Note& note);
+void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message);
 
 }  // namespace cobnut::cluster

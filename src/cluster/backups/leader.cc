@@ -16,7 +16,7 @@ NodeIds wanted_witnesses(const BusContext& bus) {
 }
 
 // A master that starts without data waits for the replicas in its table. So no other may be a copy.
-bool is_own_replica(const BusContext& bus, const PeerFacts& peer) {
+bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
   const Node* const node = bus.members.find(peer.id.bytes());
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
 }
@@ -28,7 +28,7 @@ bool is_dead(const BusContext& bus, const NodeId& copy) {
 }
 
 bool asks_to_go(const BusContext& bus, const NodeId& copy) {
-  const Note* const status = last_status(bus, copy);
+  const BackupMessage* const status = last_status(bus, copy);
   return status != nullptr && status->wants_out;
 }
 
@@ -43,7 +43,7 @@ std::string describe(const Roster& roster) {
 
 }  // namespace
 
-void Lead::begin_term(BusContext& bus, uint64_t epoch) {
+void Leader::begin_term(BusContext& bus, uint64_t epoch) {
   const Roster& last = *bus.copy.roster;
   Roster first = last.without(forgotten_nodes(bus, last)).of_winner(bus.myself().id, epoch);
   if (first.lists.empty()) return begin_anew(bus);
@@ -53,11 +53,11 @@ void Lead::begin_term(BusContext& bus, uint64_t epoch) {
 
 // Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
 // of them have the first one, and its first list says that.
-void Lead::begin_anew(BusContext& bus) {
+void Leader::begin_anew(BusContext& bus) {
   const NodeId& id = bus.myself().id;
   const auto backup_count = static_cast<size_t>(bus.settings.backup_count);
   CopyList list = {{id}, backup_count, wanted_witnesses(bus)};
-  for (const PeerFacts& peer : bus.replication.copy.peers) {
+  for (const PeerInfo& peer : bus.replication.copy.peers) {
     if (backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
       list.copies.push_back(peer.id);
   }
@@ -71,7 +71,7 @@ void Lead::begin_anew(BusContext& bus) {
   bus.copy.has_won_term = false;
 }
 
-void Lead::write(BusContext& bus, Roster roster, bool is_first) {
+void Leader::write(BusContext& bus, Roster roster, bool is_first) {
   CopyState& copy = bus.copy;
   bus.note(describe(roster));
   if (is_first) {
@@ -91,10 +91,10 @@ void Lead::write(BusContext& bus, Roster roster, bool is_first) {
   std::optional<action::WriteRoster>& action = bus.actions->roster;
   action = {copy.roster, is_first || (action && action->is_first),
             action && action->gives_up_writes};
-  stir(bus);
+  tick_fast(bus);
 }
 
-void Lead::end(BusContext& bus) {
+void Leader::end(BusContext& bus) {
   *this = {};
   bus.copy.term = 0;
   bus.copy.deposed_ms = kNever;
@@ -102,19 +102,19 @@ void Lead::end(BusContext& bus) {
   bus.actions->roster.reset();
 }
 
-void Lead::advance(BusContext& bus) {
+void Leader::advance(BusContext& bus) {
   const CopyState& copy = bus.copy;
-  const CopyFacts& facts = bus.replication.copy;
+  const CopyInfo& info = bus.replication.copy;
   if (copy.term == 0) round_.reset();
   if (copy.is_ruled && copy.term == 0) return depose(bus, "it has started, or has a new group");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
-    if (bus.myself().is_voter() || !facts.peers.empty()) begin_anew(bus);
+    if (bus.myself().is_voter() || !info.peers.empty()) begin_anew(bus);
     return;
   }
   if (copy.term == 0) return;
-  if (!round_ && facts.roster != nullptr && facts.roster->version == copy.roster->version)
-    round_.emplace(*copy.roster, facts.roster_place);
+  if (!round_ && info.roster != nullptr && info.roster->version == copy.roster->version)
+    round_.emplace(*copy.roster, info.roster_position);
   if (!round_) return;
   tell_witnesses(bus);
   if (!copy.is_ruled) return;
@@ -123,7 +123,7 @@ void Lead::advance(BusContext& bus) {
 }
 
 // All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.
-void Lead::tell_witnesses(BusContext& bus) {
+void Leader::tell_witnesses(BusContext& bus) {
   if (bus.since(told_ms_) < kTellAgainMs || !round_->may_tell_witnesses(bus.replication.copy.acks))
     return;
   told_ms_ = bus.now_ms;
@@ -132,22 +132,22 @@ void Lead::tell_witnesses(BusContext& bus) {
   for (const NodeId& voter : cobnut_voters(bus)) add_once(witnesses, voter);
   for (const NodeId& witness : witnesses) {
     if (contains(round_->stored_by(), witness) || contains(refused_by_, witness)) continue;
-    send_note(bus, witness,
-              {.kind = Note::Kind::kTellRoster,
-               .group = roster.group,
-               .holding = {.roster = roster.version},
-               .has_backups = roster.has_backups()});
+    send_backup_message(bus, witness,
+                        {.kind = BackupMessage::Kind::kTellRoster,
+                         .group = roster.group,
+                         .data_version = {.roster = roster.version},
+                         .has_backups = roster.has_backups()});
   }
 }
 
-void Lead::take_stored(BusContext& bus, const NodeId& witness, const Note& note) {
-  if (note.is_granted && round_) round_->take_stored(witness, note.holding.roster);
-  if (!note.is_granted && note.promise > bus.copy.term) add_once(refused_by_, witness);
+void Leader::take_stored(BusContext& bus, const NodeId& witness, const BackupMessage& message) {
+  if (message.is_granted && round_) round_->take_stored(witness, message.data_version.roster);
+  if (!message.is_granted && message.promise > bus.copy.term) add_once(refused_by_, witness);
   bus.has_changed = true;
 }
 
 // A candidate that did not win leaves promises behind, which only a later epoch ends.
-Bytes Lead::reason_to_be_elected(BusContext& bus) {
+Bytes Leader::reason_to_be_elected(BusContext& bus) {
   const Roster& roster = round_->roster();
   if (!refused_by_.empty()) {
     NodeIds helpers = roster.witnesses();
@@ -158,8 +158,8 @@ Bytes Lead::reason_to_be_elected(BusContext& bus) {
     if (round_->is_refused(helpers)) return "its witnesses have promised a later epoch";
   }
   const bool is_ignored = std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
-    const Note* const status = fresh_status(bus, entry.first);
-    return status != nullptr && status->role == Note::Role::kReplica &&
+    const BackupMessage* const status = fresh_status(bus, entry.first);
+    return status != nullptr && status->role == BackupMessage::Role::kReplica &&
            status->promise > bus.copy.term;
   });
   if (!is_ignored) ignored_ms_ = kNever;
@@ -172,7 +172,7 @@ Bytes Lead::reason_to_be_elected(BusContext& bus) {
   return all_live ? "a replica has promised a later epoch" : Bytes();
 }
 
-void Lead::change_roster(BusContext& bus) {
+void Leader::change_roster(BusContext& bus) {
   const Roster& roster = round_->roster();
   if (const NodeIds gone = forgotten_nodes(bus, roster); !gone.empty()) {
     Roster rest = roster.without(gone);
@@ -190,7 +190,7 @@ void Lead::change_roster(BusContext& bus) {
   if (drops || roster.lists.size() == 1) write(bus, roster.with_list(std::move(wanted)), false);
 }
 
-CopyList Lead::wanted_list(const BusContext& bus) const {
+CopyList Leader::wanted_list(const BusContext& bus) const {
   const NodeId& id = bus.myself().id;
   CopyList list = {{id}, static_cast<size_t>(bus.settings.backup_count), wanted_witnesses(bus)};
   if (list.backup_count == 0) return list;
@@ -203,7 +203,7 @@ CopyList Lead::wanted_list(const BusContext& bus) const {
       list.copies.size() <= last.backups()) {
     for (const NodeId& copy : last.copies) add_once(list.copies, copy);
   }
-  for (const PeerFacts& peer : bus.replication.copy.peers)
+  for (const PeerInfo& peer : bus.replication.copy.peers)
     if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
       add_once(list.copies, peer.id);
   std::erase_if(list.copies, [&](const NodeId& copy) { return asks_to_go(bus, copy); });
@@ -211,24 +211,24 @@ CopyList Lead::wanted_list(const BusContext& bus) const {
   return list;
 }
 
-bool Lead::is_late(const BusContext& bus, const NodeId& copy) const {
+bool Leader::is_late(const BusContext& bus, const NodeId& copy) const {
   if (copy == bus.myself().id) return false;
-  const std::vector<PeerFacts>& peers = bus.replication.copy.peers;
+  const std::vector<PeerInfo>& peers = bus.replication.copy.peers;
   const auto peer = std::find_if(peers.begin(), peers.end(),
-                                 [&](const PeerFacts& each) { return each.id == copy; });
+                                 [&](const PeerInfo& each) { return each.id == copy; });
   const bool is_known = peer != peers.end();
   return is_dead(bus, copy) ||
          std::min(is_known ? peer->late_ms : kForever, bus.since(began_ms_)) >= kDropAfterMs;
 }
 
-bool Lead::is_settled(const BusContext& bus) const {
+bool Leader::is_settled(const BusContext& bus) const {
   if (!round_ || !bus.copy.is_ruled || bus.copy.is_deposed()) return false;
   const std::vector<CopyList>& lists = round_->roster().lists;
   return lists.size() == 1 && round_->is_answered(bus.replication.copy.acks) &&
          (!lists[0].has_witnesses() || lists[0].are_most_witnesses(round_->stored_by()));
 }
 
-bool Lead::lets_go(const BusContext& bus, const NodeId& replica) const {
+bool Leader::lets_go(const BusContext& bus, const NodeId& replica) const {
   return asks_to_go(bus, replica) && is_settled(bus) &&
          !contains(round_->roster().lists[0].copies, replica);
 }

@@ -1,7 +1,7 @@
 // This node as a master with backups: it writes the rosters of its group, and tells the witnesses.
 // The bus thread.
 //
-// It writes one roster at a time. The next one waits until replication reports the place of the
+// It writes one roster at a time. The next one waits until replication reports the position of the
 // last one.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace cobnut::cluster {
 
-class Lead {
+class Leader {
  public:
   // The first roster of an epoch that this node has won by the rule.
   void begin_term(BusContext& bus, uint64_t epoch);
@@ -21,7 +21,7 @@ class Lead {
   void end(BusContext& bus);  // this node is a replica now
 
   void advance(BusContext& bus);  // in each step of a master
-  void take_stored(BusContext& bus, const NodeId& witness, const Note& note);
+  void take_stored(BusContext& bus, const NodeId& witness, const BackupMessage& message);
   bool is_settled(const BusContext& bus) const;
   // Whether this replica has asked to go, and the roster in force does without it.
   bool lets_go(const BusContext& bus, const NodeId& replica) const;

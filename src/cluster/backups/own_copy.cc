@@ -11,9 +11,9 @@ constexpr int64_t kStatusMsMax = 250;
 bool has_plain_master(const BusContext& bus) {
   const Node* const master = bus.myself().master;
   if (master == nullptr) return false;
-  const Note* const status = fresh_status(bus, master->id);
+  const BackupMessage* const status = fresh_status(bus, master->id);
   return master->make == Node::Make::kOther ||
-         (status != nullptr && status->role == Note::Role::kPlainMaster);
+         (status != nullptr && status->role == BackupMessage::Role::kPlainMaster);
 }
 
 // The epoch of the master that this node is or follows, if its promise allows that. Else 0.
@@ -21,21 +21,21 @@ uint64_t open_epoch(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   const Node* const master = bus.myself().master;
   if (master == nullptr) return copy.is_deposed() ? 0 : copy.term;
-  const Note* const status = last_status(bus, master->id);
+  const BackupMessage* const status = last_status(bus, master->id);
   return status != nullptr && status->epoch == copy.promise.epoch() ? status->epoch : 0;
 }
 
-Note own_status(const BusContext& bus) {
+BackupMessage own_status(const BusContext& bus) {
   const CopyState& copy = bus.copy;
-  Note status = {.group = copy.group,
-                 .epoch = copy.term,
-                 .promise = copy.promise.epoch(),
-                 .holding = own_holding(bus)};
+  BackupMessage status = {.group = copy.group,
+                          .epoch = copy.term,
+                          .promise = copy.promise.epoch(),
+                          .data_version = own_data_version(bus)};
   status.wants_out = wants_out(bus);
   if (!bus.myself().is_master()) return status;
-  status.role = copy.is_deposed() ? Note::Role::kDeposed
-                : copy.is_ruled   ? Note::Role::kLeader
-                                  : Note::Role::kPlainMaster;
+  status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed
+                : copy.is_ruled   ? BackupMessage::Role::kLeader
+                                  : BackupMessage::Role::kPlainMaster;
   status.is_heard = is_heard_by_most(bus);
   return status;
 }
@@ -43,42 +43,44 @@ Note own_status(const BusContext& bus) {
 }  // namespace
 
 // A master without backups sends no status by itself, so it answers those of its replicas.
-void OwnCopy::take_status(BusContext& bus, const NodeId& sender, const Note& note) const {
-  bus.copy.statuses.insert_or_assign(sender, CopyState::Status{note, bus.now_ms});
+void OwnCopy::take_status(BusContext& bus, const NodeId& sender,
+                          const BackupMessage& message) const {
+  bus.copy.statuses.insert_or_assign(sender, CopyState::Status{message, bus.now_ms});
   bus.has_changed = true;
-  if (note.role == Note::Role::kReplica && bus.myself().is_master() && !bus.copy.is_ruled)
-    send_note(bus, sender, own_status(bus));
+  if (message.role == BackupMessage::Role::kReplica && bus.myself().is_master() &&
+      !bus.copy.is_ruled)
+    send_backup_message(bus, sender, own_status(bus));
 }
 
 // A master that most others cannot hear could not be elected again. Its newer data would only keep
 // the candidate from winning.
-bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Note& note) {
+bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
   const bool is_master = bus.myself().is_master();
   const bool takes_part =
       is_master ? bus.copy.is_ruled && is_heard_by_most(bus) : !has_plain_master(bus);
   if (!takes_part || !bus.can_save) return false;
-  const bool is_new = give_promise(bus, note.epoch);
+  const bool is_new = give_promise(bus, message.epoch);
   if (is_new) {
-    bus.note("Promising epoch " + std::to_string(note.epoch) + " to " + candidate.text());
+    bus.note("Promising epoch " + std::to_string(message.epoch) + " to " + candidate.text());
     promised_to_ = candidate;
-    promised_epoch_ = note.epoch;
+    promised_epoch_ = message.epoch;
     if (is_master) depose(bus, "it has promised a later epoch");
   }
-  if (promised_to_ == candidate && promised_epoch_ == note.epoch &&
-      bus.copy.promise.epoch() == note.epoch) {
+  if (promised_to_ == candidate && promised_epoch_ == message.epoch &&
+      bus.copy.promise.epoch() == message.epoch) {
     owes_answer_ = bus.has_changed = true;
   } else {
-    send_note(bus, candidate,
-              {.kind = Note::Kind::kAnswer,
-               .group = note.group,
-               .epoch = note.epoch,
-               .promise = bus.copy.promise.epoch()});
+    send_backup_message(bus, candidate,
+                        {.kind = BackupMessage::Kind::kAnswer,
+                         .group = message.group,
+                         .epoch = message.epoch,
+                         .promise = bus.copy.promise.epoch()});
   }
   return is_new;
 }
 
 // The promise outlasts a change of the group, because epochs are those of the whole cluster.
-void OwnCopy::look_at_data(BusContext& bus) {
+void OwnCopy::check_data(BusContext& bus) {
   CopyState& copy = bus.copy;
   if (const NodeId& group = bus.myself().head().group; group != copy.group) {
     copy.group = group;
@@ -95,13 +97,13 @@ void OwnCopy::look_at_data(BusContext& bus) {
   copy.roster = in_data != nullptr && in_data->group == copy.group ? in_data : nullptr;
   if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
   if (bus.myself().is_master()) return;
-  look_at_snapshot(bus);
+  check_snapshot(bus);
   follow_master(bus);
 }
 
 // A snapshot is newer than every roster that this copy has acknowledged. Its roster shows in the
 // data only when all of it is loaded.
-void OwnCopy::look_at_snapshot(BusContext& bus) {
+void OwnCopy::check_snapshot(BusContext& bus) {
   CopyState& copy = bus.copy;
   const uint64_t loads = bus.replication.copy.loads;
   if (copy.roster == nullptr || std::exchange(loads_, loads) == loads) return;
@@ -120,8 +122,9 @@ void OwnCopy::follow_master(BusContext& bus) {
     if (std::exchange(copy.is_ruled, false)) bus.changed();
     return lose_trust(bus);
   }
-  const Note* const status = last_status(bus, bus.myself().master->id);
-  const bool leads = status != nullptr && status->role >= Note::Role::kLeader && status->epoch != 0;
+  const BackupMessage* const status = last_status(bus, bus.myself().master->id);
+  const bool leads =
+      status != nullptr && status->role >= BackupMessage::Role::kLeader && status->epoch != 0;
   if (leads && (!copy.is_ruled || status->epoch > copy.promise.epoch())) {
     copy.is_ruled = true;
     copy.promise.follow(status->epoch);
@@ -134,28 +137,28 @@ void OwnCopy::follow_master(BusContext& bus) {
   copy.trust = Trust::kAll;
 }
 
-void OwnCopy::tell(BusContext& bus, const Lead& lead) {
+void OwnCopy::tell(BusContext& bus, const Leader& leader) {
   renew_gate(bus);
   owes_answer_ &= promised_epoch_ == bus.copy.promise.epoch();
   if (owes_answer_ && stands_still(bus)) {
     owes_answer_ = false;
-    send_note(bus, promised_to_,
-              {.kind = Note::Kind::kAnswer,
-               .group = bus.copy.group,
-               .epoch = promised_epoch_,
-               .promise = promised_epoch_,
-               .holding = own_holding(bus),
-               .is_granted = true});
+    send_backup_message(bus, promised_to_,
+                        {.kind = BackupMessage::Kind::kAnswer,
+                         .group = bus.copy.group,
+                         .epoch = promised_epoch_,
+                         .promise = promised_epoch_,
+                         .data_version = own_data_version(bus),
+                         .is_granted = true});
   }
-  send_status(bus, lead);
+  send_status(bus, leader);
 }
 
 // The trust in nodes.conf falls at once. It rises when the disk has what was acknowledged (I30).
 void OwnCopy::renew_gate(BusContext& bus) {
   CopyState& copy = bus.copy;
-  const CopyFacts& facts = bus.replication.copy;
-  const Trust wanted = copy.is_ruled ? std::min(copy.trust, facts.offered) : Trust::kNone;
-  const Trust secured = facts.gate == copy.gate.number ? facts.secured : Trust::kNone;
+  const CopyInfo& info = bus.replication.copy;
+  const Trust wanted = copy.is_ruled ? std::min(copy.trust, info.offered) : Trust::kNone;
+  const Trust secured = info.gate == copy.gate.number ? info.secured : Trust::kNone;
   const Trust saved = std::min(wanted, std::max(copy.trust_after_crash, secured));
   if (std::exchange(copy.trust_after_crash, saved) != saved) bus.changed();
 
@@ -175,24 +178,24 @@ void OwnCopy::renew_gate(BusContext& bus) {
   if (!bus.can_save || (gate == copy.gate && copy.needed_gate <= gate.number)) return;
   gate.number++;
   bus.actions->gate = copy.gate = gate;
-  stir(bus);
+  tick_fast(bus);
 }
 
-void OwnCopy::send_status(BusContext& bus, const Lead& lead) {
+void OwnCopy::send_status(BusContext& bus, const Leader& leader) {
   const Node& myself = bus.myself();
   const bool is_asked = myself.master != nullptr && !has_plain_master(bus) &&
                         fresh_status(bus, myself.master->id) != nullptr;
   if (!bus.copy.is_ruled && !is_asked) return;
-  Note status = own_status(bus);
-  Note news = status;
-  news.holding.offset = 0;
+  BackupMessage status = own_status(bus);
+  BackupMessage news = status;
+  news.data_version.offset = 0;
   const bool is_due = bus.since(status_ms_) >= std::min(bus.timeout_ms() / 4, kStatusMsMax);
   if (std::exchange(status_, news) == news && !is_due) return;
   status_ms_ = bus.now_ms;
   for (const auto& node : bus.members.others()) {
     if (!is_in_own_group(bus, *node)) continue;
-    status.is_granted = lead.lets_go(bus, node->id);
-    send_note(bus, node->id, status);
+    status.is_granted = leader.lets_go(bus, node->id);
+    send_backup_message(bus, node->id, status);
   }
 }
 

@@ -9,28 +9,28 @@ namespace cobnut::cluster {
 class OwnCopy {
  public:
   void start(const BusContext& bus) { loads_ = bus.replication.copy.loads; }
-  void take_status(BusContext& bus, const NodeId& sender, const Note& note) const;
+  void take_status(BusContext& bus, const NodeId& sender, const BackupMessage& message) const;
   // True: it has promised a new epoch to the candidate.
-  bool take_request(BusContext& bus, const NodeId& candidate, const Note& note);
+  bool take_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message);
 
   // In each step, before and after the rules of masters and candidates.
-  void look_at_data(BusContext& bus);
-  void tell(BusContext& bus, const Lead& lead);
+  void check_data(BusContext& bus);
+  void tell(BusContext& bus, const Leader& leader);
 
  private:
   void lose_trust(BusContext& bus);
-  void look_at_snapshot(BusContext& bus);
+  void check_snapshot(BusContext& bus);
   void follow_master(BusContext& bus);
   void renew_gate(BusContext& bus);
-  void send_status(BusContext& bus, const Lead& lead);
+  void send_status(BusContext& bus, const Leader& leader);
 
   std::string token_;   // see Gate::token
-  uint64_t loads_ = 0;  // as in CopyFacts
+  uint64_t loads_ = 0;  // as in CopyInfo
   NodeId promised_to_;
   uint64_t promised_epoch_ = 0;
   bool owes_answer_ = false;
   bool could_save_ = true;
-  Note status_;  // as it was last sent, without its offset
+  BackupMessage status_;  // as it was last sent, without its offset
   int64_t status_ms_ = kNever;
 };
 

@@ -6,12 +6,13 @@ namespace cobnut::cluster {
 
 // ---- a copy
 
-bool may_acknowledge(Trust after_crash, Place place, Place roster, Place on_disk) {
+bool may_acknowledge(Trust after_crash, StreamPosition position, StreamPosition roster,
+                     StreamPosition on_disk) {
   if (after_crash == Trust::kNone) return true;
-  return on_disk >= (after_crash == Trust::kAll ? place : roster);
+  return on_disk >= (after_crash == Trust::kAll ? position : roster);
 }
 
-Holding Holding::of(Trust trust, RosterVersion roster, uint64_t offset) {
+DataVersion DataVersion::of(Trust trust, RosterVersion roster, uint64_t offset) {
   if (trust == Trust::kNone || roster.serial == 0) return {};
   return {roster, offset, trust == Trust::kAll};
 }
@@ -26,32 +27,33 @@ bool Promise::follow(uint64_t epoch) {
 
 // ---- a master
 
-void Acknowledgements::take(const NodeId& copy, Place place) {
-  for (auto& [id, known] : places_) {
+void Acknowledgements::take(const NodeId& copy, StreamPosition position) {
+  for (auto& [id, known] : positions_) {
     if (id != copy) continue;
-    known = std::max(known, place);
+    known = std::max(known, position);
     return;
   }
-  places_.emplace_back(copy, place);
+  positions_.emplace_back(copy, position);
 }
 
-Place Acknowledgements::of(const NodeId& copy) const {
-  for (const auto& [id, place] : places_)
-    if (id == copy) return place;
+StreamPosition Acknowledgements::of(const NodeId& copy) const {
+  for (const auto& [id, position] : positions_)
+    if (id == copy) return position;
   return 0;
 }
 
-Place Acknowledgements::reach(const CopyList& list) const {
+StreamPosition Acknowledgements::reach(const CopyList& list) const {
   const size_t needed = list.backup_count > 0 ? list.backups() + 1 : list.copies.size();
-  std::vector<Place> places;
-  places.reserve(list.copies.size());
-  for (const NodeId& copy : list.copies) places.push_back(of(copy));
-  std::ranges::sort(places);
-  return places[places.size() - needed];
+  std::vector<StreamPosition> positions;
+  positions.reserve(list.copies.size());
+  for (const NodeId& copy : list.copies) positions.push_back(of(copy));
+  std::ranges::sort(positions);
+  return positions[positions.size() - needed];
 }
 
-Place Acknowledgements::answerable(const Roster& newest, Place first_roster) const {
-  Place least = UINT64_MAX;
+StreamPosition Acknowledgements::answerable(const Roster& newest,
+                                            StreamPosition first_roster) const {
+  StreamPosition least = UINT64_MAX;
   for (const CopyList& list : newest.lists) least = std::min(least, reach(list));
   return least >= first_roster ? least : 0;
 }
@@ -97,35 +99,35 @@ bool Witness::allow(uint64_t epoch, RosterVersion roster) {
 
 // ---- a candidate
 
-void Candidacy::take_answer(const NodeId& copy, uint64_t epoch, const Holding& holding) {
-  if (epoch == epoch_ && answer_of(copy) == nullptr) answers_.emplace_back(copy, holding);
+void Candidacy::take_answer(const NodeId& copy, uint64_t epoch, const DataVersion& data_version) {
+  if (epoch == epoch_ && answer_of(copy) == nullptr) answers_.emplace_back(copy, data_version);
 }
 
 void Candidacy::take_allowance(const NodeId& witness, uint64_t epoch) {
   if (epoch == epoch_) add_once(allowed_by_, witness);
 }
 
-const Holding* Candidacy::answer_of(const NodeId& copy) const {
-  for (const auto& [id, holding] : answers_)
-    if (id == copy) return &holding;
+const DataVersion* Candidacy::answer_of(const NodeId& copy) const {
+  for (const auto& [id, data_version] : answers_)
+    if (id == copy) return &data_version;
   return nullptr;
 }
 
 NodeIds Candidacy::newer_copies() const {
   NodeIds newer;
-  for (const auto& [id, holding] : answers_)
-    if (holding.is_newer_than(answers_.front().second)) newer.push_back(id);
+  for (const auto& [id, data_version] : answers_)
+    if (data_version.is_newer_than(answers_.front().second)) newer.push_back(id);
   return newer;
 }
 
 bool Candidacy::has_copies(const CopyList& list) const {
   size_t answered = 0, whole = 0, with_data = 0;
   for (const NodeId& copy : list.copies) {
-    const Holding* const holding = answer_of(copy);
-    if (holding == nullptr) continue;
+    const DataVersion* const data_version = answer_of(copy);
+    if (data_version == nullptr) continue;
     answered++;
-    whole += holding->is_whole ? 1 : 0;
-    with_data += holding->is_empty() ? 0 : 1;
+    whole += data_version->is_whole ? 1 : 0;
+    with_data += data_version->is_empty() ? 0 : 1;
   }
   if (list.backup_count == 0) return with_data > 0;
   // If all have answered, nobody can have more.

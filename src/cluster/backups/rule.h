@@ -13,8 +13,8 @@
 
 namespace cobnut::cluster {
 
-// A place in the stream of one master. The place of a change is the one right after it.
-using Place = uint64_t;
+// A position in the stream of one master. The position of a change is the one right after it.
+using StreamPosition = uint64_t;
 
 // ---- a copy
 
@@ -25,22 +25,23 @@ enum class Trust : uint8_t {
   kAll,
 };
 
-// Whether a copy may acknowledge a place, if its data are to have this trust after a crash.
-// `roster`: the place of the newest roster up to there.
-bool may_acknowledge(Trust after_crash, Place place, Place roster, Place on_disk);
+// Whether a copy may acknowledge a position, if its data are to have this trust after a crash.
+// `roster`: the position of the newest roster up to there.
+bool may_acknowledge(Trust after_crash, StreamPosition position, StreamPosition roster,
+                     StreamPosition on_disk);
 
 // What a copy shows of its data.
-struct Holding {
+struct DataVersion {
   RosterVersion roster;  // the newest in them
   uint64_t offset = 0;
   bool is_whole = false;
 
-  static Holding of(Trust trust, RosterVersion roster, uint64_t offset);
+  static DataVersion of(Trust trust, RosterVersion roster, uint64_t offset);
   bool is_empty() const { return roster.serial == 0; }
-  bool is_newer_than(const Holding& other) const {
+  bool is_newer_than(const DataVersion& other) const {
     return roster != other.roster ? roster > other.roster : offset > other.offset;
   }
-  bool operator==(const Holding&) const = default;
+  bool operator==(const DataVersion&) const = default;
 };
 
 // To promise an epoch means to acknowledge nothing more to a master that was elected before it. It
@@ -63,22 +64,23 @@ class Promise {
 // How far each copy has the stream of one master, in one epoch. The master is one of them.
 class Acknowledgements {
  public:
-  void take(const NodeId& copy, Place place);
-  Place of(const NodeId& copy) const;
+  void take(const NodeId& copy, StreamPosition position);
+  StreamPosition of(const NodeId& copy) const;
   // Up to there enough copies of the list have the stream. While its backup-count is 0, that takes
   // all of them.
-  Place reach(const CopyList& list) const;
+  StreamPosition reach(const CopyList& list) const;
   // Up to there the master may answer. It answers nothing before the first roster of its epoch.
-  Place answerable(const Roster& newest, Place first_roster) const;
+  StreamPosition answerable(const Roster& newest, StreamPosition first_roster) const;
 
  private:
-  std::vector<std::pair<NodeId, Place>> places_;
+  std::vector<std::pair<NodeId, StreamPosition>> positions_;
 };
 
 // The newest roster of a master, and the witnesses that have it.
 class RosterRound {
  public:
-  RosterRound(Roster roster, Place place) : roster_(std::move(roster)), place_(place) {}
+  RosterRound(Roster roster, StreamPosition position)
+      : roster_(std::move(roster)), place_(position) {}
   const Roster& roster() const { return roster_; }
   const NodeIds& stored_by() const { return stored_by_; }
 
@@ -93,7 +95,7 @@ class RosterRound {
 
  private:
   Roster roster_;
-  Place place_;
+  StreamPosition place_;
   NodeIds stored_by_;
 };
 
@@ -113,15 +115,15 @@ struct Witness {
 // The promises for one epoch. The data of the candidate stand still meanwhile.
 class Candidacy {
  public:
-  Candidacy(const NodeId& candidate, uint64_t epoch, const Holding& own)
+  Candidacy(const NodeId& candidate, uint64_t epoch, const DataVersion& own)
       : epoch_(epoch), answers_{{candidate, own}} {}
   uint64_t epoch() const { return epoch_; }
 
   // Both ignore what was promised for another epoch.
-  void take_answer(const NodeId& copy, uint64_t epoch, const Holding& holding);
+  void take_answer(const NodeId& copy, uint64_t epoch, const DataVersion& data_version);
   void take_allowance(const NodeId& witness, uint64_t epoch);
 
-  const Holding* answer_of(const NodeId& copy) const;  // nullptr: it has not answered
+  const DataVersion* answer_of(const NodeId& copy) const;  // nullptr: it has not answered
   const NodeIds& allowed_by() const { return allowed_by_; }
   NodeIds newer_copies() const;
   bool has_copies(const CopyList& list) const;
@@ -131,7 +133,7 @@ class Candidacy {
 
  private:
   uint64_t epoch_;
-  std::vector<std::pair<NodeId, Holding>> answers_;  // the first is the candidate's own
+  std::vector<std::pair<NodeId, DataVersion>> answers_;  // the first is the candidate's own
   NodeIds allowed_by_;
 };
 

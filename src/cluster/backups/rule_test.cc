@@ -18,7 +18,7 @@ TEST_CASE("rule: a copy acknowledges only what it may be trusted with after a cr
   CHECK_FALSE(may_acknowledge(Trust::kBeginning, 30, 20, 19));
   CHECK(may_acknowledge(Trust::kAll, 30, 20, 30));
   CHECK_FALSE(may_acknowledge(Trust::kAll, 30, 20, 29));
-  CHECK(Holding::of(Trust::kNone, {5, 2}, 30).is_empty());
+  CHECK(DataVersion::of(Trust::kNone, {5, 2}, 30).is_empty());
 }
 
 TEST_CASE("rule: an epoch is promised once, and earlier masters are not followed") {

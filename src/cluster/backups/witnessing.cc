@@ -13,39 +13,40 @@ WitnessedGroup* entry_of(BusContext& bus, const NodeId& group) {
 
 }  // namespace
 
-void take_told_roster(BusContext& bus, const NodeId& master, const Note& note) {
-  WitnessedGroup* const entry = entry_of(bus, note.group);
+void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage& message) {
+  WitnessedGroup* const entry = entry_of(bus, message.group);
   if (entry == nullptr) return;
   const RosterVersion before = entry->witness.known;
-  const bool is_stored = entry->witness.store(note.holding.roster);
+  const bool is_stored = entry->witness.store(message.data_version.roster);
   if (entry->witness.known != before) {
-    entry->has_backups = note.has_backups;
+    entry->has_backups = message.has_backups;
     bus.changed();
   }
-  send_note(bus, master,
-            {.kind = Note::Kind::kStored,
-             .group = note.group,
-             .promise = entry->witness.promise.epoch(),
-             .holding = note.holding,
-             .is_granted = is_stored});
+  send_backup_message(bus, master,
+                      {.kind = BackupMessage::Kind::kStored,
+                       .group = message.group,
+                       .promise = entry->witness.promise.epoch(),
+                       .data_version = message.data_version,
+                       .is_granted = is_stored});
 }
 
 // A request that comes again gets the same answer.
-void take_witness_request(BusContext& bus, const NodeId& candidate, const Note& note) {
-  WitnessedGroup* const entry = entry_of(bus, note.group);
+void take_witness_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
+  WitnessedGroup* const entry = entry_of(bus, message.group);
   if (entry == nullptr) return;
   Witness& witness = entry->witness;
-  if (witness.allow(note.epoch, note.holding.roster)) {
+  if (witness.allow(message.epoch, message.data_version.roster)) {
     entry->allowed = candidate;
     bus.changed();
   }
-  send_note(bus, candidate,
-            {.kind = Note::Kind::kAllowance,
-             .group = note.group,
-             .epoch = note.epoch,
-             .promise = witness.promise.epoch(),
-             .holding = {.roster = witness.known},
-             .is_granted = witness.promise.epoch() == note.epoch && entry->allowed == candidate});
+  send_backup_message(
+      bus, candidate,
+      {.kind = BackupMessage::Kind::kAllowance,
+       .group = message.group,
+       .epoch = message.epoch,
+       .promise = witness.promise.epoch(),
+       .data_version = {.roster = witness.known},
+       .is_granted = witness.promise.epoch() == message.epoch && entry->allowed == candidate});
 }
 
 bool bypasses_witness(const BusContext& bus, const Node& candidate, uint64_t epoch) {

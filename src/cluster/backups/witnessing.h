@@ -7,8 +7,8 @@
 
 namespace cobnut::cluster {
 
-void take_told_roster(BusContext& bus, const NodeId& master, const Note& note);
-void take_witness_request(BusContext& bus, const NodeId& candidate, const Note& note);
+void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage& message);
+void take_witness_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message);
 
 // Whether the group of this replica has backups, and this witness has not promised `epoch` to it.
 // It may be a Redis replica, or one that has never heard from its master on the bus. The witness

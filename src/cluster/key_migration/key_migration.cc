@@ -36,7 +36,7 @@ struct Copy {
   std::string valkey_payload;  // for a target that refuses `payload`; empty: there is no other form
 };
 
-Bytes trailer_of(const Entry& entry) { return entry.has_map_ttl() ? rdb::kMapTtlFact : Bytes(); }
+Bytes trailer_of(const Entry& entry) { return entry.has_map_ttl() ? rdb::kMapTtlAux : Bytes(); }
 
 // Redis and Valkey each have a form of their own for a hash whose fields have deadlines.
 std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
@@ -61,16 +61,16 @@ std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t 
 
 class Transfer {
  public:
-  Transfer(Server& server, const Migration& order, MigrateLink& link)
-      : server_(server), order_(order), link_(link) {
+  Transfer(Server& server, const KeyMigration& request, MigrateLink& link)
+      : server_(server), migration_(request), link_(link) {
     std::set<Bytes> named;
-    for (const std::string& name : order.keys) {
+    for (const std::string& name : request.keys) {
       const Key key(name);
       if (named.insert(name).second) wanted_[server.shards.index_of(key.position)].push_back(key);
     }
   }
 
-  MigrationEnd run() {
+  KeyMigrationResult run() {
     if (!has_some()) return {false, error_};
     if (!await_stores() || !connect()) return {true, error_};
     close_slots(true);
@@ -98,19 +98,20 @@ class Transfer {
   }
   bool may_go_on() {
     const bool stops = server_.lifecycle.phase() == Phase::kLastSave || server_.lifecycle.hurries();
-    const bool has_role = server_.replication.epoch.load() == order_.role;
+    const bool has_role = server_.replication.role_epoch.load() == migration_.role_epoch;
     return (!stops && has_role) || fail(err::kMigrateInterrupted);
   }
 
   // REQUIRES: its shard is held.
   bool is_unsent(const Key& key) const {
-    return order_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+    return migration_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
   }
 
   // Strays do not wait, since their slot has left already.
   bool await_stores() {
-    if (!server_.cluster.enabled() || order_.if_there == Migration::IfThere::kYields) return true;
-    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    if (!server_.cluster.enabled() || migration_.if_exists == KeyMigration::IfExists::kKeepsTarget)
+      return true;
+    const int64_t until_ms = monotonic_clock_ms() + migration_.to.timeout_ms;
     while (awaits_stores(server_)) {
       if (monotonic_clock_ms() >= until_ms || !may_go_on()) return fail(err::kAwaitsFence);
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -122,7 +123,7 @@ class Transfer {
   // No new ones come, since the slots are closed.
   bool drain_outbox() {
     if (server_.stores.all().empty()) return true;
-    const int64_t until_ms = monotonic_clock_ms() + order_.to.timeout_ms;
+    const int64_t until_ms = monotonic_clock_ms() + migration_.to.timeout_ms;
     bool has_unsent = false;
     server_.stores.begin_drain({});
     for (const auto& [shard, keys] : wanted_) {
@@ -143,8 +144,8 @@ class Transfer {
   // would be hidden by the target's copy.
   bool await_backups(int64_t until_ms) {
     const BackupState& backups = server_.backups;
-    if (!backups.holds.load()) return true;
-    const uint64_t position = server_.data_log.log->appended();
+    if (!backups.gates_replies.load()) return true;
+    const uint64_t position = server_.aof.log->appended();
     while (backups.fate_of(position) == BackupState::Fate::kWaits &&
            monotonic_clock_ms() < until_ms && may_go_on())
       std::this_thread::sleep_for(std::chrono::microseconds(100));
@@ -159,14 +160,14 @@ class Transfer {
       bool found = false;
       with_shard(server_, of_shard.first, [&] {
         for (const Key& key : of_shard.second)
-          found = found || keyspace.peek(order_.db, key) || is_unsent(key);
+          found = found || keyspace.peek(migration_.db, key) || is_unsent(key);
       });
       return found;
     });
   }
 
-  bool ask(const std::vector<Bytes>& words) {
-    link_.add(words);
+  bool ask(const std::vector<Bytes>& argv) {
+    link_.add(argv);
     if (!link_.flush()) return fail(err::kMigrateWrite);
     const std::optional<std::string> line = link_.read_line();
     if (!line) return fail(err::kMigrateRead);
@@ -177,15 +178,15 @@ class Transfer {
   bool connect() {
     using enum MigrateLink::Opening;
     // Without TLS, Redis notices a refusal only when it writes. Tools know its words.
-    if (const MigrateLink::Opening opening = link_.open(order_.to); opening != kDone)
-      return fail(opening == kRefused && !order_.to.tls ? err::kMigrateWrite
-                                                        : err::kMigrateConnect);
+    if (const MigrateLink::Opening opening = link_.open(migration_.to); opening != kDone)
+      return fail(opening == kRefused && !migration_.to.tls ? err::kMigrateWrite
+                                                            : err::kMigrateConnect);
     std::vector<Bytes> auth = {"AUTH"};
-    auth.insert(auth.end(), order_.login.begin(), order_.login.end());
-    if (!order_.login.empty() && !ask(auth)) return false;
-    if (link_.db != order_.target_db && !ask({"SELECT", std::to_string(order_.target_db)}))
+    auth.insert(auth.end(), migration_.login.begin(), migration_.login.end());
+    if (!migration_.login.empty() && !ask(auth)) return false;
+    if (link_.db != migration_.target_db && !ask({"SELECT", std::to_string(migration_.target_db)}))
       return false;
-    link_.db = order_.target_db;
+    link_.db = migration_.target_db;
     return true;
   }
 
@@ -214,7 +215,7 @@ class Transfer {
     ahead.clear();
     with_shard(server_, shard, [&] {
       while (count < std::min(left.size(), kMigrateBatchKeys) && !ahead.is_full()) {
-        if (const Entry* const entry = keyspace.reader(order_.db).find(left[count++]))
+        if (const Entry* const entry = keyspace.reader(migration_.db).find(left[count++]))
           ahead.add(keyspace, *entry);
       }
     });
@@ -231,12 +232,12 @@ class Transfer {
       for (size_t bytes = 0;
            !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
            left = left.subspan(1)) {
-        const Found found = keyspace.peek(order_.db, left.front());
+        const Found found = keyspace.peek(migration_.db, left.front());
         if (!found) continue;
-        const WholeEntry whole(keyspace, *found.entry);
+        const MaterializedEntry whole(keyspace, *found.entry);
         if (!whole) {
-          const UnreadValue unread(left.front().bytes, whole.fault());
-          if (!unread.evict(keyspace, order_.db)) fail(unread.error());
+          const UnreadableValue unread(left.front().bytes, whole.fault());
+          if (!unread.evict(keyspace, migration_.db)) fail(unread.error());
         } else if (std::optional<Copy> copy = copy_to_migrate(left.front(), *whole, now_ms)) {
           bytes += copy->payload.size();
           copies.push_back(std::move(*copy));
@@ -248,11 +249,11 @@ class Transfer {
 
   // Returns those that the target has refused, and may take in their other form.
   std::vector<Copy> restore(std::vector<Copy> copies) {
-    using enum Migration::IfThere;
+    using enum KeyMigration::IfExists;
     const Bytes command = server_.cluster.enabled() ? "RESTORE-ASKING" : "RESTORE";
     for (const Copy& copy : copies) {
-      const Bytes words[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
-      link_.add(std::span(words).first(order_.if_there == kReplaces ? 5 : 4));
+      const Bytes argv[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
+      link_.add(std::span(argv).first(migration_.if_exists == kReplaces ? 5 : 4));
     }
     bool is_linked = link_.flush() || fail(err::kMigrateWrite);
     std::vector<Copy> refused;
@@ -262,8 +263,10 @@ class Transfer {
         in_doubt_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
       if (!line) {
         is_linked = fail(err::kMigrateRead);
-      } else if (*line == "+OK" || (order_.if_there == kYields && line->starts_with("-BUSYKEY"))) {
-        if (!order_.copies) stored_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
+      } else if (*line == "+OK" ||
+                 (migration_.if_exists == kKeepsTarget && line->starts_with("-BUSYKEY"))) {
+        if (!migration_.copies)
+          stored_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
       } else if (line->starts_with("-ERR") && !copy.valkey_payload.empty()) {
         refused.push_back({copy.key, copy.ttl_ms, std::move(copy.valkey_payload), {}});
       } else {
@@ -276,10 +279,10 @@ class Transfer {
   // The target may have a copy of these keys. If they changed here and were then evicted, ASK would
   // lead to that older copy. Keys whose store has them leave now, since the target can load them.
   std::vector<Key> rows_among(size_t shard, std::vector<Key> keys) {
-    if (order_.copies) return {};
+    if (migration_.copies) return {};
     with_shard(server_, shard, [&] {
       std::erase_if(keys, [&](const Key& key) {
-        const Store* const store = server_.stores.of_key(order_.db, key.bytes);
+        const Store* const store = server_.stores.of_key(migration_.db, key.bytes);
         return store == nullptr || !store->writes() ||
                server_.cluster.slots.state(slot_of(key.position)) != SlotState::kMigrating;
       });
@@ -293,16 +296,17 @@ class Transfer {
     for (bool waits = !keys.empty(); waits;) {
       with_shard(server_, shard, [&](Effects* effects) {
         const bool may = may_go_on();
-        waits = may && server_.holds_writes(monotonic_clock_ms());
+        waits = may && server_.pauses_writes(monotonic_clock_ms());
         if (!may || waits) return;
-        for (const Key& key : keys) remove_key(server_, order_.db, key, effects, Notifies::kYes);
+        for (const Key& key : keys)
+          remove_key(server_, migration_.db, key, effects, Notifies::kYes);
       });
       if (waits) std::this_thread::sleep_for(kPausePoll);
     }
   }
 
   Server& server_;
-  const Migration& order_;
+  const KeyMigration& migration_;
   MigrateLink& link_;
   ByShard wanted_;
   ByShard stored_;    // at the target, and to be removed here
@@ -312,7 +316,7 @@ class Transfer {
 
 }  // namespace
 
-MigrationEnd migrate(Server& server, const Migration& migration, MigrateLink& link) {
+KeyMigrationResult migrate(Server& server, const KeyMigration& migration, MigrateLink& link) {
   return Transfer(server, migration, link).run();
 }
 

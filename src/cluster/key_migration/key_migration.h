@@ -21,29 +21,29 @@ namespace cobnut {
 class MigrateLink;
 struct Server;
 
-struct Migration {
-  enum class IfThere : uint8_t {  // the target has such a key already
+struct KeyMigration {
+  enum class IfExists : uint8_t {  // the target has such a key already
     kFails,
     kReplaces,
-    kYields,  // the target's is newer, so ours is removed
+    kKeepsTarget,  // the target's is newer, so ours is removed
   };
 
-  ConnectTo to;
-  std::vector<std::string> login;  // the words after AUTH; empty: none is sent
+  ConnectOptions to;
+  std::vector<std::string> login;  // the arguments after AUTH; empty: none is sent
   int db = 0;
   int64_t target_db = 0;
   std::vector<std::string> keys;
   bool copies = false;  // the keys also stay here
-  IfThere if_there = IfThere::kFails;
-  uint64_t role = 0;  // ReplicationState::epoch when it was ordered
+  IfExists if_exists = IfExists::kFails;
+  uint64_t role_epoch = 0;  // ReplicationState::role_epoch when it was ordered
 };
 
-struct MigrationEnd {
+struct KeyMigrationResult {
   bool had_keys = true;
   std::string error;  // the first one, as a reply; empty: none
 };
 
 // REQUIRES: the thread is no loop, and no other migration runs.
-MigrationEnd migrate(Server& server, const Migration& migration, MigrateLink& link);
+KeyMigrationResult migrate(Server& server, const KeyMigration& migration, MigrateLink& link);
 
 }  // namespace cobnut

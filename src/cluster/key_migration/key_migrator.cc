@@ -33,9 +33,9 @@ std::vector<std::string> login_of_node(const Options& options) {
   return {options.masteruser, password};
 }
 
-Migrator::Migrator(Server& server) : server_(server) { server.cluster.migrator = this; }
+KeyMigrator::KeyMigrator(Server& server) : server_(server) { server.cluster.migrator = this; }
 
-Status Migrator::wake() {
+Status KeyMigrator::wake() {
   if (ends_.load()) return Error{"the server stops"};
   has_work_.notify_one();
   if (thread_.joinable()) return Ok{};
@@ -45,37 +45,37 @@ Status Migrator::wake() {
   return Ok{};
 }
 
-void Migrator::submit(Migration migration, Done done) {
+void KeyMigrator::submit(KeyMigration migration, Done done) {
   const MutexLock lock(mutex_);
   if (const Status woken = wake(); !woken.ok())
     return done({.error = "ERR MIGRATE cannot begin: " + woken.error()});
   queue_.emplace_back(std::move(migration), std::move(done));
 }
 
-void Migrator::send_strays(uint16_t slot) {
+void KeyMigrator::send_strays(uint16_t slot) {
   const Options& options = server_.options.current();
   const MutexLock lock(mutex_);
   strays_[slot] = {.to = {.from = options.bind_source_addr, .timeout_ms = kStrayTimeoutMs},
                    .login = login_of_node(options),
-                   .if_there = Migration::IfThere::kYields,
-                   .role = server_.replication.epoch.load()};
+                   .if_exists = KeyMigration::IfExists::kKeepsTarget,
+                   .role_epoch = server_.replication.role_epoch.load()};
   strays_due_ms_ = 0;
   if (const Status woken = wake(); !woken.ok())
     log::warning("cluster", "keys of slot %d stay on this node: %s", slot, woken.error().c_str());
 }
 
-bool Migrator::has_strays() {
+bool KeyMigrator::has_strays() {
   const MutexLock lock(mutex_);
   return !strays_.empty();
 }
 
-void Migrator::count_closed(bool closes) {
+void KeyMigrator::count_closed(bool closes) {
   const MutexLock lock(mutex_);
   closings_ += closes ? 1 : -1;
-  server_.holds.set(Hold::kClosedSlots, closings_ > 0);
+  server_.pauses.set(PauseReason::kClosedSlots, closings_ > 0);
 }
 
-void Migrator::end() {
+void KeyMigrator::end() {
   MutexLock lock(mutex_);
   ends_.store(true);
   has_work_.notify_one();
@@ -86,12 +86,12 @@ void Migrator::end() {
 
 // ---- its thread
 
-void Migrator::work() {
+void KeyMigrator::work() {
   MutexLock lock(mutex_);
   while (!ends_.load() || !queue_.empty()) {
     if (!ends_.load() && !strays_.empty() && monotonic_clock_ms() >= strays_due_ms_) {
       lock.unlock();
-      tend_strays();
+      retry_strays();
       lock.lock();
     } else if (!queue_.empty()) {
       const auto [migration, done] = std::move(queue_.front());
@@ -108,17 +108,17 @@ void Migrator::work() {
   }
 }
 
-MigrationEnd Migrator::run(const Migration& migration) {
+KeyMigrationResult KeyMigrator::run(const KeyMigration& migration) {
   const auto gives_up = [this] { return ends_.load(); };
   MigrateLink& link =
       links_.try_emplace({migration.to.host, migration.to.port}, gives_up).first->second;
-  MigrationEnd end = migrate(server_, migration, link);
+  KeyMigrationResult end = migrate(server_, migration, link);
   link.used_ms = monotonic_clock_ms();
   drop_links();
   return end;
 }
 
-void Migrator::drop_links() {
+void KeyMigrator::drop_links() {
   const int64_t idle_from_ms = monotonic_clock_ms() - kLinkIdleMs;
   const auto used_ms = [](const auto& entry) { return entry.second.used_ms; };
   std::erase_if(links_, [&](const auto& entry) {
@@ -128,7 +128,7 @@ void Migrator::drop_links() {
   link_count_.store(links_.size());
 }
 
-void Migrator::tend_strays() {
+void KeyMigrator::retry_strays() {
   MutexLock lock(mutex_);
   for (auto at = strays_.begin(); at != strays_.end();) {  // only this thread erases one
     const auto [slot, migration] = *at;
@@ -147,9 +147,10 @@ void Migrator::tend_strays() {
 }
 
 // Ok: no key of the slot is a stray any more.
-Status Migrator::send_strays_now(uint16_t slot, Migration migration) {
+Status KeyMigrator::send_strays_now(uint16_t slot, KeyMigration migration) {
   const size_t shard = server_.shards.index_of_slot(slot);
-  for (; server_.replication.epoch.load() == migration.role; std::this_thread::sleep_for(kBreak)) {
+  for (; server_.replication.role_epoch.load() == migration.role_epoch;
+       std::this_thread::sleep_for(kBreak)) {
     migration.keys.clear();
     with_shard(server_, shard, [&] {
       const SlotState state = server_.cluster.slots.state(slot);
@@ -164,7 +165,7 @@ Status Migrator::send_strays_now(uint16_t slot, Migration migration) {
     migration.to.host = owner->ip;
     migration.to.tls = server_.tls.get().cluster;
     migration.to.port = owner->port_for(migration.to.tls != nullptr);
-    if (const MigrationEnd end = run(migration); !end.error.empty()) return Error{end.error};
+    if (const KeyMigrationResult end = run(migration); !end.error.empty()) return Error{end.error};
   }
   log::warning("cluster", "keys that were left in slot %d are lost: this node is a replica now",
                slot);

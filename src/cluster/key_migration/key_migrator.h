@@ -19,27 +19,27 @@
 
 namespace cobnut {
 
-// The words after AUTH with which a node logs in at other nodes, as it would at its master. Empty:
-// there is no password.
+// The arguments after AUTH with which a node logs in at other nodes, as it would at its master.
+// Empty: there is no password.
 std::vector<std::string> login_of_node(const Options& options);
 
-class Migrator {
+class KeyMigrator {
  public:
-  explicit Migrator(Server& server);  // enters itself there
-  ~Migrator() { end(); }
-  Migrator(const Migrator&) = delete;
-  Migrator& operator=(const Migrator&) = delete;
+  explicit KeyMigrator(Server& server);  // enters itself there
+  ~KeyMigrator() { end(); }
+  KeyMigrator(const KeyMigrator&) = delete;
+  KeyMigrator& operator=(const KeyMigrator&) = delete;
 
   // `done` is called once, on any thread.
-  using Done = std::function<void(const MigrationEnd&)>;
-  void submit(Migration migration, Done done);
+  using Done = std::function<void(const KeyMigrationResult&)>;
+  void submit(KeyMigration migration, Done done);
 
   // Strays are keys that were left in a migrating slot when another master took it. They are sent
   // to the owner of the slot, again and again until it has them (I25). For a loop (I21).
   void send_strays(uint16_t slot);
   bool has_strays();
 
-  // Commands look for closed slots while MIGRATE or a move of whole slots has closed some.
+  // Commands look for closed slots while MIGRATE or a migration of whole slots has closed some.
   void count_closed(bool closes);
 
   size_t links() const { return link_count_.load(); }  // that are kept for the next migration
@@ -49,9 +49,9 @@ class Migrator {
  private:
   Status wake() NEEDS(mutex_);
   void work();
-  MigrationEnd run(const Migration& migration);
-  void tend_strays();
-  Status send_strays_now(uint16_t slot, Migration migration);
+  KeyMigrationResult run(const KeyMigration& migration);
+  void retry_strays();
+  Status send_strays_now(uint16_t slot, KeyMigration migration);
   void drop_links();
 
   Server& server_;
@@ -61,8 +61,8 @@ class Migrator {
   Mutex mutex_;
   std::condition_variable_any has_work_;
   Thread thread_ GUARDED_BY(mutex_);
-  std::deque<std::pair<Migration, Done>> queue_ GUARDED_BY(mutex_);
-  std::map<uint16_t, Migration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
+  std::deque<std::pair<KeyMigration, Done>> queue_ GUARDED_BY(mutex_);
+  std::map<uint16_t, KeyMigration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
   int closings_ GUARDED_BY(mutex_) = 0;
   int64_t strays_due_ms_ GUARDED_BY(mutex_) = 0;
 

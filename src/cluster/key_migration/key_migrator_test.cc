@@ -62,7 +62,7 @@ struct Moving {
     node.migrator.submit(
         {.to = {.host = "127.0.0.1", .port = target.port(), .timeout_ms = timeout_ms},
          .keys = {"{a}1", "{a}1", "{a}2", "{a}3"}},
-        [this](const MigrationEnd& end) { ended.set_value(end.error); });
+        [this](const KeyMigrationResult& end) { ended.set_value(end.error); });
   }
 
   std::promise<std::string> ended;

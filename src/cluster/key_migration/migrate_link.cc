@@ -21,13 +21,13 @@ constexpr size_t kLineMax = 4096;  // bytes
 }  // namespace
 
 void MigrateLink::close() {
-  if (tls_ != nullptr) std::exchange(tls_, nullptr)->say_goodbye();
+  if (tls_ != nullptr) std::exchange(tls_, nullptr)->send_close_notify();
   if (is_open()) ::close(std::exchange(fd_, -1));
   in_.clear();
   db = 0;
 }
 
-MigrateLink::Opening MigrateLink::open(const ConnectTo& to) {
+MigrateLink::Opening MigrateLink::open(const ConnectOptions& to) {
   using enum Opening;
   timeout_ms_ = to.timeout_ms;
   // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
@@ -43,12 +43,12 @@ MigrateLink::Opening MigrateLink::open(const ConnectTo& to) {
     if (opening != kDone) continue;
     tune_tcp(fd_, 0);
     tls_ = with_tls_to(to.host, fd_, to.tls).tls;
-    return shake_hands() ? kDone : kFailed;
+    return handshake() ? kDone : kFailed;
   }
   return opening;
 }
 
-MigrateLink::Opening MigrateLink::connect(ConnectTo to, const std::string& address) {
+MigrateLink::Opening MigrateLink::connect(ConnectOptions to, const std::string& address) {
   to.host = address;
   Result<int> begun = begin_connecting(to);
   if (!begun.ok()) return Opening::kFailed;
@@ -61,9 +61,9 @@ MigrateLink::Opening MigrateLink::connect(ConnectTo to, const std::string& addre
   return close(), Opening::kRefused;
 }
 
-bool MigrateLink::shake_hands() {
+bool MigrateLink::handshake() {
   while (tls_ != nullptr && !tls_->is_established()) {
-    if (!may_go_on(tls_->shake_hands())) return close(), false;
+    if (!may_go_on(tls_->handshake())) return close(), false;
   }
   return true;
 }
@@ -105,7 +105,7 @@ bool MigrateLink::await(int16_t events) {
   return false;
 }
 
-void MigrateLink::add(std::span<const Bytes> words) { append_request(out_, words); }
+void MigrateLink::add(std::span<const Bytes> argv) { append_request(out_, argv); }
 
 bool MigrateLink::flush() {
   const std::string bytes = std::exchange(out_, {});

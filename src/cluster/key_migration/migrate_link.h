@@ -31,19 +31,19 @@ class MigrateLink {
   };
 
   // All three close the link if they fail.
-  Opening open(const ConnectTo& to);       // with to.tls; keeps a connection that is still good
+  Opening open(const ConnectOptions& to);  // with to.tls; keeps a connection that is still good
   bool flush();                            // sends what was added
   std::optional<std::string> read_line();  // "+OK", or an error with its "-"
 
-  void add(std::span<const Bytes> words);
+  void add(std::span<const Bytes> argv);
   bool is_open() const { return fd_ >= 0; }
 
   int64_t db = 0;       // that is selected
   int64_t used_ms = 0;  // monotonic
 
  private:
-  Opening connect(ConnectTo to, const std::string& address);
-  bool shake_hands();
+  Opening connect(ConnectOptions to, const std::string& address);
+  bool handshake();
   TlsSession::Step send_some(Bytes bytes);
   TlsSession::Step receive_some(std::span<char> room);
   bool may_go_on(TlsSession::Outcome outcome);

@@ -63,7 +63,7 @@ TEST_CASE_FIXTURE(ClusterHarness, "slots: EXEC is judged again, over all its key
   set_slot("a", kElsewhere);
   Intruder intruder(shard_of("a"));
   CHECK_EQ(ask("exec"), "");
-  intruder.leave();
+  intruder.unlock();
   CHECK_EQ(turn(), kMovedA);
   CHECK_EQ(ask("count"), ":0\r\n");
 }
@@ -94,10 +94,10 @@ TEST_CASE_FIXTURE(ClusterHarness,
                   "slots: the keys of a lost one are dropped, but not during a pause") {
   ask("put b 1");
   for (int i = 0; i < 600; i++) ask("put {a}" + std::to_string(i) + " 1");
-  server.holds.begin(Hold::kClusterFailover);
+  server.pauses.begin(PauseReason::kClusterFailover);
   set_slot("a", kElsewhere, true);
   CHECK_EQ(ask("count"), ":601\r\n");
-  server.holds.end(Hold::kClusterFailover);
+  server.pauses.end(PauseReason::kClusterFailover);
   SUBCASE("in slices") {
     const size_t shard = shard_of("a").lock.id();
     for (bool more = true; more;)
@@ -129,15 +129,15 @@ TEST_CASE_FIXTURE(ClusterHarness, "lease: a command in the queue of a shard wait
   Intruder intruder(shard_of("a"));
   ask("put a 1");
   set_serving(server, false, 0);
-  intruder.leave();
+  intruder.unlock();
   CHECK_EQ(turn(), "");
   CHECK_EQ(shard_of("a").keyspace.size(0), 0);
   SUBCASE("it is renewed") {
     set_serving(server, false, INT64_MAX);
     CHECK_EQ(turn(), "+OK\r\n");
   }
-  SUBCASE("the process ends") { executor.travelling().drop_queued(); }
-  CHECK(executor.travelling().empty());
+  SUBCASE("the process ends") { executor.deferred().drop_queued(); }
+  CHECK(executor.deferred().empty());
 }
 
 TEST_CASE_FIXTURE(ClusterHarness, "lease: replies wait if it runs out during their turn") {

@@ -23,7 +23,7 @@ constexpr int64_t kFirstSliceUs = 1000;  // for which change_slots() drops keys 
 bool drop_some(Server& server, uint32_t slot, Effects* effects) {
   std::vector<std::string> names;
   Keyspace& keyspace = server.shards[server.shards.index_of_slot(slot)]->keyspace;
-  const NothingDue still(keyspace, keyspace.is_in_import_mode());  // expiry will not remove them
+  const IgnoreExpiry still(keyspace, keyspace.is_in_import_mode());  // expiry will not remove them
   keyspace.reader(0).for_each_in_slot(slot, kDropKeys,
                                       [&](Bytes name, const Entry&) { names.emplace_back(name); });
   for (const std::string& name : names) remove_key(server, 0, Key(name), effects, Notifies::kNo);
@@ -58,7 +58,7 @@ void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects
 bool is_of_group(SlotState state) { return is_owned(state) || state == SlotState::kOfMaster; }
 
 void end_shard_channels(Server& server) {
-  for (LoopPort* loop : server.loops) {
+  for (Mailbox* loop : server.loops) {
     loop->post_call([&server, loop] {
       server.channels.end_shard_channels(*loop, [&](Bytes channel) {
         return server.cluster.slots.state(key_slot(channel)) == SlotState::kElsewhere;
@@ -67,11 +67,11 @@ void end_shard_channels(Server& server) {
   }
 }
 
-class RedirectWaiting final : public Job {
+class RedirectWaiting final : public ShardJob {
  public:
   RedirectWaiting(Server& server, Shard& shard) : server_(server), shard_(shard) {}
   void deliver() override { shard_.lock.push(this, *server_.loops[0]); }
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     redirect_waiting(server_, shard_);
     delete this;
   }
@@ -138,7 +138,8 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   const int64_t now_ms =
       monotonic_clock_ms();  // no loop has compared `before_ms` with a later time
   const bool lapsed = now_ms >= until_ms;
-  if (server.holds.has(Hold::kLeaseLapsed) != lapsed) server.holds.set(Hold::kLeaseLapsed, lapsed);
+  if (server.pauses.has(PauseReason::kLeaseLapsed) != lapsed)
+    server.pauses.set(PauseReason::kLeaseLapsed, lapsed);
   if (!is_down) cluster.is_down.store(false);
   if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
   if (!goes_down) return;
@@ -146,9 +147,8 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
 }
 
 bool awaits_stores(const Server& server) {
-  const auto takes_over = [role = server.replication.epoch.load()](const StorePointer& store) {
-    return store->takes_over(role);
-  };
+  const auto takes_over = [role_epoch = server.replication.role_epoch.load()](
+                              const StorePointer& store) { return store->takes_over(role_epoch); };
   return server.stores.awaits_fence() || std::ranges::any_of(server.stores.all(), takes_over);
 }
 
@@ -156,7 +156,7 @@ bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budg
   std::vector<uint16_t>& lost = server.cluster.lost[shard];
   if (server.replication.is_replica.load()) lost.clear();
   // While writes are paused, replicas must get nothing more.
-  if (lost.empty() || server.holds_writes(monotonic_clock_ms())) return false;
+  if (lost.empty() || server.pauses_writes(monotonic_clock_ms())) return false;
   const int64_t until_us = monotonic_clock_us() + budget_us;
   while (!lost.empty() && monotonic_clock_us() < until_us) {
     if (!drop_some(server, lost.back(), effects)) lost.pop_back();

@@ -26,7 +26,7 @@ void reopen_import(BusContext& bus, uint16_t slot, Node& source) {
     if (!bus.copy.is_ruled) return take_slots(bus, SlotSet().set(slot), std::nullopt);
     bus.slots.assign(slot, source.is_master() ? &source : nullptr);
   }
-  bus.slots.begin_move(slot, {&source, true});
+  bus.slots.set_open(slot, {&source, true});
 }
 
 // Opens the slots in the table, and takes them out of `recorded`. Those of an unknown group stay.
@@ -37,7 +37,7 @@ void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
     for_each_slot(entry.second, [&](uint16_t slot) {
       if (is_importing && !bus.ownership.record.held[slot]) reopen_import(bus, slot, *peer);
       if (!is_importing && bus.slots.owner(slot) == &bus.myself())
-        bus.slots.begin_move(slot, {peer, false});
+        bus.slots.set_open(slot, {peer, false});
     });
     bus.changed();
     return true;
@@ -92,13 +92,13 @@ void Ownership::advance(BusContext& bus) {
 // start, nodes.conf has the open slots.
 void Ownership::read_record(BusContext& bus, Origin origin) {
   is_master_ = true;
-  const CopyFacts& facts = bus.replication.copy;
-  if (facts.slots == nullptr || facts.slots->group != bus.myself().group) return;
-  SlotRecord& record = bus.ownership.record = *facts.slots;
+  const CopyInfo& info = bus.replication.copy;
+  if (info.slots == nullptr || info.slots->group != bus.myself().group) return;
+  SlotRecord& record = bus.ownership.record = *info.slots;
   bus.ownership.version++;
   is_current_ = origin != Origin::kSnapshot &&
-                (facts.roster == nullptr || facts.roster->version.epoch <= record.term);
-  is_from_synced_log_ = origin == Origin::kStart && facts.offered == Trust::kAll;
+                (info.roster == nullptr || info.roster->version.epoch <= record.term);
+  is_from_synced_log_ = origin == Origin::kStart && info.offered == Trust::kAll;
   if (!is_current_ || !bus.settings.keeps(Safeguard::kOpenSlots)) return;
   if (origin != Origin::kPromotion && !bus.copy.is_ruled) return;
   bus.ownership.unknown_targets = record.migrating;
@@ -127,8 +127,8 @@ void Ownership::follow_open_slots(BusContext& bus) {
   reopen(bus, state.unknown_sources, true);
   if (unknown != state.unknown_targets.size()) state.version++;
   SlotsByPeer migrating = state.unknown_targets, importing = state.unknown_sources;
-  for (const auto& [slot, move] : bus.slots.moves())
-    (move.is_importing ? importing : migrating)[move.other->head().group].set(slot);
+  for (const auto& [slot, open] : bus.slots.open_slots())
+    (open.is_importing ? importing : migrating)[open.other->head().group].set(slot);
   if (migrating == state.record.migrating && importing == state.record.importing) return;
   state.record.migrating = std::move(migrating);
   state.record.importing = std::move(importing);
@@ -172,7 +172,7 @@ void Ownership::write_record(BusContext& bus) {
   record.term = term;
   record.group = bus.myself().group;
   bus.actions->slot_record = {std::make_shared<const SlotRecord>(record), ++state.writes};
-  stir(bus);
+  tick_fast(bus);
   bus.tick_at(bus.now_ms + 1);  // a tick tells when the write is acknowledged
 }
 

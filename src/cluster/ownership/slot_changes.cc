@@ -50,7 +50,7 @@ void give_slots(BusContext& bus, const SlotSet& slots) {
   const SlotSet given = slots & ~record.gone;
   record.forget(given);
   record.given |= given;
-  for_each_slot(given, [&](uint16_t slot) { bus.slots.end_move(slot); });
+  for_each_slot(given, [&](uint16_t slot) { bus.slots.set_stable(slot); });
   bus.ownership.changed();
 }
 
@@ -76,7 +76,7 @@ void claim_held_slots(BusContext& bus) {
   bool gains = false;
   for_each_slot(bus.ownership.record.held, [&](uint16_t slot) {
     if (bus.slots.owner(slot) == &myself && !bus.slots.is_released(slot)) return;
-    if (bus.slots.is_importing(slot)) bus.slots.end_move(slot);
+    if (bus.slots.is_importing(slot)) bus.slots.set_stable(slot);
     bus.slots.assign(slot, &myself);
     gains = true;
   });

@@ -35,8 +35,10 @@ class BusLink final : private Stream::Owner {
   bool open(Loop& loop, const ConnectedSocket& socket);
   void queue(std::shared_ptr<const std::string> message, bool is_publication);
   void flush();
-  void rest(bool rests) { stream_.rest(rests); }  // the peer has to wait meanwhile
-  void fail(const char* why);                     // closes, and calls Home::on_broken()
+  void pause_reading(bool pauses) {
+    stream_.pause_reading(pauses);
+  }                            // the peer has to wait meanwhile
+  void fail(const char* why);  // closes, and calls Home::on_broken()
   void close() { stream_.close(); }
 
   LinkId id() const { return id_; }

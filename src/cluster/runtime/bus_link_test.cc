@@ -47,7 +47,7 @@ class LinkedPeer final : private BusLink::Home {
   std::string why_;
   std::promise<void> closed_;
   BusLink link_{*this, 1, false};
-  replication::testing::TestLoop loop_;
+  replication::testing::ThreadedLoop loop_;
 };
 
 TEST_CASE("a link finds the messages, however their bytes arrive") {

@@ -55,7 +55,7 @@ void BusSockets::stop() {
 }
 
 void BusSockets::on_accept(int fd, bool) {
-  const Peer peer = peer_of(fd, false);
+  const SocketAddresses peer = peer_of(fd, false);
   const std::string ip = ip_of(peer.address);
   const bool fits = fits_descriptor_budget(fd);
   if (!fits || silent_.size() >= silent_links_max()) close_oldest_silent();
@@ -91,7 +91,7 @@ bool BusSockets::may_warn() {
 // ---- links
 
 void BusSockets::connect(const action::Connect& to) {
-  const ConnectTo place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
+  const ConnectOptions place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
   if (is_address(to.ip)) return add_outgoing(to, begin_connecting(place));
   if (lookups_.size() == kLookupsMax)
     return add_outgoing(to, Error{"too many names are looked up"});
@@ -101,7 +101,7 @@ void BusSockets::connect(const action::Connect& to) {
     if (lookup.is_wanted) return add_outgoing(to, std::move(fd));
     if (fd.ok()) ::close(*fd);
   };
-  lookups_[to.link].connecting = replication::Connecting::begin(place, port_, done);
+  lookups_[to.link].connecting = Connecting::begin(place, mailbox_, done);
 }
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
@@ -118,7 +118,7 @@ void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing)
   if (!link->open(loop_, socket)) return state_.step(input::Closed{id});
   links_.emplace(id, std::move(link));
   if (!is_outgoing) silent_.insert(id);
-  facts_changed_ = true;
+  stats_changed_ = true;
 }
 
 BusLink* BusSockets::find(LinkId id) {
@@ -129,7 +129,7 @@ BusLink* BusSockets::find(LinkId id) {
 void BusSockets::close(LinkId id) {
   if (lookups_.contains(id)) lookups_.at(id).is_wanted = false;
   if (BusLink* const link = find(id)) link->close();
-  facts_changed_ = true;
+  stats_changed_ = true;
 }
 
 void BusSockets::fail(LinkId id, const char* why) {
@@ -141,7 +141,7 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
   (warns ? log::warning : log::debug)("cluster", "the link with %s ends: %s",
                                       link.peer_address().c_str(), why);
   state_.step(input::Closed{link.id()});
-  facts_changed_ = true;
+  stats_changed_ = true;
 }
 
 void BusSockets::on_closed(BusLink& link) {
@@ -173,7 +173,7 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
 }
 
 void BusSockets::rest(BusLink& link) {
-  link.rest(true);
+  link.pause_reading(true);
   links_rest_ = true;
 }
 
@@ -210,7 +210,7 @@ void BusSockets::begin_turn() {
 }
 
 void BusSockets::tick() {
-  facts_changed_ = true;  // the lengths of the queues
+  stats_changed_ = true;  // the lengths of the queues
   if (!std::exchange(listeners_rest_, false)) return;
   for (const auto& listener : listeners_) listener->resume();
 }
@@ -219,9 +219,9 @@ void BusSockets::end_turn() {
   std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
   if (links_rest_ && postponed_.empty() && !channels_.is_full()) {
     links_rest_ = false;
-    for (const auto& [id, link] : links_) link->rest(false);
+    for (const auto& [id, link] : links_) link->pause_reading(false);
   }
-  if (!std::exchange(facts_changed_, false)) return;
+  if (!std::exchange(stats_changed_, false)) return;
   std::vector<OpenLink> open;
   for (const auto& [id, link] : links_) {
     if (link->is_closing()) continue;

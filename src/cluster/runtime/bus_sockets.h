@@ -24,9 +24,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   // With so many links, two for each of 2,048 nodes, no further one is accepted.
   static constexpr size_t kLinksMax = 4096;
 
-  BusSockets(Loop& loop, LoopPort& port, SharedState& state, const Channels& channels,
-             const TlsInForce& tls)
-      : loop_(loop), port_(port), state_(state), channels_(channels), tls_(tls) {}
+  BusSockets(Loop& loop, Mailbox& mailbox, SharedState& state, const Channels& channels,
+             const CurrentTls& tls)
+      : loop_(loop), mailbox_(mailbox), state_(state), channels_(channels), tls_(tls) {}
 
   // The bus has no password, so it listens only on the addresses of `bind`.
   Status listen(const Options& options);
@@ -45,7 +45,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
  private:
   // A link to a node that announces a name in place of its address.
   struct Lookup {
-    std::unique_ptr<replication::Connecting> connecting;
+    std::unique_ptr<Connecting> connecting;
     bool is_wanted = true;
     bool has_ended = false;
   };
@@ -69,10 +69,10 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   bool may_warn();
 
   Loop& loop_;
-  LoopPort& port_;
+  Mailbox& mailbox_;
   SharedState& state_;
   const Channels& channels_;
-  const TlsInForce& tls_;
+  const CurrentTls& tls_;
   LinkRules rules_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
@@ -84,7 +84,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   std::deque<std::pair<LinkId, std::string>> postponed_;
   bool listeners_rest_ = false;
   bool links_rest_ = false;
-  bool facts_changed_ = false;
+  bool stats_changed_ = false;
   uint64_t overflows_ = 0;
   int64_t next_warning_ms_ = 0;
 };

@@ -54,11 +54,11 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       state_(settings_of(options, bus_port_), saved),
       local_(server),
       copy_(server, replicator, saved != nullptr && !saved->copy.group_id.empty()),
-      mover_(
+      slot_migrator_(
           server, *this,
-          [this](ClusterOrder order, Effects* effects) {
-            begin_order(
-                std::move(order), [](const Answer&) {}, effects);
+          [this](AdminRequest request, Effects* effects) {
+            begin_request(
+                std::move(request), [](const Answer&) {}, effects);
           },
           options),
       file_(std::move(file)),
@@ -75,14 +75,14 @@ BusThread::~BusThread() { discard_all(); }
 Status BusThread::start(bool is_snapshot) {
   Status looked = Ok{};
   post_job([&](Effects* effects) {
-    Result<input::Start> start = local_.look_at_keys();
+    Result<input::Start> start = local_.scan_keys();
     if (!start.ok()) {
       looked = Error{start.error()};
       return;
     }
-    start->copy = copy_.facts(monotonic_clock_ms());
+    start->copy = copy_.info(monotonic_clock_ms());
     start->is_snapshot = is_snapshot;
-    mover_.prepare(*start, effects);
+    slot_migrator_.prepare(*start, effects);
     state_.start(std::move(*start));
     tell_shards(effects);
   });
@@ -93,13 +93,13 @@ Status BusThread::start(bool is_snapshot) {
   Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
-  return mover_.start_thread();
+  return slot_migrator_.start_thread();
 }
 
 bool BusThread::hand_over(bool fails_over) {
   int64_t until_ms = monotonic_clock_ms() + kHandoverSlackMs;
   {
-    const ReadsOptions reads(server_.options);
+    const OptionsReadGuard reads(server_.options);
     const Options& options = server_.options.current();
     if (!fails_over && options.cluster_seeds.empty() && options.backup_count == 0) return false;
     const BusSettings settings = settings_of(options, bus_port_);
@@ -108,13 +108,14 @@ bool BusThread::hand_over(bool fails_over) {
   may_stop_.store(false);
   state_.step(input::Stop{fails_over});
   nudge();
-  while (!may_stop_.load() && server_.lifecycle.is_patient() && monotonic_clock_ms() < until_ms)
+  while (!may_stop_.load() && server_.lifecycle.shutdown_may_wait() &&
+         monotonic_clock_ms() < until_ms)
     std::this_thread::sleep_for(kPoll);
   return may_stop_.load() && is_last_copy_.load();
 }
 
 void BusThread::stop(bool is_stored) {
-  mover_.stop();
+  slot_migrator_.stop();
   copy_.close_gate();
   if (thread_.joinable()) {
     post_call([this] { ends_ = true; });
@@ -159,15 +160,15 @@ void BusThread::post_job(std::function<void(Effects*)> job) {
 void BusThread::follow_options(const Options& before, const Options& after) {
   if (after.bind != before.bind)
     log::warning("cluster", "the bus listens on the old addresses of bind until the next start");
-  mover_.follow_options(after);
+  slot_migrator_.follow_options(after);
   state_.set_settings(settings_of(after, bus_port_));
   copy_.follow_options(after);
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
 }
 
-void BusThread::submit(ClusterOrder order, Done done) {
-  post_job([this, order = std::move(order), done = std::move(done)](Effects* effects) {
-    begin_order(order, done, effects);
+void BusThread::submit(AdminRequest request, Done done) {
+  post_job([this, request = std::move(request), done = std::move(done)](Effects* effects) {
+    begin_request(request, done, effects);
   });
 }
 
@@ -191,15 +192,15 @@ void BusThread::close_links(const std::function<bool(const BusStats::Link&)>& is
 
 // ---- all shards are held
 
-void BusThread::begin_order(ClusterOrder order, Done done, Effects* effects) {
-  local_.note_keys(order);
-  state_.order(std::move(order), std::move(done));
+void BusThread::begin_request(AdminRequest request, Done done, Effects* effects) {
+  local_.note_keys(request);
+  state_.administer(std::move(request), std::move(done));
   tell_shards(effects);
 }
 
 void BusThread::tell_shards(Effects* effects) {
   LocalChange change = state_.begin_change();
-  mover_.amend(change.slots);
+  slot_migrator_.amend(change.slots);
   if (change.role) copy_.change_role(*change.role);
   local_.begin_change(change, effects);
   if (change.slot_record) {
@@ -216,7 +217,7 @@ void BusThread::tell_shards(Effects* effects) {
 
 // Another input may change slots while this thread waits. The answer would then wait for the shards
 // that it holds, so it applies such changes itself.
-Cluster::Answer BusThread::carry_out(ClusterOrder order, Effects* effects) {
+Cluster::Answer BusThread::carry_out(AdminRequest request, Effects* effects) {
   if (state_.begin_transaction()) {
     post_job([this](Effects*) {  // it gets the shards when the transaction has ended
       state_.end_transaction();
@@ -226,7 +227,7 @@ Cluster::Answer BusThread::carry_out(ClusterOrder order, Effects* effects) {
   const auto promise = std::make_shared<std::promise<Answer>>();
   std::future<Answer> answer = promise->get_future();
   const auto done = [promise](const Answer& given) { promise->set_value(given); };
-  begin_order(std::move(order), done, effects);
+  begin_request(std::move(request), done, effects);
   while (answer.wait_for(kPoll) != std::future_status::ready) {
     tell_shards(effects);
     wake();
@@ -260,10 +261,10 @@ void BusThread::after_poll() {
 }
 
 void BusThread::tick(int64_t now_ms) {
-  input::Tick facts = local_.facts(now_ms);
-  facts.moves_active = mover_.active();
-  facts.copy = copy_.facts(now_ms);
-  state_.tick(std::move(facts));
+  input::Tick info = local_.info(now_ms);
+  info.migrations_active = slot_migrator_.active();
+  info.copy = copy_.info(now_ms);
+  state_.tick(std::move(info));
   if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();
   for (input::LookedUp& found : lookups_.take_results()) state_.step(std::move(found));
@@ -282,8 +283,8 @@ Status BusThread::perform(const BusWork& work) {
 
 void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
-  if (actions.backups) server_.backups.set_facts(*actions.backups);
-  if (actions.standing) server_.cluster.standing.store(*actions.standing);
+  if (actions.backups) server_.backups.set_stats(*actions.backups);
+  if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);
   if (actions.master_answer) replicator_.master_answered(*actions.master_answer);
   for (const action::Connect& to : actions.connects) sockets_.connect(to);
   for (const LinkId link : actions.closes) sockets_.close(link);
@@ -310,7 +311,9 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
   }
   if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
-  if (const Status begun = actions.gift ? mover_.start({*actions.gift}) : Ok{}; !begun.ok())
+  if (const Status begun =
+          actions.slot_export ? slot_migrator_.start({*actions.slot_export}) : Ok{};
+      !begun.ok())
     log::warning("cluster", "the slots cannot move: %s", begun.error().c_str());
   if (actions.may_stop) {
     is_last_copy_.store(actions.is_last_copy);

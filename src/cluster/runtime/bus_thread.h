@@ -1,7 +1,7 @@
 // The cluster as the server sees it: a thread with a loop, which owns the sockets of the bus and
 // performs the actions of BusState. An epoch or a vote is on disk before a message shows it (I26).
 //
-// The thread enters no shard and waits for none (I27). It posts jobs to the loops, so a slow script
+// The thread locks no shard and waits for none (I27). It posts jobs to the loops, so a slow script
 // does not make the node look dead.
 #pragma once
 
@@ -24,7 +24,7 @@ class Replicator;
 
 namespace cobnut::cluster {
 
-class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
+class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
  public:
   // -- the main thread, in this order
   // Locks and reads nodes.conf, listens, and puts the server into cluster mode. REQUIRES: no loop
@@ -44,7 +44,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   // Waits for the jobs on the loops. REQUIRES: the shards are free, and no command begins any more.
   void await_jobs() const;
   // The same for the thread that moves slots.
-  void end_moves() { mover_.end(); }
+  void end_migrations() { slot_migrator_.end(); }
   ~BusThread() override;
 
   // What CONFIG SET has changed takes effect. Any thread.
@@ -56,9 +56,9 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   BusStats bus_stats() override { return state_.bus_stats(); }
   bool refuses_replicas() const override { return refuses_replicas_.load(); }
   bool may_be_replaced() const override { return may_be_replaced_.load(); }
-  SlotMigrations* mover() override { return &mover_; }
-  void submit(ClusterOrder order, Done done) override;
-  Answer carry_out(ClusterOrder order, Effects* effects) override;
+  SlotMigrations* slot_migrator() override { return &slot_migrator_; }
+  void submit(AdminRequest request, Done done) override;
+  Answer carry_out(AdminRequest request, Effects* effects) override;
   void publish(bool is_sharded, Bytes channel, Bytes message) override;
   void change_faults(const std::function<void(BusFaults&)>& change) override;
   void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) override;
@@ -73,7 +73,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   void post_job(std::function<void(Effects*)> job);
 
   // -- REQUIRES: all shards are held
-  void begin_order(ClusterOrder order, Done done, Effects* effects);
+  void begin_request(AdminRequest request, Done done, Effects* effects);
   void tell_shards(Effects* effects);
 
   // -- the bus thread
@@ -95,7 +95,7 @@ class BusThread final : public Cluster, private LoopPort, private Loop::Hooks {
   SharedState state_;
   LocalNode local_;
   LocalCopy copy_;
-  Mover mover_;
+  SlotMigrator slot_migrator_;
 
   // -- any thread
   std::atomic<bool> refuses_replicas_{false}, may_be_replaced_{false};

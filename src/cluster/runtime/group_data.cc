@@ -19,10 +19,10 @@ bool has_group_data(const Server& server) {
          std::ranges::any_of(server.side_data, has_some);
 }
 
-// By a command, so that the data log gets its record.
+// By a command, so that the AOF gets its record.
 void drop_all_keys(Server& server, Effects* effects) {
-  const Bytes words[] = {"flushdb"};
-  const Result<std::string> ran = Replay(server).run_request(words, 0, effects);
+  const Bytes argv[] = {"flushdb"};
+  const Result<std::string> ran = Replay(server).run_request(argv, 0, effects);
   if (!ran.ok()) log::warning("cluster", "the keys stay: %s", ran.error().c_str());
   advance_clocks(server.shards.all());
 }
@@ -45,8 +45,8 @@ void drop_group_data(Server& server, Effects* outer) {
   if (outer != nullptr) {
     for (Shard* shard : outer->shards()) shard->keyspace.set_recorder(outer);
   }
-  if (server.data_log.log == nullptr) return;
-  if (const Status settled = server.data_log.log->settle(); !settled.ok()) {
+  if (server.aof.log == nullptr) return;
+  if (const Status settled = server.aof.log->settle(); !settled.ok()) {
     log::warning("cluster", "the log may still hold the data of the former group: %s",
                  settled.error().c_str());
   }

@@ -19,7 +19,7 @@ constexpr int64_t kStoppedMs = 1000;
 
 LocalCopy::LocalCopy(Server& server, replication::Replicator& replicator, bool is_ruled)
     : server_(server), replicator_(replicator), is_ruled_(is_ruled), gate_{.is_ruled = is_ruled} {
-  replicator.set_copy_keeper(*this);
+  replicator.set_backup_hooks(*this);
 }
 
 void LocalCopy::follow_options(const Options& options) {
@@ -28,14 +28,15 @@ void LocalCopy::follow_options(const Options& options) {
   node_timeout_ms_ = options.cluster_node_timeout;
 }
 
-// A log that began beside the keys of a full sync does not count before its first cycle has ended.
-Place LocalCopy::on_disk() const {
-  const AppendOnlyLogState& data_log = server_.data_log;
-  return data_log.on.load() && data_log.log->is_whole() ? data_log.durable.load() : 0;
+// A log that began beside the keys of a full sync does not count before its first compaction has
+// ended.
+StreamPosition LocalCopy::on_disk() const {
+  const AppendOnlyLogState& aof = server_.aof;
+  return aof.on.load() && aof.log->is_whole() ? aof.durable.load() : 0;
 }
 
 Trust LocalCopy::trust_to_keep() const {
-  return server_.data_log.holds.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
+  return server_.aof.gates_replies.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
 }
 
 // True: there is a roster.
@@ -60,9 +61,9 @@ void LocalCopy::tell_loops() { server_.positions_moved(); }
 // ---- all shards are held
 
 // Returns the position up to which replies were answered. REQUIRES: replies wait.
-Place LocalCopy::give_up_replies() {
+StreamPosition LocalCopy::give_up_replies() {
   BackupState& backups = server_.backups;
-  const Place answered = backups.answered.load();
+  const StreamPosition answered = backups.answered.load();
   backups.doubt_after.store(answered);
   backups.doubt_until.store(replicator_.position());
   return answered;
@@ -78,11 +79,11 @@ void LocalCopy::change_role(const action::SetRole& role) {
   if (role.is_master) return;
   term_.reset();
   peers_.clear();
-  slots_place_ = 0;
+  slots_position_ = 0;
   BackupState& backups = server_.backups;
-  if (!backups.holds.load()) return;
-  const Place answered = give_up_replies();
-  backups.holds.store(false);
+  if (!backups.gates_replies.load()) return;
+  const StreamPosition answered = give_up_replies();
+  backups.gates_replies.store(false);
   set_fate(Fate::kWaits);
   lock.unlock();
   for (Shard* shard : server_.shards) shard->log_needs.lower(answered);
@@ -97,36 +98,36 @@ void LocalCopy::write_slots(const action::WriteSlots& action, std::optional<Effe
     server_.group_records.set(*effects, SlotRecord::kRecordName, text);
     return;
   }
-  const Place place = replicator_.write_group_record(SlotRecord::kRecordName, text);
-  for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(place);
-  if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+  const StreamPosition position = replicator_.write_group_record(SlotRecord::kRecordName, text);
+  for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(position);
+  if (server_.aof.on.load()) server_.aof.log->sync_soon();
 }
 
 void LocalCopy::await_slots(uint64_t write) {
   const MutexLock lock(mutex_);
   slot_writes_ = write;
-  slots_place_ = replicator_.position();
+  slots_position_ = replicator_.position();
 }
 
 // A new master may have writes that were never answered. So reads wait for its first roster, too.
 void LocalCopy::write_roster(const action::WriteRoster& action) {
-  if (action.gives_up_writes && server_.backups.holds.load()) {
+  if (action.gives_up_writes && server_.backups.gates_replies.load()) {
     give_up_replies();
     tell_loops();
   }
-  const Place place =
+  const StreamPosition position =
       replicator_.write_group_record(Roster::kRecordName, cluster::write_roster(*action.roster));
-  if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+  if (server_.aof.on.load()) server_.aof.log->sync_soon();
   if (action.is_first) {
-    for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(place);
+    for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(position);
   }
   const MutexLock lock(mutex_);
   if (action.is_first || !term_)
-    term_.emplace(Term{.first_place = place, .lag = Lag(monotonic_clock_ms())});
+    term_.emplace(Term{.first_position = position, .lag = Lag(monotonic_clock_ms())});
   term_->roster = action.roster;
-  term_->roster_place = place;
-  if (!server_.backups.holds.exchange(true)) term_->lag = Lag(monotonic_clock_ms());
-  replicator_.look_soon();
+  term_->roster_position = position;
+  if (!server_.backups.gates_replies.exchange(true)) term_->lag = Lag(monotonic_clock_ms());
+  replicator_.update_soon();
 }
 
 void LocalCopy::write_tokens() {
@@ -150,14 +151,14 @@ void LocalCopy::set_id(const std::string& id) {
 void LocalCopy::set_gate(const Gate& gate) {
   const MutexLock lock(mutex_);
   if (gate.number < first_gate_) return;
-  if (gate.wanted > gate_.wanted && server_.data_log.on.load()) {
+  if (gate.wanted > gate_.wanted && server_.aof.on.load()) {
     secured_at_ = replicator_.position();
-    server_.data_log.log->sync_soon();
+    server_.aof.log->sync_soon();
   }
   secured_ = std::min(secured_, gate.wanted);
   gate_ = gate;
   is_ruled_.store(gate.is_ruled);
-  replicator_.look_soon();
+  replicator_.update_soon();
 }
 
 void LocalCopy::close_gate() {
@@ -166,37 +167,37 @@ void LocalCopy::close_gate() {
   gate_.epoch = 0;
 }
 
-CopyFacts LocalCopy::facts(int64_t now_ms) {
-  const AppendOnlyLogState& data_log = server_.data_log;
+CopyInfo LocalCopy::info(int64_t now_ms) {
+  const AppendOnlyLogState& aof = server_.aof;
   const MutexLock lock(mutex_);
   const uint64_t loads = server_.group_records.clears();  // first: the records are no older
   read_records();
-  CopyFacts facts = {
+  CopyInfo info = {
       .roster = term_ ? term_->roster : roster_,
       .offset = offset_,
       .tokens = tokens_,
       .slots = slots_,
       .loads = loads,
-      .slot_writes_answered = server_.backups.is_answered(slots_place_) ? slot_writes_ : 0,
+      .slot_writes_answered = server_.backups.is_answered(slots_position_) ? slot_writes_ : 0,
       .gate = gate_.number,
       .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
-  if (data_log.on.load() && data_log.log->is_whole() && !data_log.lacks_keys.load()) {
-    facts.offered = data_log.holds.load() ? Trust::kAll : Trust::kBeginning;
+  if (aof.on.load() && aof.log->is_whole() && !aof.lacks_keys.load()) {
+    info.offered = aof.gates_replies.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;
   }
-  facts.secured = secured_;
+  info.secured = secured_;
   if (term_) {
-    facts.roster_place = term_->roster_place;
-    facts.acks = term_->acks;
+    info.roster_position = term_->roster_position;
+    info.acks = term_->acks;
   }
   const bool was_stopped = now_ms - std::exchange(reported_ms_, now_ms) > kStoppedMs;
   for (auto& [id, peer] : peers_) {
     if (was_stopped) peer.lag.excuse(now_ms - kStoppedMs);
     const int64_t late_ms = peer.lag.late_ms(now_ms);
-    facts.peers.push_back(
+    info.peers.push_back(
         {id, peer.is_linked, peer.is_linked && late_ms < kCaughtUpMs, late_ms, peer.behind_bytes});
   }
-  return facts;
+  return info;
 }
 
 bool LocalCopy::has_new_tokens() {
@@ -209,12 +210,12 @@ bool LocalCopy::has_new_tokens() {
 
 // ---- the replication thread
 
-uint64_t LocalCopy::begin_look() {
+uint64_t LocalCopy::begin_update() {
   const MutexLock lock(mutex_);
   return gate_.number;
 }
 
-void LocalCopy::end_look(uint64_t gate, std::optional<int64_t> offset, bool is_idle) {
+void LocalCopy::end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) {
   const MutexLock lock(mutex_);
   offset_ = offset;
   still_gate_ = is_idle ? gate : 0;
@@ -235,30 +236,30 @@ void LocalCopy::begin_stream() {
 void LocalCopy::applied(int64_t offset) {
   const MutexLock lock(mutex_);
   if (!read_records() || !roster_->has_backups()) return;
-  const Place place = replicator_.position();
+  const StreamPosition position = replicator_.position();
   if (std::exchange(marked_roster_, roster_->version) != roster_->version) {
-    roster_place_ = place;
-    if (server_.data_log.on.load()) server_.data_log.log->sync_soon();
+    roster_position_ = position;
+    if (server_.aof.on.load()) server_.aof.log->sync_soon();
   }
   if (marks_.size() == kMarksMax) marks_.pop_back();  // the new one stands for it, too
-  marks_.push_back({offset, place, roster_place_, marked_roster_.epoch});
+  marks_.push_back({offset, position, roster_position_, marked_roster_.epoch});
 }
 
 replication::CopyReport LocalCopy::report() {
   const MutexLock lock(mutex_);
-  const bool has_log = server_.data_log.on.load() && server_.data_log.log->is_whole();
+  const bool has_log = server_.aof.on.load() && server_.aof.log->is_whole();
   const Trust trust = trust_to_keep();
   for (; !marks_.empty() && (has_log || trust == Trust::kNone); marks_.pop_front()) {
     const Mark& mark = marks_.front();
     if (mark.roster_epoch > gate_.epoch || gate_.epoch == 0 ||
-        !may_acknowledge(trust, mark.place, mark.roster_place, on_disk()))
+        !may_acknowledge(trust, mark.position, mark.roster_position, on_disk()))
       break;
     kept_ = mark.offset;
   }
   return {id_, kept_, gate_.token};
 }
 
-void LocalCopy::Lag::note(Place has, Place end, int64_t now_ms) {
+void LocalCopy::Lag::note(StreamPosition has, StreamPosition end, int64_t now_ms) {
   if (has >= sample_) excuse(sampled_ms_);
   if (has >= end) excuse(now_ms);
   if (has < sample_ && sample_ != UINT64_MAX) return;
@@ -267,7 +268,7 @@ void LocalCopy::Lag::note(Place has, Place end, int64_t now_ms) {
 }
 
 // A copy that says nothing is late, also if it lacks nothing.
-void LocalCopy::note_peer(const replication::LinkedCopy& copy, Place end, int64_t now_ms) {
+void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition end, int64_t now_ms) {
   const replication::CopyReport& report = *copy.report;
   if (!is_node_id(report.node)) return;
   const NodeId id(report.node);
@@ -278,13 +279,13 @@ void LocalCopy::note_peer(const replication::LinkedCopy& copy, Place end, int64_
   const bool counts = term_ && term_->roster->has_backups();
   const int64_t has = counts ? copy.kept : copy.applied;
   if (has < 0) return;
-  peer.lag.note(static_cast<Place>(has), end, copy.heard_ms);
-  if (counts) term_->acks.take(id, static_cast<Place>(has));
+  peer.lag.note(static_cast<StreamPosition>(has), end, copy.heard_ms);
+  if (counts) term_->acks.take(id, static_cast<StreamPosition>(has));
 }
 
 void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
   const int64_t now_ms = monotonic_clock_ms();
-  const Place end = replicator_.position();
+  const StreamPosition end = replicator_.position();
   MutexLock lock(mutex_);
   for (auto& [id, peer] : peers_) peer.is_linked = false;
   for (const replication::LinkedCopy& copy : copies) note_peer(copy, end, now_ms);
@@ -300,35 +301,36 @@ void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
 }
 
 // True: the fate of some replies has changed.
-bool LocalCopy::answer(Place end, int64_t now_ms) {
+bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
   BackupState& backups = server_.backups;
   Term& term = *term_;
   const Roster& roster = *term.roster;
   if (!roster.has_backups()) {
     term.acks.take(roster.master, end);
     set_fate(Fate::kWaits);
-    return backups.holds.exchange(false);
+    return backups.gates_replies.exchange(false);
   }
-  if (!backups.holds.load()) return false;
-  const Place before = backups.answered.load();
-  Place answered = before;
+  if (!backups.gates_replies.load()) return false;
+  const StreamPosition before = backups.answered.load();
+  StreamPosition answered = before;
   if (gate_.epoch == roster.version.epoch) {
-    const Place disk = on_disk();
-    const bool keeps_all = may_acknowledge(trust_to_keep(), end, term.roster_place, disk);
+    const StreamPosition disk = on_disk();
+    const bool keeps_all = may_acknowledge(trust_to_keep(), end, term.roster_position, disk);
     term.acks.take(roster.master, keeps_all ? end : std::min(disk, end));
-    answered = std::max(before, std::min(term.acks.answerable(roster, term.first_place),
+    answered = std::max(before, std::min(term.acks.answerable(roster, term.first_position),
                                          term.acks.of(roster.master)));
     backups.answered.store(answered);
   }
   // A master that is alone waits for nobody. Its replies need not pass this thread.
-  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 && answered >= term.roster_place)
-    backups.holds.store(false);
+  if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 &&
+      answered >= term.roster_position)
+    backups.gates_replies.store(false);
 
   // With fail-on-indeterminate no, a master that is cut off must have stopped before it answers.
   term.lag.note(answered, end, now_ms);
   const int64_t patience_ms =
       std::max(kIndeterminateAfterMs, fails_on_indeterminate_ ? 0 : node_timeout_ms_);
-  const bool is_stalled = backups.holds.load() && term.lag.late_ms(now_ms) >= patience_ms;
+  const bool is_stalled = backups.gates_replies.load() && term.lag.late_ms(now_ms) >= patience_ms;
   const Fate stalled =
       fails_on_indeterminate_ || gate_.epoch == 0 ? Fate::kInDoubt : Fate::kUnbacked;
   return set_fate(is_stalled ? stalled : Fate::kWaits) || answered != before;

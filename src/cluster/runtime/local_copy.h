@@ -28,7 +28,7 @@ class Replicator;
 
 namespace cobnut::cluster {
 
-class LocalCopy final : public replication::CopyKeeper {
+class LocalCopy final : public replication::BackupHooks {
  public:
   // `is_ruled`: nodes.conf says so, and the gate is closed until the bus runs.
   LocalCopy(Server& server, replication::Replicator& replicator, bool is_ruled);
@@ -46,15 +46,15 @@ class LocalCopy final : public replication::CopyKeeper {
   void set_id(const std::string& id);
   void set_gate(const Gate& gate);
   void close_gate();  // for ever: the server stops
-  CopyFacts facts(int64_t now_ms);
+  CopyInfo info(int64_t now_ms);
   bool has_new_tokens();  // true once, when write_tokens() is due
 
   void follow_options(const Options& options);
 
-  // -- CopyKeeper
+  // -- BackupHooks
   bool is_ruled() const override { return is_ruled_.load(); }
-  uint64_t begin_look() override;
-  void end_look(uint64_t gate, std::optional<int64_t> offset, bool is_idle) override;
+  uint64_t begin_update() override;
+  void end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) override;
   bool may_follow() const override;
   void begin_stream() override;
   void applied(int64_t offset) override;
@@ -66,13 +66,13 @@ class LocalCopy final : public replication::CopyKeeper {
   class Lag {
    public:
     explicit Lag(int64_t now_ms) : had_all_ms_(now_ms) {}
-    void note(Place has, Place end, int64_t now_ms);
+    void note(StreamPosition has, StreamPosition end, int64_t now_ms);
     void excuse(int64_t until_ms) { had_all_ms_ = std::max(had_all_ms_, until_ms); }
     int64_t late_ms(int64_t now_ms) const { return now_ms - had_all_ms_; }
 
    private:
     int64_t had_all_ms_;  // it has all that was written before
-    Place sample_ = UINT64_MAX;
+    StreamPosition sample_ = UINT64_MAX;
     int64_t sampled_ms_ = 0;
   };
   struct Peer {
@@ -83,25 +83,26 @@ class LocalCopy final : public replication::CopyKeeper {
   };
   struct Term {
     std::shared_ptr<const Roster> roster;
-    Place roster_place = 0, first_place = 0;
+    StreamPosition roster_position = 0, first_position = 0;
     Acknowledgements acks;
     Lag lag;  // of the replies
   };
   // A part of the stream that a replica has applied.
   struct Mark {
     int64_t offset;
-    Place place, roster_place;  // in its own data log
+    StreamPosition position, roster_position;  // in its own AOF
     uint64_t roster_epoch;
   };
   static constexpr size_t kMarksMax = 1024;
 
-  Place on_disk() const;
+  StreamPosition on_disk() const;
   Trust trust_to_keep() const NEEDS(mutex_);
   bool read_records() NEEDS(mutex_);
-  void note_peer(const replication::LinkedCopy& copy, Place end, int64_t now_ms) NEEDS(mutex_);
-  bool answer(Place end, int64_t now_ms) NEEDS(mutex_);
+  void note_peer(const replication::LinkedCopy& copy, StreamPosition end, int64_t now_ms)
+      NEEDS(mutex_);
+  bool answer(StreamPosition end, int64_t now_ms) NEEDS(mutex_);
   bool set_fate(BackupState::Fate fate) NEEDS(mutex_);
-  Place give_up_replies();
+  StreamPosition give_up_replies();
   void tell_loops();
 
   Server& server_;
@@ -114,7 +115,8 @@ class LocalCopy final : public replication::CopyKeeper {
   uint64_t first_gate_ GUARDED_BY(mutex_) = 0;  // earlier ones were meant for another role
   uint64_t still_gate_ GUARDED_BY(mutex_) = 0;  // under which the data stand still
   Trust secured_ GUARDED_BY(mutex_) = Trust::kNone;
-  Place secured_at_ GUARDED_BY(mutex_) = 0;  // from there on the disk has what gate_.wanted says
+  StreamPosition secured_at_ GUARDED_BY(mutex_) =
+      0;  // from there on the disk has what gate_.wanted says
   std::optional<uint64_t> offset_ GUARDED_BY(mutex_);
   int64_t reported_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
@@ -132,12 +134,12 @@ class LocalCopy final : public replication::CopyKeeper {
   std::map<NodeId, Peer> peers_ GUARDED_BY(mutex_);  // those with a link, or in the roster
   bool writes_tokens_ GUARDED_BY(mutex_) = false;
   uint64_t slot_writes_ GUARDED_BY(mutex_) = 0;  // the number of the last action::WriteSlots
-  Place slots_place_ GUARDED_BY(mutex_) = 0;     // it is acknowledged with this place
+  StreamPosition slots_position_ GUARDED_BY(mutex_) = 0;  // it is acknowledged with this position
 
   // -- a replica
   std::deque<Mark> marks_ GUARDED_BY(mutex_);  // that it has not acknowledged
   RosterVersion marked_roster_ GUARDED_BY(mutex_);
-  Place roster_place_ GUARDED_BY(mutex_) = 0;
+  StreamPosition roster_position_ GUARDED_BY(mutex_) = 0;
   int64_t kept_ GUARDED_BY(mutex_) = -1;
 };
 

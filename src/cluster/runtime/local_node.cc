@@ -46,11 +46,13 @@ bool has_unsent_keys(const Server& server) {
          });
 }
 
-bool has_move_record(const Server& server, uint32_t slot) {
-  return std::ranges::any_of(server.group_records.all(MoveRecord::kPrefix), [&](const auto& named) {
-    const std::optional<MoveRecord> record = read_move_record(named.first, named.second);
-    return record && record->slots[slot];
-  });
+bool has_migration_record(const Server& server, uint32_t slot) {
+  return std::ranges::any_of(server.group_records.all(MigrationRecord::kPrefix),
+                             [&](const auto& named) {
+                               const std::optional<MigrationRecord> record =
+                                   read_migration_record(named.first, named.second);
+                               return record && record->slots[slot];
+                             });
 }
 
 }  // namespace
@@ -64,7 +66,7 @@ void LocalNode::take_role(const ClusterView& saved) {
 
 // ---- all shards are held
 
-Result<input::Start> LocalNode::look_at_keys() const {
+Result<input::Start> LocalNode::scan_keys() const {
   const auto databases = static_cast<size_t>(server_.shards[0]->keyspace.databases());
   for (size_t db = 1; db < databases; db++) {
     if (!database_has_keys(server_, db)) continue;
@@ -79,12 +81,12 @@ Result<input::Start> LocalNode::look_at_keys() const {
   return start;
 }
 
-void LocalNode::note_keys(ClusterOrder& order) const {
-  if (auto* const set = std::get_if<cluster_order::SetSlot>(&order)) {
+void LocalNode::note_keys(AdminRequest& request) const {
+  if (auto* const set = std::get_if<admin_request::SetSlot>(&request)) {
     // An import may find keys, except for the old ones that an atomic migration has yet to drop.
-    const bool is_import = set->how == cluster_order::SetSlot::How::kImporting;
-    set->has_keys =
-        slot_has_keys(server_, set->slot) && (!is_import || has_move_record(server_, set->slot));
+    const bool is_import = set->how == admin_request::SetSlot::How::kImporting;
+    set->has_keys = slot_has_keys(server_, set->slot) &&
+                    (!is_import || has_migration_record(server_, set->slot));
     set->has_keys |= !is_import && slot_has_unsent_keys(server_, set->slot);
     set->awaits_fence = server_.stores.awaits_fence();
     return;
@@ -93,7 +95,7 @@ void LocalNode::note_keys(ClusterOrder& order) const {
     if constexpr (requires { any.has_keys; })
       any.has_keys = database_has_keys(server_, 0) || has_unsent_keys(server_);
   };
-  std::visit(note, order);
+  std::visit(note, request);
 }
 
 void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
@@ -114,7 +116,7 @@ void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   std::vector<SlotChange> slots;
   slots.reserve(change.slots.size());
   for (const action::SetSlot& set : change.slots)
-    slots.push_back({set.slot, set.role, set.drops_keys});
+    slots.push_back({set.slot, set.state, set.drops_keys});
   if (!slots.empty()) change_slots(server_, slots, effects);
   if (!role) return;
   if (!role->is_master)
@@ -126,19 +128,20 @@ void LocalNode::end_change(const LocalChange& change, Effects* effects) {
 
 // No key expires meanwhile, because that would move the offset.
 void LocalNode::pause_writes(bool pauses) {
-  const bool holds_expiry =
-      pauses || server_.replication.is_replica.load() || server_.holds.has(Hold::kFailover);
-  for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(holds_expiry);
-  if (pauses) return server_.holds.begin(Hold::kClusterFailover);
-  server_.holds.end(Hold::kClusterFailover);
+  const bool leaves_expiry_to_master =
+      pauses || server_.replication.is_replica.load() || server_.pauses.has(PauseReason::kFailover);
+  for (Shard* shard : server_.shards)
+    shard->keyspace.leave_expiry_to_master(leaves_expiry_to_master);
+  if (pauses) return server_.pauses.begin(PauseReason::kClusterFailover);
+  server_.pauses.end(PauseReason::kClusterFailover);
   server_.resume_clients();
 }
 
 // ---- the bus thread
 
-input::Tick LocalNode::facts(int64_t now_ms) {
-  const uint64_t epoch = server_.replication.epoch.load();
-  const ReplicationStats now = server_.replication.replication->facts();
+input::Tick LocalNode::info(int64_t now_ms) {
+  const uint64_t epoch = server_.replication.role_epoch.load();
+  const ReplicationStats now = server_.replication.replication->stats();
   const bool replaces_keys = server_.lifecycle.is_replacing();
   if (std::exchange(role_epoch_, epoch) != epoch || replaces_keys) link_was_up_ms_.reset();
   if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;

@@ -21,8 +21,8 @@ class LocalNode {
   void take_role(const ClusterView& saved);
 
   // -- REQUIRES: all shards are held
-  Result<input::Start> look_at_keys() const;
-  void note_keys(ClusterOrder& order) const;  // sets its `has_keys`
+  Result<input::Start> scan_keys() const;
+  void note_keys(AdminRequest& request) const;  // sets its `has_keys`
   // The first makes this server a master. The second changes its slots, or makes it a replica.
   // `effects` records the changes of keys; nullptr: nobody reads them.
   void begin_change(const LocalChange& change, Effects* effects);
@@ -30,7 +30,7 @@ class LocalNode {
   void pause_writes(bool pauses);
 
   // -- the bus thread
-  input::Tick facts(int64_t now_ms);
+  input::Tick info(int64_t now_ms);
 
  private:
   Server& server_;

@@ -29,7 +29,7 @@ bool is_locked(const std::string& path) {
 }  // namespace
 
 NodesFile::NodesFile(const std::string& path)
-    : path_(path.starts_with('/') ? path : current_folder() + "/" + path) {}
+    : path_(path.starts_with('/') ? path : current_directory() + "/" + path) {}
 
 NodesFile::~NodesFile() {
   if (lock_ >= 0) close(lock_);
@@ -64,8 +64,8 @@ Result<std::optional<ClusterView>> NodesFile::open() {
 }
 
 Status NodesFile::save(const ClusterView& view) const {
-  int error = data_log::replace_file(AT_FDCWD, path_, write_nodes_conf(view));
-  if (error == 0) error = data_log::sync_parent(path_);
+  int error = aof::replace_file(AT_FDCWD, path_, write_nodes_conf(view));
+  if (error == 0) error = aof::sync_parent(path_);
   if (error != 0) return Error{"cannot write " + path_ + ": " + strerror(error)};
   return Ok{};
 }

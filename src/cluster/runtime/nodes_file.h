@@ -1,6 +1,6 @@
 // nodes.conf on disk. After a crash the file has its old content or its new one, never a mixture.
-// A lock on a second file keeps two nodes from sharing one id. The file stays in the folder of the
-// start, also after CONFIG SET dir.
+// A lock on a second file keeps two nodes from sharing one id. The file stays in the directory of
+// the start, also after CONFIG SET dir.
 //
 // Owner: the main thread at the start, then the bus thread.
 #pragma once

@@ -13,8 +13,8 @@ ClusterView new_node(uint64_t seed) {
 }
 
 TEST_CASE("nodes.conf serves one node at a time, and a save that fails leaves it as it was") {
-  const SystemRoot folder;
-  const std::string path = folder.path() + "/nodes.conf";
+  const SystemRoot directory;
+  const std::string path = directory.path() + "/nodes.conf";
   {
     NodesFile file(path);
     CHECK(!file.open()->has_value());
@@ -27,11 +27,11 @@ TEST_CASE("nodes.conf serves one node at a time, and a save that fails leaves it
 }
 
 TEST_CASE("an empty nodes.conf makes a new node, and a malformed one is an error") {
-  const SystemRoot folder;
-  const std::string path = folder.path() + "/nodes.conf";
-  folder.write("/nodes.conf", "");
+  const SystemRoot directory;
+  const std::string path = directory.path() + "/nodes.conf";
+  directory.write("/nodes.conf", "");
   CHECK(!NodesFile(path).open()->has_value());
-  folder.write("/nodes.conf", "port 7001\n");
+  directory.write("/nodes.conf", "port 7001\n");
   CHECK(NodesFile(path).open().error().starts_with(path + ": "));
   CHECK(NodesFile(path + "/below").open().error().starts_with("cannot lock"));
 }

@@ -32,16 +32,16 @@ void SharedState::stop() {
   MutexLock lock(mutex_);
   runs_ = false;
   actions_ = {};
-  const auto orders = std::exchange(orders_, {});
+  const auto requests = std::exchange(requests_, {});
   lock.unlock();
-  for (const auto& [ticket, done] : orders) done({true, kDoesNotRun});
+  for (const auto& [ticket, done] : requests) done({true, kDoesNotRun});
 }
 
 // ---- inputs
 
 void SharedState::step_locked(const Input& input) {
   if (!runs_) return;
-  state_.step(input, moment_at(monotonic_clock_ms()), &actions_);
+  state_.step(input, timestamp_at(monotonic_clock_ms()), &actions_);
   view_is_old_ |= std::exchange(actions_.changes_view, false);
   has_work_ = true;
 }
@@ -77,14 +77,14 @@ LinkId SharedState::accept(std::string peer_ip, std::string own_ip) {
   return link;
 }
 
-void SharedState::order(ClusterOrder order, Cluster::Done done) {
+void SharedState::administer(AdminRequest request, Cluster::Done done) {
   MutexLock lock(mutex_);
   if (!runs_) {
     lock.unlock();
     return done({true, kDoesNotRun});
   }
-  orders_.emplace(++last_ticket_, std::move(done));
-  step_locked(input::Order{last_ticket_, std::move(order)});
+  requests_.emplace(++last_ticket_, std::move(done));
+  step_locked(input::Admin{last_ticket_, std::move(request)});
 }
 
 bool SharedState::publish(const input::Publish& publish, size_t bytes) {
@@ -117,7 +117,7 @@ void SharedState::step_settings() {
 void SharedState::close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) {
   const MutexLock lock(mutex_);
   for (const OpenLink& link : links_) {
-    if (!is_chosen(facts_of(link))) continue;
+    if (!is_chosen(stats_of(link))) continue;
     actions_.closes.push_back(link.id);
     step_locked(input::Closed{link.id});
   }
@@ -216,9 +216,9 @@ int64_t SharedState::next_tick_ms() {
 
 void SharedState::answer(uint64_t ticket, const Cluster::Answer& answer) {
   MutexLock lock(mutex_);
-  const auto order = orders_.extract(ticket);
+  const auto request = requests_.extract(ticket);
   lock.unlock();
-  if (order) order.mapped()(answer);
+  if (request) request.mapped()(answer);
 }
 
 void SharedState::set_links(std::vector<OpenLink> links, uint64_t overflows) {
@@ -246,20 +246,20 @@ std::shared_ptr<const ClusterView> SharedState::newest_view() {
   return view_;
 }
 
-BusStats::Link SharedState::facts_of(const OpenLink& link) const {
-  BusStats::Link facts = link.facts;
-  facts.node = state_.node_of(link.id);
-  return facts;
+BusStats::Link SharedState::stats_of(const OpenLink& link) const {
+  BusStats::Link stats = link.stats;
+  stats.node = state_.node_of(link.id);
+  return stats;
 }
 
 BusStats SharedState::bus_stats() {
   const MutexLock lock(mutex_);
-  BusStats facts{.queued_bytes = published_bytes_, .overflows = overflows_};
+  BusStats stats{.queued_bytes = published_bytes_, .overflows = overflows_};
   for (const OpenLink& link : links_) {
-    facts.links.push_back(facts_of(link));
-    facts.queued_bytes += link.facts.queued_bytes;
+    stats.links.push_back(stats_of(link));
+    stats.queued_bytes += link.stats.queued_bytes;
   }
-  return facts;
+  return stats;
 }
 
 }  // namespace cobnut::cluster

@@ -5,7 +5,7 @@
 // This class keeps the order of the stages of Actions. While the shards of a master have not
 // followed a change, nothing is saved or sent, and the view stays the old one (I22).
 //
-// Any thread. The mutex is never held during I/O, nor while a shard is entered or left (I17).
+// Any thread. The mutex is never held during I/O, nor while a shard is locked or left (I17).
 #pragma once
 
 #include <map>
@@ -37,7 +37,7 @@ struct BusWork {
 
 struct OpenLink {
   LinkId id;
-  BusStats::Link facts;  // without the node
+  BusStats::Link stats;  // without the node
 };
 
 class SharedState {
@@ -53,7 +53,7 @@ class SharedState {
   bool receive(const input::Received& received);  // false: not now, a transaction runs
   void tick(input::Tick tick);
   LinkId accept(std::string peer_ip, std::string own_ip);
-  void order(ClusterOrder order, Cluster::Done done);
+  void administer(AdminRequest request, Cluster::Done done);
   bool publish(const input::Publish& publish, size_t bytes);  // false: the bus does not run
   void set_settings(const BusSettings& settings);
   void change_faults(const std::function<void(BusFaults&)>& change);
@@ -86,7 +86,7 @@ class SharedState {
   bool awaits_shards() const NEEDS(mutex_);
   void limit_waiting_sends() NEEDS(mutex_);
   void renew_view() NEEDS(mutex_);
-  BusStats::Link facts_of(const OpenLink& link) const NEEDS(mutex_);
+  BusStats::Link stats_of(const OpenLink& link) const NEEDS(mutex_);
 
   Mutex mutex_;
   BusState state_ GUARDED_BY(mutex_);
@@ -99,7 +99,7 @@ class SharedState {
   bool has_work_ GUARDED_BY(mutex_) = false;
   size_t published_bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t last_ticket_ GUARDED_BY(mutex_) = 0;
-  std::map<uint64_t, Cluster::Done> orders_ GUARDED_BY(mutex_);  // at most one for each client
+  std::map<uint64_t, Cluster::Done> requests_ GUARDED_BY(mutex_);  // at most one for each client
 
   bool asked_for_shards_ GUARDED_BY(mutex_) = false;
   bool changes_shards_ GUARDED_BY(mutex_) = false;  // between begin_change() and end_change()

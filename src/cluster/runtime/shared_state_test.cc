@@ -13,8 +13,8 @@ struct StartedState {
     state.take_work();
   }
   void add_slot(uint16_t slot) {
-    state.order(cluster_order::AddSlots{{{slot, slot}}},
-                [this](const Cluster::Answer& answer) { answers.push_back(answer); });
+    state.administer(admin_request::AddSlots{{{slot, slot}}},
+                     [this](const Cluster::Answer& answer) { answers.push_back(answer); });
   }
 
   SharedState state{{.port = 7001, .bus_port = 17001}, nullptr};

@@ -41,16 +41,16 @@ std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
 }
 
 // Whether the key is the same afterwards, whatever it was before.
-bool replaces_key(const CommandSpec& spec, std::span<const Bytes> words) {
+bool replaces_key(const CommandSpec& spec, std::span<const Bytes> argv) {
   if (spec.name == "set")
-    return words.size() == 3 || (words.size() == 5 && equal_ignore_case(words[3], "pxat"));
+    return argv.size() == 3 || (argv.size() == 5 && equal_ignore_case(argv[3], "pxat"));
   return spec.key_flags.has(KeyFlags::kReplacesRow) ||
          (spec.flags & (kTakesPayload | kAsking)) == kTakesPayload;
 }
 
 // The same for the members that it names.
-bool replaces_members(const CommandSpec& spec, std::span<const Bytes> words) {
-  if (spec.name == "hsetex") return equal_ignore_case(words[2], "pxat");
+bool replaces_members(const CommandSpec& spec, std::span<const Bytes> argv) {
+  if (spec.name == "hsetex") return equal_ignore_case(argv[2], "pxat");
   return (spec.flags & (kSetsMembers | kRemovesMembers)) != 0;
 }
 
@@ -77,14 +77,14 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
     shrank_ms_ = now_ms;  // a slow disk is no failure
     return false;
   }
-  const bool rests = is_far_over_limit(server_);
-  const size_t used = rests ? server_.budget.used() : SIZE_MAX;
-  if (!rests || used < least_used_) {
+  const bool waits = is_far_over_limit(server_);
+  const size_t used = waits ? server_.budget.used() : SIZE_MAX;
+  if (!waits || used < least_used_) {
     least_used_ = used;
     shrank_ms_ = now_ms;
   }
   if (!is_out_of_memory(server_) && now_ms - shrank_ms_ < kEvictionStallMs)
-    return !rests && !server_.holds.has(Hold::kIndexBehind);
+    return !waits && !server_.pauses.has(PauseReason::kIndexBehind);
   return Error{
       "Ran out of memory (OOM) during slot import: the keys take more than maxmemory, and " +
       server_.options.current().maxmemory_policy + " finds none to evict"};
@@ -94,7 +94,7 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
 Status IncomingKeys::in_slice(const std::function<Status()>& store) {
   if (!maps_digest_.empty() && maps_digest_ != server_.maps.digest())
     return Error{"The maps have changed after keys of a followed one were left out: try again"};
-  if (host_.effects() != nullptr) host_.effects()->set_nothing_due();
+  if (host_.effects() != nullptr) host_.effects()->set_ignores_expiry();
   Status stored = store();
   advance_clocks(host_.held());
   return stored;
@@ -102,8 +102,8 @@ Status IncomingKeys::in_slice(const std::function<Status()>& store) {
 
 // A library of the same name stays, whatever its code. So do the functions of other libraries.
 void IncomingKeys::add_library(Bytes code) {
-  const Bytes words[] = {"function", "load", code};
-  Result<std::string> ran = replay_.run_request(words, 0, host_.effects());
+  const Bytes argv[] = {"function", "load", code};
+  Result<std::string> ran = replay_.run_request(argv, 0, host_.effects());
   const std::string error = ran.ok() ? *ran : ran.error();
   if (!error.empty() && error.find("ERR Library") == std::string::npos)
     log::warning("cluster",
@@ -111,50 +111,50 @@ void IncomingKeys::add_library(Bytes code) {
                  printable(error, kShownBytes).c_str());
 }
 
-Status IncomingKeys::apply(std::span<const Bytes> words) {
+Status IncomingKeys::apply(std::span<const Bytes> argv) {
   constexpr Bytes kMark = replication::Converter::kHiddenMark;
-  const auto is = [&](Bytes name) { return equal_ignore_case(words[0], name); };
+  const auto is = [&](Bytes name) { return equal_ignore_case(argv[0], name); };
   const bool gives_map_ttl =
-      std::exchange(gives_map_ttl_, replication::Converter::announces_map_ttl(words));
+      std::exchange(gives_map_ttl_, replication::Converter::announces_map_ttl(argv));
   if (is("multi") || is("exec")) {
     is_in_transaction_ = is("multi");
-  } else if (is("select") && words.size() == 2) {
-    is_in_other_database_ = words[1] != "0";
-  } else if (is("echo") && words.size() == 2 && words[1].starts_with(kMark)) {
+  } else if (is("select") && argv.size() == 2) {
+    is_in_other_database_ = argv[1] != "0";
+  } else if (is("echo") && argv.size() == 2 && argv[1].starts_with(kMark)) {
     RequestParser parser;
     Arena arena;
     const RequestParser::Outcome read =
-        parser.next(words[1].substr(kMark.size()), {.bulk_bytes_max = UINT32_MAX}, arena);
-    if (read != RequestParser::Outcome::kRequest || parser.words().empty())
+        parser.next(argv[1].substr(kMark.size()), {.bulk_bytes_max = UINT32_MAX}, arena);
+    if (read != RequestParser::Outcome::kRequest || parser.argv().empty())
       return Error{"The source has sent a malformed command"};
-    return run(parser.words());
-  } else if (is("echo") && words.back() == replication::Converter::kStreamMark) {
+    return run(parser.argv());
+  } else if (is("echo") && argv.back() == replication::Converter::kStreamMark) {
     return Ok{};  // it is there to stop a target that lacks extended streams
   } else if (!is("ping") && !is("spublish")) {
-    return run(words, gives_map_ttl);
+    return run(argv, gives_map_ttl);
   }
   return Ok{};
 }
 
-Status IncomingKeys::run(std::span<const Bytes> words, bool gives_map_ttl) {
+Status IncomingKeys::run(std::span<const Bytes> argv, bool gives_map_ttl) {
   const auto failure = [&](const std::string& why) {
-    return Error{"The command " + printable(words[0], kShownBytes) + " of the source " + why};
+    return Error{"The command " + printable(argv[0], kShownBytes) + " of the source " + why};
   };
-  const CommandSpec* const spec = replayed_row(words);
-  if (spec == nullptr || spec->route == Route::kLoop || !routable(spec, words))
+  const CommandSpec* const spec = replayed_row(argv);
+  if (spec == nullptr || spec->route == Route::kLoop || !routable(spec, argv))
     return failure("cannot run here");
   if (is_in_other_database_) return failure("is not for database 0, the only one here");
-  const KeyRange range = spec->keys.first == 0 ? KeyRange{} : key_range(*spec, words);
+  const KeyRange range = spec->keys.first == 0 ? KeyRange{} : key_range(*spec, argv);
   if (range.count == 0) return failure("names no key");
   keys_.clear();
   for (size_t i = 0; i < range.count; i++) {
-    const uint32_t slot = slot_of(keys_.emplace_back(words[range.word(i)]).position);
+    const uint32_t slot = slot_of(keys_.emplace_back(argv[range.arg_index(i)]).position);
     if (!slots_[slot] || server_.cluster.slots.state(slot) != SlotState::kElsewhere)
       return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
   }
-  if (leaves_out_followed(*spec) || !may_run(*spec, words)) return Ok{};
-  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, 0, host_.effects())
-                                          : replay_.run_request(words, 0, host_.effects());
+  if (leaves_out_followed(*spec) || !may_run(*spec, argv)) return Ok{};
+  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, 0, host_.effects())
+                                          : replay_.run_request(argv, 0, host_.effects());
   if (!ran.ok()) return failure("cannot run here");
   return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
 }
@@ -174,10 +174,10 @@ bool IncomingKeys::leaves_out_followed(const CommandSpec& spec) {
   return true;
 }
 
-bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words) {
+bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> argv) {
   const MutexLock lock(mutex_);
   if (gone_.empty()) return true;
-  if (replaces_key(spec, words)) {
+  if (replaces_key(spec, argv)) {
     for (const Key& key : keys_) {
       if (gone_.erase(key.position) > 0) stale_.erase(std::string(key.bytes));
     }
@@ -187,7 +187,7 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
   for (const Key& key : keys_) {
     const auto found = gone_.find(key.position);
     misses |=
-        found != gone_.end() && (found->second != Gone::kMembers || !replaces_members(spec, words));
+        found != gone_.end() && (found->second != Gone::kMembers || !replaces_members(spec, argv));
   }
   if (!misses) return true;
   // After a rename, neither name stands for the value that was evicted here.
@@ -200,14 +200,14 @@ bool IncomingKeys::may_run(const CommandSpec& spec, std::span<const Bytes> words
   return false;
 }
 
-void IncomingKeys::hear(const Effects& effects) {
+void IncomingKeys::on_changes(const Effects& effects) {
   for (const Effects::Change& change : effects.changes()) {
     const Event event = change.event;
     if (event == Event::kOutdated) continue;  // a store may report millions of absent keys
     const bool is_of_members =
         event == Event::kHexpired || event == Event::kSexpired || event == Event::kZexpired;
     // A key goes with its last member, and no command of the source has asked for that.
-    const bool is_removed = change.kind == Mutation::Kind::kRemoved && !effects.nothing_due();
+    const bool is_removed = change.kind == Mutation::Kind::kRemoved && !effects.ignores_expiry();
     if (!is_of_members && !is_removed && !change.is_whole()) continue;
     const MutexLock lock(mutex_);
     if (change.is_whole()) problem_ = "Data was flushed";

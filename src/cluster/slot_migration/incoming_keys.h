@@ -9,7 +9,8 @@
 //
 // The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
 //
-// Owner: the mover's thread, or a job for which it waits. Holders of shards say what has gone.
+// Owner: the slot migrator's thread, or a job for which it waits. Holders of shards say what has
+// gone.
 #pragma once
 
 #include <set>
@@ -34,7 +35,7 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
 
   Result<bool> has_room(int64_t now_ms) override;
   Status in_slice(const std::function<Status()>& store) override;
-  Status apply(std::span<const Bytes> words) override;
+  Status apply(std::span<const Bytes> argv) override;
   void add_library(Bytes code) override;
   bool is_in_transaction() const override { return is_in_transaction_; }
   std::set<std::string, std::less<>> take_stale() override { return std::exchange(stale_, {}); }
@@ -43,11 +44,11 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
  private:
   enum class Gone : uint8_t { kMembers, kExpired, kEvicted };
 
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   bool wants_records() const override { return false; }
-  Status run(std::span<const Bytes> words, bool gives_map_ttl = false);
+  Status run(std::span<const Bytes> argv, bool gives_map_ttl = false);
   bool leaves_out_followed(const CommandSpec& spec);
-  bool may_run(const CommandSpec& spec, std::span<const Bytes> words);
+  bool may_run(const CommandSpec& spec, std::span<const Bytes> argv);
 
   const ServerHost& host_;
   Server& server_;

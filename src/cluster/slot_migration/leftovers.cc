@@ -4,11 +4,11 @@
 
 namespace cobnut::cluster {
 
-bool Leftovers::tend(const std::vector<MoveRecord>& records) {
+bool Leftovers::clean_up(const std::vector<MigrationRecord>& records) {
   std::map<std::string, uint64_t> before = std::exchange(seen_at_, {});
   bool has_more = false;
-  for (const MoveRecord& record : records) {
-    if (record.kind != MoveRecord::Kind::kTaken) {
+  for (const MigrationRecord& record : records) {
+    if (record.kind != MigrationRecord::Kind::kTaken) {
       has_more |= !drop(record);
       continue;
     }
@@ -21,27 +21,27 @@ bool Leftovers::tend(const std::vector<MoveRecord>& records) {
 
 // The record says that the slots were granted, so it needs no further grant. It ends when the
 // SlotRecord has taken its place. An older replica needs it until the source has stopped asking.
-void Leftovers::finish(const MoveRecord& taken) const {
+void Leftovers::finish(const MigrationRecord& taken) const {
   const SlotRecord slots = host_.slot_record();
   const bool is_held = (slots.held & taken.slots).any();
   const bool is_settled = is_held && (slots_in(slots.arrived) & taken.slots).none();
   const bool stays = !is_settled && has_older_replica(*host_.view());
   if (is_held && stays) return;
-  host_.write(host_.role(), [&] {
+  host_.write(host_.role_epoch(), [&] {
     if (!is_held)
-      host_.order(
-          {cluster_order::MoveSlots::Step::kTake, ranges_of(taken.slots), taken.peer_group});
+      host_.administer(
+          {admin_request::MigrateSlots::Step::kTake, ranges_of(taken.slots), taken.peer_group});
     if (!stays) host_.erase(taken);
   });
 }
 
 // False: keys are left.
-bool Leftovers::drop(const MoveRecord& record) const {
+bool Leftovers::drop(const MigrationRecord& record) const {
   bool is_done = true;  // while writes are paused, there is no hurry
-  host_.write(host_.role(), [&] {
+  host_.write(host_.role_epoch(), [&] {
     SlotSet slots = host_.in_state(record.slots, SlotState::kElsewhere) & ~host_.slot_record().held;
-    for (const MoveRecord& other : host_.records()) {
-      if (other.name != record.name && other.kind != MoveRecord::Kind::kDropped)
+    for (const MigrationRecord& other : host_.records()) {
+      if (other.name != record.name && other.kind != MigrationRecord::Kind::kDropped)
         slots &= ~other.slots;
     }
     is_done = host_.drop_keys(slots);

@@ -1,5 +1,6 @@
-// Looks after the records of moves that no longer run on this master. It claims the slots that were
-// taken, drops the keys that were left behind, and then the record. Owner: the mover's thread.
+// Looks after the records of migrations that no longer run on this master. It claims the slots that
+// were taken, drops the keys that were left behind, and then the record. Owner: the slot migrator's
+// thread.
 #pragma once
 
 #include <map>
@@ -12,16 +13,16 @@ namespace cobnut::cluster {
 
 class Leftovers {
  public:
-  explicit Leftovers(MoveHost& host) : host_(host) {}
+  explicit Leftovers(MigrationHost& host) : host_(host) {}
 
   // `records`: all such records, none of them kGiven. True: more is due soon.
-  bool tend(const std::vector<MoveRecord>& records);
+  bool clean_up(const std::vector<MigrationRecord>& records);
 
  private:
-  void finish(const MoveRecord& taken) const;
-  bool drop(const MoveRecord& record) const;
+  void finish(const MigrationRecord& taken) const;
+  bool drop(const MigrationRecord& record) const;
 
-  MoveHost& host_;
+  MigrationHost& host_;
   // For each record of kind kTaken: the position of the stream when it was first seen here.
   std::map<std::string, uint64_t> seen_at_;
 };

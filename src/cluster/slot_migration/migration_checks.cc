@@ -23,8 +23,8 @@ Status check_node(const ClusterView& view, bool minds_open_slots) {
 Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& ranges,
                     const NodeView& owner, SlotSet* named) {
   if (ranges.empty()) return Error{"No slot ranges specified"};
-  if (ranges.size() > kMoveRangesMax)
-    return Error{"A move has at most " + std::to_string(kMoveRangesMax) + " ranges of slots"};
+  if (ranges.size() > kMigrationRangesMax)
+    return Error{"A move has at most " + std::to_string(kMigrationRangesMax) + " ranges of slots"};
   for (const SlotRange& range : ranges) {
     for (uint32_t slot = range.first; slot <= range.last; slot++) {
       if (view.owner_of(slot) == nullptr)
@@ -55,30 +55,31 @@ Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& rang
 
 }  // namespace
 
-Status check_exports(const ClusterView& view, const std::vector<ExportOrder>& orders) {
+Status check_exports(const ClusterView& view, const std::vector<ExportRequest>& requests) {
   if (Status fit = check_node(view, true); !fit.ok()) return fit;
   SlotSet named;
-  for (const ExportOrder& order : orders) {
-    if (Status fit = check_ranges(view, order.ranges, view.myself(), &named); !fit.ok()) return fit;
-    if (!is_node_id(order.target))
-      return Error{"Invalid node name: " + printable(order.target, kIdShown)};
-    const NodeView* const target = view.find(order.target);
-    if (target == nullptr) return Error{"Unknown node name: " + order.target};
+  for (const ExportRequest& request : requests) {
+    if (Status fit = check_ranges(view, request.ranges, view.myself(), &named); !fit.ok())
+      return fit;
+    if (!is_node_id(request.target))
+      return Error{"Invalid node name: " + printable(request.target, kIdShown)};
+    const NodeView* const target = view.find(request.target);
+    if (target == nullptr) return Error{"Unknown node name: " + request.target};
     if (target == &view.myself()) return Error{"Target node can not be this node."};
     if (!target->has(node_flag::kMaster)) return Error{"Target node is not a master"};
   }
   return Ok{};
 }
 
-Status check_import(const ClusterView& view, const ImportOrder& order) {
-  if (Status fit = check_node(view, !order.resumes); !fit.ok()) return fit;
-  if (!is_node_id(order.name)) return Error{"The name of a move has 40 hex digits"};
-  const NodeView* const source = is_node_id(order.source) ? view.find(order.source) : nullptr;
+Status check_import(const ClusterView& view, const ImportRequest& request) {
+  if (Status fit = check_node(view, !request.resumes); !fit.ok()) return fit;
+  if (!is_node_id(request.name)) return Error{"The name of a move has 40 hex digits"};
+  const NodeView* const source = is_node_id(request.source) ? view.find(request.source) : nullptr;
   if (source == nullptr) return Error{"Target node does not know the source node"};
   if (source == &view.myself()) return Error{"Source node is target node itself"};
-  if (order.resumes && source->keeps_records) return check_resumed(view, order.ranges, *source);
+  if (request.resumes && source->keeps_records) return check_resumed(view, request.ranges, *source);
   SlotSet named;
-  return check_ranges(view, order.ranges, *source, &named);
+  return check_ranges(view, request.ranges, *source, &named);
 }
 
 }  // namespace cobnut::cluster

@@ -1,14 +1,14 @@
-// Whether a move may begin, by what this node knows of its cluster. The errors are replies without
-// "ERR ". Where Valkey has the same case, they have its words.
+// Whether a migration may begin, by what this node knows of its cluster. The errors are replies
+// without "ERR ". Where Valkey has the same case, they have its words.
 #pragma once
 
 #include "server_state/slot_migrations.h"
 
 namespace cobnut::cluster {
 
-constexpr size_t kMoveRangesMax = 1024;  // of one move, so that its record stays small
+constexpr size_t kMigrationRangesMax = 1024;  // of one migration, so that its record stays small
 
-Status check_exports(const ClusterView& view, const std::vector<ExportOrder>& orders);
-Status check_import(const ClusterView& view, const ImportOrder& order);
+Status check_exports(const ClusterView& view, const std::vector<ExportRequest>& requests);
+Status check_import(const ClusterView& view, const ImportRequest& request);
 
 }  // namespace cobnut::cluster

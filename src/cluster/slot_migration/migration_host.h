@@ -1,7 +1,8 @@
-// What moves need of their node: its view of the cluster, its records, its keys and connections.
-// server_host.h is the real one. The simulator has another, and runs the same moves on it.
+// What migrations need of their node: its view of the cluster, its records, its keys and
+// connections. server_host.h is the real one. The simulator has another, and runs the same
+// migrations on it.
 //
-// Owner: the mover's thread. A job may run on another thread, while that one waits for it.
+// Owner: the slot migrator's thread. A job may run on another thread, while that one waits for it.
 #pragma once
 
 #include <functional>
@@ -54,7 +55,7 @@ class KeyReceiver {
   virtual Result<bool> has_room(int64_t now_ms) = 0;
   // Calls `store`, which may call the next two.
   virtual Status in_slice(const std::function<Status()>& store) = 0;
-  virtual Status apply(std::span<const Bytes> words) = 0;
+  virtual Status apply(std::span<const Bytes> argv) = 0;
   virtual void add_library(Bytes code) = 0;  // unless this group has one of that name
 
   virtual bool is_in_transaction() const = 0;
@@ -63,45 +64,46 @@ class KeyReceiver {
   virtual std::string problem() = 0;  // why this node can never have all; empty: it can
 };
 
-class MoveHost {
+class MigrationHost {
  public:
   using Job = std::function<void()>;
 
-  virtual ~MoveHost() = default;
+  virtual ~MigrationHost() = default;
 
   // -- any thread
   virtual std::shared_ptr<const ClusterView> view() const = 0;
-  virtual uint64_t role() const = 0;  // changes when this node becomes a master or a replica
+  virtual uint64_t role_epoch() const = 0;  // changes when this node becomes a master or a replica
   // Whether this node is a master with all keys of its group, and has had this role all the time.
-  virtual bool leads(uint64_t role) const = 0;
-  virtual std::vector<MoveRecord> all_records() const = 0;  // also those of other groups
+  virtual bool leads(uint64_t role_epoch) const = 0;
+  virtual std::vector<MigrationRecord> all_records() const = 0;  // also those of other groups
   virtual SlotRecord slot_record() const = 0;
   virtual SlotState state_of(uint32_t slot) const = 0;
   virtual uint64_t position() const = 0;  // in the stream of changes, after all that jobs have done
   virtual bool is_answered(uint64_t position) const = 0;
 
   // Runs `job` while all shards are held, and waits for it.
-  virtual void hold(const Job& job) = 0;
+  virtual void with_all_shards(const Job& job) = 0;
   // The same for a job that writes. False: it has not run, because writes are paused or leads() is
   // false.
-  virtual bool write(uint64_t role, const Job& job) = 0;
+  virtual bool write(uint64_t role_epoch, const Job& job) = 0;
   // The same for a job that only stores the next requests of `link`. It may hold just their shards.
   struct Slice {
     size_t bytes_max = SIZE_MAX;  // the job reads no request that begins later
     size_t shards = 1;            // that it holds
   };
   using SliceJob = std::function<void(const Slice&)>;
-  virtual bool write_slice(uint64_t role, const MoveLink& /*link*/, const SliceJob& job) {
-    return write(role, [&] { job({}); });
+  virtual bool write_slice(uint64_t role_epoch, const MigrationLink& /*link*/,
+                           const SliceJob& job) {
+    return write(role_epoch, [&] { job({}); });
   }
 
-  // -- REQUIRES: a job of hold() or write()
+  // -- REQUIRES: a job of with_all_shards() or write()
   // Stores it as a record of this node's present group. False: the group has too many.
-  virtual bool store(const MoveRecord& record) = 0;
-  virtual void erase(const MoveRecord& record) = 0;
+  virtual bool store(const MigrationRecord& record) = 0;
+  virtual void erase(const MigrationRecord& record) = 0;
   // The table, the shards and the SlotRecord have the change when it returns. Its place in the
   // stream is before all else that the job writes.
-  virtual void order(const cluster_order::MoveSlots& order) = 0;
+  virtual void administer(const admin_request::MigrateSlots& request) = 0;
   virtual void set_state(const SlotSet& slots, SlotState state) = 0;
   // Drops keys of these slots for a short time. True: none is left, and no later one will be
   // dropped. REQUIRES: the slots are kElsewhere.
@@ -110,18 +112,18 @@ class MoveHost {
   // Commands for closed slots wait. Once with true in a job, then once with false.
   virtual void set_closed(const SlotSet& slots, bool closed) = 0;
 
-  virtual std::unique_ptr<MoveLink> connect(const NodeView& target) = 0;
+  virtual std::unique_ptr<MigrationLink> connect(const NodeView& target) = 0;
   // REQUIRES: `link` is from connect(), and lives for as long as the sender sends.
-  virtual std::unique_ptr<KeySender> send_keys(const SlotSet& slots, MoveLink& link) = 0;
+  virtual std::unique_ptr<KeySender> send_keys(const SlotSet& slots, MigrationLink& link) = 0;
   virtual std::unique_ptr<KeyReceiver> receive_keys(const SlotSet& slots) = 0;
 
   // Data can outlast a membership. A record of another group counts for nothing.
-  bool is_own(const MoveRecord& record) const {
+  bool is_own(const MigrationRecord& record) const {
     return record.group.empty() || record.group == view()->myself().group_id;
   }
-  std::vector<MoveRecord> records() const {
-    std::vector<MoveRecord> own = all_records();
-    std::erase_if(own, [this](const MoveRecord& record) { return !is_own(record); });
+  std::vector<MigrationRecord> records() const {
+    std::vector<MigrationRecord> own = all_records();
+    std::erase_if(own, [this](const MigrationRecord& record) { return !is_own(record); });
     return own;
   }
   SlotSet in_state(const SlotSet& slots, SlotState state) const {

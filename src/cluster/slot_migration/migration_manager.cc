@@ -17,9 +17,10 @@ constexpr char kMayLackKeys[] = "This master may lack keys, and waits for an ele
 
 // ---- any thread
 
-MoveBoard::Entry Moves::entry_of(const MoveRecord& record, bool is_import) const {
+MigrationStatus::Entry MigrationManager::entry_of(const MigrationRecord& record,
+                                                  bool is_import) const {
   const std::string myself = context_.host.view()->myself().id;
-  return {.facts = {.name = record.name,
+  return {.stats = {.name = record.name,
                     .is_import = is_import,
                     .source = is_import ? record.peer : myself,
                     .target = is_import ? myself : record.peer,
@@ -27,53 +28,54 @@ MoveBoard::Entry Moves::entry_of(const MoveRecord& record, bool is_import) const
           .slots = record.slots};
 }
 
-Result<std::vector<MoveRecord>> Moves::admit_exports(const std::vector<ExportOrder>& orders,
-                                                     const std::vector<std::string>& names) {
+Result<std::vector<MigrationRecord>> MigrationManager::admit_exports(
+    const std::vector<ExportRequest>& requests, const std::vector<std::string>& names) {
   const std::shared_ptr<const ClusterView> view = context_.host.view();
-  if (Status fit = check_exports(*view, orders); !fit.ok()) return Error{fit.error()};
-  if (!context_.host.leads(context_.host.role())) return Error{kMayLackKeys};
-  std::vector<MoveRecord> records;
-  std::vector<MoveBoard::Entry> entries;
-  for (const ExportOrder& order : orders) {
-    records.push_back({names[records.size()], MoveRecord::Kind::kGiven, order.target,
-                       group_of(*view->find(order.target)), slots_in(order.ranges)});
+  if (Status fit = check_exports(*view, requests); !fit.ok()) return Error{fit.error()};
+  if (!context_.host.leads(context_.host.role_epoch())) return Error{kMayLackKeys};
+  std::vector<MigrationRecord> records;
+  std::vector<MigrationStatus::Entry> entries;
+  for (const ExportRequest& request : requests) {
+    records.push_back({names[records.size()], MigrationRecord::Kind::kGiven, request.target,
+                       group_of(*view->find(request.target)), slots_in(request.ranges)});
     entries.push_back(entry_of(records.back(), false));
   }
-  if (Status added = context_.board.add(entries); !added.ok()) return Error{added.error()};
+  if (Status added = context_.status.add(entries); !added.ok()) return Error{added.error()};
   return records;
 }
 
-MoveRecord Moves::record_of(const ImportOrder& order) const {
+MigrationRecord MigrationManager::record_of(const ImportRequest& request) const {
   const std::shared_ptr<const ClusterView> view = context_.host.view();
-  const NodeView* const source = view->find(order.source);
-  return {order.name, MoveRecord::Kind::kArriving, order.source,
-          source != nullptr ? group_of(*source) : order.source, slots_in(order.ranges)};
+  const NodeView* const source = view->find(request.source);
+  return {request.name, MigrationRecord::Kind::kArriving, request.source,
+          source != nullptr ? group_of(*source) : request.source, slots_in(request.ranges)};
 }
 
-Status Moves::check(const ImportOrder& order) const {
-  if (Status fit = check_import(*context_.host.view(), order); !fit.ok()) return fit;
-  if (!context_.host.leads(context_.host.role())) return Error{kMayLackKeys};
-  return order.resumes ? Ok{} : context_.board.has_room_for(entry_of(record_of(order), true));
+Status MigrationManager::check(const ImportRequest& request) const {
+  if (Status fit = check_import(*context_.host.view(), request); !fit.ok()) return fit;
+  if (!context_.host.leads(context_.host.role_epoch())) return Error{kMayLackKeys};
+  return request.resumes ? Ok{} : context_.status.has_room_for(entry_of(record_of(request), true));
 }
 
-void Moves::amend(std::vector<action::SetSlot>& changes) const {
+void MigrationManager::amend(std::vector<action::SetSlot>& changes) const {
   if (changes.empty()) return;
-  for (const MoveRecord& record : context_.host.records()) {
+  for (const MigrationRecord& record : context_.host.records()) {
     for (action::SetSlot& change : changes) {
       if (!record.slots[change.slot]) continue;
-      if (record.kind == MoveRecord::Kind::kGiven && is_owned(change.role))
-        change.role = SlotState::kElsewhere;
-      if (record.kind == MoveRecord::Kind::kTaken &&
+      if (record.kind == MigrationRecord::Kind::kGiven && is_owned(change.state))
+        change.state = SlotState::kElsewhere;
+      if (record.kind == MigrationRecord::Kind::kTaken &&
           context_.host.state_of(change.slot) != SlotState::kMigrating)
         change.drops_keys = false;
     }
   }
 }
 
-std::optional<SlotSet> Moves::hidden_slots() const {
+std::optional<SlotSet> MigrationManager::hidden_slots() const {
   std::optional<SlotSet> slots;
-  for (const MoveRecord& record : context_.host.records()) {
-    if (record.kind != MoveRecord::Kind::kGiven) slots = slots.value_or(SlotSet()) | record.slots;
+  for (const MigrationRecord& record : context_.host.records()) {
+    if (record.kind != MigrationRecord::Kind::kGiven)
+      slots = slots.value_or(SlotSet()) | record.slots;
   }
   if (!slots) return std::nullopt;
   return context_.host.in_state(*slots, SlotState::kElsewhere);
@@ -81,13 +83,14 @@ std::optional<SlotSet> Moves::hidden_slots() const {
 
 // ---- the start
 
-// The slots of a move in a snapshot may have moved again, so they are neither claimed nor granted.
-void Moves::prepare(input::Start& start) {
-  MoveHost& host = context_.host;
+// The slots of a migration in a snapshot may have moved again, so they are neither claimed nor
+// granted.
+void MigrationManager::prepare(input::Start& start) {
+  MigrationHost& host = context_.host;
   const std::shared_ptr<const ClusterView> view = host.view();
-  for (const MoveRecord& record : host.all_records()) {
-    const bool decides =
-        record.kind == MoveRecord::Kind::kGiven || record.kind == MoveRecord::Kind::kTaken;
+  for (const MigrationRecord& record : host.all_records()) {
+    const bool decides = record.kind == MigrationRecord::Kind::kGiven ||
+                         record.kind == MigrationRecord::Kind::kTaken;
     if (!host.is_own(record) || (start.is_snapshot && decides)) {
       if (view->myself().has(node_flag::kMaster)) host.erase(record);
       continue;
@@ -97,72 +100,78 @@ void Moves::prepare(input::Start& start) {
   }
 }
 
-// ---- the mover's thread
+// ---- the slot migrator's thread
 
-void Moves::begin_exports(const std::vector<MoveRecord>& records) {
-  for (const MoveRecord& record : records)
-    moves_.push_back(std::make_unique<SlotExport>(context_, record, false));
+void MigrationManager::begin_exports(const std::vector<MigrationRecord>& records) {
+  for (const MigrationRecord& record : records)
+    migrations_.push_back(std::make_unique<SlotExport>(context_, record, false));
 }
 
-void Moves::begin_import(std::unique_ptr<MoveLink> link, const ImportOrder& order) {
-  const auto is_same = [&](const auto& move) { return move->name() == order.name; };
-  const auto older = std::ranges::find_if(moves_, is_same);
-  if (older != moves_.end() && order.resumes && (*older)->is_import()) {
-    moves_.erase(older);
-    context_.board.end(order.name, MigrationStats::End::kFailed, "The source has connected anew");
+void MigrationManager::begin_import(std::unique_ptr<MigrationLink> link,
+                                    const ImportRequest& request) {
+  const auto is_same = [&](const auto& migration) { return migration->name() == request.name; };
+  const auto older = std::ranges::find_if(migrations_, is_same);
+  if (older != migrations_.end() && request.resumes && (*older)->is_import()) {
+    migrations_.erase(older);
+    context_.status.end(request.name, MigrationStats::End::kFailed,
+                        "The source has connected anew");
   }
-  const MoveRecord record = record_of(order);
-  // Another move may have begun since check().
-  if (std::ranges::any_of(moves_, is_same) || !context_.board.add({entry_of(record, true)}).ok())
+  const MigrationRecord record = record_of(request);
+  // Another migration may have begun since check().
+  if (std::ranges::any_of(migrations_, is_same) ||
+      !context_.status.add({entry_of(record, true)}).ok())
     return;
-  moves_.push_back(std::make_unique<SlotImport>(context_, record, order.resumes, std::move(link)));
+  migrations_.push_back(
+      std::make_unique<SlotImport>(context_, record, request.resumes, std::move(link)));
 }
 
-int64_t Moves::step(int64_t now_ms) {
+int64_t MigrationManager::step(int64_t now_ms) {
   int64_t wait_ms = kRecordsEveryMs;
-  std::erase_if(moves_, [&](const std::unique_ptr<Move>& move) {
-    const int64_t next_ms = move->step(now_ms);
-    if (next_ms == Move::kOver) records_due_ms_ = 0;
+  std::erase_if(migrations_, [&](const std::unique_ptr<SlotMigration>& migration) {
+    const int64_t next_ms = migration->step(now_ms);
+    if (next_ms == SlotMigration::kOver) records_due_ms_ = 0;
     wait_ms = std::min(wait_ms, next_ms);
-    return next_ms == Move::kOver;
+    return next_ms == SlotMigration::kOver;
   });
   if (now_ms >= records_due_ms_)
-    records_due_ms_ = now_ms + (tend_records() ? Move::kSoon : kRecordsEveryMs);
+    records_due_ms_ = now_ms + (check_records() ? SlotMigration::kSoon : kRecordsEveryMs);
   return std::min(now_ms + wait_ms, records_due_ms_);
 }
 
 // A replaced master that keeps some slots goes on under a new id of its group, and its records with
 // it. Any other record of another group is from an earlier membership.
-void Moves::tend_foreign_records() {
-  MoveHost& host = context_.host;
-  const uint64_t role = host.role();
+void MigrationManager::check_foreign_records() {
+  MigrationHost& host = context_.host;
+  const uint64_t role_epoch = host.role_epoch();
   const std::shared_ptr<const ClusterView> view = host.view();
-  for (const MoveRecord& record : host.all_records()) {
+  for (const MigrationRecord& record : host.all_records()) {
     if (host.is_own(record)) continue;
-    const bool stays = led_ == std::pair(role, record.group) && !view->myself().slots.empty();
+    const bool stays = led_ == std::pair(role_epoch, record.group) && !view->myself().slots.empty();
     const auto settle = [&] { stays ? static_cast<void>(host.store(record)) : host.erase(record); };
-    if (!host.write(role, settle)) return;
+    if (!host.write(role_epoch, settle)) return;
   }
-  led_ = {role, view->myself().group_id};
+  led_ = {role_epoch, view->myself().group_id};
 }
 
-// This is where a new or restarted master finds the moves of its group. True: more is due soon.
-bool Moves::tend_records() {
-  const MoveHost& host = context_.host;
-  if (host.leads(host.role())) tend_foreign_records();
-  std::vector<MoveRecord> left;
+// This is where a new or restarted master finds the migrations of its group. True: more is due
+// soon.
+bool MigrationManager::check_records() {
+  const MigrationHost& host = context_.host;
+  if (host.leads(host.role_epoch())) check_foreign_records();
+  std::vector<MigrationRecord> left;
   bool resumes = false;
-  for (MoveRecord& record : host.leads(host.role()) ? host.records() : std::vector<MoveRecord>()) {
-    const auto runs = [&](const auto& move) { return move->name() == record.name; };
-    if (std::ranges::any_of(moves_, runs)) continue;
-    if (record.kind != MoveRecord::Kind::kGiven) {
+  for (MigrationRecord& record :
+       host.leads(host.role_epoch()) ? host.records() : std::vector<MigrationRecord>()) {
+    const auto runs = [&](const auto& migration) { return migration->name() == record.name; };
+    if (std::ranges::any_of(migrations_, runs)) continue;
+    if (record.kind != MigrationRecord::Kind::kGiven) {
       left.push_back(std::move(record));
-    } else if (context_.board.add({entry_of(record, false)}).ok()) {
-      moves_.push_back(std::make_unique<SlotExport>(context_, std::move(record), true));
+    } else if (context_.status.add({entry_of(record, false)}).ok()) {
+      migrations_.push_back(std::make_unique<SlotExport>(context_, std::move(record), true));
       resumes = true;
     }
   }
-  return leftovers_.tend(left) || resumes;
+  return leftovers_.clean_up(left) || resumes;
 }
 
 }  // namespace cobnut::cluster

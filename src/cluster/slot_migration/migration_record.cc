@@ -12,18 +12,18 @@ constexpr std::array<Bytes, 4> kKindNames = {"given", "arriving", "taken", "drop
 
 }  // namespace
 
-std::string value_of(const MoveRecord& record) {
+std::string value_of(const MigrationRecord& record) {
   return std::string(kKindNames[static_cast<size_t>(record.kind)]) + " " + record.peer + " " +
          record.peer_group + " " + ranges_text(record.slots);
 }
 
-std::optional<MoveRecord> read_move_record(Bytes full_name, Bytes value) {
-  if (!full_name.starts_with(MoveRecord::kPrefix)) return std::nullopt;
+std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes value) {
+  if (!full_name.starts_with(MigrationRecord::kPrefix)) return std::nullopt;
   const auto* const kind = std::ranges::find(kKindNames, cut_field(&value, ' '));
   if (kind == kKindNames.end()) return std::nullopt;
-  MoveRecord record;
-  record.name = full_name.substr(MoveRecord::kPrefix.size());
-  record.kind = static_cast<MoveRecord::Kind>(kind - kKindNames.begin());
+  MigrationRecord record;
+  record.name = full_name.substr(MigrationRecord::kPrefix.size());
+  record.kind = static_cast<MigrationRecord::Kind>(kind - kKindNames.begin());
   record.peer = cut_field(&value, ' ');
   record.peer_group = cut_field(&value, ' ');
   if (!is_node_id(record.name) || !is_node_id(record.peer) || !is_node_id(record.peer_group))

@@ -1,4 +1,4 @@
-// What a group remembers of a move. It is a group record (server_state/group_records.h) named
+// What a group remembers of a migration. It is a group record (server_state/group_records.h) named
 // "move:<name>", so a new or restarted master has it. Its value is a line such as
 //
 //   given <id of the other master> <id of its group> 0-99 200-200
@@ -14,7 +14,7 @@
 
 namespace cobnut::cluster {
 
-struct MoveRecord {
+struct MigrationRecord {
   enum class Kind : uint8_t {
     kGiven,     // at the source: only the target may serve the slots, unless it refuses
     kArriving,  // at the target: the keys are not complete
@@ -29,11 +29,11 @@ struct MoveRecord {
   SlotSet slots;
   std::string group = {};  // that has stored it; empty: that is not known
 
-  bool operator==(const MoveRecord&) const = default;
+  bool operator==(const MigrationRecord&) const = default;
 };
 
-std::string value_of(const MoveRecord& record);
+std::string value_of(const MigrationRecord& record);
 // nullopt: it is another kind of group record, or malformed.
-std::optional<MoveRecord> read_move_record(Bytes full_name, Bytes value);
+std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes value);
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,4 @@
-// The record of a move is refused, or it is the same after it was written and read again.
+// The record of a migration is refused, or it is the same after it was written and read again.
 #include "base/assert.h"
 #include "cluster/slot_migration/migration_record.h"
 
@@ -9,8 +9,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string ranges = "taken " + id + " " + id + " ";
   for (const char byte : input.substr(0, 24)) ranges += "0123456789- "[(byte & 0x7F) % 12];
   for (const std::string& value : {input, ranges}) {
-    const std::optional<MoveRecord> record = read_move_record(name, value);
-    if (record) ASSERT(read_move_record(name, value_of(*record)) == record);
+    const std::optional<MigrationRecord> record = read_migration_record(name, value);
+    if (record) ASSERT(read_migration_record(name, value_of(*record)) == record);
   }
   return 0;
 }

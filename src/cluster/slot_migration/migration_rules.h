@@ -17,7 +17,7 @@
 
 namespace cobnut::cluster {
 
-struct SourceFacts {
+struct SourceInputs {
   bool has_record = false;    // the group's data say that the slots are given away
   bool is_answered = false;   // that record survives the death of this master
   bool is_closed = false;     // this master has closed the slots and sent all changes
@@ -27,31 +27,31 @@ struct SourceFacts {
 };
 enum class SourceStep : uint8_t { kWait, kReopen, kRecord, kGrant, kTakeBack };
 
-constexpr SourceStep source_step(const SourceFacts& facts) {
-  if (facts.has_record) {
-    if (!facts.is_answered) return SourceStep::kWait;
-    return facts.is_refused ? SourceStep::kTakeBack : SourceStep::kGrant;
+constexpr SourceStep source_step(const SourceInputs& inputs) {
+  if (inputs.has_record) {
+    if (!inputs.is_answered) return SourceStep::kWait;
+    return inputs.is_refused ? SourceStep::kTakeBack : SourceStep::kGrant;
   }
-  if (!facts.is_closed) return SourceStep::kWait;
-  if (facts.is_late) return SourceStep::kReopen;
-  return facts.is_requested ? SourceStep::kRecord : SourceStep::kWait;
+  if (!inputs.is_closed) return SourceStep::kWait;
+  if (inputs.is_late) return SourceStep::kReopen;
+  return inputs.is_requested ? SourceStep::kRecord : SourceStep::kWait;
 }
 
-enum class Verdict : uint8_t { kNone, kTaken, kRefused };
-struct TargetFacts {
-  Verdict record = Verdict::kNone;  // in the group's data
-  bool is_answered = false;         // that record survives the death of this master
-  bool is_complete = false;         // this master has stored all that the closed source had
+enum class ImportVerdict : uint8_t { kNone, kTaken, kRefused };
+struct TargetInputs {
+  ImportVerdict record = ImportVerdict::kNone;  // in the group's data
+  bool is_answered = false;                     // that record survives the death of this master
+  bool is_complete = false;  // this master has stored all that the closed source had
   bool is_granted = false;
 };
 enum class TargetStep : uint8_t { kWait, kRecordTaken, kRecordRefused, kClaim, kRefuse };
 
-constexpr TargetStep target_step(const TargetFacts& facts) {
-  if (!facts.is_granted) return TargetStep::kWait;
-  if (facts.record == Verdict::kNone)
-    return facts.is_complete ? TargetStep::kRecordTaken : TargetStep::kRecordRefused;
-  if (!facts.is_answered) return TargetStep::kWait;
-  return facts.record == Verdict::kTaken ? TargetStep::kClaim : TargetStep::kRefuse;
+constexpr TargetStep target_step(const TargetInputs& inputs) {
+  if (!inputs.is_granted) return TargetStep::kWait;
+  if (inputs.record == ImportVerdict::kNone)
+    return inputs.is_complete ? TargetStep::kRecordTaken : TargetStep::kRecordRefused;
+  if (!inputs.is_answered) return TargetStep::kWait;
+  return inputs.record == ImportVerdict::kTaken ? TargetStep::kClaim : TargetStep::kRefuse;
 }
 
 }  // namespace cobnut::cluster

@@ -1,5 +1,5 @@
-// Random walks through one move. Masters on both sides die at any moment. A record that was not
-// answered then stays or vanishes. Messages come late, twice or never.
+// Random walks through one migration. Masters on both sides die at any moment. A record that was
+// not answered then stays or vanishes. Messages come late, twice or never.
 #include "cluster/slot_migration/migration_rules.h"
 
 #include <doctest/doctest.h>
@@ -12,9 +12,9 @@ namespace {
 // A weaker rule is a fact that a node takes for granted.
 enum class Weaker : uint8_t { kNo, kGrantEarly, kRefuseEarly, kTakeBack, kGrantOpen, kClaimEarly };
 
-class MoveWorld {
+class MigrationWorld {
  public:
-  explicit MoveWorld(Weaker weaker) : weaker_(weaker) {}
+  explicit MigrationWorld(Weaker weaker) : weaker_(weaker) {}
 
   void happen(uint64_t what) {
     switch (what % 12) {
@@ -58,12 +58,13 @@ class MoveWorld {
   bool source_serves() const { return !given_ && !closed_; }
   bool target_serves() const { return claimed_; }
   bool has_lost() const {
-    return claimed_ && (source_serves() || copied_ != written_ || verdict_ != Verdict::kTaken);
+    return claimed_ &&
+           (source_serves() || copied_ != written_ || verdict_ != ImportVerdict::kTaken);
   }
 
  private:
   void close_and_send() {
-    if (!source_serves() || verdict_ != Verdict::kNone) return;
+    if (!source_serves() || verdict_ != ImportVerdict::kNone) return;
     closed_ = complete_ = true;
     copied_ = written_;
   }
@@ -82,14 +83,15 @@ class MoveWorld {
   }
 
   void step_target() {
-    const Weaker hurry = verdict_ == Verdict::kTaken ? Weaker::kClaimEarly : Weaker::kRefuseEarly;
+    const Weaker hurry =
+        verdict_ == ImportVerdict::kTaken ? Weaker::kClaimEarly : Weaker::kRefuseEarly;
     const TargetStep step =
         target_step({.record = verdict_,
                      .is_answered = verdict_answered_ == verdict_ || weaker_ == hurry,
                      .is_complete = complete_,
                      .is_granted = granted_});
-    if (step == TargetStep::kRecordTaken) verdict_ = Verdict::kTaken;
-    if (step == TargetStep::kRecordRefused) verdict_ = Verdict::kRefused;
+    if (step == TargetStep::kRecordTaken) verdict_ = ImportVerdict::kTaken;
+    if (step == TargetStep::kRecordRefused) verdict_ = ImportVerdict::kRefused;
     claimed_ |= step == TargetStep::kClaim;
     refused_ |= step == TargetStep::kRefuse;
   }
@@ -106,7 +108,7 @@ class MoveWorld {
 
   const Weaker weaker_;
   bool given_ = false, given_answered_ = false, closed_ = false;
-  Verdict verdict_ = Verdict::kNone, verdict_answered_ = Verdict::kNone;
+  ImportVerdict verdict_ = ImportVerdict::kNone, verdict_answered_ = ImportVerdict::kNone;
   bool complete_ = false, claimed_ = false;
   int written_ = 0, copied_ = 0;                                // writes that the source answered
   bool requested_ = false, granted_ = false, refused_ = false;  // messages that were ever sent
@@ -116,12 +118,12 @@ struct WalkEnds {
   int lost = 0, moved = 0, stayed = 0, stuck = 0;
 };
 
-WalkEnds walk_moves(Weaker weaker) {
+WalkEnds walk_migrations(Weaker weaker) {
   constexpr int kWalks = 10'000, kSteps = 100;
   std::mt19937_64 random(1);
   WalkEnds ends;
   for (int walk = 0; walk < kWalks; walk++) {
-    MoveWorld world(weaker);
+    MigrationWorld world(weaker);
     for (int step = 0; step < kSteps && !world.has_lost(); step++) world.happen(random());
     if (!world.has_lost()) world.calm_down();
     (world.has_lost()        ? ends.lost
@@ -133,7 +135,7 @@ WalkEnds walk_moves(Weaker weaker) {
 }
 
 TEST_CASE("moves: no answered write is lost, and one side serves the slots in the end") {
-  const WalkEnds ends = walk_moves(Weaker::kNo);
+  const WalkEnds ends = walk_migrations(Weaker::kNo);
   CHECK(ends.lost == 0);
   CHECK(ends.stuck == 0);
   CHECK(ends.moved > 100);
@@ -141,11 +143,11 @@ TEST_CASE("moves: no answered write is lost, and one side serves the slots in th
 }
 
 TEST_CASE("moves: each weaker rule loses a write") {
-  CHECK(walk_moves(Weaker::kGrantEarly).lost > 0);
-  CHECK(walk_moves(Weaker::kRefuseEarly).lost > 0);
-  CHECK(walk_moves(Weaker::kTakeBack).lost > 0);
-  CHECK(walk_moves(Weaker::kGrantOpen).lost > 0);
-  CHECK(walk_moves(Weaker::kClaimEarly).lost > 0);
+  CHECK(walk_migrations(Weaker::kGrantEarly).lost > 0);
+  CHECK(walk_migrations(Weaker::kRefuseEarly).lost > 0);
+  CHECK(walk_migrations(Weaker::kTakeBack).lost > 0);
+  CHECK(walk_migrations(Weaker::kGrantOpen).lost > 0);
+  CHECK(walk_migrations(Weaker::kClaimEarly).lost > 0);
 }
 
 }  // namespace

@@ -13,40 +13,40 @@ namespace {
 
 int64_t unix_seconds() { return wall_clock_ms() / 1000; }
 
-std::string title_of(const MigrationStats& move) {
+std::string title_of(const MigrationStats& migration) {
   constexpr size_t kSlotsShown = 200;  // bytes
-  return "Move " + move.name + " of slots " + printable(move.slots, kSlotsShown) +
-         (move.is_import ? " from " + move.source : " to " + move.target);
+  return "Move " + migration.name + " of slots " + printable(migration.slots, kSlotsShown) +
+         (migration.is_import ? " from " + migration.source : " to " + migration.target);
 }
 
 }  // namespace
 
-MoveBoard::Entry* MoveBoard::find(const std::string& name) {
+MigrationStatus::Entry* MigrationStatus::find(const std::string& name) {
   const auto found =
-      std::ranges::find_if(active_, [&](const Entry& entry) { return entry.facts.name == name; });
+      std::ranges::find_if(active_, [&](const Entry& entry) { return entry.stats.name == name; });
   return found == active_.end() ? nullptr : &*found;
 }
 
-Status MoveBoard::fits(const Entry& entry) const {
+Status MigrationStatus::fits(const Entry& entry) const {
   if (active_.size() >= kActiveMax)
     return Error{"A node takes part in at most " + std::to_string(kActiveMax) + " moves at once"};
   for (const Entry& other : active_) {
-    if (other.facts.name == entry.facts.name) return Error{"A move has this name already"};
+    if (other.stats.name == entry.stats.name) return Error{"A move has this name already"};
     const SlotSet both = other.slots & entry.slots;
-    if (other.facts.is_import != entry.facts.is_import || both.none()) continue;
-    if (entry.facts.is_import)
+    if (other.stats.is_import != entry.stats.is_import || both.none()) continue;
+    if (entry.stats.is_import)
       return Error{"Slot is already being imported on the target by a different migration"};
     return Error{"I am already migrating slot " + std::to_string(ranges_of(both)[0].first) + "."};
   }
   return Ok{};
 }
 
-Status MoveBoard::has_room_for(const Entry& entry) const {
+Status MigrationStatus::has_room_for(const Entry& entry) const {
   const MutexLock lock(mutex_);
   return fits(entry);
 }
 
-Status MoveBoard::add(const std::vector<Entry>& entries) {
+Status MigrationStatus::add(const std::vector<Entry>& entries) {
   const MutexLock lock(mutex_);
   const size_t before = active_.size();
   for (const Entry& entry : entries) {
@@ -54,79 +54,80 @@ Status MoveBoard::add(const std::vector<Entry>& entries) {
       active_.resize(before);
       return room;
     }
-    MigrationStats& facts = active_.emplace_back(entry).facts;
-    facts.slots = ranges_text(entry.slots);
-    facts.created_s = facts.updated_s = facts.acknowledged_s = unix_seconds();
+    MigrationStats& stats = active_.emplace_back(entry).stats;
+    stats.slots = ranges_text(entry.slots);
+    stats.created_s = stats.updated_s = stats.acknowledged_s = unix_seconds();
   }
   return Ok{};
 }
 
-void MoveBoard::set_state(const std::string& name, Bytes state) {
+void MigrationStatus::set_state(const std::string& name, Bytes state) {
   const MutexLock lock(mutex_);
   Entry* const entry = find(name);
   if (entry == nullptr) return;
-  entry->facts.state = state;
-  entry->facts.updated_s = unix_seconds();
+  entry->stats.state = state;
+  entry->stats.updated_s = unix_seconds();
 }
 
-void MoveBoard::acknowledge(const std::string& name) {
+void MigrationStatus::acknowledge(const std::string& name) {
   const MutexLock lock(mutex_);
-  if (Entry* const entry = find(name)) entry->facts.acknowledged_s = unix_seconds();
+  if (Entry* const entry = find(name)) entry->stats.acknowledged_s = unix_seconds();
 }
 
-void MoveBoard::end(const std::string& name, MigrationStats::End end, const std::string& message) {
+void MigrationStatus::end(const std::string& name, MigrationStats::End end,
+                          const std::string& message) {
   using enum MigrationStats::End;
   MutexLock lock(mutex_);
   Entry* const entry = find(name);
   if (entry == nullptr) return;
-  MigrationStats facts = std::move(entry->facts);
+  MigrationStats stats = std::move(entry->stats);
   active_.erase(active_.begin() + (entry - active_.data()));
-  facts.end = end;
-  facts.state = end == kSuccess ? "success" : end == kFailed ? "failed" : "cancelled";
-  facts.message = message;
-  facts.updated_s = unix_seconds();
-  ended_.push_front(facts);
+  stats.end = end;
+  stats.state = end == kSuccess ? "success" : end == kFailed ? "failed" : "cancelled";
+  stats.message = message;
+  stats.updated_s = unix_seconds();
+  ended_.push_front(stats);
   if (ended_.size() > kEndedMax) ended_.pop_back();
   lock.unlock();
   if (end == kFailed)
-    return log::warning("cluster", "%s has failed: %s", title_of(facts).c_str(), message.c_str());
-  log::info("cluster", "%s %s", title_of(facts).c_str(),
+    return log::warning("cluster", "%s has failed: %s", title_of(stats).c_str(), message.c_str());
+  log::info("cluster", "%s %s", title_of(stats).c_str(),
             end == kSuccess ? "is complete" : "was cancelled");
 }
 
-bool MoveBoard::cancel_exports() {
+bool MigrationStatus::cancel_exports() {
   const MutexLock lock(mutex_);
   bool has_some = false;
   for (Entry& entry : active_) {
-    if (!entry.facts.is_import) has_some = entry.is_cancelled = true;
+    if (!entry.stats.is_import) has_some = entry.is_cancelled = true;
   }
   return has_some;
 }
 
-bool MoveBoard::take_cancel(const std::string& name) {
+bool MigrationStatus::take_cancel(const std::string& name) {
   const MutexLock lock(mutex_);
   Entry* const entry = find(name);
   return entry != nullptr && std::exchange(entry->is_cancelled, false);
 }
 
-size_t MoveBoard::active() const {
+size_t MigrationStatus::active() const {
   const MutexLock lock(mutex_);
   return active_.size();
 }
 
-std::optional<MigrationStats> MoveBoard::last_export() const {
+std::optional<MigrationStats> MigrationStatus::last_export() const {
   const MutexLock lock(mutex_);
   const auto last = std::ranges::find(ended_, false, &MigrationStats::is_import);
   return last == ended_.end() ? std::nullopt : std::optional(*last);
 }
 
-std::vector<MigrationStats> MoveBoard::all() const {
+std::vector<MigrationStats> MigrationStatus::all() const {
   const MutexLock lock(mutex_);
-  std::vector<MigrationStats> moves;
-  moves.reserve(active_.size() + ended_.size());
-  for (auto at = active_.rbegin(); at != active_.rend(); ++at) moves.push_back(at->facts);
-  moves.insert(moves.end(), ended_.begin(), ended_.end());
-  return moves;
+  std::vector<MigrationStats> migrations;
+  migrations.reserve(active_.size() + ended_.size());
+  for (auto at = active_.rbegin(); at != active_.rend(); ++at) migrations.push_back(at->stats);
+  migrations.insert(migrations.end(), ended_.begin(), ended_.end());
+  return migrations;
 }
 
 }  // namespace cobnut::cluster

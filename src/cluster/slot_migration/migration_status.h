@@ -1,5 +1,5 @@
-// What other threads see of the moves of this node: their facts. The mover's thread writes it,
-// except that any thread may add a move. Any thread reads.
+// What other threads see of the migrations of this node: their facts. The slot migrator's thread
+// writes it, except that any thread may add a migration. Any thread reads.
 #pragma once
 
 #include <deque>
@@ -11,20 +11,20 @@
 
 namespace cobnut::cluster {
 
-class MoveBoard {
+class MigrationStatus {
  public:
   static constexpr size_t kActiveMax = 256;
   static constexpr size_t kEndedMax = 1000;  // that are remembered
 
   struct Entry {
-    MigrationStats facts;
+    MigrationStats stats;
     SlotSet slots;
     bool is_cancelled = false;  // that was asked for
   };
-  // Adds all or none: no slot may be in two active moves of one direction.
+  // Adds all or none: no slot may be in two active migrations of one direction.
   Status add(const std::vector<Entry>& entries);
   Status has_room_for(const Entry& entry) const;
-  // These two do nothing when the move has ended.
+  // These two do nothing when the migration has ended.
   void set_state(const std::string& name, Bytes state);
   void end(const std::string& name, MigrationStats::End end, const std::string& message);
   void acknowledge(const std::string& name);

@@ -20,30 +20,30 @@ namespace {
 constexpr int64_t kWalkUs = 200;     // for which a shard is held
 constexpr size_t kKeysPerLook = 16;  // at the clock
 
-void append_words(std::string& to, std::initializer_list<Bytes> words) {
-  append_record(to, {.words = std::span(words.begin(), words.size())});
+void append_args(std::string& to, std::initializer_list<Bytes> argv) {
+  append_record(to, {.argv = std::span(argv.begin(), argv.size())});
 }
 
 // Appends nothing if the value cannot be read.
-std::optional<UnreadValue> append_key(std::string& to, const Keyspace& home, Bytes name,
-                                      const Entry& entry) {
-  const WholeEntry whole(home, entry);
-  if (!whole) return UnreadValue(name, whole.fault());
+std::optional<UnreadableValue> append_key(std::string& to, const Keyspace& home, Bytes name,
+                                          const Entry& entry) {
+  const MaterializedEntry whole(home, entry);
+  if (!whole) return UnreadableValue(name, whole.fault());
   append_value_record(to, record_of_key(home, home.now_ms(), 0, name, entry), *whole);
-  if (entry.stays()) append_words(to, {"stick", name});
+  if (entry.is_sticky()) append_args(to, {"stick", name});
   return std::nullopt;
 }
 
-std::optional<UnreadValue> append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
+std::optional<UnreadableValue> append_key_or_del(std::string& to, Keyspace& home, const Key& key) {
   if (const Found found = home.peek(0, key)) return append_key(to, home, key.bytes, *found.entry);
-  append_words(to, {"del", key.bytes});
+  append_args(to, {"del", key.bytes});
   return std::nullopt;
 }
 
 bool is_change_of_key(const Server& server, const Record& record) {
   return record.has_key() && !record.is_log_only &&
-         !(record.kind == Record::Kind::kWords &&
-           server.side_data.of_command(record.words[0]) != nullptr);
+         !(record.kind == Record::Kind::kCommand &&
+           server.side_data.of_command(record.argv[0]) != nullptr);
 }
 
 }  // namespace
@@ -121,19 +121,19 @@ void OutgoingKeys::walk_slice() {
   bool is_over = !skip_to_own_slots(keyspace, cursor_);
   if (server_.tier != nullptr && !is_over && steps_ahead_ == 0) read_ahead();
   with_shard(server_, shard_, [&] {
-    const NothingDue still(keyspace, keyspace.is_in_import_mode());
+    const IgnoreExpiry still(keyspace, keyspace.is_in_import_mode());
     std::string records;
-    std::vector<UnreadValue> unread;
+    std::vector<UnreadableValue> unread;
     const KeyReader::Visit visit = [&](Bytes name, const Entry& entry) {
       if (auto value = append_key(records, keyspace, name, entry)) unread.push_back(*value);
     };
     for (const int64_t until_us = monotonic_clock_us() + kWalkUs; !is_over;) {
       is_over = !step(cursor_, visit);
-      if (!is_over) walk.progress.rest_at(cursor_);
+      if (!is_over) walk.progress.pause_at(cursor_);
       if ((steps_ahead_ > 0 && --steps_ahead_ == 0) || monotonic_clock_us() >= until_us) break;
     }
     walk.is_over = is_over;
-    for (const UnreadValue& value : unread) {
+    for (const UnreadableValue& value : unread) {
       if (!value.evict(keyspace, 0)) fail(value.logged_error());
     }
     add(records);
@@ -156,9 +156,9 @@ void OutgoingKeys::add_key(Bytes name) {
   if (!slots_[slot_of(key.position)]) return;
   Keyspace& keyspace = server_.shards.of(key.position).keyspace;
   std::string records;
-  if (const std::optional<UnreadValue> unread = append_key_or_del(records, keyspace, key)) {
+  if (const std::optional<UnreadableValue> unread = append_key_or_del(records, keyspace, key)) {
     if (!unread->evict(keyspace, 0)) return fail(unread->logged_error());
-    append_words(records, {"del", name});
+    append_args(records, {"del", name});
   }
   add(records);
 }
@@ -195,7 +195,7 @@ bool OutgoingKeys::has_passed(Bytes name) const {
 }
 
 // The target hides the keys until it has all, so a transaction need not stay one.
-void OutgoingKeys::hear(const Effects& effects) {
+void OutgoingKeys::on_changes(const Effects& effects) {
   if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) fail("Data was flushed");
   // These keys are sent as they are after all records, so the target gets none of their changes.
   std::set<Bytes> sent_last;
@@ -203,9 +203,9 @@ void OutgoingKeys::hear(const Effects& effects) {
     return has_passed(name) && !sent_last.contains(name);
   };
   std::string records;
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
-  for (Bytes left = effects.records(); hears_ && read_record(&left, &words, &record);) {
+  for (Bytes left = effects.records(); hears_ && read_record(&left, &argv, &record);) {
     if (const std::optional<RenameContent> rename = rename_in(record)) {
       if (!gets_changes(rename->from) || !gets_changes(rename->to)) {
         for (const Bytes name : {rename->from, rename->to}) {
@@ -222,7 +222,7 @@ void OutgoingKeys::hear(const Effects& effects) {
   for (const Bytes name : sent_last) {
     const Key key(name);
     Keyspace& home = server_.shards.of(key.position).keyspace;
-    const NothingDue still(home);  // a listener may remove no key
+    const IgnoreExpiry still(home);  // a listener may remove no key
     if (const auto unread = append_key_or_del(records, home, key)) fail(unread->logged_error());
   }
   if (!records.empty()) add(records);

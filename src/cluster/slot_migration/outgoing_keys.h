@@ -5,7 +5,7 @@
 //
 // The walk reads cold values ahead. A key that is sent out of turn is read in place.
 //
-// Owner: the mover's thread. Holders of shards add the changes.
+// Owner: the slot migrator's thread. Holders of shards add the changes.
 #pragma once
 
 #include <set>
@@ -54,7 +54,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
     bool is_over = false;
   };
 
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   bool wants_records() const override { return true; }
   bool has_passed(Bytes name) const;
   bool skip_to_own_slots(const Keyspace& keyspace, uint64_t& cursor) const;

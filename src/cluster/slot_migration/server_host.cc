@@ -28,28 +28,29 @@ size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed
                                               arena) != RequestParser::Outcome::kRequest)
       return SIZE_MAX;
     bytes += parser.consumed();
-    const std::span<const Bytes> words = parser.words();
-    if (words.empty()) continue;
+    const std::span<const Bytes> argv = parser.argv();
+    if (argv.empty()) continue;
     requests++;
-    if (const std::string step = step_of(words); !step.empty() && step != "LIBRARY") continue;
+    if (const std::string step = step_of(argv); !step.empty() && step != "LIBRARY") continue;
     keys.clear();
-    if (replication::add_streamed_keys(server, words, keys) == replication::ShardReach::kAll) {
+    if (replication::add_streamed_keys(server, argv, keys) == replication::ShardScope::kAll) {
       needed.add_all();
       return SIZE_MAX;
     }
     for (const Position position : keys) needed.add(position);
-    if (equal_ignore_case(words[0], "multi")) in_transaction = true;
-    if (equal_ignore_case(words[0], "exec")) in_transaction = false;
+    if (equal_ignore_case(argv[0], "multi")) in_transaction = true;
+    if (equal_ignore_case(argv[0], "exec")) in_transaction = false;
   }
   return bytes;
 }
 
 }  // namespace
 
-// A master that refuses replicas may lack keys. A move would make that the truth for its slots.
-bool ServerHost::leads(uint64_t role) const {
+// A master that refuses replicas may lack keys. A migration would make that the truth for its
+// slots.
+bool ServerHost::leads(uint64_t role_epoch) const {
   return !stops_.load() && !server_.replication.is_replica.load() && !cluster_.refuses_replicas() &&
-         server_.replication.epoch.load() == role;
+         server_.replication.role_epoch.load() == role_epoch;
 }
 
 // By the roster and the record of slots. Empty: there is neither, or one is of this node's group.
@@ -64,12 +65,13 @@ std::string ServerHost::group_of_data() const {
   return is_own ? std::string() : groups.front();
 }
 
-std::vector<MoveRecord> ServerHost::all_records() const {
-  std::vector<MoveRecord> found;
-  for (const auto& [name, value] : server_.group_records.all(MoveRecord::kPrefix)) {
-    std::optional<MoveRecord> record = read_move_record(name, value);
+std::vector<MigrationRecord> ServerHost::all_records() const {
+  std::vector<MigrationRecord> found;
+  for (const auto& [name, value] : server_.group_records.all(MigrationRecord::kPrefix)) {
+    std::optional<MigrationRecord> record = read_migration_record(name, value);
     if (!record) continue;
-    record->group = server_.group_records.get(std::string(MoveRecord::kGroupPrefix) + record->name);
+    record->group =
+        server_.group_records.get(std::string(MigrationRecord::kGroupPrefix) + record->name);
     if (record->group.empty()) record->group = group_of_data();
     found.push_back(std::move(*record));
   }
@@ -83,21 +85,21 @@ SlotRecord ServerHost::slot_record() const {
   return is_ours ? std::move(*record) : SlotRecord();
 }
 
-void ServerHost::run_held(Effects* effects, const Job& job) {
+void ServerHost::run_locked(Effects* effects, const Job& job) {
   effects_ = effects;
   job();
   effects_ = nullptr;
 }
 
-void ServerHost::hold(const Job& job) { hold_shards(server_.shards.all(), job); }
+void ServerHost::with_all_shards(const Job& job) { with_shards(server_.shards.all(), job); }
 
-bool ServerHost::write(uint64_t role, const Job& job) {
-  return write_to(server_.shards.all(), role, job);
+bool ServerHost::write(uint64_t role_epoch, const Job& job) {
+  return write_to(server_.shards.all(), role_epoch, job);
 }
 
 // The role changes and pauses begin while all shards are held, so any one shard keeps them off. A
 // tier demotes from all shards before each slice.
-bool ServerHost::write_slice(uint64_t role, const MoveLink& link, const SliceJob& job) {
+bool ServerHost::write_slice(uint64_t role_epoch, const MigrationLink& link, const SliceJob& job) {
   Slice slice;
   ShardSet needed(server_.shards);
   if (server_.tier != nullptr) {
@@ -110,44 +112,46 @@ bool ServerHost::write_slice(uint64_t role, const MoveLink& link, const SliceJob
   std::vector<Shard*> shards;
   needed.each([&](Shard& shard) { shards.push_back(&shard); });
   slice.shards = shards.size();
-  return write_to(shards, role, [&] { job(slice); });
+  return write_to(shards, role_epoch, [&] { job(slice); });
 }
 
-void ServerHost::hold_shards(std::span<Shard* const> shards, const Job& job) {
+void ServerHost::with_shards(std::span<Shard* const> shards, const Job& job) {
   held_ = shards;
   run_with_shards(server_, shards, [&] {
     Effects effects;
     effects.begin(server_.change_listeners, shards);
-    run_held(effects.if_begun(), job);
+    run_locked(effects.if_begun(), job);
     effects.finish();
     for (Shard* shard : shards) shard->publish_all_memory();
   }).wait();
   held_ = {};
 }
 
-bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role, const Job& job) {
-  const auto may = [&] { return leads(role) && !server_.holds_writes(monotonic_clock_ms()); };
+bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role_epoch, const Job& job) {
+  const auto may = [&] {
+    return leads(role_epoch) && !server_.pauses_writes(monotonic_clock_ms());
+  };
   if (!may()) return false;
   bool runs = false;
-  hold_shards(shards, [&] {
+  with_shards(shards, [&] {
     runs = may();
     if (runs) job();
   });
   return runs;
 }
 
-bool ServerHost::store(const MoveRecord& record) {
+bool ServerHost::store(const MigrationRecord& record) {
   GroupRecords& records = server_.group_records;
-  const std::string of_group = std::string(MoveRecord::kGroupPrefix) + record.name;
+  const std::string of_group = std::string(MigrationRecord::kGroupPrefix) + record.name;
   if (!records.set(effects_, of_group, view()->myself().group_id)) return false;
-  if (records.set(effects_, std::string(MoveRecord::kPrefix) + record.name, value_of(record)))
+  if (records.set(effects_, std::string(MigrationRecord::kPrefix) + record.name, value_of(record)))
     return true;
   records.set(effects_, of_group, {});
   return false;
 }
 
-void ServerHost::erase(const MoveRecord& record) {
-  for (const Bytes prefix : {MoveRecord::kPrefix, MoveRecord::kGroupPrefix})
+void ServerHost::erase(const MigrationRecord& record) {
+  for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kGroupPrefix})
     server_.group_records.set(effects_, std::string(prefix) + record.name, {});
 }
 
@@ -187,19 +191,19 @@ void ServerHost::set_throttled(const SlotSet& slots, bool throttled) {
   for_each_slot(slots,
                 [&](uint16_t slot) { server_.cluster.slots.set_throttled(slot, throttled); });
   throttles_ += throttled ? 1 : -1;
-  server_.holds.set(Hold::kTargetBehind, throttles_ > 0);
+  server_.pauses.set(PauseReason::kTargetBehind, throttles_ > 0);
   if (!throttled) server_.resume_clients();
 }
 
-std::unique_ptr<MoveLink> ServerHost::connect(const NodeView& target) {
+std::unique_ptr<MigrationLink> ServerHost::connect(const NodeView& target) {
   constexpr int64_t kConnectMs = 5000;
   const std::shared_ptr<const TlsContext> tls = server_.tls.get().cluster;
   return std::make_unique<SocketLink>(
-      loop_, port_,
-      ConnectTo{target.ip, target.port_for(tls != nullptr), source_address_, kConnectMs, tls});
+      loop_, mailbox_,
+      ConnectOptions{target.ip, target.port_for(tls != nullptr), source_address_, kConnectMs, tls});
 }
 
-std::unique_ptr<KeySender> ServerHost::send_keys(const SlotSet& slots, MoveLink& link) {
+std::unique_ptr<KeySender> ServerHost::send_keys(const SlotSet& slots, MigrationLink& link) {
   return std::make_unique<OutgoingKeys>(*this, slots, static_cast<SocketLink&>(link));
 }
 

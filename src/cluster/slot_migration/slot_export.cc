@@ -12,7 +12,7 @@ namespace cobnut::cluster {
 namespace {
 
 using End = MigrationStats::End;
-using SlotStep = cluster_order::MoveSlots::Step;
+using SlotStep = admin_request::MigrateSlots::Step;
 
 constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests
 constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
@@ -20,23 +20,24 @@ constexpr size_t kReplyShown = 200;  // bytes
 
 }  // namespace
 
-SlotExport::SlotExport(MoveContext& context, MoveRecord record, bool is_given)
+SlotExport::SlotExport(MigrationContext& context, MigrationRecord record, bool is_given)
     : context_(context),
       host_(context.host),
       record_(std::move(record)),
-      role_(host_.role()),
+      role_epoch_(host_.role_epoch()),
       is_cobnut_(is_given) {
-  is_given ? enter(Phase::kGiven, "failover-granted") : enter(Phase::kConnecting, "connecting");
+  is_given ? set_phase(Phase::kGiven, "failover-granted")
+           : set_phase(Phase::kConnecting, "connecting");
 }
 
-void SlotExport::enter(Phase phase, Bytes state) {
+void SlotExport::set_phase(Phase phase, Bytes state) {
   phase_ = phase;
-  context_.board.set_state(name(), state);
+  context_.status.set_state(name(), state);
 }
 
 int64_t SlotExport::end(End how, const std::string& message) {
   open_slots();
-  context_.board.end(name(), how, message);
+  context_.status.end(name(), how, message);
   return kOver;
 }
 
@@ -61,26 +62,26 @@ void SlotExport::connect(const NodeView& target, int64_t now_ms) {
   connected_ms_ = now_ms;
   granted_ms_ = 0;
   refusal_.clear();
-  std::vector<std::string> words = context_.settings.login;
-  words.insert(words.begin(), "AUTH");
-  replies_due_ = words.size() > 1 ? 2 : 1;
-  words.size() > 1 ? link_->send(words) : introduce();
+  std::vector<std::string> argv = context_.settings.login;
+  argv.insert(argv.begin(), "AUTH");
+  replies_due_ = argv.size() > 1 ? 2 : 1;
+  argv.size() > 1 ? link_->send(argv) : introduce();
 }
 
 void SlotExport::introduce() {
-  std::vector<std::string> words = {"CLUSTER",
-                                    "SYNCSLOTS",
-                                    phase_ == Phase::kGiven ? "RESUME" : "ESTABLISH",
-                                    "SOURCE",
-                                    host_.view()->myself().id,
-                                    "NAME",
-                                    name(),
-                                    "SLOTSRANGE"};
+  std::vector<std::string> argv = {"CLUSTER",
+                                   "SYNCSLOTS",
+                                   phase_ == Phase::kGiven ? "RESUME" : "ESTABLISH",
+                                   "SOURCE",
+                                   host_.view()->myself().id,
+                                   "NAME",
+                                   name(),
+                                   "SLOTSRANGE"};
   for (const SlotRange& range : ranges_of(record_.slots)) {
-    words.push_back(std::to_string(range.first));
-    words.push_back(std::to_string(range.last));
+    argv.push_back(std::to_string(range.first));
+    argv.push_back(std::to_string(range.last));
   }
-  link_->send(words);
+  link_->send(argv);
 }
 
 void SlotExport::read(int64_t now_ms) {
@@ -99,41 +100,41 @@ void SlotExport::read(int64_t now_ms) {
     link_->say("ACK");
     acknowledged_ms_ = now_ms;
   }
-  for (auto words = link_->read_request(); !words.empty(); words = link_->read_request())
-    take_step(words, now_ms);
+  for (auto argv = link_->read_request(); !argv.empty(); argv = link_->read_request())
+    take_step(argv, now_ms);
 }
 
 // Another node may have taken the target's address. It must neither take nor refuse the slots.
-void SlotExport::take_capability(Bytes word) {
-  is_cobnut_ |= word == "cobnut";
-  if (word.starts_with(kGroupCapability) && word.substr(kGroupCapability.size()) != linked_group_)
+void SlotExport::take_capability(Bytes arg) {
+  is_cobnut_ |= arg == "cobnut";
+  if (arg.starts_with(kGroupCapability) && arg.substr(kGroupCapability.size()) != linked_group_)
     refusal_ = "A node of another group answers at the address of the target";
 }
 
-void SlotExport::take_step(std::span<const Bytes> words, int64_t now_ms) {
+void SlotExport::take_step(std::span<const Bytes> argv, int64_t now_ms) {
   if (!refusal_.empty()) return;
-  const std::string step = step_of(words);
+  const std::string step = step_of(argv);
   if (step == "ACK") {
-    context_.board.acknowledge(name());
+    context_.status.acknowledge(name());
   } else if (step == "CAPA") {
-    if (words.size() > 3) take_capability(words[3]);
-  } else if (step == "STORED" && words.size() == 4) {
-    const int64_t bytes = parse_int(words[3]).value_or(-1);
+    if (argv.size() > 3) take_capability(argv[3]);
+  } else if (step == "STORED" && argv.size() == 4) {
+    const int64_t bytes = parse_int(argv[3]).value_or(-1);
     if (keys_ != nullptr && bytes >= 0) keys_->note_stored(bytes, now_ms);
   } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kStreaming) {
     wants_pause_ = true;
   } else if (step == "REQUEST-PAUSE" && phase_ == Phase::kClosed) {
     wants_keys_ = true;
-  } else if (step == "RESEND" && words.size() == 4 && wanted_keys_.size() < KeyReceiver::kGoneMax) {
-    wanted_keys_.emplace_back(words[3]);
+  } else if (step == "RESEND" && argv.size() == 4 && wanted_keys_.size() < KeyReceiver::kGoneMax) {
+    wanted_keys_.emplace_back(argv[3]);
   } else if (step == "REQUEST-FAILOVER" && phase_ == Phase::kClosed) {
     wants_slots_ = true;
   } else if (step == "REFUSED" && phase_ == Phase::kGiven) {
     refuses_ = true;
-  } else if (step == "FAILED" && words.size() == 4) {
-    refusal_ = "The target has given up: " + printable(words[3], kReplyShown);
+  } else if (step == "FAILED" && argv.size() == 4) {
+    refusal_ = "The target has given up: " + printable(argv[3], kReplyShown);
   } else {
-    refusal_ = "The target has sent " + printable(step.empty() ? words[0] : step, kReplyShown) +
+    refusal_ = "The target has sent " + printable(step.empty() ? argv[0] : step, kReplyShown) +
                " out of turn";
   }
 }
@@ -148,7 +149,7 @@ std::string SlotExport::link_problem(int64_t now_ms) const {
 // ---- before the slots are given
 
 int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
-  if (context_.board.take_cancel(name())) return end(End::kCancelled);
+  if (context_.status.take_cancel(name())) return end(End::kCancelled);
   // A walk over all slots is too dear for each slice, and close_slots() looks again.
   if (now_ms - checked_ms_ >= kLater) {
     checked_ms_ = now_ms;
@@ -165,13 +166,14 @@ int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
   if (phase_ == Phase::kConnecting) {
     link_->say("CAPA", "cobnut");
     keys_ = host_.send_keys(record_.slots, *link_);
-    enter(Phase::kSnapshot, "snapshotting");
+    set_phase(Phase::kSnapshot, "snapshotting");
   }
   return phase_ == Phase::kClosed ? await_request(now_ms) : send_keys(*target, now_ms);
 }
 
 bool SlotExport::serves_all() const {
-  return host_.leads(role_) && host_.in_state(record_.slots, SlotState::kServed) == record_.slots;
+  return host_.leads(role_epoch_) &&
+         host_.in_state(record_.slots, SlotState::kServed) == record_.slots;
 }
 
 // The libraries go before the slots close, and those that are newer just after it.
@@ -185,22 +187,22 @@ int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
   if ((closes || ends_walk) && target.keeps_records) keys_->send_libraries();
   if (closes) {
     link_->say("PAUSED");
-    enter(Phase::kClosed, "failover-paused");
+    set_phase(Phase::kClosed, "failover-paused");
     closed_ms_ = now_ms;
   } else if (ends_walk) {
     link_->say("SNAPSHOT-EOF");
-    enter(Phase::kStreaming, "replicating");
+    set_phase(Phase::kStreaming, "replicating");
   }
   return phase_ == Phase::kSnapshot ? kAtOnce : kSoon;
 }
 
-// Slots that have only just come here stay until their own move is settled.
+// Slots that have only just come here stay until their own migration is settled.
 bool SlotExport::close_slots() {
-  for (const MoveRecord& other : host_.records()) {
+  for (const MigrationRecord& other : host_.records()) {
     if ((other.slots & record_.slots).any()) return false;
   }
   if ((slots_in(host_.slot_record().arrived) & record_.slots).any()) return false;
-  host_.write(role_, [this] {
+  host_.write(role_epoch_, [this] {
     if (!serves_all() || !keys_->drain()) return;
     keys_->end_changes();
     host_.set_closed(record_.slots, true);
@@ -221,16 +223,16 @@ int64_t SlotExport::await_request(int64_t now_ms) {
   if (step == SourceStep::kReopen) return end(End::kFailed, "Unpaused before failover completed");
   if (step == SourceStep::kRecord) {
     bool gives = false;
-    host_.write(role_, [&] {
+    host_.write(role_epoch_, [&] {
       gives = serves_all() && keys_->problem().empty() && (!is_cobnut_ || host_.store(record_));
     });
     if (!gives) return kSoon;
     position_ = host_.position();
-    enter(Phase::kGiven, "failover-granted");
+    set_phase(Phase::kGiven, "failover-granted");
     return kAtOnce;
   }
   if (!wants_keys_) return kSoon;
-  wants_keys_ = !host_.write(role_, [this] {
+  wants_keys_ = !host_.write(role_epoch_, [this] {
     for (const std::string& key : std::exchange(wanted_keys_, {})) keys_->add_key(key);
   });
   keys_->send();
@@ -240,9 +242,9 @@ int64_t SlotExport::await_request(int64_t now_ms) {
 
 // ---- afterwards
 
-bool SlotExport::store(MoveRecord::Kind kind) {
+bool SlotExport::store(MigrationRecord::Kind kind) {
   record_.kind = kind;
-  if (!host_.write(role_, [this] { host_.store(record_); })) return false;
+  if (!host_.write(role_epoch_, [this] { host_.store(record_); })) return false;
   position_ = host_.position();
   return true;
 }
@@ -250,9 +252,9 @@ bool SlotExport::store(MoveRecord::Kind kind) {
 // The group stops claiming the slots before it grants them. This master cannot know how far the
 // records of its predecessor have come, so it writes them again.
 bool SlotExport::disown() {
-  if (!is_disowned_ && (position_ || store(MoveRecord::Kind::kGiven))) {
-    is_disowned_ = host_.write(role_, [this] {
-      host_.order({SlotStep::kGive, ranges_of(record_.slots), {}});
+  if (!is_disowned_ && (position_ || store(MigrationRecord::Kind::kGiven))) {
+    is_disowned_ = host_.write(role_epoch_, [this] {
+      host_.administer({SlotStep::kGive, ranges_of(record_.slots), {}});
     });
     position_ = host_.position();
   }
@@ -267,7 +269,7 @@ bool SlotExport::is_taken(const ClusterView& view) const {
 
 int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
   if (is_taken(view)) return leave(view, now_ms);
-  if (!host_.leads(role_)) {
+  if (!host_.leads(role_epoch_)) {
     if (is_cobnut_) withhold_slots();  // this master may be elected again
     return end(End::kFailed, "The role of this node has changed");
   }
@@ -284,7 +286,7 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
                  "The target group of slot migration %s has no node. If it is gone for good, take "
                  "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
                  name().c_str());
-  is_abandoned_ |= context_.board.take_cancel(name()) && target == nullptr;
+  is_abandoned_ |= context_.status.take_cancel(name()) && target == nullptr;
   const SourceStep step = source_step({.has_record = true,
                                        .is_answered = host_.is_answered(*position_),
                                        .is_refused = refuses_ || is_abandoned_});
@@ -295,7 +297,7 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
 
 // From here on, commands for the slots get an error and wait no more.
 void SlotExport::withhold_slots() {
-  host_.hold([this] {
+  host_.with_all_shards([this] {
     const SlotSet served = host_.in_state(record_.slots, SlotState::kServed);
     host_.set_state(served, SlotState::kElsewhere);
   });
@@ -327,9 +329,9 @@ int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
 
 // The record ends last. A successor that still finds it asks the target again.
 int64_t SlotExport::take_back() {
-  const bool took = host_.write(role_, [this] {
+  const bool took = host_.write(role_epoch_, [this] {
     const SlotSet given = host_.slot_record().given & record_.slots;
-    host_.order({SlotStep::kTake, ranges_of(given), {}});
+    host_.administer({SlotStep::kTake, ranges_of(given), {}});
     host_.erase(record_);
     host_.set_state(host_.in_state(given, SlotState::kElsewhere), SlotState::kServed);
   });
@@ -340,19 +342,20 @@ int64_t SlotExport::take_back() {
 int64_t SlotExport::leave(const ClusterView& view, int64_t now_ms) {
   open_slots();
   keys_.reset();
-  const bool is_stored = store(MoveRecord::Kind::kDropped);
-  if (!is_stored && host_.leads(role_)) return kSoon;
+  const bool is_stored = store(MigrationRecord::Kind::kDropped);
+  if (!is_stored && host_.leads(role_epoch_)) return kSoon;
   const NodeView* const target = peer_master(view, record_);
   if (target == nullptr || owned_by(view, record_.slots, target->id) != record_.slots)
     return end(End::kFailed, "Slots are no longer owned by myself");
   end(End::kSuccess);
-  enter(Phase::kLeft, {});
+  set_phase(Phase::kLeft, {});
   left_ms_ = now_ms;
   return is_stored ? kAtOnce : kOver;
 }
 
 int64_t SlotExport::release(int64_t now_ms) {
-  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0 || !host_.leads(role_)) return kOver;
+  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0 || !host_.leads(role_epoch_))
+    return kOver;
   if (!host_.is_answered(*position_))
     return now_ms - left_ms_ > context_.settings.closed_ms ? kOver : kSoon;
   link_->say("RELEASED");

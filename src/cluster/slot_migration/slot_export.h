@@ -1,5 +1,5 @@
-// One move at its source. README.md has the conversation, and migration_rules.h the rules of its
-// end. Owner: the mover's thread.
+// One migration at its source. README.md has the conversation, and migration_rules.h the rules of
+// its end. Owner: the slot migrator's thread.
 #pragma once
 
 #include <memory>
@@ -10,10 +10,10 @@
 
 namespace cobnut::cluster {
 
-class SlotExport final : public Move {
+class SlotExport final : public SlotMigration {
  public:
   // `is_given`: the group has this record already, from an earlier master or an earlier start.
-  SlotExport(MoveContext& context, MoveRecord record, bool is_given);
+  SlotExport(MigrationContext& context, MigrationRecord record, bool is_given);
   ~SlotExport() override { open_slots(); }
 
   const std::string& name() const override { return record_.name; }
@@ -30,15 +30,15 @@ class SlotExport final : public Move {
     kLeft,       // it has confirmed that, and will be told when the group cannot grant again
   };
 
-  void enter(Phase phase, Bytes state);
+  void set_phase(Phase phase, Bytes state);
   int64_t end(MigrationStats::End how, const std::string& message = {});
 
   // -- the link
   void connect(const NodeView& target, int64_t now_ms);
   void introduce();
   void read(int64_t now_ms);
-  void take_capability(Bytes word);
-  void take_step(std::span<const Bytes> words, int64_t now_ms);
+  void take_capability(Bytes arg);
+  void take_step(std::span<const Bytes> argv, int64_t now_ms);
   std::string link_problem(int64_t now_ms) const;
 
   // -- before the slots are given
@@ -50,7 +50,7 @@ class SlotExport final : public Move {
   int64_t await_request(int64_t now_ms);
 
   // -- afterwards
-  bool store(MoveRecord::Kind kind);
+  bool store(MigrationRecord::Kind kind);
   bool disown();
   bool is_taken(const ClusterView& view) const;
   int64_t hand_over(const ClusterView& view, int64_t now_ms);
@@ -61,10 +61,10 @@ class SlotExport final : public Move {
   int64_t leave(const ClusterView& view, int64_t now_ms);
   int64_t release(int64_t now_ms);
 
-  MoveContext& context_;
-  MoveHost& host_;
-  MoveRecord record_;
-  const uint64_t role_;
+  MigrationContext& context_;
+  MigrationHost& host_;
+  MigrationRecord record_;
+  const uint64_t role_epoch_;
   Phase phase_ = Phase::kConnecting;
   int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
@@ -73,7 +73,7 @@ class SlotExport final : public Move {
   bool is_closed_ = false;            // commands wait for the slots
   std::optional<uint64_t> position_;  // after the newest record that this master has written
 
-  std::unique_ptr<MoveLink> link_;
+  std::unique_ptr<MigrationLink> link_;
   std::string linked_to_, linked_group_;  // the ids of a node and of its group
   int replies_due_ = 0;
   std::string refusal_;  // the link is of no use: the target's error

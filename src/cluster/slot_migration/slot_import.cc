@@ -9,7 +9,7 @@
 namespace cobnut::cluster {
 namespace {
 
-using ImportStep = cluster_order::MoveSlots::Step;
+using ImportStep = admin_request::MigrateSlots::Step;
 
 // How long a slice holds its shards. It has longer for many, since entering them takes time too.
 constexpr int64_t kStoreUs = 300, kStoreUsPerShard = 1;
@@ -20,16 +20,16 @@ constexpr size_t kStepShown = 64;  // bytes
 
 }  // namespace
 
-SlotImport::SlotImport(MoveContext& context, MoveRecord record, bool resumes,
-                       std::unique_ptr<MoveLink> link)
+SlotImport::SlotImport(MigrationContext& context, MigrationRecord record, bool resumes,
+                       std::unique_ptr<MigrationLink> link)
     : context_(context),
       host_(context.host),
       record_(std::move(record)),
-      role_(host_.role()),
+      role_epoch_(host_.role_epoch()),
       phase_(resumes ? Phase::kResumed : Phase::kClearing),
       link_(std::move(link)),
       is_cobnut_(resumes) {
-  context_.board.set_state(name(), resumes ? "failover-requested" : "waiting-for-ack");
+  context_.status.set_state(name(), resumes ? "failover-requested" : "waiting-for-ack");
   if (!resumes) return;
   link_->reply("+OK");
   introduce();
@@ -51,7 +51,7 @@ int64_t SlotImport::step(int64_t now_ms) {
 }
 
 int64_t SlotImport::advance(int64_t now_ms) {
-  if (!host_.leads(role_)) return fail("The role of this node has changed");
+  if (!host_.leads(role_epoch_)) return fail("The role of this node has changed");
   if (phase_ >= Phase::kComplete) return decide(now_ms);
   if (const std::string why = problem(now_ms); !why.empty()) return fail(why);
   return phase_ == Phase::kClearing ? clear() : receive(now_ms);
@@ -60,7 +60,7 @@ int64_t SlotImport::advance(int64_t now_ms) {
 int64_t SlotImport::fail(const std::string& message) {
   if (phase_ == Phase::kClearing) link_->reply("-ERR " + message);
   if (is_cobnut_) link_->say("FAILED", message);
-  context_.board.end(name(), MigrationStats::End::kFailed, message);
+  context_.status.end(name(), MigrationStats::End::kFailed, message);
   return kOver;
 }
 
@@ -69,7 +69,7 @@ std::string SlotImport::problem(int64_t now_ms) {
   if (!link_->problem().empty()) return "Connection lost to source: " + link_->problem();
   if (link_->is_drained() && now_ms - link_->heard_ms() > context_.settings.silence_ms)
     return "The source has been silent for longer than repl-timeout";
-  if (verdict_ != Verdict::kNone || phase_ == Phase::kResumed) return {};
+  if (verdict_ != ImportVerdict::kNone || phase_ == Phase::kResumed) return {};
   if (now_ms - checked_ms_ >= kLater) {
     checked_ms_ = now_ms;
     if (owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots)
@@ -80,13 +80,13 @@ std::string SlotImport::problem(int64_t now_ms) {
 
 // ---- the keys
 
-// The source may be a replaced master that does not know it yet. So no record of an earlier move
-// gives way to this one: Leftovers ends those first.
+// The source may be a replaced master that does not know it yet. So no record of an earlier
+// migration gives way to this one: Leftovers ends those first.
 int64_t SlotImport::clear() {
   bool is_clear = false, is_open = false;
-  host_.write(role_, [&] {
+  host_.write(role_epoch_, [&] {
     is_open = host_.in_state(record_.slots, SlotState::kElsewhere) != record_.slots;
-    const auto overlaps = [this](const MoveRecord& other) {
+    const auto overlaps = [this](const MigrationRecord& other) {
       return (other.slots & record_.slots).any();
     };
     is_clear = !is_open && std::ranges::none_of(host_.records(), overlaps) &&
@@ -97,20 +97,21 @@ int64_t SlotImport::clear() {
   keys_ = host_.receive_keys(record_.slots);
   link_->reply("+OK");
   phase_ = Phase::kSnapshot;
-  context_.board.set_state(name(), "receiving-snapshot");
+  context_.status.set_state(name(), "receiving-snapshot");
   return kAtOnce;
 }
 
 int64_t SlotImport::receive(int64_t now_ms) {
   Status stored = Ok{};
-  bool rests = false;
-  const auto store = [&](const MoveHost::Slice& slice) {
+  bool waits = false;
+  const auto store = [&](const MigrationHost::Slice& slice) {
     Result<bool> has_room = keys_->has_room(now_ms);
-    rests = has_room.ok() && !*has_room;
+    waits = has_room.ok() && !*has_room;
     if (!has_room.ok()) stored = Error{has_room.error()};
-    if (has_room.ok() && !rests) stored = keys_->in_slice([&] { return store_slice(slice); });
+    if (has_room.ok() && !waits) stored = keys_->in_slice([&] { return store_slice(slice); });
   };
-  if (!link_->is_drained() && (!host_.write_slice(role_, *link_, store) || rests)) return kSoon;
+  if (!link_->is_drained() && (!host_.write_slice(role_epoch_, *link_, store) || waits))
+    return kSoon;
   if (!stored.ok()) return fail(stored.error());
   if (phase_ == Phase::kComplete) requested_ms_ = now_ms;
   if (counts_from_ && phase_ != Phase::kComplete) report_progress();
@@ -128,7 +129,7 @@ void SlotImport::report_progress() {
   link_->say("STORED", std::to_string(reported_ - *counts_from_));
 }
 
-Status SlotImport::store_slice(const MoveHost::Slice& slice) {
+Status SlotImport::store_slice(const MigrationHost::Slice& slice) {
   const int64_t until_us =
       monotonic_clock_us() +
       std::max(kStoreUs, kStoreUsPerShard * static_cast<int64_t>(slice.shards));
@@ -140,27 +141,27 @@ Status SlotImport::store_slice(const MoveHost::Slice& slice) {
   };
   Status stored = Ok{};
   do {
-    const std::span<const Bytes> words = link_->read_request();
-    if (words.empty()) break;
-    const std::string step = step_of(words);
-    stored = step.empty() ? keys_->apply(words) : take_step(step, words);
+    const std::span<const Bytes> argv = link_->read_request();
+    if (argv.empty()) break;
+    const std::string step = step_of(argv);
+    stored = step.empty() ? keys_->apply(argv) : take_step(step, argv);
   } while (stored.ok() && phase_ != Phase::kComplete && goes_on());
   return stored;
 }
 
-Status SlotImport::take_step(const std::string& step, std::span<const Bytes> words) {
+Status SlotImport::take_step(const std::string& step, std::span<const Bytes> argv) {
   if (step == "ACK") {
     is_acknowledged_ = true;
-    context_.board.acknowledge(name());
+    context_.status.acknowledge(name());
   } else if (step == "CAPA") {
-    if (words.size() > 3 && words[3] == "cobnut" && !std::exchange(is_cobnut_, true)) introduce();
-    if (words.size() > 3 && words[3] == kProgressCapability) counts_from_ = link_->taken();
-  } else if (step == "LIBRARY" && words.size() == 4 && phase_ < Phase::kComplete) {
-    keys_->add_library(words[3]);
+    if (argv.size() > 3 && argv[3] == "cobnut" && !std::exchange(is_cobnut_, true)) introduce();
+    if (argv.size() > 3 && argv[3] == kProgressCapability) counts_from_ = link_->taken();
+  } else if (step == "LIBRARY" && argv.size() == 4 && phase_ < Phase::kComplete) {
+    keys_->add_library(argv[3]);
   } else if (step == "SNAPSHOT-EOF" && phase_ == Phase::kSnapshot) {
     phase_ = Phase::kStreaming;
     owes_pause_request_ = true;
-    context_.board.set_state(name(), "waiting-for-paused");
+    context_.status.set_state(name(), "waiting-for-paused");
   } else if (step == "PAUSED" && phase_ == Phase::kStreaming) {
     return take_pause();
   } else if (step == "FAILOVER-GRANTED" && phase_ >= Phase::kComplete) {
@@ -168,7 +169,7 @@ Status SlotImport::take_step(const std::string& step, std::span<const Bytes> wor
   } else if (step == "RELEASED" && phase_ >= Phase::kComplete) {
     is_released_ = true;
   } else {
-    return Error{"The source has sent " + printable(step.empty() ? words[0] : step, kStepShown) +
+    return Error{"The source has sent " + printable(step.empty() ? argv[0] : step, kStepShown) +
                  " out of turn"};
   }
   return Ok{};
@@ -179,7 +180,7 @@ Status SlotImport::take_pause() {
   if (stale.empty()) {
     link_->say("REQUEST-FAILOVER");
     phase_ = Phase::kComplete;
-    context_.board.set_state(name(), "failover-requested");
+    context_.status.set_state(name(), "failover-requested");
     return Ok{};
   }
   if (!is_cobnut_) return Error{"A key expired here before its last change arrived: try again"};
@@ -191,8 +192,8 @@ Status SlotImport::take_pause() {
 // ---- the slots
 
 int64_t SlotImport::decide(int64_t now_ms) {
-  for (auto words = link_->read_request(); !words.empty(); words = link_->read_request()) {
-    if (Status taken = take_step(step_of(words), words); !taken.ok()) return fail(taken.error());
+  for (auto argv = link_->read_request(); !argv.empty(); argv = link_->read_request()) {
+    if (Status taken = take_step(step_of(argv), argv); !taken.ok()) return fail(taken.error());
   }
   if (has_claimed_ &&
       (is_released_ || (slots_in(host_.slot_record().arrived) & record_.slots).none()))
@@ -202,17 +203,19 @@ int64_t SlotImport::decide(int64_t now_ms) {
   if (!is_cobnut_ && now_ms - requested_ms_ > context_.settings.closed_ms)
     return fail("The slots could not be taken while the source was paused");
   // A record of an earlier master or link is written again, to learn when it is answered.
-  const bool looks_back = is_granted_ && verdict_ == Verdict::kNone && phase_ == Phase::kResumed;
-  const Verdict verdict = looks_back ? recorded_verdict() : verdict_;
+  const bool looks_back =
+      is_granted_ && verdict_ == ImportVerdict::kNone && phase_ == Phase::kResumed;
+  const ImportVerdict verdict = looks_back ? recorded_verdict() : verdict_;
   if (verdict != verdict_) return record(verdict);
-  switch (target_step({.record = verdict_,
-                       .is_answered = verdict_ != Verdict::kNone && host_.is_answered(position_),
-                       .is_complete = phase_ == Phase::kComplete,
-                       .is_granted = is_granted_})) {
+  switch (
+      target_step({.record = verdict_,
+                   .is_answered = verdict_ != ImportVerdict::kNone && host_.is_answered(position_),
+                   .is_complete = phase_ == Phase::kComplete,
+                   .is_granted = is_granted_})) {
     case TargetStep::kRecordTaken:
-      return record(Verdict::kTaken);
+      return record(ImportVerdict::kTaken);
     case TargetStep::kRecordRefused:
-      return record(Verdict::kRefused);
+      return record(ImportVerdict::kRefused);
     case TargetStep::kClaim:
       return claim();
     case TargetStep::kRefuse:
@@ -228,58 +231,59 @@ int64_t SlotImport::decide(int64_t now_ms) {
   return !goes_on ? fail(why) : is_granted_ ? kSoon : kLater;
 }
 
-Verdict SlotImport::recorded_verdict() const {
-  const auto is_taken = [this](const MoveRecord& other) {
-    return other.name == name() && other.kind == MoveRecord::Kind::kTaken &&
+ImportVerdict SlotImport::recorded_verdict() const {
+  const auto is_taken = [this](const MigrationRecord& other) {
+    return other.name == name() && other.kind == MigrationRecord::Kind::kTaken &&
            other.slots == record_.slots;
   };
-  return std::ranges::any_of(host_.records(), is_taken) ? Verdict::kTaken : Verdict::kNone;
+  return std::ranges::any_of(host_.records(), is_taken) ? ImportVerdict::kTaken
+                                                        : ImportVerdict::kNone;
 }
 
 // Valkey never grants again, so nobody needs to remember that its slots were taken.
-int64_t SlotImport::record(Verdict verdict) {
+int64_t SlotImport::record(ImportVerdict verdict) {
   bool is_stored = false;
-  host_.write(role_, [&] {
-    if (keys_ != nullptr && !keys_->problem().empty()) verdict = Verdict::kRefused;
+  host_.write(role_epoch_, [&] {
+    if (keys_ != nullptr && !keys_->problem().empty()) verdict = ImportVerdict::kRefused;
     if (is_cobnut_) {
-      record_.kind =
-          verdict == Verdict::kTaken ? MoveRecord::Kind::kTaken : MoveRecord::Kind::kDropped;
+      record_.kind = verdict == ImportVerdict::kTaken ? MigrationRecord::Kind::kTaken
+                                                      : MigrationRecord::Kind::kDropped;
     }
     is_stored = host_.store(record_);
   });
   if (!is_stored) return kSoon;
-  if (verdict == Verdict::kRefused && !is_cobnut_) return fail(keys_->problem());
+  if (verdict == ImportVerdict::kRefused && !is_cobnut_) return fail(keys_->problem());
   verdict_ = verdict;
   position_ = host_.position();
-  context_.board.set_state(name(), "failover-granted");
+  context_.status.set_state(name(), "failover-granted");
   return kAtOnce;
 }
 
-// The SlotRecord takes the place of this move's record. So a repeated grant changes nothing.
+// The SlotRecord takes the place of this migration's record. So a repeated grant changes nothing.
 int64_t SlotImport::claim() {
   bool is_late = false;
   const auto take = [&] {
     is_late = !is_cobnut_ && owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots;
     if (is_late) return;
-    host_.order(
+    host_.administer(
         {ImportStep::kTake, ranges_of(record_.slots), is_cobnut_ ? record_.peer_group : ""});
     if (!is_cobnut_ || !has_older_replica(*host_.view())) host_.erase(record_);
   };
-  if (!has_claimed_ && !host_.write(role_, take)) return kSoon;
+  if (!has_claimed_ && !host_.write(role_epoch_, take)) return kSoon;
   if (is_late) return fail("Slots are no longer owned by source node");
   has_claimed_ = true;
   is_granted_ = false;
   keys_.reset();
-  context_.board.end(name(), MigrationStats::End::kSuccess, {});
+  context_.status.end(name(), MigrationStats::End::kSuccess, {});
   return is_cobnut_ ? kAtOnce : kOver;
 }
 
 int64_t SlotImport::finish() {
   const auto settle = [this] {
-    host_.order({ImportStep::kSettle, ranges_of(record_.slots), {}});
+    host_.administer({ImportStep::kSettle, ranges_of(record_.slots), {}});
     host_.erase(record_);
   };
-  return host_.write(role_, settle) ? kOver : kSoon;
+  return host_.write(role_epoch_, settle) ? kOver : kSoon;
 }
 
 }  // namespace cobnut::cluster

@@ -1,5 +1,6 @@
-// One move at its target. README.md has the conversation, and migration_rules.h the rules of its
-// end. When it fails, its record stays, and Leftovers drops the keys. Owner: the mover's thread.
+// One migration at its target. README.md has the conversation, and migration_rules.h the rules of
+// its end. When it fails, its record stays, and Leftovers drops the keys. Owner: the slot
+// migrator's thread.
 #pragma once
 
 #include <memory>
@@ -11,10 +12,11 @@
 
 namespace cobnut::cluster {
 
-class SlotImport final : public Move {
+class SlotImport final : public SlotMigration {
  public:
-  // `resumes`: as in ImportOrder.
-  SlotImport(MoveContext& context, MoveRecord record, bool resumes, std::unique_ptr<MoveLink> link);
+  // `resumes`: as in ImportRequest.
+  SlotImport(MigrationContext& context, MigrationRecord record, bool resumes,
+             std::unique_ptr<MigrationLink> link);
 
   const std::string& name() const override { return record_.name; }
   bool is_import() const override { return true; }
@@ -37,24 +39,24 @@ class SlotImport final : public Move {
   // -- the keys
   int64_t clear();
   int64_t receive(int64_t now_ms);
-  Status store_slice(const MoveHost::Slice& slice);
+  Status store_slice(const MigrationHost::Slice& slice);
   void report_progress();
-  Status take_step(const std::string& step, std::span<const Bytes> words);
+  Status take_step(const std::string& step, std::span<const Bytes> argv);
   Status take_pause();
 
   // -- the slots
   int64_t decide(int64_t now_ms);
-  Verdict recorded_verdict() const;
-  int64_t record(Verdict verdict);
+  ImportVerdict recorded_verdict() const;
+  int64_t record(ImportVerdict verdict);
   int64_t claim();
   int64_t finish();
 
-  MoveContext& context_;
-  MoveHost& host_;
-  MoveRecord record_;
-  const uint64_t role_;
+  MigrationContext& context_;
+  MigrationHost& host_;
+  MigrationRecord record_;
+  const uint64_t role_epoch_;
   Phase phase_;
-  std::unique_ptr<MoveLink> link_;
+  std::unique_ptr<MigrationLink> link_;
   std::unique_ptr<KeyReceiver> keys_;
   int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
   uint64_t reported_ = 0;  // the byte of the link up to which it has said STORED
@@ -67,8 +69,8 @@ class SlotImport final : public Move {
   bool is_granted_ = false;              // and that is not answered yet
   bool is_released_ = false;
 
-  Verdict verdict_ = Verdict::kNone;  // that this master has written
-  uint64_t position_ = 0;             // after its record
+  ImportVerdict verdict_ = ImportVerdict::kNone;  // that this master has written
+  uint64_t position_ = 0;                         // after its record
   bool has_claimed_ = false;
 };
 

@@ -11,7 +11,7 @@ SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id) {
 
 // A replaced master may still show as a master, so the highest epoch of the group counts. A group
 // without backups may have taken a new id, and then only the node's own id finds it.
-const NodeView* peer_master(const ClusterView& view, const MoveRecord& record) {
+const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record) {
   const NodeView* best = nullptr;
   for (const NodeView& node : view.nodes) {
     if (!node.has(node_flag::kMaster) || group_of(node) != record.peer_group) continue;

@@ -1,5 +1,5 @@
-// What all moves of a node share, and what a move is to migration_manager.h. Owner: the mover's
-// thread.
+// What all migrations of a node share, and what a migration is to migration_manager.h. Owner: the
+// slot migrator's thread.
 #pragma once
 
 #include <string>
@@ -15,34 +15,34 @@ constexpr Bytes kGroupCapability = "group:";
 // A source says CAPA with this if it wants to hear STORED.
 constexpr Bytes kProgressCapability = "progress";
 
-struct MoveSettings {
-  std::vector<std::string> login;  // the words after AUTH; empty: there is no password
+struct MigrationSettings {
+  std::vector<std::string> login;  // the arguments after AUTH; empty: there is no password
   int64_t silence_ms = 0;          // after which the other side counts as gone
   int64_t closed_ms = 0;           // for which commands wait for closed slots
 };
 
-struct MoveContext {
-  MoveHost& host;
-  MoveSettings settings;
-  MoveBoard board;
+struct MigrationContext {
+  MigrationHost& host;
+  MigrationSettings settings;
+  MigrationStatus status;
 };
 
 // The slots of the set that the view gives to this node.
 SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id);
-// The node that leads the other group of a move now. nullptr: the view knows none.
-const NodeView* peer_master(const ClusterView& view, const MoveRecord& record);
-// Whether a replica of this node may be of a version that knows only the records of moves.
+// The node that leads the other group of a migration now. nullptr: the view knows none.
+const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record);
+// Whether a replica of this node may be of a version that knows only the records of migrations.
 bool has_older_replica(const ClusterView& view);
 std::string group_of(const NodeView& node);
 
-class Move {
+class SlotMigration {
  public:
   // In how many milliseconds step() is due again, unless bytes arrive before.
   static constexpr int64_t kAtOnce = 0, kSoon = 1, kLater = 20;
   static constexpr int64_t kOver = -1;  // the object is to be destroyed
   static constexpr int64_t kAckEveryMs = 1000;
 
-  virtual ~Move() = default;
+  virtual ~SlotMigration() = default;
   virtual const std::string& name() const = 0;
   virtual bool is_import() const = 0;
   virtual int64_t step(int64_t now_ms) = 0;

@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kNameDigits = 40;
 
-MoveSettings move_settings_of(const Options& options) {
+MigrationSettings migration_settings_of(const Options& options) {
   return {.login = login_of_node(options),
           .silence_ms = std::clamp<int64_t>(options.repl_timeout, 2, INT32_MAX) * 1000,
           .closed_ms = options.cluster_manual_failover_timeout};
@@ -25,63 +25,64 @@ MoveSettings move_settings_of(const Options& options) {
 
 // ---- the main thread
 
-Mover::Mover(Server& server, Cluster& cluster, ServerHost::Orders orders, const Options& options)
+SlotMigrator::SlotMigrator(Server& server, Cluster& cluster, ServerHost::AdminHandler requests,
+                           const Options& options)
     : loop_(*this),
-      host_(server, cluster, std::move(orders), loop_, *this),
-      moves_(host_, move_settings_of(options)) {
+      host_(server, cluster, std::move(requests), loop_, *this),
+      migrations_(host_, migration_settings_of(options)) {
   host_.set_source_address(options.bind_source_addr);
 }
 
-Status Mover::start_thread() {
+Status SlotMigrator::start_thread() {
   Result<Thread> started = cobnut::start_thread("slot mover", [this] { loop_.run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   return Ok{};
 }
 
-void Mover::end() {
+void SlotMigrator::end() {
   post_call([this] { ends_ = true; });
   thread_.joinable() ? thread_.join() : loop_.run();
 }
 
 // ---- any thread
 
-void Mover::follow_options(const Options& options) {
-  post_call([this, settings = move_settings_of(options), address = options.bind_source_addr] {
-    moves_.set_settings(settings);
+void SlotMigrator::follow_options(const Options& options) {
+  post_call([this, settings = migration_settings_of(options), address = options.bind_source_addr] {
+    migrations_.set_settings(settings);
     host_.set_source_address(address);
   });
 }
 
-Status Mover::start(const std::vector<ExportOrder>& orders) {
+Status SlotMigrator::start(const std::vector<ExportRequest>& requests) {
   if (host_.stops()) return Error{"The server stops"};
-  std::vector<std::string> names(orders.size());
+  std::vector<std::string> names(requests.size());
   for (std::string& name : names) name = random_hex(kNameDigits);
-  Result<std::vector<MoveRecord>> records = moves_.admit_exports(orders, names);
+  Result<std::vector<MigrationRecord>> records = migrations_.admit_exports(requests, names);
   if (!records.ok()) return Error{records.error()};
-  post_call([this, records = std::move(*records)] { moves_.begin_exports(records); });
+  post_call([this, records = std::move(*records)] { migrations_.begin_exports(records); });
   return Ok{};
 }
 
-Status Mover::check(const ImportOrder& order) const {
-  if (Status fit = moves_.check(order); !fit.ok()) return fit;
-  if (!order.resumes && host_.server().cluster.migrator->has_strays())
+Status SlotMigrator::check(const ImportRequest& request) const {
+  if (Status fit = migrations_.check(request); !fit.ok()) return fit;
+  if (!request.resumes && host_.server().cluster.migrator->has_strays())
     return Error{"This node still sends the keys of a slot that it has lost"};
   return Ok{};
 }
 
-void Mover::adopt(ConnectedSocket socket, ImportOrder order) {
-  post_call([this, socket = std::move(socket), order = std::move(order)] {
+void SlotMigrator::adopt(ConnectedSocket socket, ImportRequest request) {
+  post_call([this, socket = std::move(socket), request = std::move(request)] {
     if (host_.stops()) return static_cast<void>(close(socket.fd));
-    moves_.begin_import(std::make_unique<SocketLink>(loop_, socket), order);
+    migrations_.begin_import(std::make_unique<SocketLink>(loop_, socket), request);
   });
 }
 
 // ---- its thread
 
-bool Mover::before_poll() {
+bool SlotMigrator::before_poll() {
   if (ends_) {
-    moves_.end_all();
+    migrations_.end_all();
     loop_.stop();
     return false;
   }
@@ -90,10 +91,10 @@ bool Mover::before_poll() {
   return prepare_sleep();
 }
 
-void Mover::after_poll() {
+void SlotMigrator::after_poll() {
   awake();
   deliver_all();
-  due_ms_ = host_.stops() ? INT64_MAX : moves_.step(monotonic_clock_ms());
+  due_ms_ = host_.stops() ? INT64_MAX : migrations_.step(monotonic_clock_ms());
 }
 
 }  // namespace cobnut::cluster

@@ -11,36 +11,37 @@
 
 namespace cobnut::cluster {
 
-class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks {
+class SlotMigrator final : public SlotMigrations, private Mailbox, private Loop::Hooks {
  public:
   // -- the main thread, in this order
-  Mover(Server& server, Cluster& cluster, ServerHost::Orders orders, const Options& options);
+  SlotMigrator(Server& server, Cluster& cluster, ServerHost::AdminHandler requests,
+               const Options& options);
   void prepare(input::Start& start, Effects* effects) {  // on a loop that holds all shards
-    host_.run_held(effects, [&] { moves_.prepare(start); });
+    host_.run_locked(effects, [&] { migrations_.prepare(start); });
   }
   Status start_thread();  // REQUIRES: the shards know their slots
   // Moves write nothing from here on. The shards may be held.
   void stop() { host_.stop(); }
   void end();  // REQUIRES: the shards are free, and the loops run
-  ~Mover() override { discard_all(); }
+  ~SlotMigrator() override { discard_all(); }
 
   // -- any thread
   void follow_options(const Options& options);
-  void amend(std::vector<action::SetSlot>& changes) const { moves_.amend(changes); }
+  void amend(std::vector<action::SetSlot>& changes) const { migrations_.amend(changes); }
 
   // -- SlotMigrations
-  Status start(const std::vector<ExportOrder>& orders) override;
-  bool cancel() override { return moves_.board().cancel_exports(); }
-  size_t active() const override { return moves_.board().active(); }
+  Status start(const std::vector<ExportRequest>& requests) override;
+  bool cancel() override { return migrations_.status().cancel_exports(); }
+  size_t active() const override { return migrations_.status().active(); }
   std::optional<MigrationStats> last_export() const override {
-    return moves_.board().last_export();
+    return migrations_.status().last_export();
   }
-  std::vector<MigrationStats> moves() const override { return moves_.board().all(); }
-  Status check(const ImportOrder& order) const override;
-  void adopt(ConnectedSocket socket, ImportOrder order) override;
+  std::vector<MigrationStats> migrations() const override { return migrations_.status().all(); }
+  Status check(const ImportRequest& request) const override;
+  void adopt(ConnectedSocket socket, ImportRequest request) override;
   bool is_closed(uint32_t slot) const override { return host_.is_closed(slot); }
   bool has_closed() const override { return host_.has_closed(); }
-  std::optional<SlotSet> hidden_slots() const override { return moves_.hidden_slots(); }
+  std::optional<SlotSet> hidden_slots() const override { return migrations_.hidden_slots(); }
 
  private:
   void wake() override { loop_.wake(); }
@@ -53,7 +54,7 @@ class Mover final : public SlotMigrations, private LoopPort, private Loop::Hooks
 
   Loop loop_;
   ServerHost host_;
-  Moves moves_;
+  MigrationManager migrations_;
   Thread thread_;
 
   // -- its thread

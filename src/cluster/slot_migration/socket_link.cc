@@ -21,18 +21,18 @@ SocketLink::SocketLink(Loop& loop, const ConnectedSocket& socket)
   open(socket);
 }
 
-SocketLink::SocketLink(Loop& loop, LoopPort& port, ConnectTo to)
+SocketLink::SocketLink(Loop& loop, Mailbox& mailbox, ConnectOptions to)
     : loop_(loop), heard_ms_(monotonic_clock_ms()) {
   auto connected = [this, to](Result<int> fd) {
     fd.ok() ? open(with_tls_to(to.host, *fd, to.tls)) : end(fd.error());
   };
-  connecting_ = replication::Connecting::begin(std::move(to), port, std::move(connected));
+  connecting_ = Connecting::begin(std::move(to), mailbox, std::move(connected));
 }
 
 SocketLink::~SocketLink() { end({}); }
 
 void SocketLink::open(const ConnectedSocket& socket) {
-  socket_ = replication::PeerSocket::open(loop_, socket, *this);
+  socket_ = PeerSocket::open(loop_, socket, *this);
   if (socket_ == nullptr) end("its socket cannot be polled");
 }
 
@@ -48,7 +48,7 @@ void SocketLink::end(const std::string& why) {
 
 // ---- sending
 
-void SocketLink::send(std::span<const std::string> words) { append_request(out_, words); }
+void SocketLink::send(std::span<const std::string> argv) { append_request(out_, argv); }
 
 void SocketLink::flush() {
   while (socket_ != nullptr && unsent() > 0 && !socket_->is_backed_up()) {
@@ -64,7 +64,7 @@ void SocketLink::flush() {
 // A request of any size must be able to arrive, so the bytes of an incomplete one do not count.
 void SocketLink::limit_reading() {
   const bool rests = unread() > incomplete_ + kUnreadMax;
-  if (socket_ != nullptr && std::exchange(rests_, rests) != rests) socket_->rest(rests);
+  if (socket_ != nullptr && std::exchange(rests_, rests) != rests) socket_->pause_reading(rests);
 }
 
 // ---- receiving
@@ -99,7 +99,7 @@ std::span<const Bytes> SocketLink::read_request() {
     if (outcome != RequestParser::Outcome::kRequest) break;
     read_ += parser_.consumed();
     incomplete_ = 0;
-    if (!parser_.words().empty()) return parser_.words();
+    if (!parser_.argv().empty()) return parser_.argv();
   }
   is_drained_ = true;
   incomplete_ = unread();

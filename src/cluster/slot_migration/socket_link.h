@@ -1,4 +1,4 @@
-// A MoveLink over a socket.
+// A MigrationLink over a socket.
 #pragma once
 
 #include <memory>
@@ -15,12 +15,12 @@
 
 namespace cobnut::cluster {
 
-class SocketLink final : public MoveLink,
+class SocketLink final : public MigrationLink,
                          public replication::ByteSink,
-                         private replication::PeerSocket::Owner {
+                         private PeerSocket::Owner {
  public:
   SocketLink(Loop& loop, const ConnectedSocket& socket);  // takes it
-  SocketLink(Loop& loop, LoopPort& port, ConnectTo to);
+  SocketLink(Loop& loop, Mailbox& mailbox, ConnectOptions to);
   ~SocketLink() override;
   SocketLink(const SocketLink&) = delete;
   SocketLink& operator=(const SocketLink&) = delete;
@@ -30,7 +30,7 @@ class SocketLink final : public MoveLink,
 
   void append(Bytes bytes) override { out_.append(bytes); }
   void reply(Bytes line) override { out_.append(line).append("\r\n"); }
-  void send(std::span<const std::string> words) override;
+  void send(std::span<const std::string> argv) override;
   size_t unsent() const override { return out_.size() - sent_; }
   uint64_t appended() const { return flushed_ + unsent(); }  // all bytes so far
   void flush() override;
@@ -50,8 +50,8 @@ class SocketLink final : public MoveLink,
   void limit_reading();
 
   Loop& loop_;
-  std::unique_ptr<replication::Connecting> connecting_;
-  replication::PeerSocket* socket_ = nullptr;
+  std::unique_ptr<Connecting> connecting_;
+  PeerSocket* socket_ = nullptr;
   std::string problem_;
   int64_t heard_ms_;
 

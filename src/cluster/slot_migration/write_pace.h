@@ -1,4 +1,4 @@
-// When the writers of migrating slots wait, so that the move ends at any speed of its target.
+// When the writers of migrating slots wait, so that the migration ends at any speed of its target.
 //
 // While the target lags, clients may add half as many bytes as it stores. The other half serves the
 // walk, and then shrinks the lag. A target that reports no progress makes nobody wait.
@@ -19,7 +19,7 @@ class WritePace {
   static constexpr int64_t kDebtBytesMax = 8 << 20;  // bounds their wait after large writes
   static constexpr int64_t kStallMs = 1000;
 
-  // -- Each takes a total since the move began.
+  // -- Each takes a total since the migration began.
   void note_walk(int64_t produced) { produced_ = produced; }
   void note_writes(int64_t produced) {
     credit_ = std::max(credit_ - (produced - produced_), -kDebtBytesMax);

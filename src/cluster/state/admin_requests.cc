@@ -13,7 +13,7 @@
 namespace cobnut::cluster {
 namespace {
 
-namespace order = cluster_order;
+namespace request = admin_request;
 using Outcome = Result<std::string>;
 
 constexpr size_t kEchoedBytesMax = 128;
@@ -70,13 +70,13 @@ Outcome assign_ranges(BusContext& bus, const std::vector<SlotRange>& ranges, Nod
   if (owner != nullptr && !owner->is_master())
     return Error{"Please use ADDSLOTS only with masters."};
   for_each_slot(named, [&](uint16_t slot) {
-    if (bus.slots.is_importing(slot)) bus.slots.end_move(slot);
+    if (bus.slots.is_importing(slot)) bus.slots.set_stable(slot);
   });
   assign_slots(bus, named, owner);
   return done();
 }
 
-Outcome open_slot(BusContext& bus, const order::SetSlot& set, bool is_importing) {
+Outcome open_slot(BusContext& bus, const request::SetSlot& set, bool is_importing) {
   if ((bus.slots.owner(set.slot) == &bus.myself()) == is_importing)
     return Error{
         (is_importing ? "I'm already the owner of hash slot " : "I'm not the owner of hash slot ") +
@@ -88,11 +88,11 @@ Outcome open_slot(BusContext& bus, const order::SetSlot& set, bool is_importing)
   if (slots_in(record.arrived)[set.slot] || record.given[set.slot] ||
       (is_importing && set.has_keys))
     return still_moving(set.slot);
-  bus.slots.begin_move(set.slot, {other, is_importing});
+  bus.slots.set_open(set.slot, {other, is_importing});
   return done();
 }
 
-Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
+Outcome give_slot(BusContext& bus, const request::SetSlot& set) {
   Node& myself = bus.myself();
   Node* node = bus.members.find(set.id);
   if (node == nullptr) return unknown_node(set.id);
@@ -107,7 +107,8 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
         "Can't assign hashslot " + to_text(set.slot) +
         " to a different node before this new master has reached its stores: see MAP.STORE"};
   const bool arrives = node == &myself && bus.slots.is_importing(set.slot);
-  if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys)) bus.slots.end_move(set.slot);
+  if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys))
+    bus.slots.set_stable(set.slot);
   assign_slots(bus, SlotSet().set(set.slot), node);
   if (leaves && myself.slot_count == 0) follow_last_slot(bus, *node);
   if (arrives) {
@@ -117,7 +118,7 @@ Outcome give_slot(BusContext& bus, const order::SetSlot& set) {
   return done();
 }
 
-struct Clerk {
+struct AdminExecutor {
   BusContext& bus;
   Election& election;
   ManualFailover& manual;
@@ -131,7 +132,7 @@ struct Clerk {
     forget_slots(bus);
   }
 
-  Outcome operator()(const order::Meet& meet) const {
+  Outcome operator()(const request::Meet& meet) const {
     const std::string ip = canonical_ip(meet.ip);
     if (ip.empty() || !is_port(meet.port) || !is_port(meet.bus_port))
       return Error{"Invalid node address specified: " + echoed(meet.ip) + ":" + to_text(meet.port)};
@@ -142,7 +143,7 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Forget& forget) const {
+  Outcome operator()(const request::Forget& forget) const {
     Node* node = bus.members.find_any(forget.id);
     const Roster* const roster = bus.copy.roster.get();
     if (node == nullptr && roster != nullptr && is_node_id(forget.id) &&
@@ -156,7 +157,7 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Replicate& replicate) const {
+  Outcome operator()(const request::Replicate& replicate) const {
     Node* node = bus.members.find(replicate.id);
     if (node == nullptr) return unknown_node(replicate.id);
     if (node == &myself) return Error{"Can't replicate myself"};
@@ -167,7 +168,7 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Detach&) const {
+  Outcome operator()(const request::Detach&) const {
     if (myself.is_master()) return done();
     bus.note("This node leaves master " + myself.master->label() + ", and is now an empty master");
     become_empty_master();
@@ -176,8 +177,8 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Failover& failover) const {
-    using How = order::Failover::How;
+  Outcome operator()(const request::Failover& failover) const {
+    using How = request::Failover::How;
     if (myself.is_master()) return Error{"You should send CLUSTER FAILOVER to a replica"};
     if (failover.how == How::kAgreed &&
         (myself.master->is_failed() || !myself.master->is_connected))
@@ -195,12 +196,12 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::Leave& leave) const {
+  Outcome operator()(const request::Leave& leave) const {
     const Status begun = leave.is_called_off ? call_off_leaving(bus) : begin_leaving(bus);
     return begun.ok() ? done() : Error{begun.error()};
   }
 
-  Outcome operator()(const order::Reset& reset) const {
+  Outcome operator()(const request::Reset& reset) const {
     if (myself.is_master() && reset.has_keys)
       return Error{"CLUSTER RESET can't be called with master nodes containing keys"};
     const bool was_replica = !myself.is_master();
@@ -218,24 +219,24 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::AddSlots& add) const {
+  Outcome operator()(const request::AddSlots& add) const {
     if (bus.copy.is_deposed() && myself.is_voter()) return awaits_election();
     return assign_ranges(bus, add.ranges, &myself);
   }
 
-  Outcome operator()(const order::DeleteSlots& remove) const {
+  Outcome operator()(const request::DeleteSlots& remove) const {
     return assign_ranges(bus, remove.ranges, nullptr);
   }
 
-  Outcome operator()(const order::FlushSlots& flush) const {
+  Outcome operator()(const request::FlushSlots& flush) const {
     if (flush.has_keys) return Error{"DB must be empty to perform CLUSTER FLUSHSLOTS."};
     bus.slots.hand_over(myself, nullptr);
     forget_slots(bus);
     return done();
   }
 
-  Outcome operator()(const order::SetSlot& set) const {
-    using How = order::SetSlot::How;
+  Outcome operator()(const request::SetSlot& set) const {
+    using How = request::SetSlot::How;
     if (!myself.is_master()) return Error{"Please use SETSLOT only with masters."};
     const bool is_news_of_others = set.how == How::kNode && set.id != myself.id.bytes() &&
                                    bus.slots.owner(set.slot) != &myself;
@@ -247,28 +248,28 @@ struct Clerk {
     }
     if (set.how == How::kNode) return give_slot(bus, set);
     if (set.how != How::kStable) return open_slot(bus, set, set.how == How::kImporting);
-    bus.slots.end_move(set.slot);
+    bus.slots.set_stable(set.slot);
     return done();
   }
 
-  Outcome operator()(const order::MoveSlots& move) const {
-    using Step = order::MoveSlots::Step;
+  Outcome operator()(const request::MigrateSlots& open) const {
+    using Step = request::MigrateSlots::Step;
     if (!myself.is_master()) return Error{"This node is no master"};
-    const SlotSet slots = slots_in(move.ranges);
+    const SlotSet slots = slots_in(open.ranges);
     const std::optional<NodeId> source =
-        move.source_group.empty() ? std::nullopt : std::optional(NodeId(move.source_group));
-    if (move.step == Step::kGive) give_slots(bus, slots);
-    if (move.step == Step::kTake) take_slots(bus, slots, source);
-    if (move.step == Step::kSettle) settle_slots(bus, slots);
+        open.source_group.empty() ? std::nullopt : std::optional(NodeId(open.source_group));
+    if (open.step == Step::kGive) give_slots(bus, slots);
+    if (open.step == Step::kTake) take_slots(bus, slots, source);
+    if (open.step == Step::kSettle) settle_slots(bus, slots);
     return done();
   }
 
-  Outcome operator()(const order::BumpEpoch&) const {
+  Outcome operator()(const request::BumpEpoch&) const {
     const char* word = bump_epoch(bus) ? "BUMPED " : "STILL ";
     return word + std::to_string(myself.config_epoch);
   }
 
-  Outcome operator()(const order::SetConfigEpoch& set) const {
+  Outcome operator()(const request::SetConfigEpoch& set) const {
     if (set.epoch < 0) return Error{"Invalid config epoch specified: " + to_text(set.epoch)};
     if (!bus.members.others().empty())
       return Error{
@@ -279,21 +280,21 @@ struct Clerk {
     return done();
   }
 
-  Outcome operator()(const order::SaveConfig&) const { return done(); }
+  Outcome operator()(const request::SaveConfig&) const { return done(); }
 };
 
 }  // namespace
 
 action::Answer carry_out(BusContext& bus, Election& election, ManualFailover& manual,
-                         const input::Order& order) {
+                         const input::Admin& request) {
   const uint64_t slots_version = bus.slots.version();
-  Outcome outcome = std::visit(Clerk{bus, election, manual}, order.order);
-  if (!outcome) return {order.ticket, true, "ERR " + outcome.error()};
+  Outcome outcome = std::visit(AdminExecutor{bus, election, manual}, request.request);
+  if (!outcome) return {request.ticket, true, "ERR " + outcome.error()};
   // A reshard sends SETSLOT to every master, and most have heard the news from the target by then.
-  const bool is_old_news = std::holds_alternative<cluster_order::SetSlot>(order.order) &&
+  const bool is_old_news = std::holds_alternative<admin_request::SetSlot>(request.request) &&
                            slots_version == bus.slots.version() && !bus.ownership.needs_write;
   if (!is_old_news || !bus.can_save) bus.changed();
-  return {order.ticket, false, *outcome};
+  return {request.ticket, false, *outcome};
 }
 
 }  // namespace cobnut::cluster

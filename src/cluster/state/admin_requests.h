@@ -9,6 +9,6 @@
 namespace cobnut::cluster {
 
 action::Answer carry_out(BusContext& bus, Election& election, ManualFailover& manual,
-                         const input::Order& order);
+                         const input::Admin& request);
 
 }  // namespace cobnut::cluster

@@ -8,11 +8,11 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kSlackPercent = 2;
-constexpr int64_t kMoveShowsMs = 300;  // a tick tells of a new move by then
-constexpr int64_t kMovePauseMsMin = 1000, kMovePauseMsMax = 30'000;
-constexpr size_t kMovedRangesMax = 256;  // of one move; the rest follows in the next
+constexpr int64_t kMigrationShowsMs = 300;  // a tick tells of a new migration by then
+constexpr int64_t kMigrationPauseMsMin = 1000, kMigrationPauseMsMax = 30'000;
+constexpr size_t kMovedRangesMax = 256;  // of one migration; the rest follows in the next
 
-struct Gift {
+struct SlotTransfer {
   const Node* taker = nullptr;  // nullptr: this node gives nothing now
   int64_t slots = 0;
 };
@@ -34,16 +34,16 @@ const Node* first_leaver(const BusContext& bus) {
 }
 
 // The poorest taker is filled up to the mean that the takers will have.
-Gift gift_of_leaver(const Node& myself, const std::vector<const Node*>& takers) {
+SlotTransfer gift_of_leaver(const Node& myself, const std::vector<const Node*>& takers) {
   const Node* poorest = *std::ranges::min_element(takers, {}, &Node::slot_count);
   const int64_t count = std::ssize(takers);
   const int64_t mean = (slots_in_all(takers) + myself.slot_count + count - 1) / count;
   return {poorest, std::min<int64_t>(myself.slot_count, mean - poorest->slot_count)};
 }
 
-// Neither of the two passes the mean, so a slot seldom moves twice. Each move brings them closer,
-// so the moves end.
-Gift gift_of_richest(const Node& myself, const std::vector<const Node*>& masters) {
+// Neither of the two passes the mean, so a slot seldom moves twice. Each migration brings them
+// closer, so the migrations end.
+SlotTransfer gift_of_richest(const Node& myself, const std::vector<const Node*>& masters) {
   if (*std::ranges::max_element(masters, {}, &Node::slot_count) != &myself) return {};
   const Node* poorest = *std::ranges::min_element(masters, {}, &Node::slot_count);
   const int64_t mean = slots_in_all(masters) / std::ssize(masters);
@@ -61,7 +61,7 @@ bool has_syncing_group(const BusContext& bus) {
 }
 
 // `leaver` gives all of its slots away. nullptr: no master does.
-Gift next_gift(const BusContext& bus, const Node* leaver) {
+SlotTransfer next_gift(const BusContext& bus, const Node* leaver) {
   const Node& myself = bus.myself();
   if (leaver != nullptr ? leaver != &myself
                         : bus.slots.assigned() < kSlots || has_syncing_group(bus))
@@ -75,26 +75,26 @@ Gift next_gift(const BusContext& bus, const Node* leaver) {
 // A node without a link may be about to fail.
 bool is_calm(const BusContext& bus) {
   const auto is_idle = [](const auto& node) {
-    return node->is_connected && !node->shows(scaling_flag::kMoves);
+    return node->is_connected && !node->shows(scaling_flag::kMigrates);
   };
   return !bus.is_down && bus.can_save && !bus.paused_offset && knows_all_roles(bus) &&
          std::ranges::all_of(bus.members.others(), is_idle) && !has_node_to_place(bus);
 }
 
-void begin_gift(BusContext& bus, const Gift& gift) {
+void begin_gift(BusContext& bus, const SlotTransfer& slot_export) {
   std::vector<SlotRange> ranges;
   int64_t count = 0;
   for (const uint16_t slot : bus.slots.slots_of(bus.myself())) {
     if (bus.slots.is_released(slot)) continue;
     const bool extends = !ranges.empty() && ranges.back().last + 1 == slot;
-    if (count == gift.slots || (!extends && ranges.size() == kMovedRangesMax)) break;
+    if (count == slot_export.slots || (!extends && ranges.size() == kMovedRangesMax)) break;
     if (!extends) ranges.push_back({slot, slot});
     ranges.back().last = slot;
     count++;
   }
   if (ranges.empty()) return;
-  bus.note("Giving " + to_text(count) + " slots to " + gift.taker->label());
-  bus.actions->gift = ExportOrder{std::move(ranges), gift.taker->id.text()};
+  bus.note("Giving " + to_text(count) + " slots to " + slot_export.taker->label());
+  bus.actions->slot_export = ExportRequest{std::move(ranges), slot_export.taker->id.text()};
 }
 
 }  // namespace
@@ -125,8 +125,8 @@ std::vector<const Node*> takers_of_slots(const BusContext& bus) {
 bool Balance::is_moving(const BusContext& bus) const {
   const SlotRecord& record = bus.ownership.record;
   if (bus.copy.is_outdated) return false;
-  return bus.replication.moves_active > 0 || bus.since(began_ms_) < kMoveShowsMs ||
-         !bus.slots.moves().empty() || record.given.any() || !record.arrived.empty();
+  return bus.replication.migrations_active > 0 || bus.since(began_ms_) < kMigrationShowsMs ||
+         !bus.slots.open_slots().empty() || record.given.any() || !record.arrived.empty();
 }
 
 // A group that lacks a backup gets some time to find one.
@@ -137,10 +137,11 @@ const Node* Balance::emptying_master(const BusContext& bus) {
   return bus.since(whole_ms_) >= kRegroupMs ? master : nullptr;
 }
 
-void Balance::review_move(BusContext& bus) {
+void Balance::review_migration(BusContext& bus) {
   began_ms_ = kNever;
   const bool has_failed = bus.myself().slot_count == slots_before_;
-  pause_ms_ = has_failed ? std::clamp(2 * pause_ms_, kMovePauseMsMin, kMovePauseMsMax) : 0;
+  pause_ms_ =
+      has_failed ? std::clamp(2 * pause_ms_, kMigrationPauseMsMin, kMigrationPauseMsMax) : 0;
   resumes_ms_ = bus.now_ms + pause_ms_;
   if (has_failed)
     bus.warn("The slots have not moved, so the next attempt waits for " + to_text(pause_ms_) +
@@ -149,21 +150,21 @@ void Balance::review_move(BusContext& bus) {
 
 void Balance::tick(BusContext& bus) {
   if (is_moving(bus)) return;
-  if (began_ms_ != kNever) return review_move(bus);
+  if (began_ms_ != kNever) return review_migration(bus);
   const Node& myself = bus.myself();
   if (!myself.is_voter() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) {
     whole_ms_ = bus.now_ms;
     return;
   }
-  const Gift gift = next_gift(bus, emptying_master(bus));
-  const bool waits = gift.taker != nullptr && !bus.members.failing().empty();
+  const SlotTransfer slot_export = next_gift(bus, emptying_master(bus));
+  const bool waits = slot_export.taker != nullptr && !bus.members.failing().empty();
   if (!std::exchange(waits_for_failing_node_, waits) && waits)
     bus.warn("No slots move while node " + bus.members.failing().front()->label() +
              " is failing. If it is gone for good, remove it with CLUSTER FORGET");
-  if (gift.taker == nullptr || waits || bus.now_ms < resumes_ms_ || !is_calm(bus)) return;
+  if (slot_export.taker == nullptr || waits || bus.now_ms < resumes_ms_ || !is_calm(bus)) return;
   began_ms_ = bus.now_ms;
   slots_before_ = myself.slot_count;
-  begin_gift(bus, gift);
+  begin_gift(bus, slot_export);
 }
 
 }  // namespace cobnut::cluster

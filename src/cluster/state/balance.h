@@ -1,8 +1,8 @@
 // Decides when this master gives slots away, and to whom: because it has the most, because it
 // leaves, or because its group cannot get its backups. The bus thread.
 //
-// Each master works out the same next move from its table, and only the giver acts. A node shows in
-// its header that it takes part in a move, and then no other move begins.
+// Each master works out the same next migration from its table, and only the giver acts. A node
+// shows in its header that it takes part in a migration, and then no other migration begins.
 #pragma once
 
 #include <vector>
@@ -22,11 +22,11 @@ class Balance {
 
  private:
   const Node* emptying_master(const BusContext& bus);
-  void review_move(BusContext& bus);
+  void review_migration(BusContext& bus);
 
-  int64_t began_ms_ = kNever;  // of the move that this rule has begun; kNever: it is over
+  int64_t began_ms_ = kNever;  // of the migration that this rule has begun; kNever: it is over
   uint16_t slots_before_ = 0;
-  int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after moves that have failed
+  int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after migrations that have failed
   int64_t whole_ms_ = kNever;                   // when no group last had to be dissolved
   bool waits_for_failing_node_ = false;
 };

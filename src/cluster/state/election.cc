@@ -182,14 +182,14 @@ void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, boo
   if (attempt->voters.size() < bus.slots.quorum()) return;
 
   // Later than this, the old master may have come back and renewed its lease.
-  const int64_t patience_ms = bus.timeout_ms() / 4 + extra_patience_ms_;
+  const int64_t patience_ms = bus.timeout_ms() / 4 + extra_timeout_ms_;
   if (attempt->is_forced || bus.since(attempt->asked_ms) <= patience_ms) {
     bus.has_won_with_backups = bus.copy.is_ruled;
     return take_over(bus, epoch);
   }
   bus.warn("The votes of epoch " + std::to_string(epoch) +
            " came too late: cluster-node-timeout is too short for this network or these disks");
-  extra_patience_ms_ += kRetryMs;  // else such a cluster would never elect
+  extra_timeout_ms_ += kRetryMs;  // else such a cluster would never elect
   attempts_.erase(attempt);
 }
 

@@ -50,7 +50,7 @@ class Election {
   int64_t began_ms_ = kNever, jitter_ms_ = 0;
   std::deque<Attempt> attempts_;  // the newest kAttemptsMax
   int64_t retry_ms_ = kNever, early_retry_ms_ = kNever;
-  int64_t extra_patience_ms_ = 0;
+  int64_t extra_timeout_ms_ = 0;
 };
 
 }  // namespace cobnut::cluster

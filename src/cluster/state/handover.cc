@@ -5,7 +5,7 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kAskHeirAgainMs = 200;
+constexpr int64_t kAskSuccessorAgainMs = 200;
 
 // Writes pause during an attempt. So a second one comes only after clients have had their turn.
 int64_t between_attempts_ms(const BusContext& bus) {
@@ -28,7 +28,7 @@ bool can_elect(const BusContext& bus) {
 
 }  // namespace
 
-const Node* best_heir(const BusContext& bus) {
+const Node* best_successor(const BusContext& bus) {
   const Node* best = nullptr;
   for (const auto& node : bus.members.others())
     if (can_inherit(bus, *node) && (best == nullptr || node->offset > best->offset))
@@ -39,18 +39,18 @@ const Node* best_heir(const BusContext& bus) {
 // The master keeps to its choice, so that two replicas do not compete.
 bool Handover::pursue(BusContext& bus) {
   if (!bus.myself().is_voter() || bus.myself().lacks_data || !can_elect(bus)) return false;
-  const Node* heir = heir_ ? bus.members.find(heir_->bytes()) : nullptr;
-  if (heir == nullptr || !can_inherit(bus, *heir) ||
+  const Node* successor = successor_ ? bus.members.find(successor_->bytes()) : nullptr;
+  if (successor == nullptr || !can_inherit(bus, *successor) ||
       bus.since(chosen_ms_) >= between_attempts_ms(bus)) {
-    heir = best_heir(bus);
-    if (heir == nullptr) return false;
-    bus.note("Asking replica " + heir->label() + " to take over");
-    heir_ = heir->id;
+    successor = best_successor(bus);
+    if (successor == nullptr) return false;
+    bus.note("Asking replica " + successor->label() + " to take over");
+    successor_ = successor->id;
     chosen_ms_ = bus.now_ms;
   }
-  if (bus.since(asked_ms_) >= kAskHeirAgainMs) {
+  if (bus.since(asked_ms_) >= kAskSuccessorAgainMs) {
     asked_ms_ = bus.now_ms;
-    send(bus, *heir, own_message(bus, MessageType::kPauseRequest));
+    send(bus, *successor, own_message(bus, MessageType::kPauseRequest));
   }
   return true;
 }

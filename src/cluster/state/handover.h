@@ -9,7 +9,7 @@
 namespace cobnut::cluster {
 
 // The best replica that can take over from this master now. nullptr: there is none.
-const Node* best_heir(const BusContext& bus);
+const Node* best_successor(const BusContext& bus);
 
 class Handover {
  public:
@@ -20,7 +20,7 @@ class Handover {
 
  private:
   // -- the master
-  std::optional<NodeId> heir_;
+  std::optional<NodeId> successor_;
   int64_t chosen_ms_ = kNever, asked_ms_ = kNever;
 
   // -- the replica

@@ -18,7 +18,7 @@ struct Placement {
 
 // The group has no slots, and none are on their way.
 bool is_idle(const GroupCount& group) {
-  return !group.master->is_voter() && !group.master->shows(scaling_flag::kMoves);
+  return !group.master->is_voter() && !group.master->shows(scaling_flag::kMigrates);
 }
 
 bool is_spare(const GroupCount& group) { return is_idle(group) && group.copies == 1; }

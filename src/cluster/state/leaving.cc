@@ -21,7 +21,7 @@ Bytes obstacle_to_leaving(BusContext& bus) {
   const Node& myself = bus.myself();
   const auto follows = [&](const auto& node) { return node->master == &myself; };
   if (!bus.members.failing().empty()) return "another node is failing";
-  if (myself.is_voter() || myself.shows(scaling_flag::kMoves)) return "it has slots";
+  if (myself.is_voter() || myself.shows(scaling_flag::kMigrates)) return "it has slots";
   if (bus.wants_to_lead) return "its manual failover has not ended";
   if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
   if (myself.is_master() && !may_end_group(bus)) return "slots may be on their way to it";
@@ -34,7 +34,7 @@ Bytes obstacle_to_leaving(BusContext& bus) {
 void leave_empty_master(BusContext& bus) {
   const Node* master = bus.myself().master;
   if (master == nullptr || !master->is_master() || master->is_voter() ||
-      !master->shows(scaling_flag::kLeaves) || master->shows(scaling_flag::kMoves))
+      !master->shows(scaling_flag::kLeaves) || master->shows(scaling_flag::kMigrates))
     return;
   std::vector<GroupCount> groups = staying_groups(bus);
   std::erase_if(groups, [](const GroupCount& group) { return !group.master->is_voter(); });
@@ -49,7 +49,7 @@ Status begin_leaving(BusContext& bus) {
   if (myself.shows(scaling_flag::kLeaves)) return Ok{};
   const uint8_t before = myself.scaling_flags;
   myself.scaling_flags = (before & scaling_flag::kBacked) | scaling_flag::kLeaves;
-  if (myself.is_voter() && takers_of_slots(bus).empty() && best_heir(bus) == nullptr) {
+  if (myself.is_voter() && takers_of_slots(bus).empty() && best_successor(bus) == nullptr) {
     myself.scaling_flags = before;
     return Error{"No other master or replica can take the slots of this node"};
   }
@@ -69,7 +69,7 @@ Status call_off_leaving(BusContext& bus) {
 
 bool leaves_by_handover(const BusContext& bus) {
   const auto votes = [](const GroupCount& group) { return group.master->is_voter(); };
-  return best_heir(bus) != nullptr &&
+  return best_successor(bus) != nullptr &&
          (std::ranges::count_if(staying_groups(bus), votes) < kVotersToKeep ||
           takers_of_slots(bus).empty());
 }

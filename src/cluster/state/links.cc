@@ -87,7 +87,7 @@ void adopt_link(BusContext& bus, LinkId link, Node& node) {
   if (node.outbound == 0) bus.tick_at(bus.now_ms + 1);
 }
 
-void tend_links(BusContext& bus) {
+void maintain_links(BusContext& bus) {
   // Many links are opened over half of the node timeout, not at once.
   size_t dials = kDialsPerTickMin + bus.members.all().size() * 2 * bus.tick_ms() / bus.timeout_ms();
   for (const auto& entry : bus.members.others()) {

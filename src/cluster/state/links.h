@@ -11,7 +11,7 @@ void close_link(BusContext& bus, LinkId link);  // 0: none
 // A message has shown which node opened this link. Its older link is closed.
 void adopt_link(BusContext& bus, LinkId link, Node& node);
 
-void tend_links(BusContext& bus);      // each tick
+void maintain_links(BusContext& bus);  // each tick
 void ping_at_random(BusContext& bus);  // once a second
 
 }  // namespace cobnut::cluster

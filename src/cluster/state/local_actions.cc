@@ -13,7 +13,7 @@ std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
 
 }  // namespace
 
-bool Duties::update_role(BusContext& bus) {
+bool LocalActions::update_role(BusContext& bus) {
   const Node* master = bus.myself().master;
   const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
   NodeAddress address = master != nullptr ? master->address : NodeAddress();
@@ -40,7 +40,7 @@ bool Duties::update_role(BusContext& bus) {
   return is_new;
 }
 
-void Duties::update_slots(BusContext& bus) {
+void LocalActions::update_slots(BusContext& bus) {
   const OwnershipState& ownership = bus.ownership;
   if (!std::exchange(has_new_role_, false) && slots_version_ == bus.slots.version() &&
       record_version_ == ownership.version)
@@ -51,9 +51,9 @@ void Duties::update_slots(BusContext& bus) {
   std::vector<SlotState> roles(kSlots, SlotState::kElsewhere);
   const SlotState own_role = myself.is_master() ? SlotState::kServed : SlotState::kOfMaster;
   for (const uint16_t slot : bus.slots.slots_of(myself.head())) roles[slot] = own_role;
-  for (const auto& [slot, move] : bus.slots.moves()) {
+  for (const auto& [slot, open] : bus.slots.open_slots()) {
     const bool is_ours = bus.slots.owner(slot) == &myself;
-    if (move.is_importing != is_ours)
+    if (open.is_importing != is_ours)
       roles[slot] = is_ours ? SlotState::kMigrating : SlotState::kImporting;
   }
   for_each_slot(ownership.record.gone | slots_in(ownership.unknown_targets), [&](uint16_t slot) {
@@ -62,7 +62,7 @@ void Duties::update_slots(BusContext& bus) {
 
   std::vector<uint16_t> dirty;
   for (const uint16_t slot : std::exchange(bus.lost_slots, {})) {
-    if (std::exchange(roles_[slot], roles[slot]) != SlotState::kMigrating) dirty.push_back(slot);
+    if (std::exchange(states_[slot], roles[slot]) != SlotState::kMigrating) dirty.push_back(slot);
     bus.actions->slots.push_back({slot, roles[slot], true});
   }
   if (!dirty.empty()) {
@@ -72,9 +72,9 @@ void Duties::update_slots(BusContext& bus) {
              ", which another master has taken");
   }
   for (uint32_t slot = 0; slot < kSlots; slot++)
-    if (roles[slot] != roles_[slot])
+    if (roles[slot] != states_[slot])
       bus.actions->slots.push_back({static_cast<uint16_t>(slot), roles[slot], false});
-  roles_ = std::move(roles);
+  states_ = std::move(roles);
 }
 
 }  // namespace cobnut::cluster

@@ -9,7 +9,7 @@
 
 namespace cobnut::cluster {
 
-class Duties {
+class LocalActions {
  public:
   // After each change. True: this node has another master than before, or none any more.
   bool update_role(BusContext& bus);
@@ -19,7 +19,7 @@ class Duties {
   std::string master_id_;  // empty: this node is a master
   NodeAddress master_address_;
   std::optional<NodeId> data_group_;  // whose data this node has, if that is certain
-  std::vector<SlotState> roles_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
+  std::vector<SlotState> states_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
   uint64_t slots_version_ = 0, record_version_ = 0;
   bool has_new_role_ = false;
 };

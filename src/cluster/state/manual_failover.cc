@@ -45,7 +45,7 @@ void ManualFailover::take_pause_request(BusContext& bus, const Node& replica) {
   if (bus.copy.is_ruled && replica.make == Node::Make::kCobnut) return;
   if (!doubt_) doubt_ = {bus.last_vote_epoch};
   doubt_->until_ms = deadline_ms_;
-  doubt_->heirs.insert(replica.id);
+  doubt_->successors.insert(replica.id);
   bus.has_changed = true;
 }
 
@@ -55,12 +55,12 @@ void ManualFailover::take_pause_request(BusContext& bus, const Node& replica) {
 bool ManualFailover::knows_outcome(BusContext& bus) const {
   if (!bus.myself().is_voter()) return true;
   bool all_answer = true, all_follow = true;
-  for (const NodeId& id : doubt_->heirs) {
-    Node* const heir = bus.members.find(id.bytes());
-    all_follow &= heir != nullptr && heir->master == &bus.myself();
-    if (heir == nullptr || heir->answered_ping_ms >= doubt_->until_ms) continue;
+  for (const NodeId& id : doubt_->successors) {
+    Node* const successor = bus.members.find(id.bytes());
+    all_follow &= successor != nullptr && successor->master == &bus.myself();
+    if (successor == nullptr || successor->answered_ping_ms >= doubt_->until_ms) continue;
     all_answer = false;
-    ping(bus, *heir);
+    ping(bus, *successor);
   }
   if (all_answer && all_follow) return true;
   const bool has_voted = bus.last_vote_epoch != doubt_->vote_epoch;

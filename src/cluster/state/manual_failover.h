@@ -34,9 +34,9 @@ class ManualFailover {
   enum class Stage : uint8_t { kNone, kAsked, kCatchesUp, kElects, kPauses };
   // It lasts from a pause until the master knows that no replica has won.
   struct Doubt {
-    uint64_t vote_epoch;     // the master's last one before the pause
-    int64_t until_ms = 0;    // no replica wins later
-    std::set<NodeId> heirs;  // the replicas that have asked for a pause
+    uint64_t vote_epoch;          // the master's last one before the pause
+    int64_t until_ms = 0;         // no replica wins later
+    std::set<NodeId> successors;  // the replicas that have asked for a pause
   };
 
   bool knows_outcome(BusContext& bus) const;

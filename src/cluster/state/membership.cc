@@ -175,7 +175,7 @@ void remove_node(BusContext& bus, Node& node) {
   // With backups an open slot stays open, because the node's group has the keys that were sent.
   for (const auto& other : bus.members.others()) {
     if (bus.copy.is_ruled && other.get() != &node && other->head().group == node.group)
-      bus.slots.redirect_moves(node, other.get());
+      bus.slots.redirect_open_slots(node, other.get());
   }
   bus.slots.hand_over(node, nullptr);
   bus.members.remove(node);

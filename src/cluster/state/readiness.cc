@@ -10,9 +10,9 @@ namespace {
 bool is_in_roster(const BusContext& bus) {
   const Node& myself = bus.myself();
   const Roster* const roster = bus.copy.roster.get();
-  const Note* const status = last_status(bus, myself.master->id);
+  const BackupMessage* const status = last_status(bus, myself.master->id);
   const auto names_me = [&](const CopyList& list) { return contains(list.copies, myself.id); };
-  return roster != nullptr && status != nullptr && status->holding.roster <= roster->version &&
+  return roster != nullptr && status != nullptr && status->data_version.roster <= roster->version &&
          std::ranges::all_of(roster->lists, names_me);
 }
 
@@ -36,17 +36,17 @@ bool awaits_failing_node(const BusContext& bus) {
 
 // Tools give out slots and roles only to nodes that are ready. So a node that needs a tool for that
 // counts as placed.
-NodeStanding standing_of(const BusContext& bus, bool is_forming) {
+NodeReadiness readiness_of(const BusContext& bus, bool is_forming) {
   const Node& myself = bus.myself();
   const bool has_seeds = !bus.settings.seeds.empty();
   const bool is_empty = myself.is_master() && !myself.is_voter();
   if (is_empty && (!has_seeds || (is_forming && bus.slots.voters() == 0)))
-    return NodeStanding::kPlaced;
-  if (!has_seeds && !has_backup_option(bus)) return NodeStanding::kPlaced;
+    return NodeReadiness::kReady;
+  if (!has_seeds && !has_backup_option(bus)) return NodeReadiness::kReady;
   const bool serves = myself.is_voter() && !myself.lacks_data && !bus.copy.is_deposed();
-  if (serves || counts_as_copy(bus)) return NodeStanding::kPlaced;
-  if (awaits_failing_node(bus)) return NodeStanding::kStranded;
-  return is_empty ? NodeStanding::kJoining : NodeStanding::kSyncing;
+  if (serves || counts_as_copy(bus)) return NodeReadiness::kReady;
+  if (awaits_failing_node(bus)) return NodeReadiness::kStranded;
+  return is_empty ? NodeReadiness::kJoining : NodeReadiness::kSyncing;
 }
 
 }  // namespace cobnut::cluster

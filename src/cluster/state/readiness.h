@@ -8,6 +8,6 @@
 namespace cobnut::cluster {
 
 // `is_forming`: the seeds of this node answer, and none of them has shown slots.
-NodeStanding standing_of(const BusContext& bus, bool is_forming);
+NodeReadiness readiness_of(const BusContext& bus, bool is_forming);
 
 }  // namespace cobnut::cluster

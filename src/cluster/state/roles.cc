@@ -39,7 +39,7 @@ void follow(BusContext& bus, Node& master) {
   make_replica(bus, myself, &master);
   myself.lacks_data = false;
   bus.next_master.reset();
-  bus.slots.end_moves();
+  bus.slots.set_all_stable();
   bus.lost_slots.clear();  // the master decides which keys stay
   bus.replication.offset = 0;
   bus.replication.link_down_ms = kForever;
@@ -91,7 +91,8 @@ void follow_when_empty(BusContext& bus) {
   if (!bus.next_master) return;
   Node* master = bus.members.find(bus.next_master->bytes());
   const bool is_void = is_left_behind(bus);
-  if (master == nullptr || bus.myself().is_voter() || (!bus.slots.moves().empty() && !is_void)) {
+  if (master == nullptr || bus.myself().is_voter() ||
+      (!bus.slots.open_slots().empty() && !is_void)) {
     bus.next_master.reset();
   } else if (is_void || (!bus.replication.has_keys && may_end_group(bus))) {
     follow(bus, *master);

@@ -13,7 +13,7 @@ constexpr int64_t kOperatorsTurnMs = 10'000;
 
 }  // namespace
 
-std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
+std::optional<AdminRequest> Scaling::take(BusContext& bus, const Input& input) {
   // A master that leaves does not follow the taker of its last slot.
   if (bus.myself().shows(scaling_flag::kLeaves)) bus.next_master.reset();
   if (const auto* received = std::get_if<input::Received>(&input)) return receive(bus, *received);
@@ -22,32 +22,32 @@ std::optional<ClusterOrder> Scaling::take(BusContext& bus, const Input& input) {
   if (const auto* connected = std::get_if<input::Connected>(&input)) search_.take(bus, *connected);
   if (const auto* closed = std::get_if<input::Closed>(&input)) search_.take(*closed);
   if (const auto* stop = std::get_if<input::Stop>(&input)) stopping_.begin(bus, handover_, *stop);
-  const auto* order = std::get_if<input::Order>(&input);
-  if (order != nullptr && (std::holds_alternative<cluster_order::Meet>(order->order) ||
-                           std::holds_alternative<cluster_order::Detach>(order->order)))
+  const auto* request = std::get_if<input::Admin>(&input);
+  if (request != nullptr && (std::holds_alternative<admin_request::Meet>(request->request) ||
+                             std::holds_alternative<admin_request::Detach>(request->request)))
     met_ms_ = bus.now_ms;
   return std::nullopt;
 }
 
-NodeStanding Scaling::standing(const BusContext& bus) const {
-  return has_left_ ? NodeStanding::kLeft : standing_of(bus, search_.finds_only_empty_nodes());
+NodeReadiness Scaling::readiness(const BusContext& bus) const {
+  return has_left_ ? NodeReadiness::kLeft : readiness_of(bus, search_.finds_only_empty_nodes());
 }
 
-std::optional<ClusterOrder> Scaling::receive(BusContext& bus, const input::Received& received) {
+std::optional<AdminRequest> Scaling::receive(BusContext& bus, const input::Received& received) {
   search_.take(bus, received);
   if (received.message == nullptr || !handover_.accepts(bus, *received.message))
     return std::nullopt;
   if (!stopping_.is_waiting())
-    return cluster_order::Failover{cluster_order::Failover::How::kAgreed};
+    return admin_request::Failover{admin_request::Failover::How::kAgreed};
   stopping_.take_handover_request();
   return std::nullopt;
 }
 
-std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
+std::optional<AdminRequest> Scaling::tick(BusContext& bus) {
   const bool leaves = bus.myself().shows(scaling_flag::kLeaves);
   has_left_ &= bus.members.others().empty() && !bus.myself().is_voter();
   bus.show(scaling_flag::kBalances, balances(bus));
-  show_moves(bus);
+  show_migrations(bus);
   search_.tick(bus);
   warn_of_one_zone(bus);
   let_others_leave(bus);
@@ -59,19 +59,19 @@ std::optional<ClusterOrder> Scaling::tick(BusContext& bus) {
     joining_.tick(bus);
     balance_.tick(bus);
   }
-  show_moves(bus);
+  show_migrations(bus);
   if (!leaves) leaving_ = {};
   if (!leaves || !leaving_.advance(bus)) return std::nullopt;
   bus.myself().scaling_flags = 0;
   search_.stay_alone();
   has_left_ = true;
-  return cluster_order::Reset{.is_hard = true};
+  return admin_request::Reset{.is_hard = true};
 }
 
 // Other nodes need not hear of each slot that an operator moves between nodes without seeds.
-void Scaling::show_moves(BusContext& bus) const {
+void Scaling::show_migrations(BusContext& bus) const {
   const bool takes_part = bus.myself().shows(scaling_flag::kLeaves) || !bus.settings.seeds.empty();
-  bus.show(scaling_flag::kMoves, takes_part && balance_.is_moving(bus));
+  bus.show(scaling_flag::kMigrates, takes_part && balance_.is_moving(bus));
 }
 
 void Scaling::warn_of_one_zone(const BusContext& bus) {

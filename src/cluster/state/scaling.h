@@ -15,13 +15,13 @@ class Scaling {
  public:
   // For each input, after the other rules have had it. Returns an order that this node gives
   // itself.
-  std::optional<ClusterOrder> take(BusContext& bus, const Input& input);
-  NodeStanding standing(const BusContext& bus) const;
+  std::optional<AdminRequest> take(BusContext& bus, const Input& input);
+  NodeReadiness readiness(const BusContext& bus) const;
 
  private:
-  std::optional<ClusterOrder> receive(BusContext& bus, const input::Received& received);
-  std::optional<ClusterOrder> tick(BusContext& bus);
-  void show_moves(BusContext& bus) const;
+  std::optional<AdminRequest> receive(BusContext& bus, const input::Received& received);
+  std::optional<AdminRequest> tick(BusContext& bus);
+  void show_migrations(BusContext& bus) const;
   void warn_of_one_zone(const BusContext& bus);
   bool balances(const BusContext& bus) const;
 

@@ -89,14 +89,14 @@ void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
 // Replicas of every make then hold an election.
 void Serving::yield_to_replicas(BusContext& bus) {
   Node& myself = bus.myself();
-  bool is_unsure = false, has_heir = false;
+  bool is_unsure = false, has_successor = false;
   for (const auto& node : bus.members.others()) {
     if (!could_take_over(bus, *node)) continue;
     is_unsure |=
         node->heard_ms == kNever || (node->syncs && bus.settings.keeps(Safeguard::kLastCopy));
-    has_heir |= node->offset > 0 && !node->lacks_data;
+    has_successor |= node->offset > 0 && !node->lacks_data;
   }
-  if (has_heir && yielded_ms_ == kNever) {
+  if (has_successor && yielded_ms_ == kNever) {
     bus.warn("This master has started without keys, so it asks its replicas to take over");
     yielded_ms_ = bus.now_ms;
   }
@@ -106,7 +106,7 @@ void Serving::yield_to_replicas(BusContext& bus) {
   if (!waits || !myself.is_voter()) {
     myself.lacks_data = false;
     bus.announces = true;
-  } else if (has_heir && bus.since(yielded_last_ms_) >= kYieldAgainMs) {
+  } else if (has_successor && bus.since(yielded_last_ms_) >= kYieldAgainMs) {
     yielded_last_ms_ = bus.now_ms;
     broadcast(bus, own_message(bus, MessageType::kFail, myself.id.bytes()));
   }

@@ -35,7 +35,7 @@ void after_loss(BusContext& bus, const Node& loser, Node& taker) {
   Node& myself = bus.myself();
   const bool is_failover = loser.group == taker.group;
   if (loser.slot_count == 0) {
-    if (is_failover) bus.slots.redirect_moves(loser, &taker);
+    if (is_failover) bus.slots.redirect_open_slots(loser, &taker);
     if (&loser == &myself.head()) follow_last_slot(bus, taker);
   } else if (is_failover && &loser == &myself && !owns_as_group(bus, taker)) {
     // The replica did not know of all slots. Both are masters now, and a group has only one.
@@ -49,7 +49,7 @@ void after_loss(BusContext& bus, const Node& loser, Node& taker) {
 void lose_slots(BusContext& bus, const Node& taker, const SlotSet& slots) {
   const SlotRecord& record = bus.ownership.record;
   const SlotSet lost = slots & ~record.given & ~record.gone;
-  for_each_slot(slots, [&](uint16_t slot) { bus.slots.end_move(slot); });
+  for_each_slot(slots, [&](uint16_t slot) { bus.slots.set_stable(slot); });
   for_each_slot(lost, [&](uint16_t slot) { bus.lost_slots.push_back(slot); });
   if (taker.group != bus.myself().group || bus.myself().is_voter()) record_loss(bus, lost);
 }
@@ -125,7 +125,7 @@ void pass_slots_on(BusContext& bus, Node& sender, Node* master, const BusMessage
         has_slot(message.slots, slot) && (!is_ours || bus.slots.is_importing(slot));
     bus.slots.assign(slot, is_passed ? master : nullptr);
     if (!is_passed || !is_ours) continue;
-    bus.slots.end_move(slot);
+    bus.slots.set_stable(slot);
     record_gain(bus, SlotSet().set(slot));
     bump_epoch(bus);
   }

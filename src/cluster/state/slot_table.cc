@@ -30,7 +30,7 @@ std::vector<uint16_t> SlotTable::slots_of(const Node& node) const {
 
 void SlotTable::hand_over(const Node& from, Node* to) {
   for (const uint16_t slot : slots_of(from)) assign(slot, to);
-  redirect_moves(from, to);
+  redirect_open_slots(from, to);
   claims_.erase(&from);
 }
 
@@ -61,23 +61,23 @@ bool SlotTable::agrees(const Node& node, Bytes map) {
   return claimed == owned && owned == node.slot_count;
 }
 
-void SlotTable::begin_move(uint16_t slot, Move move) {
-  moves_[slot] = move;
+void SlotTable::set_open(uint16_t slot, Open open) {
+  open_slots_[slot] = open;
   version_++;
 }
 
-void SlotTable::end_moves() {
-  moves_.clear();
+void SlotTable::set_all_stable() {
+  open_slots_.clear();
   version_++;
 }
 
-void SlotTable::redirect_moves(const Node& from, Node* to) {
-  for (auto& [slot, move] : moves_) {
-    if (move.other != &from) continue;
-    move.other = to;
+void SlotTable::redirect_open_slots(const Node& from, Node* to) {
+  for (auto& [slot, open] : open_slots_) {
+    if (open.other != &from) continue;
+    open.other = to;
     version_++;
   }
-  std::erase_if(moves_, [](const auto& move) { return move.second.other == nullptr; });
+  std::erase_if(open_slots_, [](const auto& open) { return open.second.other == nullptr; });
 }
 
 }  // namespace cobnut::cluster

@@ -12,7 +12,7 @@ namespace cobnut::cluster {
 
 class SlotTable {
  public:
-  struct Move {
+  struct Open {
     Node* other;
     bool is_importing;  // false: it is migrating
   };
@@ -24,7 +24,7 @@ class SlotTable {
   void hand_over(const Node& from, Node* to);
 
   // An owner that has stopped claiming a slot keeps it here until any other node claims it. So the
-  // cluster does not go down while the news of a move spreads.
+  // cluster does not go down while the news of a migration spreads.
   void release(uint16_t slot);
   bool is_released(uint16_t slot) const { return released_[slot]; }
   const SlotSet& released() const { return released_; }
@@ -33,15 +33,17 @@ class SlotTable {
   // Whether `map` is that map, quickly enough for each heartbeat. It may err towards no.
   bool agrees(const Node& node, Bytes map);
 
-  const std::map<uint16_t, Move>& moves() const { return moves_; }
+  const std::map<uint16_t, Open>& open_slots() const { return open_slots_; }
   bool is_importing(uint16_t slot) const {
-    return moves_.contains(slot) && moves_.at(slot).is_importing;
+    return open_slots_.contains(slot) && open_slots_.at(slot).is_importing;
   }
-  bool is_migrating(uint16_t slot) const { return moves_.contains(slot) && !is_importing(slot); }
-  void begin_move(uint16_t slot, Move move);
-  void end_move(uint16_t slot) { version_ += moves_.erase(slot); }
-  void end_moves();
-  void redirect_moves(const Node& from, Node* to);  // nullptr: they end
+  bool is_migrating(uint16_t slot) const {
+    return open_slots_.contains(slot) && !is_importing(slot);
+  }
+  void set_open(uint16_t slot, Open open);
+  void set_stable(uint16_t slot) { version_ += open_slots_.erase(slot); }
+  void set_all_stable();
+  void redirect_open_slots(const Node& from, Node* to);  // nullptr: they end
 
   size_t assigned() const { return assigned_; }
   size_t voters() const { return voters_; }
@@ -51,7 +53,7 @@ class SlotTable {
  private:
   std::vector<Node*> owners_ = std::vector<Node*>(kSlots);
   SlotSet released_;
-  std::map<uint16_t, Move> moves_;
+  std::map<uint16_t, Open> open_slots_;
   std::map<const Node*, std::string> claims_;  // a cache; a change drops its owners' entries
   size_t assigned_ = 0, voters_ = 0;
   uint64_t version_ = 0;

@@ -22,11 +22,11 @@ bool has_all_keys(const BusContext& bus, const Node& node) {
   if (!bus.copy.is_ruled) return !node.lacks_data;
   const auto status = bus.copy.statuses.find(node.id);
   if (status == bus.copy.statuses.end() || status->second.heard_ms < node.called_ms) return false;
-  const Holding& holding = status->second.note.holding;
+  const DataVersion& data_version = status->second.message.data_version;
   const Roster* const roster = bus.copy.roster.get();
-  const bool is_listed = roster == nullptr || holding.roster > roster->version ||
+  const bool is_listed = roster == nullptr || data_version.roster > roster->version ||
                          contains(roster->lists.front().copies, node.id);
-  return holding.is_whole && is_listed;
+  return data_version.is_whole && is_listed;
 }
 
 // Only a node counts that has answered a ping of `since_ms` or later.

@@ -77,8 +77,8 @@ ClusterView view_of(const BusContext& bus) {
         {static_cast<uint16_t>(first), static_cast<uint16_t>(end - 1)});
     std::fill(view.owners.begin() + first, view.owners.begin() + end, index);
   }
-  for (const auto& [slot, move] : bus.slots.moves())
-    view.open_slots.push_back({slot, move.is_importing, indexes.at(move.other)});
+  for (const auto& [slot, open] : bus.slots.open_slots())
+    view.open_slots.push_back({slot, open.is_importing, indexes.at(open.other)});
   save_backups(bus, view);
   return view;
 }
@@ -108,9 +108,9 @@ void restore(BusContext& bus, const ClusterView& saved) {
   for (uint32_t slot = 0; slot < kSlots; slot++)
     if (saved.owners[slot] != ClusterView::kNobody)
       bus.slots.assign(slot, nodes[saved.owners[slot]].get());
-  if (!bus.myself().is_master()) return;  // a replica of Valkey lists the moves of its master
+  if (!bus.myself().is_master()) return;  // a replica of Valkey lists the migrations of its master
   for (const OpenSlot& open : saved.open_slots)
-    bus.slots.begin_move(open.slot, {nodes[open.node].get(), open.is_importing});
+    bus.slots.set_open(open.slot, {nodes[open.node].get(), open.is_importing});
 }
 
 }  // namespace cobnut::cluster

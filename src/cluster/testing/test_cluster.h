@@ -20,19 +20,19 @@ struct ClusterHarness : Harness {
     set_serving(server, false, INT64_MAX);
     client->client.routed = true;
     client->info().home = &executor.home();
-    client->info().loop = &port;
+    client->info().loop = &mailbox;
   }
   ~ClusterHarness() override {
     migrator.end();
     turn();
     executor.home().forget(*client);
-    port.discard_all();
+    mailbox.discard_all();
   }
 
   void set_slot(Bytes tag, SlotState state, bool drops_keys = false) {
     const auto slot = static_cast<uint16_t>(key_slot(tag));
-    const HeldShards held(server, server.shards.all(), &port);
-    REQUIRE(held.entered());
+    const ShardGuard guard(server, server.shards.all(), &mailbox);
+    REQUIRE(guard.locked());
     cluster.shown->owners[slot] = is_owned(state) ? 0 : 1;
     cluster.shown->open_slots = {{slot, state == SlotState::kImporting, 1}};
     const SlotChange change{slot, state, drops_keys};
@@ -46,7 +46,7 @@ struct ClusterHarness : Harness {
   }
 
   FixedCluster cluster;
-  Migrator migrator{server};
+  KeyMigrator migrator{server};
   const std::unique_ptr<Session> client = make_session();
 };
 

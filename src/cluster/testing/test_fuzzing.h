@@ -1,5 +1,5 @@
-// What the fuzz targets of this folder share. Random bytes are almost never a message or a table,
-// so the input also serves as a list of choices that build and damage valid ones.
+// What the fuzz targets of this directory share. Random bytes are almost never a message or a
+// table, so the input also serves as a list of choices that build and damage valid ones.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Who wants to know what commands change: the data log, keyspace notifications, client tracking
+// Who wants to know what commands change: the AOF, keyspace notifications, client tracking
 // and search indexes. command_api/changes/effects.h says what they get.
 //
 // The list changes only while all shards are held, or before the loops start. So a reader gets all
@@ -15,10 +15,10 @@ class Effects;
 class ChangeListener {
  public:
   virtual ~ChangeListener() = default;
-  // Any thread, while it holds the shards of these changes. It may not wait, enter a shard or
+  // Any thread, while it holds the shards of these changes. It may not wait, lock a shard or
   // change a key (I2), and copies what it needs. Changes of one key come in the order in which
   // clients see them.
-  virtual void hear(const Effects& effects) = 0;
+  virtual void on_changes(const Effects& effects) = 0;
   // Whether it reads Effects::records(), which cost more than the list of changed keys.
   virtual bool wants_records() const = 0;
 };
@@ -36,11 +36,11 @@ class ChangeListeners {
     return false;
   }
   // The log, which wants records, is told before the readers that tell clients of the changes.
-  void hear(const Effects& effects, bool records) const {
+  void on_changes(const Effects& effects, bool records) const {
     for (ChangeListener* reader : readers_) {
-      if (reader->wants_records() == records) reader->hear(effects);
+      if (reader->wants_records() == records) reader->on_changes(effects);
     }
-    if (records && indexer_ != nullptr) indexer_->hear(effects);
+    if (records && indexer_ != nullptr) indexer_->on_changes(effects);
   }
 
   // REQUIRES: all shards are held, or no loop runs.

@@ -15,9 +15,9 @@
 namespace cobnut {
 namespace {
 
-// If a command has removed its key, DEL would say the same as its own words. A request of up to so
-// many words is still recorded as it came, as Redis does it: LREM key count element.
-constexpr size_t kWordsOfGoneMax = 4;
+// If a command has removed its key, DEL would say the same as its own arguments. A request of up to
+// so many arguments is still recorded as it came, as Redis does it: LREM key count element.
+constexpr size_t kArgsOfGoneMax = 4;
 // Bytes of changes and reads that are kept for the next batch.
 constexpr size_t kKeptBytesMax = 1 << 20;
 
@@ -36,7 +36,7 @@ constexpr Bytes kUnlink = "UNLINK";
 
 // Whether a key that is gone after this command had a deadline that has passed: these commands
 // don't delete any others.
-bool removes_only_due(const CommandSpec& spec) {
+bool removes_only_expired(const CommandSpec& spec) {
   return spec.record == record_expiry || spec.record == record_string;
 }
 
@@ -92,25 +92,25 @@ AwaitedPositions Effects::finish_records() {
   permit_.end();
   if (readers_ == nullptr) return {};
   write_removed();
-  if (!bookmark_.empty()) records_.text() += bookmark_;
+  if (!checkpoint_.empty()) records_.text() += checkpoint_;
   records_.seal();
   for (Shard* shard : attached_) shard->keyspace.set_recorder(nullptr);
-  if (!records().empty() || !changes_.empty()) readers_->hear(*this, true);
+  if (!records().empty() || !changes_.empty()) readers_->on_changes(*this, true);
   AwaitedPositions needs;
   for (const Shard* shard : attached_) needs.raise(shard->log_needs);
   for (const Shard* shard : shared_) needs.raise(shard->log_needs);
   return needs;
 }
 
-void Effects::tell() {
+void Effects::notify_clients() {
   if (readers_ == nullptr) return;
-  for (const auto& [port, letter] : letters_) port->post(letter);
-  if (!changes_.empty() || !reads_.empty()) readers_->hear(*this, false);
+  for (const auto& [mailbox, message] : messages_) mailbox->post(message);
+  if (!changes_.empty() || !reads_.empty()) readers_->on_changes(*this, false);
   clear();
 }
 
 void Effects::clear() {
-  nothing_due_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
+  ignores_expiry_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
   has_outbox_records_ = restarts_ttls_ = logs_map_ttl_ = false;
   keyless_format_ = 0;
   outbox_puts_.clear();
@@ -121,8 +121,8 @@ void Effects::clear() {
   changes_.clear();
   reads_.clear();
   records_.clear();
-  bookmark_.clear();
-  letters_.clear();
+  checkpoint_.clear();
+  messages_.clear();
   first_change_ = client_ = 0;
   keys_.release();
   if (changes_.capacity() > kKeptBytesMax / sizeof(Change)) changes_.shrink_to_fit();
@@ -190,9 +190,9 @@ void Effects::write_expired(const Mutation& mutation) {
   if (mutation.members.empty()) {
     write_gone(mutation.db, mutation.key, kUnlink);
   } else {
-    words_ = {removal_command(mutation.event), mutation.key.bytes};
-    words_.insert(words_.end(), mutation.members.begin(), mutation.members.end());
-    append({.db = mutation.db, .words = words_});
+    argv_ = {removal_command(mutation.event), mutation.key.bytes};
+    argv_.insert(argv_.end(), mutation.members.begin(), mutation.members.end());
+    append({.db = mutation.db, .argv = argv_});
   }
   // Members that a command removes before it changes their key go together with the change.
   const bool of_command = in_command_ && !mutation.members.empty();
@@ -236,7 +236,7 @@ bool Effects::collect_changed() {
     changed_.push_back(change);
   }
   if (changed_.size() < 2) return whole;
-  const auto place = [](const Change& change) { return Place(change.db, change.key.bytes); };
+  const auto place = [](const Change& change) { return DbKey(change.db, change.key.bytes); };
   std::ranges::sort(changed_, {}, place);
   const auto same = [&](const Change& a, const Change& b) { return place(a) == place(b); };
   changed_.erase(std::unique(changed_.begin(), changed_.end(), same), changed_.end());
@@ -245,12 +245,12 @@ bool Effects::collect_changed() {
 
 void Effects::write_changed(Context& cx, const Args& args) {
   if (collect_changed()) write_databases(cx, args);
-  const bool own_words = cx.spec.record == nullptr && changed_.size() == 1 &&
-                         cx.spec.route == Route::kKeys && args.key_count() == 1 &&
-                         changed_[0].db == cx.keys.db() &&
-                         changed_[0].key.bytes == args.key().bytes && !cx.reply.failed();
+  const bool verbatim = cx.spec.record == nullptr && changed_.size() == 1 &&
+                        cx.spec.route == Route::kKeys && args.key_count() == 1 &&
+                        changed_[0].db == cx.keys.db() &&
+                        changed_[0].key.bytes == args.key().bytes && !cx.reply.failed();
   for (const Change& change : changed_) {
-    write_one(cx, args, change, own_words);
+    write_one(cx, args, change, verbatim);
     if (has_map_ttl_ || log_lacks_keys_) write_for_maps(cx.keys.at(change.key), change);
   }
 }
@@ -260,24 +260,24 @@ void Effects::write_databases(Context& cx, Args args) {
   const auto is_all = [](const Change& change) {
     return change.whole == Change::Whole::kAllFlushed;
   };
-  if (std::ranges::none_of(changes_of_command(), is_all)) return write_own_words(cx, args, 0, 0);
+  if (std::ranges::none_of(changes_of_command(), is_all)) return write_verbatim(cx, args, 0, 0);
   const Bytes flushall = "FLUSHALL";
-  append({.key_word = 0, .words = {&flushall, 1}});
+  append({.key_index = 0, .argv = {&flushall, 1}});
 }
 
-void Effects::write_one(Context& cx, const Args& args, const Change& change, bool own_words) {
+void Effects::write_one(Context& cx, const Args& args, const Change& change, bool verbatim) {
   Keyspace& keyspace = cx.keys.at(change.key);
   const Found found = keyspace.peek(change.db, change.key);
   const auto written = written_.find({change.db, change.key.bytes});
   if (written != written_.end() && written->second == !found) return;
   if (!found) {
-    if (own_words && args.size() <= kWordsOfGoneMax)
-      return write_own_words(cx, args, args.key_word(), Record::kGone);
-    return write_gone(change.db, change.key, removes_only_due(cx.spec) ? kUnlink : "DEL");
+    if (verbatim && args.size() <= kArgsOfGoneMax)
+      return write_verbatim(cx, args, args.key_index(), Record::kGone);
+    return write_gone(change.db, change.key, removes_only_expired(cx.spec) ? kUnlink : "DEL");
   }
-  if (own_words) {
-    return write_own_words(cx, args, args.key_word(), made_flag(change.key),
-                           {&keyspace, found.entry});
+  if (verbatim) {
+    return write_verbatim(cx, args, args.key_index(), made_flag(change.key),
+                          {&keyspace, found.entry});
   }
   if (cx.spec.record != nullptr && !cx.reply.failed())
     return cx.spec.record(cx, args, change.key, found);
@@ -285,49 +285,49 @@ void Effects::write_one(Context& cx, const Args& args, const Change& change, boo
 }
 
 // By the name of the row: the administrator may have renamed the command.
-void Effects::write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags,
-                              Subject subject) {
-  words_.assign(args.words().begin(), args.words().end());
-  words_[0] = cx.spec.name.substr(0, cx.spec.name.find('|'));
+void Effects::write_verbatim(Context& cx, Args args, size_t key_index, uint8_t flags,
+                             Subject subject) {
+  argv_.assign(args.argv().begin(), args.argv().end());
+  argv_[0] = cx.spec.name.substr(0, cx.spec.name.find('|'));
   append(
       {.flags = flags,
-       .key_word = static_cast<uint8_t>(key_word),
+       .key_index = static_cast<uint8_t>(key_index),
        .db = static_cast<uint16_t>(cx.keys.db()),
-       .is_unlogged = key_word != 0 && needs_unlogged_value(flags, cx.keys.db(), words_[key_word]),
-       .words = words_},
+       .is_unlogged = key_index != 0 && needs_unlogged_value(flags, cx.keys.db(), argv_[key_index]),
+       .argv = argv_},
       subject);
 }
 
-void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word) {
+void Effects::write(Keys& keys, const Key& key, std::span<const Bytes> argv, uint8_t key_index) {
   if (!with_records_) return;
   const Found found = keys.peek(key);
   const bool gone = !found;
   const auto db = static_cast<uint16_t>(keys.db());
   const uint8_t flags = gone ? uint8_t{Record::kGone} : made_flag(key);
-  if (gone && words.size() > kWordsOfGoneMax) {
+  if (gone && argv.size() > kArgsOfGoneMax) {
     write_gone(db, key, "DEL");
   } else {
     const bool has_map_ttl = found && (found->has_map_ttl() || repeats_map_ttl_) &&
-                             (whole_ == key.position || words[0] == "PEXPIREAT");
+                             (whole_ == key.position || argv[0] == "PEXPIREAT");
     append({.flags = flags,
-            .key_word = key_word,
+            .key_index = key_index,
             .db = db,
             .is_unlogged = needs_unlogged_value(flags, db, key.bytes),
             .has_map_ttl = has_map_ttl,
-            .words = words},
+            .argv = argv},
            {&keys.at(key), found.entry});
   }
-  written_.emplace(Place(db, keep(key).bytes), gone);
+  written_.emplace(DbKey(db, keep(key).bytes), gone);
 }
 
-void Effects::write_whole(Keys& keys, const Key& key, Found found, Words words) {
+void Effects::write_whole(Keys& keys, const Key& key, Found found, Argv argv) {
   DEBUG_ASSERT(with_records_ && found);
   made_.reset();
   whole_ = key.position;
   append({.flags = Record::kMade,
           .db = static_cast<uint16_t>(keys.db()),
           .has_map_ttl = found->has_map_ttl() || repeats_map_ttl_,
-          .words = {words.begin(), words.size()}},
+          .argv = {argv.begin(), argv.size()}},
          {&keys.at(key), found.entry});
 }
 
@@ -340,41 +340,41 @@ void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found f
   Record record = record_of_key(keyspace, keyspace.now_ms(), db, key.bytes, *found.entry);
   record.has_map_ttl |= repeats_map_ttl_;
   append(record, {&keyspace, found.entry});
-  if (!found->stays()) return;
+  if (!found->is_sticky()) return;
   // For replicas, and for format 1 of the log. The key keeps its place, which has Record::kStays.
   const Bytes stick[] = {"STICK", key.bytes};
-  append({.db = static_cast<uint16_t>(db), .words = stick});
+  append({.db = static_cast<uint16_t>(db), .argv = stick});
 }
 
 void Effects::write_gone(uint16_t db, const Key& key, Bytes command) {
-  const Bytes words[] = {command, key.bytes};
-  append({.flags = Record::kGone, .db = db, .words = words});
+  const Bytes argv[] = {command, key.bytes};
+  append({.flags = Record::kGone, .db = db, .argv = argv});
 }
 
-void Effects::write_function(std::span<const Bytes> words) {
+void Effects::write_function(std::span<const Bytes> argv) {
   if (!with_records_) return;
-  words_.assign(words.begin(), words.end());
-  words_[0] = "FUNCTION";  // the administrator may have renamed it
-  write_without_key(words_, 1);
+  argv_.assign(argv.begin(), argv.end());
+  argv_[0] = "FUNCTION";  // the administrator may have renamed it
+  write_without_key(argv_, 1);
 }
 
-void Effects::write_without_key(std::span<const Bytes> words, uint16_t log_format) {
+void Effects::write_without_key(std::span<const Bytes> argv, uint16_t log_format) {
   if (!with_records_) return;
   keyless_format_ = std::max(keyless_format_, log_format);
-  append({.key_word = 0, .words = words});
+  append({.key_index = 0, .argv = argv});
 }
 
-void Effects::write_outbox(std::span<const Bytes> words, const Key* put) {
+void Effects::write_outbox(std::span<const Bytes> argv, const Key* put) {
   if (put != nullptr) outbox_puts_.push_back(keep(*put));
   if (!with_records_) return;
   has_outbox_records_ = true;
   append_record(records_.text(),
-                {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .words = words});
+                {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .argv = argv});
   joins_ = in_command_ || transactions_ > 0;
 }
 
-void Effects::write_bookmark(const Bookmark& bookmark) {
-  if (with_records_ && !log_lacks_keys_) bookmark_ = record_of(bookmark);
+void Effects::write_checkpoint(const ReplicationCheckpoint& checkpoint) {
+  if (with_records_ && !log_lacks_keys_) checkpoint_ = record_of(checkpoint);
 }
 
 // kMade for the first record of a new key.
@@ -384,7 +384,7 @@ uint8_t Effects::made_flag(const Key& key) {
   return Record::kMade;
 }
 
-// Whether words with these flags need the earlier value of the key, and the log may lack that.
+// Whether arguments with these flags need the earlier value of the key, and the log may lack that.
 bool Effects::needs_unlogged_value(uint8_t flags, int db, Bytes key) const {
   return log_lacks_keys_ && !(flags & (Record::kMade | Record::kGone)) &&
          log_may_lack(db, Key(key));
@@ -405,11 +405,12 @@ void Effects::append(Record record, Subject subject) {
   } else {
     append_record(records_.text(), record);
   }
-  if (subject.entry == nullptr || !subject.home->has_places()) return;
+  if (subject.entry == nullptr || !subject.home->has_locations()) return;
   Entry& entry = *subject.entry;
-  if (record.is_unlogged) return entry.set_place({});
-  if (!record.is_whole()) return entry.set_place(entry.place().changed());
-  entry.set_place(place_by(record, entry, subject.home->places().count(LogPlace::Area::kStream)));
+  if (record.is_unlogged) return entry.set_location({});
+  if (!record.is_whole()) return entry.set_location(entry.location().changed());
+  entry.set_location(
+      location_by(record, entry, subject.home->locations().count(LogLocation::Area::kStream)));
 }
 
 // -- forms
@@ -440,9 +441,9 @@ void record_expiry(Context& cx, Args, const Key& key, Found found) {
 void record_removed(Context& cx, const Key& key, Bytes command,
                     std::span<const std::string> members) {
   if (cx.keys.effects() == nullptr || members.empty()) return;
-  std::vector<Bytes> words = {command, key.bytes};
-  words.insert(words.end(), members.begin(), members.end());
-  cx.keys.effects()->write(cx.keys, key, words);
+  std::vector<Bytes> argv = {command, key.bytes};
+  argv.insert(argv.end(), members.begin(), members.end());
+  cx.keys.effects()->write(cx.keys, key, argv);
 }
 
 }  // namespace cobnut

@@ -1,22 +1,22 @@
 // What the thread that holds some shards has changed there: which keys, and the records that repeat
 // the changes elsewhere (record.h).
 //
-// While somebody listens (change_listeners.h), a thread that enters shards calls begin() and
+// While somebody listens (change_listeners.h), a thread that locks shards calls begin() and
 // attach() before anything changes. It calls finish(), which gives all to the readers, before it
-// leaves the first of these shards (I19). So changes reach the readers in the order in which
+// unlocks the first of these shards (I19). So changes reach the readers in the order in which
 // clients see them. Without a reader none of this happens, and nothing is recorded.
 //
 // How a command is written, in this order:
 //
-//   1. A key that is gone: DEL, or the command's own words if they are short (LPOP of the last
+//   1. A key that is gone: DEL, or the command's own arguments if they are short (LPOP of the last
 //      element). What expires or is evicted is written at once, also while a command only reads, as
 //      UNLINK.
-//   2. Words that the command has handed over by write(), since its outcome is not in the request:
-//      SPOP as SREM.
+//   2. Arguments that the command has handed over by write(), since its outcome is not in the
+//      request: SPOP as SREM.
 //   3. After an error the whole value, since nobody knows how far the command came.
 //   4. What CommandSpec::record writes: SET EX as SET PXAT.
-//   5. A command that names one key, and changed only that: its own words. The same for one that
-//      has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
+//   5. A command that names one key, and changed only that: its own arguments. The same for one
+//      that has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
 //   6. All others: the whole value of each changed key.
 //
 // RENAME, RENAMENX and MOVE have a record of their own, with other rules (effects_renames.cc).
@@ -24,7 +24,7 @@
 // Maps add to these. A key that has got the TTL of its map is recorded with its expiry time, and
 // each record that gives such a time says so (Record::has_map_ttl). The
 // records of a map without persistence are marked, and the log leaves them out. While the log may
-// lack a key (MapTable::refilled()), it gets the whole value instead of the words.
+// lack a key (MapTable::refilled()), it gets the whole value instead of the arguments.
 //
 // What holds for every record: replayed at now_ms() on the same value, it gives the same value,
 // whatever other keys there are, whatever the options say, and however random the command was. So a
@@ -62,9 +62,9 @@
 
 namespace cobnut {
 
-struct Bookmark;
+struct ReplicationCheckpoint;
 class ChangeListeners;
-class LoopPort;
+class Mailbox;
 class Message;
 class MapTable;
 struct RenameContent;
@@ -116,8 +116,8 @@ class Effects final : public MutationListener {
   }
   std::span<const Read> reads() const { return reads_; }        // of tracked clients
   Bytes records() const { return records_.records(); }          // one after another
-  Bytes bookmark() const { return bookmark_; }                  // the last of them, if it is one
-  bool nothing_due() const { return nothing_due_; }             // see set_nothing_due()
+  Bytes checkpoint() const { return checkpoint_; }              // the last of them, if it is one
+  bool ignores_expiry() const { return ignores_expiry_; }       // see set_ignores_expiry()
   int64_t now_ms() const;                                       // when all this happened: Unix time
   std::span<Shard* const> shards() const { return attached_; }  // those that are held alone
   // Those that other threads may be reading too. Nothing has changed there.
@@ -144,14 +144,14 @@ class Effects final : public MutationListener {
   // shards.
   AwaitedPositions finish() {
     const AwaitedPositions needs = finish_records();
-    tell();
+    notify_clients();
     return needs;
   }
   // Its two steps: the log gets the records, then clients are told of the changes.
   AwaitedPositions finish_records();
-  void tell();
+  void notify_clients();
   // A message that shows changes: finish() posts it when the log has them.
-  void post_later(LoopPort& port, Message* message) { letters_.emplace_back(&port, message); }
+  void post_later(Mailbox& mailbox, Message* message) { messages_.emplace_back(&mailbox, message); }
   Effects* if_begun() { return readers_ != nullptr ? this : nullptr; }
 
   // -- for the executor
@@ -184,29 +184,30 @@ class Effects final : public MutationListener {
 
   // -- for commands and their rows: Keys::effects() has the object, or nullptr
   bool wants_records() const { return with_records_; }  // else the next functions do nothing
-  // A request that repeats the change of `key`, which is its word `key_word`. Called after the
+  // A request that repeats the change of `key`, which is its argument `key_index`. Called after the
   // change; as a lookup, it voids what was found before. Several calls for one key are several
   // records.
-  using Words = std::initializer_list<Bytes>;
-  void write(Keys& keys, const Key& key, std::span<const Bytes> words, uint8_t key_word = 1);
-  void write(Keys& keys, const Key& key, Words words, uint8_t key_word = 1) {
-    write(keys, key, std::span(words.begin(), words.size()), key_word);
+  using Argv = std::initializer_list<Bytes>;
+  void write(Keys& keys, const Key& key, std::span<const Bytes> argv, uint8_t key_index = 1);
+  void write(Keys& keys, const Key& key, Argv argv, uint8_t key_index = 1) {
+    write(keys, key, std::span(argv.begin(), argv.size()), key_index);
   }
-  // Words that make all of the value, whatever was there: SET. REQUIRES: the caller is a
+  // Arguments that make all of the value, whatever was there: SET. REQUIRES: the caller is a
   // CommandSpec::record, which runs once for each key.
-  void write_whole(Keys& keys, const Key& key, Found found, Words words);
+  void write_whole(Keys& keys, const Key& key, Found found, Argv argv);
   // The whole value of a key that is there.
   void write_value(Keys& keys, const Key& key, Found found);
   // A key of the selected database has given its value to another key. Called after the change.
   void write_rename(Keys& keys, const RenameContent& rename);
   // FUNCTION has changed the libraries. REQUIRES: I20, so that the records have the order of the
   // changes.
-  void write_function(std::span<const Bytes> words);
+  void write_function(std::span<const Bytes> argv);
   // A record that concerns no key and no database. REQUIRES: the same.
-  void write_without_key(std::span<const Bytes> words, uint16_t log_format);
-  // A record of the outbox, whose word 1 is its key. The log gets it, whatever the key's map says.
+  void write_without_key(std::span<const Bytes> argv, uint16_t log_format);
+  // A record of the outbox, whose argument 1 is its key. The log gets it, whatever the key's map
+  // says.
   // `put`: that key, if the record makes an entry. Replies about the key depend on that.
-  void write_outbox(std::span<const Bytes> words, const Key* put = nullptr);
+  void write_outbox(std::span<const Bytes> argv, const Key* put = nullptr);
   // The number of the first change that has made an entry since begin(). It is `next` if none has.
   uint64_t first_outbox_number(uint64_t next) {
     if (outbox_puts_.empty()) first_outbox_number_ = next;
@@ -224,9 +225,9 @@ class Effects final : public MutationListener {
   Tickets take_tickets() { return std::exchange(tickets_, {}); }
   // The data are now those of this history at this offset. It goes into the log with all changes of
   // these shards, so after a crash the log has both or neither.
-  void write_bookmark(const Bookmark& bookmark);
+  void write_checkpoint(const ReplicationCheckpoint& checkpoint);
   // All changes were made at a time at which nothing is due: those of a master, on its replica.
-  void set_nothing_due() { nothing_due_ = true; }
+  void set_ignores_expiry() { ignores_expiry_ = true; }
   // All keys were read from the log again, so this change gets no record.
   void reloaded();
 
@@ -236,7 +237,7 @@ class Effects final : public MutationListener {
   void on_swap(int db_a, int db_b) override { note_whole(Change::Whole::kSwapped, db_a, db_b); }
 
  private:
-  using Place = std::pair<uint16_t, Bytes>;  // database and key
+  using DbKey = std::pair<uint16_t, Bytes>;  // database and key
 
   const Shard& first_shard() const;
   void take_settings(const Shard& shard);
@@ -245,14 +246,14 @@ class Effects final : public MutationListener {
   bool collect_changed();
   void write_changed(Context& cx, const Args& args);
   void write_databases(Context& cx, Args args);
-  void write_one(Context& cx, const Args& args, const Change& change, bool own_words);
+  void write_one(Context& cx, const Args& args, const Change& change, bool verbatim);
   // The key that a record is about, if it is there afterwards.
   struct Subject {
     Keyspace* home;
     Entry* entry;
   };
-  void write_own_words(Context& cx, Args args, size_t key_word, uint8_t flags,
-                       Subject subject = {});
+  void write_verbatim(Context& cx, Args args, size_t key_index, uint8_t flags,
+                      Subject subject = {});
   void write_value_of(Keyspace& keyspace, int db, const Key& key, Found found);
   void write_gone(uint16_t db, const Key& key, Bytes command);
   void write_expired(const Mutation& mutation);
@@ -276,13 +277,13 @@ class Effects final : public MutationListener {
   [[no_unique_address]] ChangePermit permit_;
   std::vector<Shard*> attached_;
   std::vector<const Shard*> shared_;
-  std::vector<std::pair<LoopPort*, Message*>> letters_;
+  std::vector<std::pair<Mailbox*, Message*>> messages_;
 
   std::vector<Change> changes_;
   std::vector<Read> reads_;
   RecordBuffer records_;
-  std::string bookmark_;
-  bool nothing_due_ = false;
+  std::string checkpoint_;
+  bool ignores_expiry_ = false;
   bool has_weaker_maps_ = false;
   bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
   bool has_unlogged_ = false;
@@ -301,7 +302,7 @@ class Effects final : public MutationListener {
   uint64_t client_ = 0;
   size_t first_change_ = 0;
   std::vector<Change> changed_;    // each key once
-  std::map<Place, bool> written_;  // keys that write() has dealt with, and whether they were gone
+  std::map<DbKey, bool> written_;  // keys that write() has dealt with, and whether they were gone
   std::optional<Position> made_;   // a key that no record has made yet
   std::optional<Position> whole_;  // the key of the last record with a whole value and its expiry
   int transactions_ = 0;           // that have begun, one inside the other
@@ -313,7 +314,7 @@ class Effects final : public MutationListener {
   // The keys of note_written(), until their changes are known.
   std::vector<std::pair<uint16_t, Key>> unchanged_;
   Awaits touched_ = kAwaitsNothing;
-  std::vector<Bytes> words_;
+  std::vector<Bytes> argv_;
 
   // The keys of changes_ are copies: the entry that a key was a view of may be gone.
   static constexpr size_t kKeyBytes = 2048;  // of a usual batch

@@ -30,7 +30,7 @@ void Effects::note_written(int db, const Key& key) {
 // read.
 void Effects::restart_ttls(Context& cx) {
   if (!restarts_ttls_ || !(cx.spec.flags & kWrite)) return;
-  std::set<Place> changed, settled;
+  std::set<DbKey> changed, settled;
   std::vector<Change> owed;
   for (const Change& change : changes_of_command()) {
     if (is_of_expired_members(change.event)) continue;
@@ -71,8 +71,8 @@ void Effects::write_for_maps(Keyspace& home, const Change& change) {
   }
   if (!has_map_ttl_ || is_whole || !found->has_expiry()) return;
   const std::string expiry = to_text(found->expiry_ms());
-  const Bytes words[] = {"PEXPIREAT", change.key.bytes, expiry};
-  append({.db = change.db, .has_map_ttl = found->has_map_ttl(), .words = words},
+  const Bytes argv[] = {"PEXPIREAT", change.key.bytes, expiry};
+  append({.db = change.db, .has_map_ttl = found->has_map_ttl(), .argv = argv},
          {&home, found.entry});
 }
 

@@ -34,14 +34,14 @@ void Effects::write_rename(Keys& keys, const RenameContent& rename) {
   const Key from = keep(Key(rename.from)), to = keep(Key(rename.to));
   const Found found = keys.at(to).peek(rename.to_db, to);
   if (!found) return;  // it has expired at once, so both keys get a DEL
-  written_.emplace(Place(db, from.bytes), true);
-  written_.emplace(Place(rename.to_db, to.bytes), false);
+  written_.emplace(DbKey(db, from.bytes), true);
+  written_.emplace(DbKey(rename.to_db, to.bytes), false);
 
   const bool is_logged =
       !is_renamed_whole(*found.entry) && log_holds(db, from) && log_holds(rename.to_db, to);
   const std::string content = content_of(rename);
   append({.kind = Record::Kind::kRename,
-          .key_word = 0,
+          .key_index = 0,
           .db = db,
           .is_unlogged = !is_logged,
           .value = content});
@@ -55,11 +55,9 @@ void Effects::write_rename(Keys& keys, const RenameContent& rename) {
   // write_for_maps() adds no TTL to a whole value, which replicas do not get here.
   if (!logs_target || !has_map_ttl_) return;
   const std::string expiry = to_text(found->expiry_ms());
-  const Bytes words[] = {"PEXPIREAT", to.bytes, expiry};
-  append({.db = rename.to_db,
-          .is_unlogged = true,
-          .has_map_ttl = found->has_map_ttl(),
-          .words = words});
+  const Bytes argv[] = {"PEXPIREAT", to.bytes, expiry};
+  append(
+      {.db = rename.to_db, .is_unlogged = true, .has_map_ttl = found->has_map_ttl(), .argv = argv});
 }
 
 bool Effects::log_holds(int db, const Key& key) const {

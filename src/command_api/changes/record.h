@@ -1,22 +1,23 @@
 // A record says what has happened to one key, or to whole databases, so that it can be repeated
-// elsewhere. Only kRename concerns two keys. The data log keeps records as they stand here.
+// elsewhere. Only kRename concerns two keys. The AOF keeps records as they stand here.
 //
 //   u32  bytes of the record / 8
 //   u8   kind (low 4 bits) and flags (high 4 bits)
-//   u8   kWords: which word is the key; 0: the record concerns whole databases
+//   u8   kCommand: which argument is the key; 0: the record concerns whole databases
 //        kValue: how often the key is used, where no last use is given
 //   u16  database. Bit 13 is Record::has_map_ttl. In memory, the two highest bits are is_unlogged
 //        and is_log_only
-//   kWords: their count, then each as text
+//   kCommand: their count, then each as text
 //   kValue: text key, i64 expiry (Unix ms, -1: none), u32 last use (Unix s, 2^32-1: not given),
 //           rdb::append_value_body()
-//   kCycle: u32 from, u32 marks
+//   kCompaction: u32 from, u32 marks
 //   all others: record_content.h
 //   0 to 7 zero bytes
 //
 // Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
-// Format 1 of the data log knows kWords, kValue and kCycle with the flags kMade, kGone and kJoined,
-// and format 2 the rest except kRename, which needs format 3. Record::has_map_ttl needs format 4.
+// Format 1 of the AOF knows kCommand, kValue and kCompaction with the flags kMade, kGone and
+// kJoined, and format 2 the rest except kRename, which needs format 3. Record::has_map_ttl needs
+// format 4.
 #pragma once
 
 #include <cstdint>
@@ -30,16 +31,16 @@ namespace cobnut {
 
 struct Record {
   enum class Kind : uint8_t {
-    kWords = 1,
+    kCommand = 1,
     kValue = 2,
     // Replicas get none of the kinds 3 to 8.
-    kBookmark = 3,  // which history of changes this is, and how far it has come
-    kCycle = 4,     // the file `from` and all after it hold everything, with what `marks` names
-    kPart = 5,      // some members of a value
-    kMarks = 6,     // which records of an older file count
-    kStore = 7,     // what a store behind the server has
-    kClear = 8,     // all keys with a prefix are gone
-    kRename = 9,    // a value has moved to another key, or to another database
+    kCheckpoint = 3,  // which history of changes this is, and how far it has come
+    kCompaction = 4,  // the file `from` and all after it hold everything, with what `marks` names
+    kPart = 5,        // some members of a value
+    kMarks = 6,       // which records of an older file count
+    kStore = 7,       // what a store behind the server has
+    kClear = 8,       // all keys with a prefix are gone
+    kRename = 9,      // a value has moved to another key, or to another database
   };
   enum Flag : uint8_t {
     kMade = 1,    // the key was absent before, or all of it was replaced
@@ -47,15 +48,15 @@ struct Record {
     kGone = 4,    // the key is absent afterwards
     kJoined = 8,  // takes effect together with the record before it: of one command, or one EXEC
   };
-  Kind kind = Kind::kWords;
+  Kind kind = Kind::kCommand;
   uint8_t flags = 0;
-  uint8_t key_word = 1;
+  uint8_t key_index = 1;
   uint16_t db = 0;
-  bool is_unlogged = false;      // it is for replicas alone. REQUIRES: has_key(), or kRename
-  bool is_log_only = false;      // replicas get a kRename instead. REQUIRES: has_key()
-  bool has_map_ttl = false;      // the expiry that it gives is a map's. REQUIRES: has_key()
-  std::span<const Bytes> words;  // kWords: a request
-  Bytes key;                     // kValue and kPart, as all that follow
+  bool is_unlogged = false;     // it is for replicas alone. REQUIRES: has_key(), or kRename
+  bool is_log_only = false;     // replicas get a kRename instead. REQUIRES: has_key()
+  bool has_map_ttl = false;     // the expiry that it gives is a map's. REQUIRES: has_key()
+  std::span<const Bytes> argv;  // kCommand: a request
+  Bytes key;                    // kValue and kPart, as all that follow
   int64_t expiry_ms = -1;
   static constexpr uint32_t kNoLastUse = UINT32_MAX;
   uint32_t last_use_s = 0;
@@ -64,18 +65,18 @@ struct Record {
   // kPart without what stands above.
   Bytes value;
 
-  uint32_t from = 0;   // kCycle
-  uint32_t marks = 0;  // kCycle: the file in which its marks begin; 0: it has none
+  uint32_t from = 0;   // kCompaction
+  uint32_t marks = 0;  // kCompaction: the file in which its marks begin; 0: it has none
 
   bool has_key() const {  // else it concerns two keys, whole databases, or the log
-    if (kind == Kind::kWords) return key_word != 0;
+    if (kind == Kind::kCommand) return key_index != 0;
     return kind == Kind::kValue || kind == Kind::kPart;
   }
   // Whole records are those that marks can name (keyspace/values/log_location.h).
   bool is_whole() const { return kind == Kind::kPart || (has_key() && (flags & kMade) != 0); }
   Bytes key_name() const {
-    if (kind != Kind::kWords) return key;
-    return key_word == 0 ? Bytes() : words[key_word];
+    if (kind != Kind::kCommand) return key;
+    return key_index == 0 ? Bytes() : argv[key_index];
   }
 };
 
@@ -89,8 +90,8 @@ void end_record(std::string& to, size_t begin);
 // well formed.
 void append_logged_records(std::string& to, Bytes records);
 
-// Takes the first record off `bytes`; its words are kept in `words`, and all are views of `bytes`.
-// False: malformed.
-bool read_record(Bytes* bytes, std::vector<Bytes>* words, Record* record);
+// Takes the first record off `bytes`; its arguments are kept in `argv`, and all are views of
+// `bytes`. False: malformed.
+bool read_record(Bytes* bytes, std::vector<Bytes>* argv, Record* record);
 
 }  // namespace cobnut

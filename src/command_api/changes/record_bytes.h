@@ -43,7 +43,7 @@ inline void append_text(std::string& to, Bytes text) {
 }
 
 // What is left of a record. Once something is missing, all that follows is empty.
-struct Rest {
+struct Reader {
   Bytes bytes;
   bool failed = false;
 

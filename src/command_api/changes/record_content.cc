@@ -9,7 +9,7 @@ namespace {
 
 using record_bytes::append_fixed;
 using record_bytes::append_text;
-using record_bytes::Rest;
+using record_bytes::Reader;
 
 constexpr char kDigits[] = "0123456789abcdef";
 
@@ -24,31 +24,31 @@ std::string bytes_of_hex(Bytes digits) {
 }
 
 void append(std::string& to, Record::Kind kind, uint16_t db, const std::string& content) {
-  append_record(to, {.kind = kind, .key_word = 0, .db = db, .value = content});
+  append_record(to, {.kind = kind, .key_index = 0, .db = db, .value = content});
 }
 
 }  // namespace
 
-// ---- bookmarks
+// ---- checkpoints
 
-std::string record_of(const Bookmark& bookmark) {
-  ASSERT_EQ(bookmark.id.size(), Bookmark::kIdDigits);
-  std::string content = bytes_of_hex(bookmark.id), record;
-  append_fixed(content, bookmark.offset);
-  append(record, Record::Kind::kBookmark, bookmark.db, content);
-  ASSERT_EQ(record.size(), kBookmarkRecordBytes);
+std::string record_of(const ReplicationCheckpoint& checkpoint) {
+  ASSERT_EQ(checkpoint.id.size(), ReplicationCheckpoint::kIdDigits);
+  std::string content = bytes_of_hex(checkpoint.id), record;
+  append_fixed(content, checkpoint.offset);
+  append(record, Record::Kind::kCheckpoint, checkpoint.db, content);
+  ASSERT_EQ(record.size(), kCheckpointRecordBytes);
   return record;
 }
 
-std::optional<Bookmark> bookmark_in(const Record& record) {
-  if (record.kind != Record::Kind::kBookmark) return std::nullopt;
-  Rest rest{record.value};
-  const Bytes id = rest.raw(Bookmark::kIdDigits / 2);
-  Bookmark bookmark{.id = hex_digits({reinterpret_cast<const uint8_t*>(id.data()), id.size()}),
-                    .db = record.db};
-  bookmark.offset = rest.fixed<int64_t>();
+std::optional<ReplicationCheckpoint> checkpoint_in(const Record& record) {
+  if (record.kind != Record::Kind::kCheckpoint) return std::nullopt;
+  Reader rest{record.value};
+  const Bytes id = rest.raw(ReplicationCheckpoint::kIdDigits / 2);
+  ReplicationCheckpoint checkpoint{
+      .id = hex_digits({reinterpret_cast<const uint8_t*>(id.data()), id.size()}), .db = record.db};
+  checkpoint.offset = rest.fixed<int64_t>();
   if (rest.failed) return std::nullopt;
-  return bookmark;
+  return checkpoint;
 }
 
 // ---- parts and marks
@@ -66,7 +66,7 @@ void append_part(std::string& to, const Record& record, const PartContent& part)
 
 std::optional<PartContent> part_in(const Record& record) {
   if (record.kind != Record::Kind::kPart) return std::nullopt;
-  Rest rest{record.value};
+  Reader rest{record.value};
   PartContent part;
   part.first = rest.fixed<uint64_t>();
   part.last = rest.fixed<uint64_t>();
@@ -91,7 +91,7 @@ void append_marks(std::string& to, uint16_t db, const MarksContent& marks) {
 std::optional<MarksContent> marks_in(const Record& record) {
   constexpr uint8_t kShardsLog2Max = 14;  // as many as there are slots
   if (record.kind != Record::Kind::kMarks) return std::nullopt;
-  Rest rest{record.value};
+  Reader rest{record.value};
   MarksContent marks;
   marks.from = rest.fixed<uint32_t>();
   marks.file = rest.fixed<uint32_t>();
@@ -114,7 +114,7 @@ std::optional<MarksContent> marks_in(const Record& record) {
 
 std::optional<StoreContent> store_in(const Record& record) {
   if (record.kind != Record::Kind::kStore) return std::nullopt;
-  Rest rest{record.value};
+  Reader rest{record.value};
   StoreContent store;
   store.what = rest.fixed<uint8_t>();
   store.number = rest.fixed<uint64_t>();
@@ -134,7 +134,7 @@ void append_clear(std::string& to, uint16_t db, const ClearContent& clear) {
 
 std::optional<ClearContent> clear_in(const Record& record) {
   if (record.kind != Record::Kind::kClear) return std::nullopt;
-  Rest rest{record.value};
+  Reader rest{record.value};
   ClearContent clear{.prefix = rest.text(), .longer = {}};
   const auto count = rest.fixed<uint32_t>();
   for (uint32_t i = 0; i < count && !rest.failed; i++) clear.longer.push_back(rest.text());
@@ -161,7 +161,7 @@ std::string content_of(const RenameContent& rename) {
 std::optional<RenameContent> rename_in(const Record& record) {
   using Command = RenameContent::Command;
   if (record.kind != Record::Kind::kRename) return std::nullopt;
-  Rest rest{record.value};
+  Reader rest{record.value};
   RenameContent rename;
   rename.command = rest.fixed<Command>();
   rename.to_db = rest.fixed<uint16_t>();

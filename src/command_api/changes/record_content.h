@@ -1,10 +1,10 @@
 // What the rarer kinds of records hold (record.h). Each struct lists its fields in the order in
 // which they stand. Texts are views of the record.
 //
-// A bookmark says: the data are now those of this history at this offset, and this database is
+// A checkpoint says: the data are now those of this history at this offset, and this database is
 // selected there. Replication goes on from it after a restart.
 //
-// Marks and parts belong to the collector of the data log. A cycle may leave whole records (kMade,
+// Marks and parts belong to the compactor of the AOF. A compaction may leave whole records (kMade,
 // and parts) where they are, in older files. Its marks say which of them still count.
 #pragma once
 
@@ -17,16 +17,16 @@
 
 namespace cobnut {
 
-struct Bookmark {
+struct ReplicationCheckpoint {
   static constexpr size_t kIdDigits = 40;
   std::string id;      // hex digits, of which 20 bytes are stored
   int64_t offset = 0;  // of the last byte that was applied
   uint16_t db = 0;
-  bool operator==(const Bookmark&) const = default;
+  bool operator==(const ReplicationCheckpoint&) const = default;
 };
 // The whole record. REQUIRES: kIdDigits digits.
-std::string record_of(const Bookmark& bookmark);
-constexpr size_t kBookmarkRecordBytes = 40;
+std::string record_of(const ReplicationCheckpoint& checkpoint);
+constexpr size_t kCheckpointRecordBytes = 40;
 
 // Some members of a hash, a set or a sorted set: all that there are with these hashes, both
 // included (keyed_hash() with the seed that the log's files name). The key, its expiry and its last
@@ -41,13 +41,13 @@ struct PartContent {
 // one to load them into.
 struct MarksContent {
   enum class File : uint8_t { kLog = 1, kKept = 2 };
-  uint32_t from = 0;  // of the cycle: its end has the same
+  uint32_t from = 0;  // of the compaction: its end has the same
   uint32_t file = 0;  // its number
   File kind = File::kLog;
   uint8_t shards_log2 = 0;
   uint16_t shard = 0;
   uint32_t count = 0;
-  Bytes counts, used;  // a bit for each whole record; `used`: since the cycle before
+  Bytes counts, used;  // a bit for each whole record; `used`: since the compaction before
 
   bool counts_at(uint32_t i) const { return bit(counts, i); }
   bool used_at(uint32_t i) const { return bit(used, i); }
@@ -84,7 +84,7 @@ struct RenameContent {
 std::string content_of(const RenameContent& rename);  // as Record::value
 
 // Nothing: the record is of another kind, or malformed.
-std::optional<Bookmark> bookmark_in(const Record& record);
+std::optional<ReplicationCheckpoint> checkpoint_in(const Record& record);
 std::optional<PartContent> part_in(const Record& record);
 std::optional<MarksContent> marks_in(const Record& record);
 std::optional<StoreContent> store_in(const Record& record);

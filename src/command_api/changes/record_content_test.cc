@@ -5,9 +5,9 @@
 namespace cobnut {
 namespace {
 
-Record read(Bytes bytes, std::vector<Bytes>* words) {
+Record read(Bytes bytes, std::vector<Bytes>* argv) {
   Record record;
-  REQUIRE(read_record(&bytes, words, &record));
+  REQUIRE(read_record(&bytes, argv, &record));
   CHECK(bytes.empty());
   return record;
 }
@@ -33,24 +33,24 @@ struct Samples {
                   .counts = Bytes("\1\1", 2),
                   .used = Bytes("\0\1", 2)});
     const Bytes of_store("\2\143\0\0\0\0\0\0\0\3map\3key", 17);  // what 2, number 99
-    append_record(store, {.kind = Record::Kind::kStore, .key_word = 0, .value = of_store});
+    append_record(store, {.kind = Record::Kind::kStore, .key_index = 0, .value = of_store});
     append_clear(clear, 4, {.prefix = "a:", .longer = {"a:b:", ""}});
     rename = rename_record(5, {RenameContent::Command::kRenamenx, 5, "old", ""});
   }
-  std::string bookmark =
+  std::string checkpoint =
       record_of({.id = "0123456789abcdef0123456789abcdef01234567", .offset = -5, .db = 1});
   std::string part, marks, store, clear, rename;
 };
 
 TEST_CASE("record content: each kind comes back as it was written") {
   const Samples samples;
-  std::vector<Bytes> words;
-  const auto bookmark = bookmark_in(read(samples.bookmark, &words));
-  REQUIRE(bookmark);
-  CHECK(bookmark->id == "0123456789abcdef0123456789abcdef01234567");
-  CHECK(bookmark->offset == -5);
-  CHECK(bookmark->db == 1);
-  const Record part = read(samples.part, &words);
+  std::vector<Bytes> argv;
+  const auto checkpoint = checkpoint_in(read(samples.checkpoint, &argv));
+  REQUIRE(checkpoint);
+  CHECK(checkpoint->id == "0123456789abcdef0123456789abcdef01234567");
+  CHECK(checkpoint->offset == -5);
+  CHECK(checkpoint->db == 1);
+  const Record part = read(samples.part, &argv);
   CHECK(part.has_key());
   CHECK(part.key_name() == "k");
   CHECK(part.expiry_ms == 9);
@@ -58,7 +58,7 @@ TEST_CASE("record content: each kind comes back as it was written") {
   CHECK(part_in(part)->first == 5);
   CHECK(part_in(part)->last == UINT64_MAX);
   CHECK(part_in(part)->members.starts_with("members"));
-  const Record marks = read(samples.marks, &words);
+  const Record marks = read(samples.marks, &argv);
   CHECK_FALSE(marks.has_key());
   CHECK(marks.db == 3);
   CHECK(marks_in(marks)->file == 3);
@@ -68,22 +68,22 @@ TEST_CASE("record content: each kind comes back as it was written") {
     CHECK(marks_in(marks)->counts_at(i) == (i % 8 == 0));
     CHECK(marks_in(marks)->used_at(i) == (i == 8));
   }
-  const Record store = read(samples.store, &words);
+  const Record store = read(samples.store, &argv);
   CHECK(store_in(store)->number == 99);
   CHECK(store_in(store)->map == "map");
   CHECK(store_in(store)->key == "key");
-  const Record clear = read(samples.clear, &words);
+  const Record clear = read(samples.clear, &argv);
   CHECK(clear.db == 4);
   CHECK(clear_in(clear)->prefix == "a:");
   CHECK(clear_in(clear)->longer == std::vector<Bytes>{"a:b:", ""});
-  const Record rename = read(samples.rename, &words);
+  const Record rename = read(samples.rename, &argv);
   CHECK_FALSE(rename.has_key());
   CHECK(rename.db == 5);
   CHECK(rename_in(rename)->command_name() == "RENAMENX");
   CHECK(rename_in(rename)->to_db == 5);
   CHECK(rename_in(rename)->from == "old");
   CHECK(rename_in(rename)->to.empty());
-  CHECK_FALSE(bookmark_in(clear));
+  CHECK_FALSE(checkpoint_in(clear));
   CHECK_FALSE(clear_in(store));
 }
 
@@ -92,9 +92,9 @@ TEST_CASE("record content: a rename that no command can make is refused") {
   const auto is_read = [](const RenameContent& rename) {
     const std::string bytes = rename_record(1, rename);
     Bytes rest = bytes;
-    std::vector<Bytes> words;
+    std::vector<Bytes> argv;
     Record record;
-    return read_record(&rest, &words, &record);
+    return read_record(&rest, &argv, &record);
   };
   CHECK(is_read({kRename, 1, "a", "b"}));
   CHECK(is_read({kMove, 2, "a", "a"}));
@@ -107,15 +107,15 @@ TEST_CASE("record content: a rename that no command can make is refused") {
 
 TEST_CASE("record content: one that is damaged anywhere is refused, or read within its bytes") {
   const Samples samples;
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
-  for (const std::string& whole : {samples.bookmark, samples.part, samples.marks, samples.store,
+  for (const std::string& whole : {samples.checkpoint, samples.part, samples.marks, samples.store,
                                    samples.clear, samples.rename}) {
     for (size_t at = 0; at < whole.size() * 8; at++) {
       std::string damaged = whole;
       damaged[at / 8] = static_cast<char>(damaged[at / 8] ^ (1 << at % 8));
       Bytes rest = damaged;
-      if (!read_record(&rest, &words, &record)) continue;
+      if (!read_record(&rest, &argv, &record)) continue;
       if (const auto marks = marks_in(record)) {
         CHECK(marks->counts.size() == (marks->count + 7) / 8);
         CHECK(marks->used.size() == marks->counts.size());

@@ -6,10 +6,10 @@ namespace cobnut {
 namespace {
 
 TEST_CASE("record: what was written is read, one behind the other") {
-  const std::string long_word(300, 'x');
-  const Bytes words[] = {"SET", "key", long_word, ""};
+  const std::string big_arg(300, 'x');
+  const Bytes argv[] = {"SET", "key", big_arg, ""};
   std::string bytes;
-  append_record(bytes, {.flags = Record::kMade | Record::kJoined, .db = 700, .words = words});
+  append_record(bytes, {.flags = Record::kMade | Record::kJoined, .db = 700, .argv = argv});
   CHECK(bytes.size() % 8 == 0);
   append_record(bytes, {.kind = Record::Kind::kValue,
                         .flags = Record::kMade,
@@ -22,12 +22,12 @@ TEST_CASE("record: what was written is read, one behind the other") {
                         .last_use_s = Record::kNoLastUse,
                         .frequency = 200,
                         .value = "d"});
-  append_record(bytes, {.kind = Record::Kind::kCycle, .key_word = 0, .from = 12});
+  append_record(bytes, {.kind = Record::Kind::kCompaction, .key_index = 0, .from = 12});
   Bytes rest = bytes;
   std::vector<Bytes> read;
   Record record;
   REQUIRE(read_record(&rest, &read, &record));
-  CHECK(read == std::vector<Bytes>(std::begin(words), std::end(words)));
+  CHECK(read == std::vector<Bytes>(std::begin(argv), std::end(argv)));
   CHECK(record.flags == (Record::kMade | Record::kJoined));
   CHECK(record.db == 700);
   CHECK(record.key_name() == "key");
@@ -49,8 +49,8 @@ TEST_CASE("record: what was written is read, one behind the other") {
 TEST_CASE("record: words of any length have the same bytes, written at once or in two halves") {
   for (size_t length = 0; length < 1100; length++) {
     const std::string value(length, 'v');
-    const Bytes words[] = {"HSET", "key", Bytes(), value};
-    const Record record{.flags = Record::kJoined, .db = 9, .has_map_ttl = true, .words = words};
+    const Bytes argv[] = {"HSET", "key", Bytes(), value};
+    const Record record{.flags = Record::kJoined, .db = 9, .has_map_ttl = true, .argv = argv};
     std::string at_once = "earlier", in_halves = at_once;
     append_record(at_once, record);
     end_record(in_halves, begin_record(in_halves, record));
@@ -59,9 +59,9 @@ TEST_CASE("record: words of any length have the same bytes, written at once or i
 }
 
 TEST_CASE("record: one that is cut or damaged anywhere is refused, or read within its bytes") {
-  const Bytes words[] = {"SET", "key", "value"};
+  const Bytes argv[] = {"SET", "key", "value"};
   std::string whole;
-  append_record(whole, {.words = words});
+  append_record(whole, {.argv = argv});
   std::vector<Bytes> read;
   Record record;
   for (size_t size = 0; size < whole.size(); size++) {
@@ -74,7 +74,7 @@ TEST_CASE("record: one that is cut or damaged anywhere is refused, or read withi
     damaged[at / 8] = static_cast<char>(damaged[at / 8] ^ (1 << at % 8));
     Bytes rest = damaged;
     if (!read_record(&rest, &read, &record)) continue;
-    for (const Bytes word : record.words) CHECK(word.size() < whole.size());
+    for (const Bytes arg : record.argv) CHECK(arg.size() < whole.size());
   }
 }
 

@@ -7,10 +7,10 @@
 namespace cobnut {
 
 Record record_of_key(const Keyspace& home, int64_t now_ms, int db, Bytes key, const Entry& entry) {
-  const PastUse use = rdb::use_of(home, entry);
+  const AccessHistory use = rdb::use_of(home, entry);
   const bool counted = use.frequency >= 0;
   return {.kind = Record::Kind::kValue,
-          .flags = static_cast<uint8_t>(Record::kMade | (entry.stays() ? Record::kStays : 0)),
+          .flags = static_cast<uint8_t>(Record::kMade | (entry.is_sticky() ? Record::kStays : 0)),
           .db = static_cast<uint16_t>(db),
           .has_map_ttl = entry.has_map_ttl(),
           .key = key,

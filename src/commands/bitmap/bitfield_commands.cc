@@ -34,10 +34,10 @@ struct FieldOperation {
   int64_t operand;
 };
 
-std::optional<FieldType> type_argument(Context& cx, Bytes word) {
-  if (!word.empty() && (word[0] == 'i' || word[0] == 'u')) {
-    const bool is_signed = word[0] == 'i';
-    const std::optional<int64_t> bits = parse_int(word.substr(1));
+std::optional<FieldType> type_argument(Context& cx, Bytes arg) {
+  if (!arg.empty() && (arg[0] == 'i' || arg[0] == 'u')) {
+    const bool is_signed = arg[0] == 'i';
+    const std::optional<int64_t> bits = parse_int(arg.substr(1));
     if (bits && *bits >= 1 && *bits <= (is_signed ? 64 : 63))
       return FieldType{is_signed, static_cast<unsigned>(*bits)};
   }
@@ -46,9 +46,9 @@ std::optional<FieldType> type_argument(Context& cx, Bytes word) {
 }
 
 // "100": a bit; "#100": so many fields of this type.
-std::optional<uint64_t> field_offset_argument(Context& cx, Bytes word, unsigned bits) {
-  const bool counts_fields = !word.empty() && word[0] == '#';
-  std::optional<int64_t> offset = parse_int(counts_fields ? word.substr(1) : word);
+std::optional<uint64_t> field_offset_argument(Context& cx, Bytes arg, unsigned bits) {
+  const bool counts_fields = !arg.empty() && arg[0] == '#';
+  std::optional<int64_t> offset = parse_int(counts_fields ? arg.substr(1) : arg);
   int64_t product = 0;
   if (offset && counts_fields) {
     if (__builtin_mul_overflow(*offset, static_cast<int64_t>(bits), &product)) {
@@ -63,15 +63,15 @@ std::optional<uint64_t> field_offset_argument(Context& cx, Bytes word, unsigned 
 // Reads the operations one after the other; twice, so that none is run when a later one is wrong.
 class Parser {
  public:
-  explicit Parser(std::span<const Bytes> words) : words_(words) {}
+  explicit Parser(std::span<const Bytes> argv) : argv_(argv) {}
 
   // False: the end, or an error, which is replied.
   bool next(Context& cx, FieldOperation* operation) {
-    while (at_ < words_.size()) {
-      const Bytes name = words_[at_];
-      const size_t left = words_.size() - at_ - 1;
+    while (at_ < argv_.size()) {
+      const Bytes name = argv_[at_];
+      const size_t left = argv_.size() - at_ - 1;
       if (equal_ignore_case(name, "overflow") && left >= 1) {
-        if (!read_overflow(words_[at_ + 1])) return fail(cx, err::kOverflowType);
+        if (!read_overflow(argv_[at_ + 1])) return fail(cx, err::kOverflowType);
         at_ += 2;
         continue;
       }
@@ -96,12 +96,12 @@ class Parser {
     failed_ = true;
     return false;
   }
-  bool read_overflow(Bytes word) {
-    if (equal_ignore_case(word, "wrap")) {
+  bool read_overflow(Bytes arg) {
+    if (equal_ignore_case(arg, "wrap")) {
       overflow_ = Overflow::kWrap;
-    } else if (equal_ignore_case(word, "sat")) {
+    } else if (equal_ignore_case(arg, "sat")) {
       overflow_ = Overflow::kSaturate;
-    } else if (equal_ignore_case(word, "fail")) {
+    } else if (equal_ignore_case(arg, "fail")) {
       overflow_ = Overflow::kFail;
     } else {
       return false;
@@ -110,16 +110,16 @@ class Parser {
   }
   bool read(Context& cx, FieldOperation* operation) {
     failed_ = true;  // until all of it was read
-    const std::optional<FieldType> type = type_argument(cx, words_[at_ + 1]);
+    const std::optional<FieldType> type = type_argument(cx, argv_[at_ + 1]);
     if (!type) return false;
-    const std::optional<uint64_t> offset = field_offset_argument(cx, words_[at_ + 2], type->bits);
+    const std::optional<uint64_t> offset = field_offset_argument(cx, argv_[at_ + 2], type->bits);
     if (!offset) return false;
     operation->type = *type;
     operation->overflow = overflow_;
     operation->offset = *offset;
     at_ += 3;
     if (operation->kind != FieldOperation::kGet) {
-      const std::optional<int64_t> operand = integer_argument(cx, words_[at_++]);
+      const std::optional<int64_t> operand = integer_argument(cx, argv_[at_++]);
       if (!operand) return false;
       operation->operand = *operand;
     }
@@ -127,7 +127,7 @@ class Parser {
     return true;
   }
 
-  std::span<const Bytes> words_;
+  std::span<const Bytes> argv_;
   size_t at_ = 0;
   Overflow overflow_ = Overflow::kWrap;
   bool failed_ = false;
@@ -175,8 +175,8 @@ struct Plan {
   size_t write_bytes = 0;  // how long the string must be for all writes; 0: there are none
 };
 // False: an error is replied.
-bool look_ahead(Context& cx, std::span<const Bytes> words, Plan* plan) {
-  Parser parser(words);
+bool look_ahead(Context& cx, std::span<const Bytes> argv, Plan* plan) {
+  Parser parser(argv);
   FieldOperation operation;
   while (parser.next(cx, &operation)) {
     plan->operations++;
@@ -193,15 +193,15 @@ void read_fields(Context& cx, Args args, const Plan& plan) {
   TextBuffer buffer;
   const Bytes text = entry != nullptr ? entry->text(buffer) : Bytes();
   cx.reply.array(plan.operations);
-  Parser parser(args.words().subspan(2));
+  Parser parser(args.argv().subspan(2));
   FieldOperation operation;
   while (parser.next(cx, &operation)) cx.reply.integer(read_field(text, operation));
 }
 
 void cmd_bitfield(Context& cx, Args args) {
-  const std::span<const Bytes> words = args.words().subspan(2);
+  const std::span<const Bytes> argv = args.argv().subspan(2);
   Plan plan;
-  if (!look_ahead(cx, words, &plan)) return;
+  if (!look_ahead(cx, argv, &plan)) return;
   if (plan.write_bytes == 0) return read_fields(cx, args, plan);
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
@@ -213,7 +213,7 @@ void cmd_bitfield(Context& cx, Args args) {
   const size_t bytes = cx.keys.peek(key)->bytes().size();
   cx.reply.array(plan.operations);
   bool changed = grew;
-  Parser parser(words);
+  Parser parser(argv);
   FieldOperation operation;
   while (parser.next(cx, &operation)) {
     if (operation.kind == FieldOperation::kGet) {
@@ -227,18 +227,18 @@ void cmd_bitfield(Context& cx, Args args) {
 
 void cmd_bitfield_ro(Context& cx, Args args) {
   Plan plan;
-  if (!look_ahead(cx, args.words().subspan(2), &plan)) return;
+  if (!look_ahead(cx, args.argv().subspan(2), &plan)) return;
   if (plan.write_bytes != 0) return cx.reply.error(err::kBitfieldReadonly);
   read_fields(cx, args, plan);
 }
 
 // COMMAND GETKEYSANDFLAGS: of a request that only reads, and of all others, the malformed included.
 KeyFlags bitfield_key_flags(const Args& args) {
-  const std::span<const Bytes> words = args.words();
-  for (size_t i = 2; i < words.size();) {
-    if (equal_ignore_case(words[i], "get") && words.size() - i > 2) {
+  const std::span<const Bytes> argv = args.argv();
+  for (size_t i = 2; i < argv.size();) {
+    if (equal_ignore_case(argv[i], "get") && argv.size() - i > 2) {
       i += 3;
-    } else if (equal_ignore_case(words[i], "overflow") && words.size() - i > 1) {
+    } else if (equal_ignore_case(argv[i], "overflow") && argv.size() - i > 1) {
       i += 2;
     } else {
       return "RW access update";

@@ -44,9 +44,9 @@ void cmd_setbit(Context& cx, Args args) {
 // -- BITCOUNT and BITPOS
 
 // False: neither BYTE nor BIT, the error is replied.
-bool range_unit_argument(Context& cx, Bytes word, bool* in_bits) {
-  *in_bits = equal_ignore_case(word, "bit");
-  if (*in_bits || equal_ignore_case(word, "byte")) return true;
+bool range_unit_argument(Context& cx, Bytes arg, bool* in_bits) {
+  *in_bits = equal_ignore_case(arg, "bit");
+  if (*in_bits || equal_ignore_case(arg, "byte")) return true;
   cx.reply.error(err::kSyntax);
   return false;
 }
@@ -75,20 +75,20 @@ struct RangeArguments {
   bool in_bits = false;
 };
 // Nothing: the error is replied.
-std::optional<RangeArguments> range_arguments(Context& cx, std::span<const Bytes> words) {
+std::optional<RangeArguments> range_arguments(Context& cx, std::span<const Bytes> argv) {
   RangeArguments range;
-  if (words.size() > 3) {
+  if (argv.size() > 3) {
     cx.reply.error(err::kSyntax);
     return std::nullopt;
   }
-  if (!words.empty()) {
-    const std::optional<int64_t> start = integer_argument(cx, words[0]);
+  if (!argv.empty()) {
+    const std::optional<int64_t> start = integer_argument(cx, argv[0]);
     if (!start) return std::nullopt;
     range.start = *start;
   }
-  if (words.size() == 3 && !range_unit_argument(cx, words[2], &range.in_bits)) return std::nullopt;
-  if (words.size() >= 2) {
-    const std::optional<int64_t> end = integer_argument(cx, words[1]);
+  if (argv.size() == 3 && !range_unit_argument(cx, argv[2], &range.in_bits)) return std::nullopt;
+  if (argv.size() >= 2) {
+    const std::optional<int64_t> end = integer_argument(cx, argv[1]);
     if (!end) return std::nullopt;
     range.end = *end;
     range.end_given = true;
@@ -97,7 +97,7 @@ std::optional<RangeArguments> range_arguments(Context& cx, std::span<const Bytes
 }
 
 void cmd_bitcount(Context& cx, Args args) {
-  const std::optional<RangeArguments> wanted = range_arguments(cx, args.words().subspan(2));
+  const std::optional<RangeArguments> wanted = range_arguments(cx, args.argv().subspan(2));
   if (!wanted) return;
   const Entry* const entry = cx.keys.read(args.key());
   if (!string_or_absent(cx, entry)) return;
@@ -118,7 +118,7 @@ void cmd_bitpos(Context& cx, Args args) {
   const std::optional<int64_t> bit = integer_argument(cx, args[2]);
   if (!bit) return;
   if (*bit != 0 && *bit != 1) return cx.reply.error(err::kBitArgument);
-  const std::optional<RangeArguments> wanted = range_arguments(cx, args.words().subspan(3));
+  const std::optional<RangeArguments> wanted = range_arguments(cx, args.argv().subspan(3));
   if (!wanted) return;
   const Entry* const entry = cx.keys.read(args.key());
   if (!string_or_absent(cx, entry)) return;
@@ -147,9 +147,9 @@ constexpr NamedOperation kOperations[] = {
     {"ANDOR", BitOperation::kAndOr}, {"ONE", BitOperation::kOne},
 };
 
-const NamedOperation* operation_argument(Context& cx, Bytes word, size_t sources) {
+const NamedOperation* operation_argument(Context& cx, Bytes arg, size_t sources) {
   for (const NamedOperation& named : kOperations) {
-    if (!equal_ignore_case(word, named.name)) continue;
+    if (!equal_ignore_case(arg, named.name)) continue;
     const BitOperation operation = named.operation;
     if (operation == BitOperation::kNot && sources != 1) {
       cx.reply.error(err::kBitopNot);
@@ -178,7 +178,7 @@ bool store_result(Context& cx, const Key& target, size_t bytes, const Combine& c
   Value value{.encoding = Encoding::kRaw, .block_bytes = bytes > kInlineValueMax ? bytes : 0};
   if (value.block_bytes > 0) {
     char* const block = keyspace.new_block(bytes);
-    if (block == nullptr) return written(cx, Written::kNoMemory);
+    if (block == nullptr) return written(cx, WriteResult::kNoMemory);
     combine(block);
     value.bytes = {block, bytes};
   } else {
@@ -191,9 +191,9 @@ bool store_result(Context& cx, const Key& target, size_t bytes, const Combine& c
     if (old) cx.keys.remove(target, old, Event::kDel);
     return true;
   }
-  const Written result = cx.keys.put(target, old, value, kNoExpiry, Event::kSet);
+  const WriteResult result = cx.keys.put(target, old, value, kNoExpiry, Event::kSet);
   if (value.block_bytes > 0 &&
-      (result != Written::kOk || !keyspace.has_taken_block(cx.keys.db(), target)))
+      (result != WriteResult::kOk || !keyspace.has_taken_block(cx.keys.db(), target)))
     keyspace.discard_block(const_cast<char*>(value.bytes.data()), bytes);
   return written(cx, result);
 }

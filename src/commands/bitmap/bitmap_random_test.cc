@@ -7,7 +7,7 @@
 namespace cobnut::testing {
 namespace {
 
-struct Strings {
+struct BitmapModel {
   RandomRun& run;
   std::map<std::string, std::string> all{};  // of the keys that are there; none is empty
 
@@ -28,7 +28,7 @@ void set_bit(std::string& bytes, size_t at, bool on) {
   bytes[at / 8] = static_cast<char>(on ? byte | mask : byte & ~mask);
 }
 
-void write_bytes(Strings& strings, const std::string& key) {
+void write_bytes(BitmapModel& strings, const std::string& key) {
   RandomRun& run = strings.run;
   std::string bytes = strings.of(key);
   switch (run.below(4)) {
@@ -60,7 +60,7 @@ void write_bytes(Strings& strings, const std::string& key) {
   }
 }
 
-void single_bit(Strings& strings, const std::string& key) {
+void single_bit(BitmapModel& strings, const std::string& key) {
   RandomRun& run = strings.run;
   std::string bytes = strings.of(key);
   const size_t at = run.below(bytes.size() * 8 + 100);
@@ -73,7 +73,7 @@ void single_bit(Strings& strings, const std::string& key) {
 }
 
 // BITCOUNT and BITPOS of a range of bytes or bits, counted from the front or from the end.
-void counts_and_places(Strings& strings, const std::string& key) {
+void counts_and_places(BitmapModel& strings, const std::string& key) {
   RandomRun& run = strings.run;
   const std::string bytes = strings.of(key);
   const bool by_bits = run.one_in(2), wanted = run.one_in(2);
@@ -94,13 +94,13 @@ void counts_and_places(Strings& strings, const std::string& key) {
     count += on && !to_nowhere;
     if (place < 0 && on == wanted) place = at;
   }
-  const Words range = {std::to_string(first), std::to_string(last), by_bits ? "BIT" : "BYTE"};
+  const Strings range = {std::to_string(first), std::to_string(last), by_bits ? "BIT" : "BYTE"};
   run.expect({"BITCOUNT", key, range[0], range[1], range[2]}, number(count));
   if (bytes.empty()) place = wanted ? -1 : 0;
   run.expect({"BITPOS", key, wanted ? "1" : "0", range[0], range[1], range[2]}, number(place));
 }
 
-void ranges(Strings& strings, const std::string& key) {
+void ranges(BitmapModel& strings, const std::string& key) {
   RandomRun& run = strings.run;
   const std::string bytes = strings.of(key);
   const auto size = std::ssize(bytes);
@@ -117,7 +117,7 @@ void ranges(Strings& strings, const std::string& key) {
 }
 
 // A field of up to 63 bits, unsigned or signed, is set, added to and read at any bit.
-void field(Strings& strings, const std::string& key) {
+void field(BitmapModel& strings, const std::string& key) {
   RandomRun& run = strings.run;
   std::string bytes = strings.of(key);
   const bool is_signed = run.one_in(2);
@@ -132,7 +132,7 @@ void field(Strings& strings, const std::string& key) {
   const int64_t low = is_signed ? -(int64_t{1} << (width - 1)) : 0;
   const int64_t high = is_signed ? -(low + 1) : static_cast<int64_t>((uint64_t{1} << width) - 1);
   const int64_t old = value_of(raw), by = run.between(-1000, 1000);
-  const Words policies = {"WRAP", "SAT", "FAIL"};
+  const Strings policies = {"WRAP", "SAT", "FAIL"};
   const std::string policy = run.any_of(policies);
   int64_t sum = 0;
   const bool over = __builtin_add_overflow(old, by, &sum) || sum < low || sum > high;
@@ -153,23 +153,23 @@ void field(Strings& strings, const std::string& key) {
   strings.put(key, bytes);
 }
 
-void combine(Strings& strings) {
+void combine(BitmapModel& strings) {
   RandomRun& run = strings.run;
-  const Words operations = {"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"};
+  const Strings operations = {"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"};
   const std::string operation = run.any_of(operations);
-  const Words keys = {"a", "b", "c", "no such"};
-  Words words{"BITOP", operation, run.any_of({"a", "b", "c"})};
+  const Strings keys = {"a", "b", "c", "no such"};
+  Strings argv{"BITOP", operation, run.any_of({"a", "b", "c"})};
   const size_t sources = operation == "NOT" ? 1 : 2 + run.below(3);
   size_t longest = 0;
   for (size_t i = 0; i < sources; i++) {
-    words.push_back(run.any_of(keys));
-    longest = std::max(longest, strings.of(words.back()).size());
+    argv.push_back(run.any_of(keys));
+    longest = std::max(longest, strings.of(argv.back()).size());
   }
   std::string made(longest, '\0');
   for (size_t at = 0; at < longest * 8; at++) {
-    const bool head = bit_of(strings.of(words[3]), at);
+    const bool head = bit_of(strings.of(argv[3]), at);
     size_t ones = 0;
-    for (size_t i = 3; i < words.size(); i++) ones += bit_of(strings.of(words[i]), at);
+    for (size_t i = 3; i < argv.size(); i++) ones += bit_of(strings.of(argv[i]), at);
     const bool tail = ones > size_t{head};  // one of those after the first
     const bool on = operation == "AND"     ? ones == sources
                     : operation == "OR"    ? ones > 0
@@ -181,17 +181,17 @@ void combine(Strings& strings) {
                                            : ones == 1;
     set_bit(made, at, on);
   }
-  run.expect(words, number(std::ssize(made)));
-  strings.put(words[2], made);
+  run.expect(argv, number(std::ssize(made)));
+  strings.put(argv[2], made);
 }
 
 }  // namespace
 
 TEST_CASE("random commands on bits and bytes against a string") {
   in_random_runs({""}, [](RandomRun& run) {
-    Strings strings{run};
+    BitmapModel strings{run};
     for (int i = 0; i < 3000; i++) {
-      const Words keys = {"a", "b", "c"};
+      const Strings keys = {"a", "b", "c"};
       const std::string& key = run.any_of(keys);
       const uint64_t what = run.below(12);
       if (what < 2) write_bytes(strings, key);

@@ -51,7 +51,7 @@ class FilterEdit {
     for (const bloom::Layer& layer : layers) bytes += sizeof layer + layer.bytes();
     if (!may_store_module_value(cx_, key_, bytes)) return false;
     char* const blob = resize(bytes);
-    if (blob == nullptr) return written(cx_, Written::kNoMemory);
+    if (blob == nullptr) return written(cx_, WriteResult::kNoMemory);
     size_t end = head.copy(blob, head.size());
     for (const bloom::Layer& layer : layers) end = put_layer(blob, end, layer);
     committed();
@@ -73,8 +73,8 @@ class FilterEdit {
     return true;
   }
 
-  // Replies for each item. `has_own_words`: the request would repeat just this.
-  void add(std::span<const Bytes> items, bool has_own_words) {
+  // Replies for each item. `is_verbatim`: the request would repeat just this.
+  void add(std::span<const Bytes> items, bool is_verbatim) {
     bool has_changed = false;
     size_t taken = 0;  // up to the first that failed
     for (const Bytes item : items) {
@@ -87,10 +87,10 @@ class FilterEdit {
     }
     if (!has_changed) return;
     committed();
-    if (cx_.keys.effects() == nullptr || (has_own_words && taken == items.size())) return;
-    std::vector<Bytes> words = {"BF.MADD", key_.bytes};
-    std::ranges::copy(items.first(taken), std::back_inserter(words));
-    cx_.keys.effects()->write(cx_.keys, key_, words);
+    if (cx_.keys.effects() == nullptr || (is_verbatim && taken == items.size())) return;
+    std::vector<Bytes> argv = {"BF.MADD", key_.bytes};
+    std::ranges::copy(items.first(taken), std::back_inserter(argv));
+    cx_.keys.effects()->write(cx_.keys, key_, argv);
   }
 
  private:
@@ -111,7 +111,7 @@ class FilterEdit {
     if (!may_store_module_value(cx_, key_, bytes)) return false;
     if (bytes > kCopiedBytesMax) {
       char* const blob = resize(bytes);
-      return blob == nullptr ? written(cx_, Written::kNoMemory)
+      return blob == nullptr ? written(cx_, WriteResult::kNoMemory)
                              : (put_layer(blob, end, *layer), true);
     }
     std::string blob(bytes, '\0');
@@ -127,14 +127,14 @@ class FilterEdit {
                       capacity = to_text(plan.capacity);
     const std::string tightening = format_double(plan.seeding.tightening),
                       expansion = to_text(plan.expansion);
-    std::vector<Bytes> words = {"BF.RESERVE", key_.bytes, rate, capacity};
+    std::vector<Bytes> argv = {"BF.RESERVE", key_.bytes, rate, capacity};
     if (plan.is_of_valkey) {
-      words = {"BF.INSERT", key_.bytes,   "CAPACITY", capacity, "ERROR",
-               rate,        "TIGHTENING", tightening, "SEED",   plan.seeding.seed_bytes()};
+      argv = {"BF.INSERT", key_.bytes,   "CAPACITY", capacity, "ERROR",
+              rate,        "TIGHTENING", tightening, "SEED",   plan.seeding.seed_bytes()};
     }
-    words.emplace_back(head.scales ? "EXPANSION" : "NONSCALING");
-    if (head.scales) words.emplace_back(expansion);
-    cx_.keys.effects()->write(cx_.keys, key_, words);
+    argv.emplace_back(head.scales ? "EXPANSION" : "NONSCALING");
+    if (head.scales) argv.emplace_back(expansion);
+    cx_.keys.effects()->write(cx_.keys, key_, argv);
   }
 
   Context& cx_;
@@ -152,7 +152,7 @@ void add_items(Context& cx, Args args) {
   const bool existed = edit.exists();
   if (!edit.has_its_type() || !(existed || edit.create(FilterPlan(cx)))) return;
   if (kHasSeveral) cx.reply.array(args.size() - 2);
-  edit.add(args.words().subspan(2), existed);
+  edit.add(args.argv().subspan(2), existed);
 }
 
 void cmd_bf_add(Context& cx, Args args) { add_items<false>(cx, args); }
@@ -202,7 +202,7 @@ void cmd_bf_insert(Context& cx, Args args) {
       return cx.reply.error(error);
     }
   }
-  const std::span<const Bytes> items = args.words().subspan(std::min(i + 1, args.size()));
+  const std::span<const Bytes> items = args.argv().subspan(std::min(i + 1, args.size()));
   if (items.empty() && !plan.is_of_valkey) return reply_wrong_arity(cx);
   FilterEdit edit(cx, args.key());
   if (!edit.exists() && !may_create) return cx.reply.error(err::kBloomAbsent);

@@ -72,7 +72,7 @@ TEST_CASE("bloom: a copy by chunks or by DUMP grows as the original does") {
     };
     add("f", 0);
     CHECK_EQ(server.run("restore dumped 0 " + server.run("dump f")), "+OK");
-    for (Words piece = {":0"}; kind == "redis";) {
+    for (Strings piece = {":0"}; kind == "redis";) {
       piece = parts_of(server.run("bf.scandump f " + piece[0].substr(1)));
       if (piece[0] == ":0") break;
       REQUIRE_EQ(server.run("bf.loadchunk chunked " + piece[0].substr(1) + " " + piece[1]), "+OK");

@@ -26,7 +26,7 @@ void cmd_bf_exists(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   const bool is_filter = entry != nullptr && entry->type() == Type::kBloom;
   const bloom::Filter filter(is_filter ? entry->stored() : Bytes());
-  for (const Bytes item : args.words().subspan(2))
+  for (const Bytes item : args.argv().subspan(2))
     cx.reply.boolean(is_filter && filter.has(filter.hashes_of(item)));
 }
 

@@ -32,9 +32,9 @@ std::vector<Bytes> names_in_category(Bytes category) {
   return names;
 }
 
-void reply_bulks(Context& cx, std::span<const Bytes> words) {
-  cx.reply.array(words.size());
-  for (const Bytes word : words) cx.reply.bulk(word);
+void reply_bulks(Context& cx, std::span<const Bytes> argv) {
+  cx.reply.array(argv.size());
+  for (const Bytes arg : argv) cx.reply.bulk(arg);
 }
 
 void cmd_acl_cat(Context& cx, Args args) {
@@ -108,17 +108,17 @@ void cmd_acl_dryrun(Context& cx, Args args) {
   const acl::UserPointer user = cx.server.users.find(args[2]);
   if (user == nullptr)
     return cx.reply.error_format(err::kUserNotFound, shown_size(args[2]), args[2].data());
-  const std::span<const Bytes> words = args.words().subspan(3);
-  const CommandSpec* const spec = command_table().resolve(words);
-  if (spec == nullptr || unknown_subcommand(*spec, words.size()))
-    return cx.reply.error_format(err::kCommandNotFound, shown_size(words[0]), words[0].data());
-  if (!routable(spec, words)) {
+  const std::span<const Bytes> argv = args.argv().subspan(3);
+  const CommandSpec* const spec = command_table().resolve(argv);
+  if (spec == nullptr || unknown_subcommand(*spec, argv.size()))
+    return cx.reply.error_format(err::kCommandNotFound, shown_size(argv[0]), argv[0].data());
+  if (!routable(spec, argv)) {
     return cx.reply.error("ERR wrong number of arguments for '" + std::string(spec->name) +
                           "' command");
   }
-  if (const std::optional<Denial> denial = denial_of(*user, *spec, words))
-    return cx.reply.bulk(denial_text(*denial, *user, *spec, words, true));
-  if ((spec->flags & kSearches) && !may_use_indexes(cx.server, *user, *spec, words))
+  if (const std::optional<Denial> denial = denial_of(*user, *spec, argv))
+    return cx.reply.bulk(denial_text(*denial, *user, *spec, argv, true));
+  if ((spec->flags & kSearches) && !may_use_indexes(cx.server, *user, *spec, argv))
     return cx.reply.bulk("User " + user->name() +
                          " has no permissions to access all keys of the index");
   cx.reply.ok();
@@ -131,22 +131,22 @@ void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
   if (server.lifecycle.has_data()) wanted.add_all();
 }
 
-void log_doubts_about_rules(Server& server, const acl::UserList& users) {
+void log_warnings_about_rules(Server& server, const acl::UserList& users) {
   const acl::RuleContext context = server.users.rule_context(server.options.current());
-  for (const std::string& doubt : doubts_about_rules(users, context.catalog))
-    log::warning("config", "%s", doubt.c_str());
+  for (const std::string& warning : warnings_about_rules(users, context.catalog))
+    log::warning("config", "%s", warning.c_str());
 }
 
 void cmd_acl_setuser(Context& cx, Args args) {
-  const Status changed = cx.server.users.change(*cx.session, args[2], args.words().subspan(3));
+  const Status changed = cx.server.users.change(*cx.session, args[2], args.argv().subspan(3));
   if (!changed.ok()) return cx.reply.error("ERR " + changed.error());
   if (const acl::UserPointer user = cx.server.users.find(args[2]))
-    log_doubts_about_rules(cx.server, {{user->name(), user}});
+    log_warnings_about_rules(cx.server, {{user->name(), user}});
   cx.reply.ok();
 }
 
 void cmd_acl_deluser(Context& cx, Args args) {
-  const std::span<const Bytes> names = args.words().subspan(2);
+  const std::span<const Bytes> names = args.argv().subspan(2);
   if (std::ranges::find(names, acl::kDefaultUser) != names.end())
     return cx.reply.error(err::kDefaultUserStays);
   cx.reply.integer(static_cast<int64_t>(cx.server.users.remove(*cx.session, names)));
@@ -162,7 +162,7 @@ void cmd_acl_load(Context& cx, Args) {
     for (const char c : users.error()) problems += c == '\n' ? Bytes(". ") : Bytes(&c, 1);
     return cx.reply.error("ERR " + problems + ". No user was changed");
   }
-  log_doubts_about_rules(cx.server, *users);
+  log_warnings_about_rules(cx.server, *users);
   cx.server.users.replace(cx.session, std::move(*users));
   cx.reply.ok();
 }
@@ -246,7 +246,7 @@ void cmd_acl_help(Context& cx, Args) {
 }
 
 // Rules hold passwords, and a name may be one that was typed in the wrong place.
-bool acl_word_secret(Args, size_t word) { return word >= 2; }
+bool acl_arg_secret(Args, size_t arg) { return arg >= 2; }
 
 constexpr uint64_t kAnytime = kNoscript | kLoading | kStale;
 constexpr uint64_t kManaging = kAnytime | kAdmin | kSolo;
@@ -274,7 +274,7 @@ constexpr CommandSpec kAclTable[] = {
      .summary = "Deletes users, and closes their connections.",
      .syntax = "username...",
      .tips = kOnAllNodes,
-     .secret = acl_word_secret},
+     .secret = acl_arg_secret},
     {.name = "acl|dryrun",
      .run = cmd_acl_dryrun,
      .arity = -4,
@@ -303,7 +303,7 @@ constexpr CommandSpec kAclTable[] = {
      .summary = "Returns the rules of a user.",
      .syntax = "username",
      .history = "6.2.0 Channels.\n7.0.0 Selectors. Keys and channels as rules.\n",
-     .secret = acl_word_secret},
+     .secret = acl_arg_secret},
     {.name = "acl|help",
      .run = cmd_acl_help,
      .arity = 2,
@@ -362,7 +362,7 @@ constexpr CommandSpec kAclTable[] = {
      .syntax = "username [rule...]",
      .tips = kOnAllNodes,
      .history = "6.2.0 Channels.\n7.0.0 Selectors, and keys that are only read or written.\n",
-     .secret = acl_word_secret},
+     .secret = acl_arg_secret},
     {.name = "acl|users",
      .run = cmd_acl_list<false>,
      .arity = 2,

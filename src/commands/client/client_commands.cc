@@ -22,10 +22,10 @@ void cmd_client_id(Context& cx, Args) {
   cx.reply.integer(static_cast<int64_t>(cx.session->client.id));
 }
 
-// With "redirect", a replica answers with the address of its master. Other words are ignored.
+// With "redirect", a replica answers with the address of its master. Other arguments are ignored.
 void cmd_client_capa(Context& cx, Args args) {
-  for (const Bytes word : args.words().subspan(2)) {
-    if (!equal_ignore_case(word, "redirect")) continue;
+  for (const Bytes arg : args.argv().subspan(2)) {
+    if (!equal_ignore_case(arg, "redirect")) continue;
     cx.session->client.routed = true;
     cx.session->info().takes_redirects.store(true, std::memory_order_relaxed);
   }
@@ -80,9 +80,9 @@ void cmd_client_kill(Context& cx, Args args) {
 // -- CLIENT IMPORT-SOURCE, NO-EVICT, NO-TOUCH, REPLY, SETINFO
 
 // Nothing: the error is replied.
-std::optional<bool> on_or_off(Context& cx, Bytes word) {
-  if (equal_ignore_case(word, "on")) return true;
-  if (equal_ignore_case(word, "off")) return false;
+std::optional<bool> on_or_off(Context& cx, Bytes arg) {
+  if (equal_ignore_case(arg, "on")) return true;
+  if (equal_ignore_case(arg, "off")) return false;
   cx.reply.error(err::kSyntax);
   return std::nullopt;
 }
@@ -114,15 +114,15 @@ void cmd_client_no_touch(Context& cx, Args args) {
 
 // Only ON has a reply of its own.
 void cmd_client_reply(Context& cx, Args args) {
-  using Replies = Session::Replies;
+  using ReplyMode = Session::ReplyMode;
   Session& session = *cx.session;
   if (equal_ignore_case(args[2], "on")) {
-    session.set_replies(Replies::kOn);
+    session.set_replies(ReplyMode::kOn);
     cx.reply.ok();
   } else if (equal_ignore_case(args[2], "off")) {
-    session.set_replies(Replies::kOff);
+    session.set_replies(ReplyMode::kOff);
   } else if (equal_ignore_case(args[2], "skip")) {
-    if (session.replies() != Replies::kOff) session.set_replies(Replies::kSkipNext);
+    if (session.replies() != ReplyMode::kOff) session.set_replies(ReplyMode::kSkipNext);
   } else {
     cx.reply.error(err::kSyntax);
   }
@@ -157,15 +157,15 @@ void cmd_client_pause(Context& cx, Args args) {
   const std::optional<int64_t> timeout_ms = timeout_argument(cx, args[2]);
   if (!timeout_ms) return;
   const int64_t now_ms = monotonic_clock_ms();
-  cx.server.pause.begin(kind, add_ms(now_ms, *timeout_ms), now_ms);
-  const int64_t left_ms = cx.server.pause.until_ms() - now_ms;
+  cx.server.client_pause.begin(kind, add_ms(now_ms, *timeout_ms), now_ms);
+  const int64_t left_ms = cx.server.client_pause.until_ms() - now_ms;
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.pause_expiry(add_ms(shard->keyspace.clock_ms(), left_ms));
   cx.reply.ok();
 }
 
 void cmd_client_unpause(Context& cx, Args) {
-  cx.server.pause.end();
+  cx.server.client_pause.end();
   for (Shard* shard : cx.keys.shards()) shard->keyspace.pause_expiry(0);
   cx.server.resume_clients();
   cx.reply.ok();
@@ -173,9 +173,9 @@ void cmd_client_unpause(Context& cx, Args) {
 
 void cmd_client_unblock(Context& cx, Args args) {
   if (args.size() > 4) return reply_subcommand_syntax(cx, args);
-  Wake how = Wake::kTimeout;
+  UnblockReason how = UnblockReason::kTimeout;
   if (args.size() == 4 && equal_ignore_case(args[3], "error")) {
-    how = Wake::kError;
+    how = UnblockReason::kError;
   } else if (args.size() == 4 && !equal_ignore_case(args[3], "timeout")) {
     return cx.reply.error(err::kUnblockReason);
   }

@@ -105,8 +105,8 @@ constexpr Step kSetinfoSteps[] = {
 };
 
 // Others that are connected.
-struct Crowd {
-  explicit Crowd(TestServer& test) {
+struct OtherClients {
+  explicit OtherClients(TestServer& test) {
     test.server.kick = [this](ClientInfo& info) { kicked.push_back(info.id); };
     for (int i = 0; i < 3; i++) {
       auto info = std::make_shared<ClientInfo>();
@@ -144,7 +144,7 @@ TEST_CASE(
   CHECK(info.find(" lib-name=lib lib-ver=1.2\\x0a") != std::string::npos);
   CHECK_EQ(server.run("client reply off"), "");
   CHECK_EQ(server.run("reset"), "+RESET");
-  CHECK(server.session.replies() == Session::Replies::kOn);
+  CHECK(server.session.replies() == Session::ReplyMode::kOn);
   CHECK_FALSE(server.session.has_modes);
   CHECK(server.run("client info").find(" flags=N ") != std::string::npos);
 }
@@ -172,7 +172,7 @@ TEST_CASE("WAIT and WAITAOF block for their time, and reply what they have got")
 
 TEST_CASE("CLIENT INFO and LIST tell the facts") {
   TestServer server;
-  Crowd crowd(server);
+  OtherClients crowd(server);
   CHECK_EQ(server.run("client id"), ":1");
   server.run("client setname joe");
   server.run("select 2");
@@ -239,7 +239,7 @@ TEST_CASE("CLIENT KILL closes whom it is told to") {
   for (const Case& c : kCases) {
     INFO(c.request);
     TestServer server;
-    Crowd crowd(server);
+    OtherClients crowd(server);
     CHECK_EQ(server.run(c.request), std::string(c.reply));
     CHECK(crowd.kicked == c.killed);
     CHECK_EQ(server.session.closing, c.me);

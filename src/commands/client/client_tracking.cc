@@ -14,16 +14,16 @@ namespace {
 
 using Choice = TrackingMode::Choice;
 
-struct Wanted {
+struct TrackingOptions {
   TrackingMode mode;
   bool opt_in = false, opt_out = false;
   std::vector<Bytes> prefixes;
 };
 
 // False: the error is replied.
-bool parse_redirect(Context& cx, Bytes word, TrackingMode* mode) {
+bool parse_redirect(Context& cx, Bytes arg, TrackingMode* mode) {
   if (mode->redirect != nullptr) return cx.reply.error(err::kRedirectOnce), false;
-  const std::optional<int64_t> id = integer_argument(cx, word);
+  const std::optional<int64_t> id = integer_argument(cx, arg);
   if (!id) return false;
   mode->redirect = cx.server.clients.find(static_cast<uint64_t>(*id));
   if (mode->redirect == nullptr) cx.reply.error(err::kRedirectNobody);
@@ -31,8 +31,8 @@ bool parse_redirect(Context& cx, Bytes word, TrackingMode* mode) {
 }
 
 // Nothing: the error is replied.
-std::optional<Wanted> parse_tracking_options(Context& cx, Args args) {
-  Wanted wanted;
+std::optional<TrackingOptions> parse_tracking_options(Context& cx, Args args) {
+  TrackingOptions wanted;
   for (size_t i = 3; i < args.size(); i++) {
     const bool has_value = i + 1 < args.size();
     if (equal_ignore_case(args[i], "redirect") && has_value) {
@@ -58,7 +58,7 @@ std::optional<Wanted> parse_tracking_options(Context& cx, Args args) {
 }
 
 // What is wrong with these options for a client in this mode; empty: nothing.
-Bytes conflict(const Wanted& wanted, const std::optional<TrackingMode>& now) {
+Bytes conflict(const TrackingOptions& wanted, const std::optional<TrackingMode>& now) {
   const TrackingMode& mode = wanted.mode;
   if (!mode.broadcast && !wanted.prefixes.empty()) return err::kPrefixWithoutBroadcast;
   if (now && now->broadcast != mode.broadcast) return err::kBroadcastSwitch;
@@ -71,7 +71,8 @@ Bytes conflict(const Wanted& wanted, const std::optional<TrackingMode>& now) {
 bool overlap(Bytes a, Bytes b) { return a.starts_with(b) || b.starts_with(a); }
 
 // Each key belongs to one prefix of a client at most. False: the error is replied.
-bool prefixes_apart(Context& cx, const Wanted& wanted, const std::optional<TrackingMode>& now) {
+bool prefixes_apart(Context& cx, const TrackingOptions& wanted,
+                    const std::optional<TrackingMode>& now) {
   const auto refuse = [&](const char* error, Bytes a, Bytes b) {
     cx.reply.error_format(error, shown_size(a), a.data(), shown_size(b), b.data());
     return false;
@@ -91,7 +92,7 @@ bool prefixes_apart(Context& cx, const Wanted& wanted, const std::optional<Track
 }  // namespace
 
 void cmd_client_tracking(Context& cx, Args args) {
-  std::optional<Wanted> wanted = parse_tracking_options(cx, args);
+  std::optional<TrackingOptions> wanted = parse_tracking_options(cx, args);
   if (!wanted) return;
   Tracking& tracking = cx.server.tracking;
   Session& session = *cx.session;
@@ -111,18 +112,18 @@ void cmd_client_tracking(Context& cx, Args args) {
   }
   tracking.start(session, std::move(mode));
   // What EXEC does after this was begun without anybody who notes it.
-  if (session.queueing()) tracking.tell_all(session);
+  if (session.queueing()) tracking.notify_all(session);
   cx.reply.ok();
 }
 
 void cmd_client_caching(Context& cx, Args args) {
-  using Notes = Session::Notes;
+  using TrackedReads = Session::TrackedReads;
   Session& session = *cx.session;
   const bool yes = equal_ignore_case(args[2], "yes");
   if (!session.info().tracked.load(std::memory_order_relaxed))
     return cx.reply.error(err::kCachingUntracked);
   if (!yes && !equal_ignore_case(args[2], "no")) return cx.reply.error(err::kSyntax);
-  if (session.notes() != (yes ? Notes::kOptIn : Notes::kOptOut))
+  if (session.tracked_reads() != (yes ? TrackedReads::kOptIn : TrackedReads::kOptOut))
     return cx.reply.error(yes ? err::kCachingYes : err::kCachingNo);
   session.choose_next(true);
   cx.reply.ok();

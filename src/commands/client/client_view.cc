@@ -14,12 +14,12 @@ namespace {
 constexpr Bytes kFlagLetters = "AbBcdeIMNOPrRStTuUx";  // those of Redis, and Valkey's I
 
 // The type as client_type() names it. Empty: there is no such type.
-Bytes type_named(Bytes word) {
+Bytes type_named(Bytes arg) {
   constexpr std::pair<Bytes, Bytes> kTypes[] = {{"normal", "normal"},  {"master", "master"},
                                                 {"primary", "master"}, {"replica", "replica"},
                                                 {"slave", "replica"},  {"pubsub", "pubsub"}};
   for (const auto& [name, type] : kTypes) {
-    if (equal_ignore_case(word, name)) return type;
+    if (equal_ignore_case(arg, name)) return type;
   }
   return {};
 }

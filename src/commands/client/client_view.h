@@ -25,7 +25,7 @@ class ClientFilter {
 
   // CLIENT KILL's old form: by address alone.
   static ClientFilter of_address(Bytes address);
-  // Words 2.. of the request. Nothing: the error is replied.
+  // Arguments 2.. of the request. Nothing: the error is replied.
   static std::optional<ClientFilter> parse(Context& cx, Args args, For what);
 
   bool matches(Context& cx, const ClientInfo& info, int64_t now_ms) const;

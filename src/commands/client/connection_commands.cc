@@ -89,8 +89,8 @@ struct HelloOptions {
   std::optional<Bytes> user, password, name;
 };
 
-// The words after the protocol. Nothing takes effect before all of them are right: a client whose
-// HELLO failed must not be let in by it. Nothing: an error is replied.
+// The arguments after the protocol. Nothing takes effect before all of them are right: a client
+// whose HELLO failed must not be let in by it. Nothing: an error is replied.
 std::optional<HelloOptions> parse_hello_options(Context& cx, Args args) {
   HelloOptions options;
   for (size_t i = 2; i < args.size(); i++) {
@@ -144,11 +144,11 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk(zone);
 }
 
-bool hello_word_secret(Args args, size_t word) {
-  if (word < 2) return false;
+bool hello_arg_secret(Args args, size_t arg) {
+  if (arg < 2) return false;
   const auto is = [&](size_t i, Bytes option) { return equal_ignore_case(args[i], option); };
-  const bool is_known = is(word, "auth") || is(word, "setname") || is(word - 1, "setname");
-  return !is_known || is(word - 1, "auth") || is(word - 2, "auth");
+  const bool is_known = is(arg, "auth") || is(arg, "setname") || is(arg - 1, "setname");
+  return !is_known || is(arg - 1, "auth") || is(arg - 2, "auth");
 }
 
 // Everything that the client has set, back to how it connected.
@@ -163,7 +163,7 @@ void cmd_reset(Context& cx, Args) {
   cx.server.users.begin_as_default(session, cx.server.users.default_is_open());
   session.set_no_touch(false);
   session.set_reads_replica(false);
-  if (session.replies() != Session::Replies::kSkip) session.set_replies(Session::Replies::kOn);
+  if (session.replies() != Session::ReplyMode::kSkip) session.set_replies(Session::ReplyMode::kOn);
   session.info().no_evict.store(false, std::memory_order_relaxed);
   cx.server.clients.set_name(session.info(), {});
   cx.reply.simple("RESET");
@@ -216,7 +216,7 @@ constexpr CommandSpec kConnectionRows[] = {
      .summary = "Chooses the protocol's version, and tells what the server is.",
      .syntax = "[arguments{protover:integer [AUTH auth{username password}] [SETNAME clientname]}]",
      .history = "6.2.0 Without arguments it only reports.\n",
-     .secret = hello_word_secret},
+     .secret = hello_arg_secret},
     {.name = "ping",
      .run = cmd_ping,
      .arity = -1,

@@ -7,7 +7,7 @@
 namespace cobnut::testing {
 
 TEST_CASE("messages: a channel's come in order, those of EXEC too") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "SUBSCRIBE news", "1: *3 subscribe news :1"},
       {2, "PUBLISH news a\r\nPUBLISH news b", "1: *3 message news a *3 message news b, 2: :1 :1"},
       {2, "MULTI\r\nPUBLISH news c\r\nPUBLISH news d\r\nEXEC",
@@ -15,11 +15,11 @@ TEST_CASE("messages: a channel's come in order, those of EXEC too") {
       {1, "UNSUBSCRIBE news", "1: *3 unsubscribe news :0"},
       {2, "PUBLISH news e", "2: :0"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("messages: a client that tracks keys is told once of each that it has read") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "SUBSCRIBE __redis__:invalidate", "1: *3 subscribe __redis__:invalidate :1"},
       {2, "CLIENT TRACKING ON REDIRECT 1", "2: +OK"},
       {3, "MSET a 1 b 2 c 3", "3: +OK"},
@@ -34,11 +34,11 @@ TEST_CASE("messages: a client that tracks keys is told once of each that it has 
       {2, "CLIENT TRACKING OFF\r\nGET a", "2: +OK $-1"},
       {3, "SET a 4", "3: +OK"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("messages: a client that reads a key after a change is not told of that change") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "SUBSCRIBE __redis__:invalidate", "1: *3 subscribe __redis__:invalidate :1"},
       {2, "CLIENT TRACKING ON REDIRECT 1", "2: +OK"},
       {2, "SET a 1\r\nGET a", "2: +OK 1"},
@@ -50,11 +50,11 @@ TEST_CASE("messages: a client that reads a key after a change is not told of tha
        "1: *3 message __redis__:invalidate $-1, 2: +OK +QUEUED +QUEUED *2 +OK $-1"},
       {3, "SET a 3", "1: *3 message __redis__:invalidate *1 a, 3: +OK"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("messages: changes are told while clients wait for keys") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "SUBSCRIBE __redis__:invalidate", "1: *3 subscribe __redis__:invalidate :1"},
       {2, "CLIENT TRACKING ON REDIRECT 1\r\nGET a", "2: +OK $-1"},
       {3, "BLPOP list 0", ""},
@@ -64,11 +64,11 @@ TEST_CASE("messages: changes are told while clients wait for keys") {
       {2, "GET a\r\nFLUSHDB", "1: *3 message __redis__:invalidate $-1, 2: 1 +OK"},
       {2, "RPUSH list y", "2: :1, 3: *2 list y"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("messages: changes of keys are published") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {2, "CONFIG SET notify-keyspace-events Eg$l", "2: +OK"},
       {1, "PSUBSCRIBE __keyevent*", "1: *3 psubscribe __keyevent* :1"},
       {2, "SET a 1", "1: *4 pmessage __keyevent* __keyevent@0__:set a, 2: +OK"},
@@ -80,12 +80,12 @@ TEST_CASE("messages: changes of keys are published") {
       {2, "SET a 1", "1: *4 pmessage __keyevent* __keyevent@0__:set a, 2: +OK"},
       {2, "SET a 2 PXAT 1", "1: *4 pmessage __keyevent* __keyevent@0__:del a, 2: +OK"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 // As Valkey 9.1 has them for MSETEX, and Redis 8.8 for INCREX.
 TEST_CASE("messages: the events of MSETEX and INCREX with a time in the past") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {2, "MSET a 5 n 5 f 5", "2: +OK"},
       {2, "SET kept 5 EX 100", "2: +OK"},
       {2, "CONFIG SET notify-keyspace-events EAn", "2: +OK"},
@@ -105,7 +105,7 @@ TEST_CASE("messages: the events of MSETEX and INCREX with a time in the past") {
        "1: *4 pmessage __keyevent* __keyevent@0__:incrby kept, 2: *2 :6 :1"},
       {2, "DBSIZE", "2: :1"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 }  // namespace cobnut::testing

@@ -25,9 +25,9 @@ ReplyNames reply_names(ChannelKind kind) {
   return {"subscribe", "unsubscribe"};
 }
 
-void confirm(Reply& reply, Bytes word, std::optional<Bytes> name, size_t count) {
+void confirm(Reply& reply, Bytes arg, std::optional<Bytes> name, size_t count) {
   reply.push(3);
-  reply.bulk(word);
+  reply.bulk(arg);
   name ? reply.bulk(*name) : reply.null();
   reply.integer(static_cast<int64_t>(count));
 }
@@ -41,8 +41,8 @@ template <ChannelKind kKind>
 void cmd_subscribe(Context& cx, Args args) {
   Session& session = *cx.session;
   // A confirmation is no reply: CLIENT REPLY OFF does not stop it.
-  const bool replies = session.replies() == Session::Replies::kOn;
-  for (const Bytes name : args.words().subspan(1)) {
+  const bool replies = session.replies() == Session::ReplyMode::kOn;
+  for (const Bytes name : args.argv().subspan(1)) {
     cx.server.channels.subscribe(session, kKind, name);
     const auto write = [&](Reply& reply) {
       confirm(reply, reply_names(kKind).subscribe, name, subscriptions(cx, kKind));
@@ -55,12 +55,12 @@ void cmd_subscribe(Context& cx, Args args) {
 
 std::string leave_all(Context& cx, ChannelKind kind, std::span<const Bytes> names) {
   Session& session = *cx.session;
-  const Bytes word = reply_names(kind).unsubscribe;
+  const Bytes arg = reply_names(kind).unsubscribe;
   return reply_text(session.client.resp, [&](Reply& reply) {
-    if (names.empty()) return confirm(reply, word, std::nullopt, subscriptions(cx, kind));
+    if (names.empty()) return confirm(reply, arg, std::nullopt, subscriptions(cx, kind));
     for (const Bytes name : names) {
       cx.server.channels.unsubscribe(session, kind, name);
-      confirm(reply, word, name, subscriptions(cx, kind));
+      confirm(reply, arg, name, subscriptions(cx, kind));
     }
   });
 }
@@ -77,13 +77,13 @@ void cmd_unsubscribe(Context& cx, Args args) {
     all.assign(names.begin(), names.end());
   }
   std::vector<Bytes> names(all.begin(), all.end());
-  if (args.size() > 1) names.assign(args.words().begin() + 1, args.words().end());
+  if (args.size() > 1) names.assign(args.argv().begin() + 1, args.argv().end());
   std::string confirmations = leave_all(cx, kKind, names);
 
   HomeLoop* const home = session.info().home;
   if (home == nullptr || session.queueing()) return cx.reply.output().append(confirmations);
-  session.await_letter();
-  cx.server.channels.fence(home->port, [home, &session, text = std::move(confirmations)] {
+  session.defer_reply();
+  cx.server.channels.fence(home->mailbox, [home, &session, text = std::move(confirmations)] {
     session.push(text);
     Output nothing;
     home->complete(session, nothing);
@@ -113,7 +113,7 @@ void cmd_pubsub_channels(Context& cx, Args args) {
 
 template <ChannelKind kKind>
 void cmd_pubsub_numsub(Context& cx, Args args) {
-  const std::span<const Bytes> names = args.words().subspan(2);
+  const std::span<const Bytes> names = args.argv().subspan(2);
   cx.reply.array(2 * names.size());
   for (const Bytes name : names) {
     cx.reply.bulk(name);

@@ -19,25 +19,25 @@ void reply_answer(Reply& reply, const Cluster::Answer& answer) {
 
 // The reply to such an order waits for the backups, so that a successor knows what the operator
 // was told.
-bool changes_slot_record(const ClusterOrder& order) {
-  return std::holds_alternative<cluster_order::SetSlot>(order) ||
-         std::holds_alternative<cluster_order::AddSlots>(order) ||
-         std::holds_alternative<cluster_order::DeleteSlots>(order);
+bool changes_slot_record(const AdminRequest& request) {
+  return std::holds_alternative<admin_request::SetSlot>(request) ||
+         std::holds_alternative<admin_request::AddSlots>(request) ||
+         std::holds_alternative<admin_request::DeleteSlots>(request);
 }
 
 // `redis-cli --cluster fix` sends orders inside MULTI, where no letter can bring the reply.
-void give(Context& cx, ClusterOrder order) {
+void give(Context& cx, AdminRequest request) {
   Cluster& cluster = *cx.server.cluster.cluster;
   if (cx.client.never_waits) {
     const ShardSet* const held = cx.keys.held();
-    if (held == nullptr || !held->has_all()) return cx.reply.error(err::kOrderNeedsAllKeys);
-    return reply_answer(cx.reply, cluster.carry_out(std::move(order), cx.keys.effects()));
+    if (held == nullptr || !held->has_all()) return cx.reply.error(err::kAdminNeedsAllKeys);
+    return reply_answer(cx.reply, cluster.carry_out(std::move(request), cx.keys.effects()));
   }
   Session& session = *cx.session;
   HomeLoop* const home = session.info().home;
-  session.await_letter();
-  const bool is_recorded = changes_slot_record(order) && cx.server.backups.holds.load();
-  cluster.submit(std::move(order), [home, &session, is_recorded](const Cluster::Answer& answer) {
+  session.defer_reply();
+  const bool is_recorded = changes_slot_record(request) && cx.server.backups.gates_replies.load();
+  cluster.submit(std::move(request), [home, &session, is_recorded](const Cluster::Answer& answer) {
     home->post_reply(session, [=, &session](Reply& reply) {
       if (is_recorded && !answer.is_error) need_all_changes(session, home->server);
       reply_answer(reply, answer);
@@ -45,32 +45,32 @@ void give(Context& cx, ClusterOrder order) {
   });
 }
 
-std::optional<uint16_t> slot_argument(Context& cx, Bytes word) {
-  const int64_t slot = parse_int(word).value_or(-1);
+std::optional<uint16_t> slot_argument(Context& cx, Bytes arg) {
+  const int64_t slot = parse_int(arg).value_or(-1);
   if (slot >= 0 && slot < kSlots) return static_cast<uint16_t>(slot);
   cx.reply.error(err::kSlotOutOfRange);
   return std::nullopt;
 }
 
-// A range is one word or two.
-template <typename Order>
-void give_ranges(Context& cx, Args args, size_t words_each) {
-  if (args.size() % words_each != 0) return reply_wrong_arity(cx);
-  Order order;
-  for (size_t i = 2; i < args.size(); i += words_each) {
+// A range is one argument or two.
+template <typename Request>
+void give_ranges(Context& cx, Args args, size_t args_each) {
+  if (args.size() % args_each != 0) return reply_wrong_arity(cx);
+  Request request;
+  for (size_t i = 2; i < args.size(); i += args_each) {
     const std::optional<uint16_t> first = slot_argument(cx, args[i]);
     if (!first) return;
-    const std::optional<uint16_t> last = slot_argument(cx, args[i + words_each - 1]);
+    const std::optional<uint16_t> last = slot_argument(cx, args[i + args_each - 1]);
     if (!last) return;
     if (*first > *last) return cx.reply.error_format(err::kSlotRangeBackwards, *first, *last);
-    order.ranges.push_back({*first, *last});
+    request.ranges.push_back({*first, *last});
   }
-  give(cx, std::move(order));
+  give(cx, std::move(request));
 }
 
-std::optional<int64_t> port_argument(Context& cx, Bytes word, const char* which) {
-  const std::optional<int64_t> port = parse_int(word);
-  if (!port) cx.reply.error_format(err::kInvalidNodePort, which, shown_size(word), word.data());
+std::optional<int64_t> port_argument(Context& cx, Bytes arg, const char* which) {
+  const std::optional<int64_t> port = parse_int(arg);
+  if (!port) cx.reply.error_format(err::kInvalidNodePort, which, shown_size(arg), arg.data());
   return port;
 }
 
@@ -79,25 +79,25 @@ std::optional<int64_t> port_argument(Context& cx, Bytes word, const char* which)
 // ---- slots
 
 void cmd_cluster_addslots(Context& cx, Args args) {
-  give_ranges<cluster_order::AddSlots>(cx, args, 1);
+  give_ranges<admin_request::AddSlots>(cx, args, 1);
 }
 
 void cmd_cluster_addslotsrange(Context& cx, Args args) {
-  give_ranges<cluster_order::AddSlots>(cx, args, 2);
+  give_ranges<admin_request::AddSlots>(cx, args, 2);
 }
 
 void cmd_cluster_delslots(Context& cx, Args args) {
-  give_ranges<cluster_order::DeleteSlots>(cx, args, 1);
+  give_ranges<admin_request::DeleteSlots>(cx, args, 1);
 }
 
 void cmd_cluster_delslotsrange(Context& cx, Args args) {
-  give_ranges<cluster_order::DeleteSlots>(cx, args, 2);
+  give_ranges<admin_request::DeleteSlots>(cx, args, 2);
 }
 
-void cmd_cluster_flushslots(Context& cx, Args) { give(cx, cluster_order::FlushSlots{}); }
+void cmd_cluster_flushslots(Context& cx, Args) { give(cx, admin_request::FlushSlots{}); }
 
 void cmd_cluster_setslot(Context& cx, Args args) {
-  using How = cluster_order::SetSlot::How;
+  using How = admin_request::SetSlot::How;
   constexpr std::pair<Bytes, How> kActions[] = {{"migrating", How::kMigrating},
                                                 {"importing", How::kImporting},
                                                 {"stable", How::kStable},
@@ -107,12 +107,12 @@ void cmd_cluster_setslot(Context& cx, Args args) {
   // Valkey's TIMEOUT limits the wait for replicas, and there is no such wait here.
   const bool has_timeout = args.size() > 5 && equal_ignore_case(args[args.size() - 2], "timeout");
   if (has_timeout && !timeout_argument(cx, args[args.size() - 1])) return;
-  const size_t words = args.size() - (has_timeout ? 2 : 0);
+  const size_t argc = args.size() - (has_timeout ? 2 : 0);
   for (const auto& [name, how] : kActions) {
     const bool names_node = how != How::kStable;
-    if (!equal_ignore_case(args[3], name) || words != (names_node ? 5 : 4)) continue;
+    if (!equal_ignore_case(args[3], name) || argc != (names_node ? 5 : 4)) continue;
     const Bytes id = names_node ? args[4] : Bytes();
-    return give(cx, cluster_order::SetSlot{.slot = *slot, .how = how, .id = std::string(id)});
+    return give(cx, admin_request::SetSlot{.slot = *slot, .how = how, .id = std::string(id)});
   }
   cx.reply.error(err::kSetslotAction);
 }
@@ -126,22 +126,22 @@ void cmd_cluster_meet(Context& cx, Args args) {
   const std::optional<int64_t> bus_port =
       args.size() == 5 ? port_argument(cx, args[4], "bus")
                        : std::min<int64_t>(*port, UINT16_MAX) + kBusPortOffset;
-  if (bus_port) give(cx, cluster_order::Meet{std::string(args[2]), *port, *bus_port});
+  if (bus_port) give(cx, admin_request::Meet{std::string(args[2]), *port, *bus_port});
 }
 
 void cmd_cluster_forget(Context& cx, Args args) {
-  give(cx, cluster_order::Forget{std::string(args[2])});
+  give(cx, admin_request::Forget{std::string(args[2])});
 }
 
 void cmd_cluster_replicate(Context& cx, Args args) {
-  if (args.size() == 3) return give(cx, cluster_order::Replicate{.id = std::string(args[2])});
+  if (args.size() == 3) return give(cx, admin_request::Replicate{.id = std::string(args[2])});
   if (args.size() == 4 && equal_ignore_case(args[2], "no") && equal_ignore_case(args[3], "one"))
-    return give(cx, cluster_order::Detach{});
+    return give(cx, admin_request::Detach{});
   reply_subcommand_syntax(cx, args);
 }
 
 void cmd_cluster_failover(Context& cx, Args args) {
-  using cluster_order::Failover;
+  using admin_request::Failover;
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
   if (args.size() == 2) return give(cx, Failover{Failover::How::kAgreed});
   if (equal_ignore_case(args[2], "force")) return give(cx, Failover{Failover::How::kForce});
@@ -153,7 +153,7 @@ void cmd_cluster_leave(Context& cx, Args args) {
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
   if (args.size() == 3 && !equal_ignore_case(args[2], "cancel"))
     return cx.reply.error(err::kSyntax);
-  give(cx, cluster_order::Leave{.is_called_off = args.size() == 3});
+  give(cx, admin_request::Leave{.is_called_off = args.size() == 3});
 }
 
 void cmd_cluster_reset(Context& cx, Args args) {
@@ -161,18 +161,18 @@ void cmd_cluster_reset(Context& cx, Args args) {
   const Bytes how = args.size() == 3 ? args[2] : "soft";
   const bool is_hard = equal_ignore_case(how, "hard");
   if (!is_hard && !equal_ignore_case(how, "soft")) return cx.reply.error(err::kSyntax);
-  give(cx, cluster_order::Reset{.is_hard = is_hard});
+  give(cx, admin_request::Reset{.is_hard = is_hard});
 }
 
 // ---- epochs and nodes.conf
 
-void cmd_cluster_bumpepoch(Context& cx, Args) { give(cx, cluster_order::BumpEpoch{}); }
+void cmd_cluster_bumpepoch(Context& cx, Args) { give(cx, admin_request::BumpEpoch{}); }
 
 void cmd_cluster_set_config_epoch(Context& cx, Args args) {
   const std::optional<int64_t> epoch = integer_argument(cx, args[2]);
-  if (epoch) give(cx, cluster_order::SetConfigEpoch{*epoch});
+  if (epoch) give(cx, admin_request::SetConfigEpoch{*epoch});
 }
 
-void cmd_cluster_saveconfig(Context& cx, Args) { give(cx, cluster_order::SaveConfig{}); }
+void cmd_cluster_saveconfig(Context& cx, Args) { give(cx, admin_request::SaveConfig{}); }
 
 }  // namespace cobnut

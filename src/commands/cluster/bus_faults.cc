@@ -12,9 +12,9 @@
 namespace cobnut {
 namespace {
 
-void change_faults(Context& cx, Bytes word, void (*change)(BusFaults&, int)) {
+void change_faults(Context& cx, Bytes arg, void (*change)(BusFaults&, int)) {
   if (!cx.server.cluster.enabled()) return cx.reply.error(err::kDebugNeedsCluster);
-  const std::optional<int64_t> number = integer_argument(cx, word);
+  const std::optional<int64_t> number = integer_argument(cx, arg);
   if (!number) return;
   const auto value = static_cast<int>(std::clamp<int64_t>(*number, INT_MIN, INT_MAX));
   cx.server.cluster.cluster->change_faults([&](BusFaults& faults) { change(faults, value); });

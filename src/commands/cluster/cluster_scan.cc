@@ -41,7 +41,7 @@ std::optional<uint32_t> slot_of_pattern(Bytes pattern) {
 // False: an error is replied.
 bool parse_cluster_scan(Context& cx, Args args, ClusterScan* scan) {
   for (size_t i = 2; i < args.size(); i += 2) {
-    const auto option = args.words().subspan(i, std::min<size_t>(2, args.size() - i));
+    const auto option = args.argv().subspan(i, std::min<size_t>(2, args.size() - i));
     if (option.size() == 2 && equal_ignore_case(option[0], "slot")) {
       if (scan->named_slot) return cx.reply.error(err::kScanSlotTwice), false;
       scan->named_slot = parse_slot(option[1]);
@@ -66,8 +66,8 @@ uint32_t end_of_run(const SlotStates& slots, uint32_t slot, uint32_t end_max) {
 
 // A place may stand for several slots, of which only those of the run were returned. The origin
 // says which, so that they start again if one of them comes or goes.
-std::string origin_at(const Server& server, uint64_t place, uint32_t run_end) {
-  const ScanPoint point = scan_point(place);
+std::string origin_at(const Server& server, uint64_t inner, uint32_t run_end) {
+  const ScanPoint point = scan_point(inner);
   const uint32_t end = point.slot + (1u << std::max(point.width_log2, 0));
   return ClusterCursor::origin_of(server.run_id, std::min(end, run_end));
 }
@@ -79,13 +79,13 @@ std::string scan_from(const Server& server, const ClusterScan& scan, const Clust
   const Keyspace& keyspace = server.shards[server.shards.index_of_slot(cursor.slot)]->keyspace;
   const uint32_t end = end_of_run(
       slots, cursor.slot, std::min(scan.end, keyspace.first_slot() + keyspace.slot_count()));
-  const bool goes_on = scan_cursor_slot(cursor.place) == cursor.slot &&
-                       cursor.origin == origin_at(server, cursor.place, end);
+  const bool goes_on = scan_cursor_slot(cursor.inner) == cursor.slot &&
+                       cursor.origin == origin_at(server, cursor.inner, end);
   const auto visit = [&](Bytes key, const Entry& entry) {
     if (key_slot(key) < end && scan.options.takes(key, entry.type())) keys->push_back(key);
   };
   const uint64_t next = keyspace.reader(0).scan(
-      goes_on ? cursor.place : scan_cursor_at(cursor.slot), scan.options.count, visit);
+      goes_on ? cursor.inner : scan_cursor_at(cursor.slot), scan.options.count, visit);
   if (next != kScanEnd && scan_cursor_slot(next) < end)
     return ClusterCursor{origin_at(server, next, end), scan_cursor_slot(next), next}.text();
   if (slots.state(cursor.slot) == SlotState::kMigrating)

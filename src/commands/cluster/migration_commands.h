@@ -1,5 +1,5 @@
-// The subcommands of CLUSTER that move whole slots. They check their syntax, and the mover checks
-// all else. REQUIRES: cluster mode.
+// The subcommands of CLUSTER that move whole slots. They check their syntax, and the slot migrator
+// checks all else. REQUIRES: cluster mode.
 #pragma once
 
 #include "command_api/command.h"

@@ -25,7 +25,7 @@ Keyspace& keyspace_of(Context& cx, uint32_t slot) {
 constexpr std::array<Bytes, 4> kMetrics = {"key-count", "cpu-usec", "network-bytes-in",
                                            "network-bytes-out"};
 
-struct SlotRow {
+struct SlotMetrics {
   uint32_t slot;
   std::array<uint64_t, kMetrics.size()> values;
 };
@@ -36,8 +36,8 @@ std::span<const Bytes> counted_metrics(const Context& cx) {
 }
 
 // Only the slots of this node's group get a row.
-std::vector<SlotRow> slot_rows(Context& cx, uint32_t first, uint32_t last) {
-  std::vector<SlotRow> rows;
+std::vector<SlotMetrics> slot_rows(Context& cx, uint32_t first, uint32_t last) {
+  std::vector<SlotMetrics> rows;
   for (uint32_t slot = first; slot <= last; slot++) {
     const SlotState state = cx.server.cluster.slots.state(slot);
     if (!is_owned(state) && state != SlotState::kOfMaster) continue;
@@ -49,10 +49,10 @@ std::vector<SlotRow> slot_rows(Context& cx, uint32_t first, uint32_t last) {
   return rows;
 }
 
-void reply_rows(Context& cx, std::span<const SlotRow> rows) {
+void reply_rows(Context& cx, std::span<const SlotMetrics> rows) {
   const std::span<const Bytes> metrics = counted_metrics(cx);
   cx.reply.array(rows.size());
-  for (const SlotRow& row : rows) {
+  for (const SlotMetrics& row : rows) {
     cx.reply.array(2);
     cx.reply.integer(row.slot);
     cx.reply.map(metrics.size());
@@ -107,8 +107,8 @@ void slot_stats_in_order(Context& cx, Args args) {
     return cx.reply.error(error);
   const auto by = static_cast<size_t>(metric - metrics.begin());
   const bool ascending = ranking.ascending.value_or(false);
-  std::vector<SlotRow> rows = slot_rows(cx, 0, kSlots - 1);
-  std::ranges::sort(rows, [&](const SlotRow& a, const SlotRow& b) {
+  std::vector<SlotMetrics> rows = slot_rows(cx, 0, kSlots - 1);
+  std::ranges::sort(rows, [&](const SlotMetrics& a, const SlotMetrics& b) {
     if (a.values[by] == b.values[by]) return a.slot < b.slot;
     return (a.values[by] < b.values[by]) == ascending;
   });
@@ -118,8 +118,8 @@ void slot_stats_in_order(Context& cx, Args args) {
 
 }  // namespace
 
-std::optional<uint32_t> parse_slot(Bytes word) {
-  const int64_t slot = parse_int(word).value_or(-1);
+std::optional<uint32_t> parse_slot(Bytes arg) {
+  const int64_t slot = parse_int(arg).value_or(-1);
   return slot >= 0 && slot < kSlots ? std::optional(static_cast<uint32_t>(slot)) : std::nullopt;
 }
 
@@ -145,7 +145,7 @@ bool may_list_keys(Context& cx, uint32_t slot) {
   if (server.stores.awaits_fence()) return cx.reply.error(err::kAwaitsFence), false;
   if (server.backups.replies_wait()) {
     server.shards[server.shards.index_of_slot(slot)]->log_needs.raise(
-        AwaitedPositions::both(server.data_log.log->appended()));
+        AwaitedPositions::both(server.aof.log->appended()));
   }
   return true;
 }
@@ -183,7 +183,7 @@ void cmd_cluster_flushslot(Context& cx, Args args) {
   if (args.size() > 4) return reply_subcommand_syntax(cx, args);
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot) return cx.reply.error(err::kSlotOutOfRange);
-  if (args.size() == 4 && !has_option(args.words().subspan(3), {"async", "sync"}))
+  if (args.size() == 4 && !has_option(args.argv().subspan(3), {"async", "sync"}))
     return cx.reply.error(err::kSyntax);
   Keyspace& keyspace = keyspace_of(cx, *slot);
   const HiddenSlots hidden(cx.server);

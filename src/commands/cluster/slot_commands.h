@@ -5,7 +5,7 @@
 
 namespace cobnut {
 
-std::optional<uint32_t> parse_slot(Bytes word);
+std::optional<uint32_t> parse_slot(Bytes arg);
 
 void cmd_cluster_keyslot(Context& cx, Args args);
 void cmd_cluster_countkeysinslot(Context& cx, Args args);

@@ -1,4 +1,4 @@
-// What commands do differently in cluster mode, and how MIGRATE reads its words.
+// What commands do differently in cluster mode, and how MIGRATE reads its arguments.
 #include <doctest/doctest.h>
 
 #include "cluster/key_migration/slot_control.h"

@@ -16,14 +16,14 @@ namespace cobnut {
 
 // -- arguments and parts of replies
 
-std::optional<geo::Position> position_argument(Context& cx, Bytes longitude, Bytes latitude) {
+std::optional<geo::Coordinates> position_argument(Context& cx, Bytes longitude, Bytes latitude) {
   const auto x = parse_double(longitude);
   const auto y = x ? parse_double(latitude) : std::nullopt;
   if (!y) {
     cx.reply.error(err::kNotFloat);
     return std::nullopt;
   }
-  const geo::Position position{*x, *y};
+  const geo::Coordinates position{*x, *y};
   if (geo::is_valid(position)) return position;
   cx.reply.error_format(err::kGeoPosition, *x, *y);
   return std::nullopt;
@@ -41,7 +41,7 @@ void reply_distance(Context& cx, double distance) {
   cx.reply.bulk({text, static_cast<size_t>(size)});
 }
 
-void reply_position(Context& cx, const geo::Position& position) {
+void reply_position(Context& cx, const geo::Coordinates& position) {
   cx.reply.array(2);
   cx.reply.real_text(format_long_double(position.longitude));
   cx.reply.real_text(format_long_double(position.latitude));
@@ -65,8 +65,8 @@ void cmd_geoadd(Context& cx, Args args) {
     else
       break;
   }
-  const size_t words = args.size() - first;
-  if (words % 3 != 0 || (rules.only_new && rules.only_there)) return cx.reply.error(err::kSyntax);
+  const size_t argc = args.size() - first;
+  if (argc % 3 != 0 || (rules.only_new && rules.only_there)) return cx.reply.error(err::kSyntax);
   std::vector<double> scores;  // all are read before the first is used
   for (size_t i = first; i < args.size(); i += 3) {
     const auto position = position_argument(cx, args[i], args[i + 1]);
@@ -82,14 +82,14 @@ void record_positions(Context& cx, Args args, const Key& key, Found) {
   const auto zset = zset_to_peek(cx, key);
   size_t first = 2;
   while (parse_double(args[first]) == std::nullopt) first++;  // options
-  std::vector<std::string> words = {"ZADD", std::string(key.bytes)};
+  std::vector<std::string> argv = {"ZADD", std::string(key.bytes)};
   for (size_t i = first + 2; i < args.size(); i += 3) {
     const std::optional<double> score = zset->score(args[i]);
     if (!score) continue;  // XX, and it was not there
-    words.push_back(format_double(*score));
-    words.emplace_back(args[i]);
+    argv.push_back(format_double(*score));
+    argv.emplace_back(args[i]);
   }
-  cx.keys.effects()->write(cx.keys, key, std::vector<Bytes>(words.begin(), words.end()));
+  cx.keys.effects()->write(cx.keys, key, std::vector<Bytes>(argv.begin(), argv.end()));
 }
 
 void cmd_geodist(Context& cx, Args args) {

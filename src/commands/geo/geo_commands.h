@@ -9,10 +9,10 @@
 namespace cobnut {
 
 // Nothing: an error is replied.
-std::optional<geo::Position> position_argument(Context& cx, Bytes longitude, Bytes latitude);
+std::optional<geo::Coordinates> position_argument(Context& cx, Bytes longitude, Bytes latitude);
 std::optional<double> unit_argument(Context& cx, Bytes text);  // meters in the unit
 
 void reply_distance(Context& cx, double distance);  // in the unit that was asked for
-void reply_position(Context& cx, const geo::Position& position);
+void reply_position(Context& cx, const geo::Coordinates& position);
 
 }  // namespace cobnut

@@ -16,7 +16,7 @@ struct Point {
 
 struct Map {
   RandomRun& run;
-  Words names{};
+  Strings names{};
   std::map<std::string, Point> points{};  // as GEOPOS tells them
 };
 
@@ -56,7 +56,7 @@ void add(Map& map) {
   const bool known = map.points.contains(name);
   run.expect({"GEOADD", "g", std::to_string(point.longitude), std::to_string(point.latitude), name},
              number(!known));
-  const Words place = parts_of(parts_of(run.ask({"GEOPOS", "g", name}))[0]);
+  const Strings place = parts_of(parts_of(run.ask({"GEOPOS", "g", name}))[0]);
   const Point kept{number_of(place[0]), number_of(place[1])};
   run.must(std::abs(kept.longitude - point.longitude) < 1e-5);
   run.must(std::abs(kept.latitude - point.latitude) < 1e-5);
@@ -90,17 +90,17 @@ void search(Map& map) {
   const double scale = std::pow(10, static_cast<double>(run.between(2, 6)));
   const double width_m = scale * static_cast<double>(run.between(1, 20)) / 4;
   const double height_m = scale * static_cast<double>(run.between(1, 20)) / 4;
-  Words words = store ? Words{"GEOSEARCHSTORE", "found", "g"} : Words{"GEOSEARCH", "g"};
-  words.insert(words.end(),
-               {"FROMLONLAT", std::to_string(center.longitude), std::to_string(center.latitude)});
+  Strings argv = store ? Strings{"GEOSEARCHSTORE", "found", "g"} : Strings{"GEOSEARCH", "g"};
+  argv.insert(argv.end(),
+              {"FROMLONLAT", std::to_string(center.longitude), std::to_string(center.latitude)});
   if (box) {
-    words.insert(words.end(), {"BYBOX", std::to_string(width_m), std::to_string(height_m), "m"});
+    argv.insert(argv.end(), {"BYBOX", std::to_string(width_m), std::to_string(height_m), "m"});
   } else {
-    words.insert(words.end(), {"BYRADIUS", std::to_string(width_m), "m"});
+    argv.insert(argv.end(), {"BYRADIUS", std::to_string(width_m), "m"});
   }
-  if (!store) words.emplace_back("ASC");
-  const std::string reply = run.ask(words);
-  const Words found = store ? parts_of(run.ask({"ZRANGE", "found", "0", "-1"})) : parts_of(reply);
+  if (!store) argv.emplace_back("ASC");
+  const std::string reply = run.ask(argv);
+  const Strings found = store ? parts_of(run.ask({"ZRANGE", "found", "0", "-1"})) : parts_of(reply);
   if (store) run.must(reply == number(std::ssize(found)));
   double last_m = 0;
   for (const std::string& part : found) {

@@ -76,18 +76,18 @@ bool parse_box(Context& cx, Bytes width, Bytes height, Bytes unit, Search* searc
   return true;
 }
 
-// `words` follow BYPOLYGON: a count, and that many positions. A polygon has its own center.
-bool parse_polygon(Context& cx, std::span<const Bytes> words, Search* search) {
+// `argv` follow BYPOLYGON: a count, and that many positions. A polygon has its own center.
+bool parse_polygon(Context& cx, std::span<const Bytes> argv, Search* search) {
   constexpr int64_t kVerticesMin = 3;
-  const std::optional<int64_t> count = parse_int(words[0]);
+  const std::optional<int64_t> count = parse_int(argv[0]);
   const bool is_number = count && *count >= INT32_MIN && *count <= INT32_MAX;
-  if (!is_number || *count < kVerticesMin || *count > (std::ssize(words) - 1) / 2) {
+  if (!is_number || *count < kVerticesMin || *count > (std::ssize(argv) - 1) / 2) {
     cx.reply.error(is_number ? err::kGeoFewVertices : err::kGeoVertexCount);
     return false;
   }
-  std::vector<geo::Position> vertices;
+  std::vector<geo::Coordinates> vertices;
   for (size_t i = 1; std::ssize(vertices) < *count; i += 2) {
-    const auto vertex = position_argument(cx, words[i], words[i + 1]);
+    const auto vertex = position_argument(cx, argv[i], argv[i + 1]);
     if (!vertex) return false;
     vertices.push_back(*vertex);
   }
@@ -117,21 +117,21 @@ bool center_on_position(Context& cx, Bytes longitude, Bytes latitude, Search* se
   return true;
 }
 
-// Options that are one word alone. False: it is none of them.
-bool take_flag(Bytes word, Search* search) {
-  if (equal_ignore_case(word, "withdist"))
+// Options that are one argument alone. False: it is none of them.
+bool take_flag(Bytes arg, Search* search) {
+  if (equal_ignore_case(arg, "withdist"))
     search->with_distance = true;
-  else if (equal_ignore_case(word, "withhash"))
+  else if (equal_ignore_case(arg, "withhash"))
     search->with_hash = true;
-  else if (equal_ignore_case(word, "withcoord"))
+  else if (equal_ignore_case(arg, "withcoord"))
     search->with_position = true;
-  else if (equal_ignore_case(word, "any"))
+  else if (equal_ignore_case(arg, "any"))
     search->any = true;
-  else if (equal_ignore_case(word, "asc"))
+  else if (equal_ignore_case(arg, "asc"))
     search->order = Order::kAscending;
-  else if (equal_ignore_case(word, "desc"))
+  else if (equal_ignore_case(arg, "desc"))
     search->order = Order::kDescending;
-  else if (search->has_from_and_by && search->destination && equal_ignore_case(word, "storedist"))
+  else if (search->has_from_and_by && search->destination && equal_ignore_case(arg, "storedist"))
     search->store_distance = true;
   else
     return false;
@@ -147,49 +147,49 @@ bool parse_count(Context& cx, Bytes text, Search* search) {
   return false;
 }
 
-// How many words the option at words[0] takes after it, once it is read; nothing: an error is
+// How many arguments the option at argv[0] takes after it, once it is read; nothing: an error is
 // replied.
-std::optional<size_t> take_option(Context& cx, const ZsetView& zset, std::span<const Bytes> words,
+std::optional<size_t> take_option(Context& cx, const ZsetView& zset, std::span<const Bytes> argv,
                                   Search* search) {
-  const Bytes word = words[0];
-  const size_t behind = words.size() - 1;
+  const Bytes arg = argv[0];
+  const size_t behind = argv.size() - 1;
   const auto taken = [](bool fine, size_t count) {
     return fine ? std::optional(count) : std::nullopt;
   };
-  if (take_flag(word, search)) return 0;
-  if (behind >= 1 && equal_ignore_case(word, "count"))
-    return taken(parse_count(cx, words[1], search), 1);
+  if (take_flag(arg, search)) return 0;
+  if (behind >= 1 && equal_ignore_case(arg, "count"))
+    return taken(parse_count(cx, argv[1], search), 1);
   if (search->may_store && behind >= 1 &&
-      (equal_ignore_case(word, "store") || equal_ignore_case(word, "storedist"))) {
-    search->destination = words[1];
-    search->store_distance = word.size() > 5;
+      (equal_ignore_case(arg, "store") || equal_ignore_case(arg, "storedist"))) {
+    search->destination = argv[1];
+    search->store_distance = arg.size() > 5;
     return 1;
   }
   const bool has_center = search->from_member || search->from_position;
   if (search->has_from_and_by && behind >= 2 && !has_center && !search->by_radius &&
-      !search->by_box && equal_ignore_case(word, "bypolygon")) {
-    if (!parse_polygon(cx, words.subspan(1), search)) return std::nullopt;
+      !search->by_box && equal_ignore_case(arg, "bypolygon")) {
+    if (!parse_polygon(cx, argv.subspan(1), search)) return std::nullopt;
     return 1 + 2 * search->shape.vertices.size();
   }
   if (search->has_from_and_by && !search->by_polygon) {
-    if (behind >= 1 && !search->from_position && equal_ignore_case(word, "frommember"))
-      return taken(center_on_member(cx, zset, words[1], search), 1);
-    if (behind >= 2 && !search->from_member && equal_ignore_case(word, "fromlonlat"))
-      return taken(center_on_position(cx, words[1], words[2], search), 2);
-    if (behind >= 2 && !search->by_box && equal_ignore_case(word, "byradius"))
-      return taken(parse_radius(cx, words[1], words[2], search), 2);
-    if (behind >= 3 && !search->by_radius && equal_ignore_case(word, "bybox"))
-      return taken(parse_box(cx, words[1], words[2], words[3], search), 3);
+    if (behind >= 1 && !search->from_position && equal_ignore_case(arg, "frommember"))
+      return taken(center_on_member(cx, zset, argv[1], search), 1);
+    if (behind >= 2 && !search->from_member && equal_ignore_case(arg, "fromlonlat"))
+      return taken(center_on_position(cx, argv[1], argv[2], search), 2);
+    if (behind >= 2 && !search->by_box && equal_ignore_case(arg, "byradius"))
+      return taken(parse_radius(cx, argv[1], argv[2], search), 2);
+    if (behind >= 3 && !search->by_radius && equal_ignore_case(arg, "bybox"))
+      return taken(parse_box(cx, argv[1], argv[2], argv[3], search), 3);
   }
   cx.reply.error(err::kSyntax);
   return std::nullopt;
 }
 
 // False: an error is replied. `name`: as the client wrote it.
-bool parse_search_options(Context& cx, const ZsetView& zset, std::span<const Bytes> words,
+bool parse_search_options(Context& cx, const ZsetView& zset, std::span<const Bytes> argv,
                           Bytes name, Search* search) {
-  for (size_t i = 0; i < words.size(); ++i) {
-    const auto taken = take_option(cx, zset, words.subspan(i), search);
+  for (size_t i = 0; i < argv.size(); ++i) {
+    const auto taken = take_option(cx, zset, argv.subspan(i), search);
     if (!taken) return false;
     i += *taken;
   }
@@ -283,7 +283,7 @@ void search_radius(Context& cx, Args args, bool by_member, bool may_store) {
   const Key key(args[1]);
   const auto zset = zset_to_read(cx, key);
   if (!zset) return;
-  const size_t base = by_member ? 5 : 6;  // words before the options
+  const size_t base = by_member ? 5 : 6;  // arguments before the options
   if (by_member) {
     if (!center_on_member(cx, *zset, args[2], &search)) return;
   } else if (!center_on_position(cx, args[2], args[3], &search)) {
@@ -293,7 +293,7 @@ void search_radius(Context& cx, Args args, bool by_member, bool may_store) {
   if (!by_member || zset->exists()) {
     if (!parse_radius(cx, args[base - 2], args[base - 1], &search)) return;
   }
-  if (!parse_search_options(cx, *zset, args.words().subspan(base), args[0], &search)) return;
+  if (!parse_search_options(cx, *zset, args.argv().subspan(base), args[0], &search)) return;
   run_search(cx, *zset, search);
 }
 
@@ -307,7 +307,7 @@ void cmd_geosearch(Context& cx, Args args) {
   const Key key = args.key();
   const auto zset = zset_to_read(cx, key);
   if (!zset) return;
-  if (!parse_search_options(cx, *zset, args.words().subspan(2), args[0], &search)) return;
+  if (!parse_search_options(cx, *zset, args.argv().subspan(2), args[0], &search)) return;
   run_search(cx, *zset, search);
 }
 
@@ -316,27 +316,27 @@ void cmd_geosearchstore(Context& cx, Args args) {
   const Key key = args.key(1);
   const auto zset = zset_to_read(cx, key);
   if (!zset) return;
-  if (!parse_search_options(cx, *zset, args.words().subspan(3), args[0], &search)) return;
+  if (!parse_search_options(cx, *zset, args.argv().subspan(3), args[0], &search)) return;
   run_search(cx, *zset, search);
 }
 
-// The key after the last such option from word `from` on. The command writes to that one, so the
-// user's rights must be checked for it.
-KeyRange key_behind(std::span<const Bytes> words, size_t from, Bytes keyword) {
+// The key after the last such option from argument `from` on. The command writes to that one, so
+// the user's rights must be checked for it.
+KeyRange key_behind(std::span<const Bytes> argv, size_t from, Bytes keyword) {
   KeyRange found;
-  for (size_t i = from; i + 1 < words.size(); i++) {
-    if (equal_ignore_case(words[i], keyword)) found = {.first = i + 1, .count = 1};
-    if (equal_ignore_case(words[i], "store") || equal_ignore_case(words[i], "storedist")) i++;
+  for (size_t i = from; i + 1 < argv.size(); i++) {
+    if (equal_ignore_case(argv[i], keyword)) found = {.first = i + 1, .count = 1};
+    if (equal_ignore_case(argv[i], "store") || equal_ignore_case(argv[i], "storedist")) i++;
   }
   return found;
 }
 template <size_t kFrom>
-KeyRange search_store_key(std::span<const Bytes> words) {
-  return key_behind(words, kFrom, "store");
+KeyRange search_store_key(std::span<const Bytes> argv) {
+  return key_behind(argv, kFrom, "store");
 }
 template <size_t kFrom>
-KeyRange storedist_key(std::span<const Bytes> words) {
-  return key_behind(words, kFrom, "storedist");
+KeyRange storedist_key(std::span<const Bytes> argv) {
+  return key_behind(argv, kFrom, "storedist");
 }
 template <size_t kFrom>
 constexpr KeyUse kRadiusKeys[] = {{{1, 1, 1}, "RO access"},

@@ -29,7 +29,7 @@ void cmd_hget(Context& cx, Args args) {
 void cmd_hmget(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   if (!type_or_absent(cx, entry, Type::kHash)) return;
-  const std::span<const Bytes> fields = args.words().subspan(2);
+  const std::span<const Bytes> fields = args.argv().subspan(2);
   cx.reply.array(fields.size());
   for (Bytes field : fields) reply_field_value(cx, entry, field);
 }
@@ -149,7 +149,7 @@ void cmd_hrandfield(Context& cx, Args args) {
   const HashView hash = hash_view(cx, *entry);
   const SampleReply reply(cx, with_values);
   if (count > 0) return reply_distinct(hash, static_cast<size_t>(count), reply);
-  LivingDraws<HashView, HashField> draws(hash);
+  LiveSampler<HashView, HashField> draws(hash);
   if (!draws.next()) return cx.reply.array(0);
   reply.header(static_cast<size_t>(-count));
   constexpr int64_t kDrawsAtOnce = 256;  // between two looks at how long the reply is
@@ -169,7 +169,7 @@ void cmd_hscan(Context& cx, Args args) {
     return cx.reply.array(0);
   }
   ScanArguments options;
-  if (!parse_scan_arguments(cx, args.words().subspan(3), ScanExtra::kNoValues, &options)) return;
+  if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNoValues, &options)) return;
   std::vector<HashField> fields;  // their number goes ahead of them: an allocation, O(COUNT)
   const uint64_t next =
       hash_view(cx, *entry).scan(*cursor, options.count, [&](const HashField& each) {

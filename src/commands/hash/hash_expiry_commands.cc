@@ -40,7 +40,7 @@ struct FieldsOfHashes {
   static constexpr Type kType = Type::kHash;
   static constexpr MemberEvents kEvents = {
       .expire = Event::kHexpire, .persist = Event::kHpersist, .erase = Event::kHdel};
-  static constexpr const MemberWords& kWords = kFieldWords;
+  static constexpr const MemberListSyntax& kListSyntax = kFieldsSyntax;
   using Members = HashMembers;
 };
 static_assert(well_formed(kMemberExpiryTable<FieldsOfHashes>));
@@ -63,7 +63,7 @@ void cmd_hgetdel(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return;
-  const auto fields = parse_members(cx, args.words().subspan(2), kFieldWords, kFieldWords.count);
+  const auto fields = parse_members(cx, args.argv().subspan(2), kFieldsSyntax, kFieldsSyntax.count);
   if (!fields) return;
   HashEdit hash = hash_edit(cx, key, found);
   bool erased = false;
@@ -74,20 +74,20 @@ void cmd_hgetdel(Context& cx, Args args) {
   if (erased) ASSERT(hash.committed(Event::kHdel));
 }
 
-// The option that stands at words[0], if it is one of EX, PX, EXAT and PXAT.
+// The option that stands at argv[0], if it is one of EX, PX, EXAT and PXAT.
 struct Expiration {
   bool given = false;
   int64_t deadline_ms = kNoDeadline;
 };
 // Nothing: the error is replied.
-std::optional<Expiration> parse_expiration(Context& cx, std::span<const Bytes> words) {
+std::optional<Expiration> parse_expiration(Context& cx, std::span<const Bytes> argv) {
   ExpiryArgument argument;
-  if (!expiry_option(words[0], &argument)) return Expiration();
-  if (words.size() < 2) {
+  if (!expiry_option(argv[0], &argument)) return Expiration();
+  if (argv.size() < 2) {
     cx.reply.error(err::kMemberExpireMissing);
     return std::nullopt;
   }
-  const auto deadline_ms = parse_member_deadline(cx, words[1], argument.scale, argument.relative);
+  const auto deadline_ms = parse_member_deadline(cx, argv[1], argument.scale, argument.relative);
   if (!deadline_ms) return std::nullopt;
   return Expiration{.given = true, .deadline_ms = *deadline_ms};
 }
@@ -96,21 +96,21 @@ void cmd_hgetex(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return;
-  const std::span<const Bytes> words = args.words().subspan(2);
-  const size_t behind = words_behind_members(words, kFieldWords, 1);
-  const std::span<const Bytes> options = words.last(behind > 0 ? behind : words.size());
+  const std::span<const Bytes> argv = args.argv().subspan(2);
+  const size_t behind = args_after_members(argv, kFieldsSyntax, 1);
+  const std::span<const Bytes> options = argv.last(behind > 0 ? behind : argv.size());
   const std::optional<Expiration> expiration = parse_expiration(cx, options);
   if (!expiration) return;
   const bool persist = equal_ignore_case(options[0], "persist");
   const size_t taken = expiration->given ? 2 : (persist ? 1 : 0);
-  std::span<const Bytes> named = words;  // FIELDS and what follows
-  if (behind == 0) named = words.subspan(taken);
-  if (behind > 0 && behind == taken) named = words.first(words.size() - taken);
-  const auto fields = parse_members(cx, named, kFieldWords, kFieldWords.count);
+  std::span<const Bytes> named = argv;  // FIELDS and what follows
+  if (behind == 0) named = argv.subspan(taken);
+  if (behind > 0 && behind == taken) named = argv.first(argv.size() - taken);
+  const auto fields = parse_members(cx, named, kFieldsSyntax, kFieldsSyntax.count);
   if (!fields) return;
   HashMembers members(cx, key, found);
   HashEdit& hash = members.hash();
-  const bool past = expiration->deadline_ms <= cx.keys.due_ms();
+  const bool past = expiration->deadline_ms <= cx.keys.expiry_cutoff_ms();
   bool changed = false;
   cx.reply.array(fields->size());
   for (Bytes field : *fields) {
@@ -141,42 +141,42 @@ struct SetexRequest {
 };
 
 // FIELDS numfields field value ...; false: the error is replied.
-bool parse_setex_fields(Context& cx, std::span<const Bytes> words, SetexRequest* request) {
-  if (words.size() < 4) {
+bool parse_setex_fields(Context& cx, std::span<const Bytes> argv, SetexRequest* request) {
+  if (argv.size() < 4) {
     reply_wrong_arity(cx);
     return false;
   }
-  const std::optional<int64_t> count = integer_argument(cx, words[1], err::kFieldCount);
+  const std::optional<int64_t> count = integer_argument(cx, argv[1], err::kFieldCount);
   if (!count) return false;
   if (*count < 1 || *count > INT32_MAX) {
     cx.reply.error(err::kFieldCount);
     return false;
   }
-  request->pairs = words.subspan(2);
+  request->pairs = argv.subspan(2);
   if (request->pairs.size() == 2 * static_cast<size_t>(*count)) return true;
   reply_wrong_arity(cx);
   return false;
 }
 
-// One option, and how many words it takes; 0: the error is replied.
-size_t parse_setex_option(Context& cx, std::span<const Bytes> words, SetexRequest* request) {
+// One option, and how many arguments it takes; 0: the error is replied.
+size_t parse_setex_option(Context& cx, std::span<const Bytes> argv, SetexRequest* request) {
   using Condition = SetexRequest::Condition;
   ExpiryArgument argument;
-  const bool keep_ttl = equal_ignore_case(words[0], "keepttl");
-  if (keep_ttl || expiry_option(words[0], &argument)) {
+  const bool keep_ttl = equal_ignore_case(argv[0], "keepttl");
+  if (keep_ttl || expiry_option(argv[0], &argument)) {
     if (request->keep_ttl || request->expiration.given) {
       cx.reply.error(err::kFieldExpirations);
       return 0;
     }
     request->keep_ttl = keep_ttl;
     if (keep_ttl) return 1;
-    const std::optional<Expiration> expiration = parse_expiration(cx, words);
+    const std::optional<Expiration> expiration = parse_expiration(cx, argv);
     if (!expiration) return 0;
     request->expiration = *expiration;
     return 2;
   }
-  if (has_option(words.first(1), {"nx", "xx"})) {
-    const bool wants_key = equal_ignore_case(words[0], "xx");
+  if (has_option(argv.first(1), {"nx", "xx"})) {
+    const bool wants_key = equal_ignore_case(argv[0], "xx");
     if (request->wants_key.value_or(wants_key) != wants_key) {
       cx.reply.error(err::kSyntax);
       return 0;
@@ -184,9 +184,9 @@ size_t parse_setex_option(Context& cx, std::span<const Bytes> words, SetexReques
     request->wants_key = wants_key;
     return 1;
   }
-  const bool all_new = equal_ignore_case(words[0], "fnx");
-  if (!all_new && !equal_ignore_case(words[0], "fxx")) {
-    cx.reply.error_format(err::kUnknownArgument, shown_size(words[0]), words[0].data());
+  const bool all_new = equal_ignore_case(argv[0], "fnx");
+  if (!all_new && !equal_ignore_case(argv[0], "fxx")) {
+    cx.reply.error_format(err::kUnknownArgument, shown_size(argv[0]), argv[0].data());
     return 0;
   }
   if (request->condition != Condition::kNone) {
@@ -197,18 +197,18 @@ size_t parse_setex_option(Context& cx, std::span<const Bytes> words, SetexReques
   return 1;
 }
 
-std::optional<SetexRequest> parse_setex(Context& cx, std::span<const Bytes> words) {
+std::optional<SetexRequest> parse_setex(Context& cx, std::span<const Bytes> argv) {
   SetexRequest request;
-  while (!words.empty()) {
+  while (!argv.empty()) {
     size_t taken = 0;
-    if (request.pairs.empty() && equal_ignore_case(words[0], "fields")) {
-      taken = words.size() - words_behind_members(words, kFieldWords, 2);
-      if (!parse_setex_fields(cx, words.first(taken), &request)) return std::nullopt;
+    if (request.pairs.empty() && equal_ignore_case(argv[0], "fields")) {
+      taken = argv.size() - args_after_members(argv, kFieldsSyntax, 2);
+      if (!parse_setex_fields(cx, argv.first(taken), &request)) return std::nullopt;
     } else {
-      taken = parse_setex_option(cx, words, &request);
+      taken = parse_setex_option(cx, argv, &request);
       if (taken == 0) return std::nullopt;
     }
-    words = words.subspan(taken);
+    argv = argv.subspan(taken);
   }
   if (!request.pairs.empty()) return request;
   reply_wrong_arity(cx);  // no FIELDS
@@ -226,7 +226,7 @@ bool setex_condition_met(const HashEdit& hash, const SetexRequest& request) {
 }
 
 void cmd_hsetex(Context& cx, Args args) {
-  const std::optional<SetexRequest> request = parse_setex(cx, args.words().subspan(2));
+  const std::optional<SetexRequest> request = parse_setex(cx, args.argv().subspan(2));
   if (!request) return;
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
@@ -236,7 +236,7 @@ void cmd_hsetex(Context& cx, Args args) {
   HashEdit hash = hash_edit(cx, key, found);
   if (!setex_condition_met(hash, *request)) return cx.reply.integer(0);
   const bool expires = request->expiration.given;
-  const bool past = expires && request->expiration.deadline_ms <= cx.keys.due_ms();
+  const bool past = expires && request->expiration.deadline_ms <= cx.keys.expiry_cutoff_ms();
   // A deadline that is past: the fields are set, and then gone, each with its event.
   const int64_t deadline_ms = request->keep_ttl ? HashEdit::kKeepDeadline
                               : past            ? kNoDeadline
@@ -260,7 +260,7 @@ void cmd_hsetex(Context& cx, Args args) {
 
 KeyFlags hsetex_key_flags(const Args& args) {
   for (size_t i = 2; i < args.size() && !equal_ignore_case(args[i], "fields"); i++) {
-    if (has_option(args.words().subspan(i, 1), {"xx", "fxx"})) return KeyFlags::kIfExists;
+    if (has_option(args.argv().subspan(i, 1), {"xx", "fxx"})) return KeyFlags::kIfExists;
     if (equal_ignore_case(args[i], "nx")) return KeyFlags::kIfAbsent;
   }
   return {};
@@ -331,17 +331,17 @@ static_assert(well_formed(kHashGetexRows));
 
 void record_hash_fields(Context& cx, const Key& key, Found found, std::span<const Bytes> fields) {
   const HashMembers members(cx, key, found);
-  const HashView hash(*found.entry, cx.keys.due_ms());
-  std::vector<std::string> words = {"HSET", std::string(key.bytes)};
+  const HashView hash(*found.entry, cx.keys.expiry_cutoff_ms());
+  std::vector<std::string> argv = {"HSET", std::string(key.bytes)};
   for (const Bytes field : fields) {
     const std::optional<HashText> value = hash.value(field);
     if (!value) continue;
     char digits[kIntTextMax];
-    words.emplace_back(field);
-    words.emplace_back(value->text(digits));
+    argv.emplace_back(field);
+    argv.emplace_back(value->text(digits));
   }
-  if (words.size() > 2)
-    cx.keys.effects()->write(cx.keys, key, std::vector<Bytes>(words.begin(), words.end()));
+  if (argv.size() > 2)
+    cx.keys.effects()->write(cx.keys, key, std::vector<Bytes>(argv.begin(), argv.end()));
   record_members(cx, key, members, fields, member_commands<FieldsOfHashes>(), false);
 }
 

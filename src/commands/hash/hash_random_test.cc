@@ -13,7 +13,7 @@ struct Value {
 
 struct Hash {
   RandomRun& run;
-  Words names{};
+  Strings names{};
   std::map<std::string, Value> fields{};
 
   const std::string* value(const std::string& name) const {
@@ -22,15 +22,15 @@ struct Hash {
   }
 };
 
-Words some_names(Hash& hash) {
-  Words names;
+Strings some_names(Hash& hash) {
+  Strings names;
   for (uint64_t i = hash.run.below(4); i < 4; i++) names.push_back(hash.run.any_of(hash.names));
   return names;
 }
-Words with_names(Words words, const Words& names) {
-  words.insert(words.end(), {"FIELDS", std::to_string(names.size())});
-  words.insert(words.end(), names.begin(), names.end());
-  return words;
+Strings with_names(Strings argv, const Strings& names) {
+  argv.insert(argv.end(), {"FIELDS", std::to_string(names.size())});
+  argv.insert(argv.end(), names.begin(), names.end());
+  return argv;
 }
 
 void write(Hash& hash) {
@@ -68,41 +68,41 @@ void write(Hash& hash) {
       return;
     }
     default: {
-      Words words{"HSET", "h"};
+      Strings argv{"HSET", "h"};
       int64_t added = 0;
       for (const std::string& each : some_names(hash)) {
-        words.insert(words.end(), {each, run.some_text()});
+        argv.insert(argv.end(), {each, run.some_text()});
         added += !hash.value(each);
-        hash.fields[each] = {words.back()};
+        hash.fields[each] = {argv.back()};
       }
-      return run.expect(words, number(added));
+      return run.expect(argv, number(added));
     }
   }
 }
 
 void erase(Hash& hash) {
   RandomRun& run = hash.run;
-  const Words names = some_names(hash);
-  Words words{"HDEL", "h"}, values;
+  const Strings names = some_names(hash);
+  Strings argv{"HDEL", "h"}, values;
   int64_t erased = 0;
   for (const std::string& name : names) {
-    words.push_back(name);
+    argv.push_back(name);
     values.push_back(bulk_or_nil(hash.value(name)));
     erased += static_cast<int64_t>(hash.fields.erase(name));
   }
-  if (run.one_in(2)) return run.expect(words, number(erased));
+  if (run.one_in(2)) return run.expect(argv, number(erased));
   run.expect(with_names({"HGETDEL", "h"}, names), array(values));
 }
 
 void read(Hash& hash) {
   RandomRun& run = hash.run;
-  const Words names = some_names(hash);
-  Words words{"HMGET", "h"}, values;
+  const Strings names = some_names(hash);
+  Strings argv{"HMGET", "h"}, values;
   for (const std::string& name : names) {
-    words.push_back(name);
+    argv.push_back(name);
     values.push_back(bulk_or_nil(hash.value(name)));
   }
-  run.expect(words, array(values));
+  run.expect(argv, array(values));
   run.expect({"HGET", "h", names[0]}, values[0]);
   run.expect({"HEXISTS", "h", names[0]}, number(hash.value(names[0]) != nullptr));
   run.expect({"HLEN", "h"}, number(std::ssize(hash.fields)));
@@ -110,7 +110,7 @@ void read(Hash& hash) {
 
 void expire(Hash& hash) {
   RandomRun& run = hash.run;
-  const Words names = {run.any_of(hash.names)};
+  const Strings names = {run.any_of(hash.names)};
   const auto known = hash.fields.find(names[0]);
   const bool is_known = known != hash.fields.end();
   const std::string ms = std::to_string(run.some_ttl_ms());
@@ -143,15 +143,15 @@ void expire(Hash& hash) {
 }
 
 // "field value" of a flat array of both.
-Words paired(const Words& parts) {
-  Words pairs;
+Strings paired(const Strings& parts) {
+  Strings pairs;
   for (size_t i = 0; i + 1 < parts.size(); i += 2) pairs.push_back(parts[i] + " " + parts[i + 1]);
   return in_order(pairs);
 }
 
 void check_all(Hash& hash) {
   RandomRun& run = hash.run;
-  Words names, values, pairs, scanned;
+  Strings names, values, pairs, scanned;
   for (const auto& [name, value] : hash.fields) {
     names.push_back(in_quotes(name));
     values.push_back(in_quotes(value.text));
@@ -166,9 +166,9 @@ void check_all(Hash& hash) {
   run.expect_in_any_order({"HVALS", "h"}, values);
   std::string cursor = "0";
   do {
-    const Words reply = parts_of(run.ask({"HSCAN", "h", cursor, "COUNT", "7"}));
+    const Strings reply = parts_of(run.ask({"HSCAN", "h", cursor, "COUNT", "7"}));
     cursor = reply[0].substr(1, reply[0].size() - 2);
-    const Words some = parts_of(reply[1]);
+    const Strings some = parts_of(reply[1]);
     scanned.insert(scanned.end(), some.begin(), some.end());
   } while (cursor != "0");
   run.must(paired(scanned) == in_order(pairs));

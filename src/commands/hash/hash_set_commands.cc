@@ -19,20 +19,20 @@ std::optional<size_t> set_fields(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return std::nullopt;
-  const std::span<const Bytes> words = args.words().subspan(2);
+  const std::span<const Bytes> argv = args.argv().subspan(2);
   HashEdit hash = hash_edit(cx, key, found);
   size_t added = 0;
   if (!found) {
-    const std::optional<HashEdit::Set> created = hash.create(words, Event::kHset, &added);
+    const std::optional<HashEdit::Set> created = hash.create(argv, Event::kHset, &added);
     if (created == HashEdit::Set::kNoMemory) {
       cx.reply.error(err::kOutOfMemory);
       return std::nullopt;
     }
     if (created) return added;
   }
-  hash.named(words.size() / 2);
-  for (size_t i = 0; i < words.size(); i += 2) {
-    const HashEdit::Set done = hash.set(words[i], words[i + 1]);
+  hash.named(argv.size() / 2);
+  for (size_t i = 0; i < argv.size(); i += 2) {
+    const HashEdit::Set done = hash.set(argv[i], argv[i + 1]);
     if (done == HashEdit::Set::kNoMemory) {
       // What was set until then stays, and is told.
       if (i == 0 || hash.committed(Event::kHset)) cx.reply.error(err::kOutOfMemory);
@@ -72,7 +72,7 @@ void cmd_hdel(Context& cx, Args args) {
   if (!found) return cx.reply.integer(0);
   HashEdit hash = hash_edit(cx, key, found);
   int64_t erased = 0;
-  for (Bytes field : args.words().subspan(2)) erased += hash.erase(field) ? 1 : 0;
+  for (Bytes field : args.argv().subspan(2)) erased += hash.erase(field) ? 1 : 0;
   if (erased > 0 && !hash_committed(cx, hash, {Event::kHdel})) return;
   cx.reply.integer(erased);
 }
@@ -131,7 +131,7 @@ void cmd_hincrbyfloat(Context& cx, Args args) {
 }
 
 void record_float(Context& cx, Args args, const Key& key, Found found) {
-  record_hash_fields(cx, key, found, args.words().subspan(2, 1));
+  record_hash_fields(cx, key, found, args.argv().subspan(2, 1));
 }
 
 constexpr CommandSpec kHashSetRows[] = {

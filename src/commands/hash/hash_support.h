@@ -18,7 +18,7 @@ inline HashEdit hash_edit(Context& cx, const Key& key, Found found) {
 }
 
 inline HashView hash_view(Context& cx, const Entry& entry) {
-  return HashView(entry, cx.keys.due_ms());
+  return HashView(entry, cx.keys.expiry_cutoff_ms());
 }
 
 // False: no memory, -OOM is replied.

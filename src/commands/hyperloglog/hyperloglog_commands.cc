@@ -43,7 +43,7 @@ bool raise_register(std::string* value, hll::Rank rank, size_t sparse_max) {
 
 void cmd_pfadd(Context& cx, Args args) {
   const Key key = args.key();
-  const std::span<const Bytes> elements = args.words().subspan(2);
+  const std::span<const Bytes> elements = args.argv().subspan(2);
   const Found found = cx.keys.edit(key);
   TextBuffer buffer;
   const std::optional<Bytes> text = hll_of(cx, found, buffer);

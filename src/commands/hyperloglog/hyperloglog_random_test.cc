@@ -26,44 +26,44 @@ void check_estimate(RandomRun& run, const std::string& reply, size_t elements) {
 
 void add(Sketches& sketches, const std::string& key) {
   RandomRun& run = sketches.run;
-  Words words{"PFADD", key};
+  Strings argv{"PFADD", key};
   bool all_known = true;
   Elements& elements = sketches.all[key];
   const uint64_t count = run.one_in(20) ? 300 : run.below(5);
   for (uint64_t i = 0; i < count; i++) {
-    words.push_back(run.one_in(4) ? run.some_text() : std::to_string(run.below(20'000)));
-    all_known &= !elements.insert(words.back()).second;
+    argv.push_back(run.one_in(4) ? run.some_text() : std::to_string(run.below(20'000)));
+    all_known &= !elements.insert(argv.back()).second;
   }
   if (run.ask({"EXISTS", key}) == ":0") {  // dense before it has any element
     run.expect({"PFADD", dense(key)}, ":1");
     run.expect({"PFDEBUG", "TODENSE", dense(key)}, ":1");
     run.expect({"PFADD", key}, ":1");
   }
-  const std::string changed = run.ask(words);
+  const std::string changed = run.ask(argv);
   if (all_known) run.must(changed == ":0");
-  words[1] = dense(key);
-  run.expect(words, changed);
+  argv[1] = dense(key);
+  run.expect(argv, changed);
 }
 
 void count(Sketches& sketches) {
   RandomRun& run = sketches.run;
-  const Words keys = {"a", "b", "c", "no such"};
-  Words words{"PFCOUNT"}, dense_words{"PFCOUNT"};
+  const Strings keys = {"a", "b", "c", "no such"};
+  Strings argv{"PFCOUNT"}, dense_words{"PFCOUNT"};
   Elements elements;
   for (uint64_t i = run.below(3); i < 3; i++) {
     const std::string& key = run.any_of(keys);
-    words.push_back(key);
+    argv.push_back(key);
     dense_words.push_back(dense(key));
     elements.insert(sketches.all[key].begin(), sketches.all[key].end());
   }
-  const std::string estimate = run.ask(words);
+  const std::string estimate = run.ask(argv);
   check_estimate(run, estimate, elements.size());
   run.expect(dense_words, estimate);
 }
 
 void merge(Sketches& sketches, const std::string& target) {
   RandomRun& run = sketches.run;
-  const Words keys = {"a", "b", "c", "no such"};
+  const Strings keys = {"a", "b", "c", "no such"};
   const std::string &one = run.any_of(keys), &other = run.any_of(keys);
   const std::string before = run.ask({"PFCOUNT", target, one, other});
   run.expect({"PFMERGE", target, one, other}, "+OK");
@@ -85,7 +85,7 @@ TEST_CASE("random commands on HyperLogLogs, sparse and dense, against a set") {
       [](RandomRun& run) {
         Sketches sketches{run};
         for (int i = 0; i < 300; i++) {
-          const Words keys = {"a", "b", "c"};
+          const Strings keys = {"a", "b", "c"};
           const std::string& key = run.any_of(keys);
           const uint64_t what = run.below(20);
           if (what < 14) add(sketches, key);

@@ -15,7 +15,7 @@ namespace {
 // Calls change_one(array, its length) for each match that is an array. That adds one result.
 template <typename ChangeOne>
 void each_array(JsonWrite& write, JsonResults& results, ChangeOne change_one) {
-  write.each_match([&](const json::Place& match) {
+  write.each_match([&](const json::Location& match) {
     match.value.is(json::Kind::kArray) ? change_one(match, match.value.count()) : results.add();
   });
 }
@@ -27,11 +27,11 @@ int64_t nearest_index(int64_t index, int64_t length) {
 
 // No index: at the end.
 void insert_elements(JsonCall& call, std::optional<int64_t> index, Event event) {
-  const std::span<const Bytes> texts = call.args.words().subspan(index ? 4 : 3);
+  const std::span<const Bytes> texts = call.args.argv().subspan(index ? 4 : 3);
   const JsonValues values = call.values(texts, call.args.key());
   JsonWrite write(call);
   JsonResults results(call);
-  each_array(write, results, [&](const json::Place& array, int64_t length) {
+  each_array(write, results, [&](const json::Location& array, int64_t length) {
     int64_t at = index.value_or(length);
     if (at < 0) at = length == 0 && call.cx.client.speaks_valkey ? 0 : at + length;
     if (at < 0 || at > length) return call.refuse("ERR index out of bounds");
@@ -40,7 +40,7 @@ void insert_elements(JsonCall& call, std::optional<int64_t> index, Event event) 
     write.change.note_depth(array.depth + 1 + values.depth);
     results.add_integer(length + std::ssize(texts));
   });
-  write.has_plain_words = !index;
+  write.has_plain_args = !index;
   if (write.commit(event)) results.reply(write.path, err::kJsonNoArray);
 }
 
@@ -57,7 +57,7 @@ void cmd_json_arrtrim(JsonCall& call) {
   const bool as_valkey = call.cx.client.speaks_valkey;  // which never counts from the end
   JsonWrite write(call);
   JsonResults results(call);
-  each_array(write, results, [&](const json::Place& array, int64_t length) {
+  each_array(write, results, [&](const json::Location& array, int64_t length) {
     const int64_t first = start >= 0 ? start : as_valkey ? 0 : nearest_index(start, length);
     const int64_t end =
         length == 0 || (as_valkey && stop < 0) ? 0 : nearest_index(stop, length) + 1;
@@ -88,7 +88,7 @@ void cmd_json_arrpop(JsonCall& call) {
     return call.refuse("ERR FORMAT EXPAND needs a path with $");
   JsonResults results(call);
   bool has_array = false;
-  each_array(write, results, [&](const json::Place& array, int64_t length) {
+  each_array(write, results, [&](const json::Location& array, int64_t length) {
     has_array = true;
     const auto element =
         call.element(array.value, static_cast<uint64_t>(nearest_index(index, length)));

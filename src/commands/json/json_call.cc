@@ -27,8 +27,9 @@ void JsonCall::refuse_kind(json::Kind wanted, json::Node found) {
 
 // ---- arguments
 
-int64_t JsonCall::integer(size_t word, int64_t if_absent) {
-  const std::optional<int64_t> number = word < args.size() ? parse_int(args[word]) : if_absent;
+int64_t JsonCall::integer(size_t arg_index, int64_t if_absent) {
+  const std::optional<int64_t> number =
+      arg_index < args.size() ? parse_int(args[arg_index]) : if_absent;
   if (!number) refuse("Couldn't parse as integer");
   return number.value_or(0);
 }
@@ -43,8 +44,8 @@ JsonFormat JsonCall::format(Bytes name, Bytes name_of_text) {
 }
 
 JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key, json::FloatWidth width) {
-  const json::PackHow how{(cx.spec.flags & kWrite) ? naming(key) : json::Naming(), depth_max(),
-                          width};
+  const json::PackOptions how{(cx.spec.flags & kWrite) ? naming(key) : json::Naming(), depth_max(),
+                              width};
   values_.cut(0);
   uint32_t deepest = 0;
   for (const Bytes text : texts) {

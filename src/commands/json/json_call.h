@@ -50,20 +50,22 @@ class JsonCall : public json::Work {
   void refuse_kind(json::Kind wanted, json::Node found);
 
   // -- arguments. After a mistake the call has failed, and the result means nothing.
-  json::Path path(size_t word) {  // the legacy root, if the request is shorter
+  json::Path path(size_t arg_index) {  // the legacy root, if the request is shorter
     using enum json::Dialect;
     // Cobnut's own records mean the same in all dialects.
     const json::Dialect dialect = cx.client.speaks_valkey ? kValkey
                                   : cx.client.replays     ? kRedis
                                                           : kStandard;
-    return json::parse_path(word < args.size() ? args[word] : ".", *this, dialect);
+    return json::parse_path(arg_index < args.size() ? args[arg_index] : ".", *this, dialect);
   }
-  int64_t integer(size_t word, int64_t if_absent = 0);
+  int64_t integer(size_t arg_index, int64_t if_absent = 0);
   JsonFormat format(Bytes name, Bytes name_of_text);
   // The result is void after the next call.
   JsonValues values(std::span<const Bytes> texts, const Key& key,
                     json::FloatWidth width = json::kFloat64);
-  JsonValues value(size_t word) { return values(args.words().subspan(word, 1), args.key()); }
+  JsonValues value(size_t arg_index) {
+    return values(args.argv().subspan(arg_index, 1), args.key());
+  }
 
   // The document of an entry, which adds to the budget. Nothing: it is absent, or of another type.
   json::Node root_of(const Entry* entry);

@@ -78,7 +78,7 @@ class JsonModel {
     for (const KeptEffects::Batch& batch : kept_.take()) {
       for (TestServer& copy : copies_)
         for_each_record(batch.records,
-                        [&](const Record& each) { run_.must(copy.run(words_in(each))[0] != '-'); });
+                        [&](const Record& each) { run_.must(copy.run(args_in(each))[0] != '-'); });
     }
     run_.must(copies_[run_.below(2)].run("json.get k") == text_, "the same by its records");
   }
@@ -126,14 +126,14 @@ class JsonModel {
   }
 
   // A match comes before those inside it. So from the back, no pointer is used after its end.
-  void expect_each(const char* command, Words words, char kind,
+  void expect_each(const char* command, Strings argv, char kind,
                    const std::function<std::string(Tree&)>& change) {
-    Words replies(matches_.size(), "nil");
+    Strings replies(matches_.size(), "nil");
     for (size_t i = matches_.size(); i-- > 0;) {
       if (kind == 0 || matches_[i]->kind == kind) replies[i] = change(*matches_[i]);
     }
-    words.insert(words.begin(), {command, "k", path_});
-    const std::string reply = run_.ask(words);
+    argv.insert(argv.begin(), {command, "k", path_});
+    const std::string reply = run_.ask(argv);
     run_.must(std::ranges::count(replies, "") > 0 || kind == 0 ? reply[0] != '-'
                                                                : reply == array(replies));
   }

@@ -19,7 +19,7 @@ using json::Node;
 
 struct GetRequest {
   std::pmr::vector<std::pair<Bytes, json::Path>> paths;
-  json::Layout layout = {};
+  json::PrintFormat layout = {};
   JsonFormat format = JsonFormat::kText;
   bool is_legacy = true;  // all of its paths are
 };
@@ -126,7 +126,7 @@ void cmd_json_mget(JsonCall& call) {
 // ---- commands with a reply for each match
 
 // What a command says if it finds nothing to reply about: an error, or a null for an empty text.
-struct Misses {
+struct MissReplies {
   std::optional<Kind> kind = {};  // that it needs
   Bytes no_key = {};
   // These three are for a legacy path. An empty `other_kind` is WRONGTYPE.
@@ -134,16 +134,16 @@ struct Misses {
 };
 
 struct JsonRead {
-  explicit JsonRead(JsonCall& its_call, size_t path_word = 2)
+  explicit JsonRead(JsonCall& its_call, size_t path_index = 2)
       : call(its_call),
-        path(call.path(path_word)),
+        path(call.path(path_index)),
         root(call.root_of(call.cx.keys.read(call.args.key()))),
         matches(root ? json::select_values(path, root, call) : json::Nodes()) {
     if (path.is_legacy && matches.size() > 1) matches.resize(1);
   }
 
   template <typename ReplyOne>
-  void reply(const Misses& misses, ReplyOne reply_one) {
+  void reply(const MissReplies& misses, ReplyOne reply_one) {
     const auto miss = [&](Bytes error) {
       error.empty() ? call.cx.reply.null() : call.refuse(error);
     };
@@ -168,7 +168,7 @@ struct JsonRead {
   json::Nodes matches;
 };
 
-void reply_lengths(JsonCall& call, const Misses& misses) {
+void reply_lengths(JsonCall& call, const MissReplies& misses) {
   JsonRead(call).reply(misses, [&](Node value) {
     call.cx.reply.integer(value.is_container() ? value.count() : std::ssize(value.text()));
   });
@@ -191,7 +191,7 @@ void cmd_json_objlen(JsonCall& call) {
 }
 
 void cmd_json_objkeys(JsonCall& call) {
-  constexpr Misses kMisses{
+  constexpr MissReplies kMisses{
       .kind = Kind::kObject, .no_key = err::kJsonNoKey, .other_kind = err::kJsonNoObject};
   JsonRead read(call);
   call.may_reply(read.matches);

@@ -19,11 +19,11 @@ bool append_name(std::string& path, Bytes name) {
 }
 
 // False: a name cannot stand in a record.
-bool append_path(std::string& path, const json::Place& place) {
-  if (place.parent == nullptr) return path = "$", true;
-  if (!append_path(path, *place.parent)) return false;
-  if (place.parent->value.is(json::Kind::kObject)) return append_name(path, place.name());
-  path += "[" + std::to_string(place.index) + "]";
+bool append_path(std::string& path, const json::Location& location) {
+  if (location.parent == nullptr) return path = "$", true;
+  if (!append_path(path, *location.parent)) return false;
+  if (location.parent->value.is(json::Kind::kObject)) return append_name(path, location.name());
+  path += "[" + std::to_string(location.index) + "]";
   return true;
 }
 
@@ -46,13 +46,13 @@ auto turn_of(const json::Edit* edit) {
 }
 
 // Adds the name of the command and what follows its path.
-void complete(std::pmr::vector<Bytes>& words, const json::Edit& edit, json::Work& work) {
+void complete(std::pmr::vector<Bytes>& argv, const json::Edit& edit, json::Work& work) {
   constexpr Bytes kCommands[] = {"JSON.SET", "JSON.ARRINSERT", "JSON.DEL",
                                  "JSON.SET", "JSON.STRAPPEND", "JSON.ARRTRIM"};
-  const auto add = [&](const std::string& word) { words.push_back(work.keep(word)); };
-  words[0] = kCommands[static_cast<size_t>(edit.kind)];
+  const auto add = [&](const std::string& arg) { argv.push_back(work.keep(arg)); };
+  argv[0] = kCommands[static_cast<size_t>(edit.kind)];
   if (edit.kind == EditKind::kInsert && edit.index == edit.container->value.count()) {
-    words[0] = "JSON.ARRAPPEND";
+    argv[0] = "JSON.ARRAPPEND";
   } else if (edit.kind == EditKind::kInsert || edit.kind == EditKind::kTrim) {
     add(std::to_string(edit.index));
   }

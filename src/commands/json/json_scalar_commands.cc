@@ -38,11 +38,11 @@ bool is_integer_up_to(Integer most, Node number) {
 }
 
 // No value: the call has failed. Redis computes with unsigned integers only in arrays.
-Node add_result(JsonCall& call, JsonResults& results, Event operation, const json::Place& place,
-                Node operand) {
-  const Node old = place.value;
+Node add_result(JsonCall& call, JsonResults& results, Event operation,
+                const json::Location& location, Node operand) {
+  const Node old = location.value;
   const bool as_valkey = call.cx.client.speaks_valkey;
-  const bool is_element = place.parent != nullptr && place.parent->value.is(Kind::kArray);
+  const bool is_element = location.parent != nullptr && location.parent->value.is(Kind::kArray);
   const Integer most = is_element && !as_valkey ? UINT64_MAX : uint64_t{INT64_MAX};
   if (is_integer_up_to(most, old) && is_integer_up_to(most, operand)) {
     if (const auto exact = exact_result(operation, old.integer(), operand.integer(), most))
@@ -78,15 +78,15 @@ void cmd_json_compute(JsonCall& call) {
   JsonWrite write(call);
   const Node operand = call.value(3).first();
   JsonResults results(call);
-  write.each_match([&](const json::Place& match) {
+  write.each_match([&](const json::Location& match) {
     if (!match.value.is_number()) return results.add();
     if (!operand.is_number()) return call.refuse("bad input number");
     const Node result = add_result(call, results, kOperation, match, operand);
     if (!result) return;
     write.change.replace(match, result.bytes());
-    write.has_plain_words = kOperation == Event::kJsonNumincrby &&
-                            is_integer_up_to(INT64_MAX, result) &&
-                            std::max(match.value.integer(), operand.integer()) <= INT64_MAX;
+    write.has_plain_args = kOperation == Event::kJsonNumincrby &&
+                           is_integer_up_to(INT64_MAX, result) &&
+                           std::max(match.value.integer(), operand.integer()) <= INT64_MAX;
   });
   if (write.commit(kOperation)) reply_numbers(call, write.path, results);
 }
@@ -96,7 +96,7 @@ void cmd_json_compute(JsonCall& call) {
 void cmd_json_toggle(JsonCall& call) {
   JsonWrite write(call);
   JsonResults results(call);
-  write.each_match([&](const json::Place& match) {
+  write.each_match([&](const json::Location& match) {
     if (match.value.is(Kind::kBoolean)) {
       results.add_integer(!match.value.boolean());
       write.change.replace(match, match.value.boolean() ? json::kPackedFalse : json::kPackedTrue);
@@ -104,7 +104,7 @@ void cmd_json_toggle(JsonCall& call) {
       results.add();
     }
   });
-  write.has_plain_words = call.args.size() == 3;
+  write.has_plain_args = call.args.size() == 3;
   if (!write.commit(Event::kJsonToggle)) return;
   if (write.path.is_legacy && results.last())
     return call.cx.reply.bulk(results.last().integer() != 0 ? "true" : "false");
@@ -112,18 +112,18 @@ void cmd_json_toggle(JsonCall& call) {
 }
 
 void cmd_json_strappend(JsonCall& call) {
-  const size_t words = call.args.size();
-  if (words > 4) return call.refuse_arity();
-  JsonWrite write(call, call.args.key(), call.path(words == 4 ? 2 : words));
-  const Node suffix = call.value(words - 1).first();
+  const size_t argc = call.args.size();
+  if (argc > 4) return call.refuse_arity();
+  JsonWrite write(call, call.args.key(), call.path(argc == 4 ? 2 : argc));
+  const Node suffix = call.value(argc - 1).first();
   JsonResults results(call);
-  write.each_match([&](const json::Place& match) {
+  write.each_match([&](const json::Location& match) {
     if (!match.value.is(Kind::kString)) return results.add();
     if (!suffix.is(Kind::kString)) return call.refuse_kind(Kind::kString, suffix);
     results.add_integer(match.value.text().size() + suffix.text().size());
     write.change.extend(match, suffix);
   });
-  write.has_plain_words = true;
+  write.has_plain_args = true;
   if (write.commit(Event::kJsonStrappend))
     results.reply(write.path, "ERR Path does not exist or not a string");
 }

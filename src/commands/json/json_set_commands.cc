@@ -27,11 +27,11 @@ struct Assignment {
 
 // Adds the last name of the path to each object before it that lacks the name.
 void add_members(JsonCall& call, json::Change& change, Node root, const Assignment& wanted) {
-  const json::Selector& last = *wanted.path.last->selectors;
+  const json::PathSelector& last = *wanted.path.last->selectors;
   if (wanted.path.last->descends || last.next != nullptr ||
-      last.kind != json::Selector::Kind::kName)
+      last.kind != json::PathSelector::Kind::kName)
     return;
-  const auto add_to = [&](const json::Place& parent) {
+  const auto add_to = [&](const json::Location& parent) {
     if (!parent.value.is(Kind::kObject) || call.member(parent.value, last.name)) return;
     change.add(parent, last.name, wanted.value.packed);
     change.note_depth(parent.depth + 1 + wanted.value.depth);
@@ -42,17 +42,18 @@ void add_members(JsonCall& call, json::Change& change, Node root, const Assignme
 // Adds the edits to `change`. Returns an error, or nothing.
 Bytes assign(JsonCall& call, json::Change& change, Node root, const Assignment& wanted) {
   bool has_match = false;
-  json::each_match(wanted.path, root, call, json::Keep::kOutermost, [&](const json::Place& match) {
-    has_match = true;
-    if (!wanted.may_replace) return;
-    change.replace(match, wanted.value.packed);
-    change.note_depth(match.depth + wanted.value.depth);
-  });
+  json::each_match(wanted.path, root, call, json::Keep::kOutermost,
+                   [&](const json::Location& match) {
+                     has_match = true;
+                     if (!wanted.may_replace) return;
+                     change.replace(match, wanted.value.packed);
+                     change.note_depth(match.depth + wanted.value.depth);
+                   });
   if (!wanted.may_add || wanted.path.is_root()) return {};
   if (!call.cx.client.speaks_valkey) {
     if (!change.edits().empty()) return {};
     if (!wanted.path.is_singular) return "Err wrong static path";
-    if (!has_match && wanted.path.last->selectors->kind == json::Selector::Kind::kIndex)
+    if (!has_match && wanted.path.last->selectors->kind == json::PathSelector::Kind::kIndex)
       return "ERR array index out of range";
   }
   add_members(call, change, root, wanted);
@@ -101,14 +102,14 @@ void cmd_json_set(JsonCall& call) {
       return call.refuse("ERR wrong format");
     }
   }
-  wanted.value = call.values(args.words().subspan(3, 1), args.key(), width);
+  wanted.value = call.values(args.argv().subspan(3, 1), args.key(), width);
   JsonWrite write(call, args.key(), wanted.path);
-  write.has_plain_words = args.size() <= 5;
+  write.has_plain_args = args.size() <= 5;
   set_and_reply(call, write, wanted, Event::kJsonSet);
 }
 
 KeyFlags json_set_flags(const Args& args) {
-  const bool has_xx = args.size() > 4 && has_option(args.words().subspan(4), {"xx"});
+  const bool has_xx = args.size() > 4 && has_option(args.argv().subspan(4), {"xx"});
   return reads_if_filtered<kJsonUpdates.bits>(args).bits | (has_xx ? KeyFlags::kIfExists : 0);
 }
 
@@ -121,7 +122,7 @@ void cmd_json_merge(JsonCall& call) {
       write.root ? json::select(write.path, write.root, call, json::Keep::kDistinct)
                  : json::Matches();
   if (matches.empty()) return set_and_reply(call, write, {write.path, patch}, Event::kJsonMerge);
-  for (const json::Place* match : matches) write.change.note_depth(match->depth + patch.depth);
+  for (const json::Location* match : matches) write.change.note_depth(match->depth + patch.depth);
   json::merge(write.change, matches, patch.first(), call);
   if (write.commit(Event::kJsonMerge)) call.cx.reply.ok();
 }
@@ -131,18 +132,18 @@ void cmd_json_merge(JsonCall& call) {
 using Assignments = std::vector<const Assignment*>;
 
 // Makes them on a copy. As on Redis, it is no error if one takes away the place of a later one.
-bool rehearse(JsonCall& call, const Key& key, Node root, const Assignments& all) {
+bool dry_run(JsonCall& call, const Key& key, Node root, const Assignments& all) {
   constexpr size_t kCopiedPerStep = 64;
   json::Buffer copy;
   json::write_flat(copy, root);
   for (const Assignment* each : all) {
-    if (copy.failed()) return written(call.cx, Written::kNoMemory);
+    if (copy.failed()) return written(call.cx, WriteResult::kNoMemory);
     json::Change change(Node(copy.data()), {}, call);
     assign(call, change, Node(copy.data()), *each);
     if (!call.spend(copy.size() / kCopiedPerStep) || !may_apply(call, key, change)) return false;
     json::Buffer changed;
     if (change.edits().empty() || change.apply(nullptr, changed)) continue;
-    if (changed.failed()) return written(call.cx, Written::kNoMemory);
+    if (changed.failed()) return written(call.cx, WriteResult::kNoMemory);
     copy.cut(0);
     copy.append(changed.bytes());
   }
@@ -156,9 +157,9 @@ bool may_assign_together(JsonCall& call, const Key& key, Node root, const Assign
   for (const Assignment* each : all) {
     uint32_t depth = each->value.depth;
     bytes += each->value.packed.size();
-    for (const json::Segment* at = each->path.segments; at != nullptr; at = at->next, depth++)
+    for (const json::PathSegment* at = each->path.segments; at != nullptr; at = at->next, depth++)
       bytes += at->selectors->name.size() + 2 * json::kHeadBytesMax;
-    if (!each->path.is_singular || depth > call.depth_max()) return rehearse(call, key, root, all);
+    if (!each->path.is_singular || depth > call.depth_max()) return dry_run(call, key, root, all);
   }
   return may_store_document(call, key, bytes);
 }
@@ -196,7 +197,7 @@ void cmd_json_mset(JsonCall& call) {
   if (args.size() % 3 != 1) return call.refuse_arity();
   std::vector<Assignment> all;
   for (size_t i = 0; i < args.key_count() && !call.failed(); i++) {
-    const JsonValues value = call.values(args.words().subspan(3 * i + 3, 1), args.key(i));
+    const JsonValues value = call.values(args.argv().subspan(3 * i + 3, 1), args.key(i));
     call.allow_for(value.packed.size());
     all.push_back({call.path(3 * i + 2), {call.keep(value.packed), value.depth}});
   }
@@ -234,10 +235,10 @@ void cmd_json_del(JsonCall& call) {
   if (call.failed()) return;
   if (!write.root) return call.cx.reply.integer(0);
   if (write.path.is_root()) return write.remove_key(), call.cx.reply.integer(1);
-  write.each_match([&](const json::Place& match) { write.change.remove(match); },
+  write.each_match([&](const json::Location& match) { write.change.remove(match); },
                    json::Keep::kOutermost);
   if (call.failed()) return;
-  write.has_plain_words = call.args.size() == 3;
+  write.has_plain_args = call.args.size() == 3;
   if (write.change.empties_root() && !keeps_emptied_document(call.cx, call.args.key())) {
     write.remove_key();
   } else if (!write.commit(Event::kJsonDel)) {
@@ -258,7 +259,7 @@ Bytes cleared(Node value, bool as_valkey) {
 void cmd_json_clear(JsonCall& call) {
   if (call.args.size() > 3) return call.refuse_arity();
   JsonWrite write(call);
-  const auto clear = [&](const json::Place& match) {
+  const auto clear = [&](const json::Location& match) {
     const Bytes value = cleared(match.value, call.cx.client.speaks_valkey);
     if (!value.empty()) write.change.replace(match, value);
   };

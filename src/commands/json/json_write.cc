@@ -35,17 +35,17 @@ bool JsonWrite::commit(Event event) {
   if (change.edits().empty()) return true;
   if (!wants_records()) return apply(event);
   if (change.empties_root()) return apply(event) && (record_whole(), true);
-  if (has_plain_words && path.is_plain) return apply(event) && (record_own_words(), true);
+  if (has_plain_args && path.is_plain) return apply(event) && (record_verbatim(), true);
   const JsonRecords records = records_of(change, key_.bytes, call_);
   if (!apply(event)) return false;
   if (records.empty()) record_whole();
-  for (const auto& words : records) call_.cx.keys.effects()->write(call_.cx.keys, key_, words);
+  for (const auto& argv : records) call_.cx.keys.effects()->write(call_.cx.keys, key_, argv);
   return true;
 }
 
 bool JsonWrite::put(Bytes document, Event event) {
   if (!may_store_document(call_, key_, document.size()) || !store(document, event)) return false;
-  if (wants_records()) has_plain_words ? record_own_words() : record_whole();
+  if (wants_records()) has_plain_args ? record_verbatim() : record_whole();
   return true;
 }
 
@@ -55,7 +55,7 @@ bool JsonWrite::apply(Event event) {
   Keys& keys = call_.cx.keys;
   json::Buffer flat;
   if (!change.apply(static_cast<json::Document*>(found_->collection()), flat))
-    return flat.failed() ? written(call_.cx, Written::kNoMemory) : store(flat.bytes(), event);
+    return flat.failed() ? written(call_.cx, WriteResult::kNoMemory) : store(flat.bytes(), event);
   if (root.is_branch() && root.whole_size() < json::kPackedBytesMax / 2) {
     json::write_flat(flat, root);
     Found found = found_;  // without memory it stays a Document
@@ -82,11 +82,11 @@ bool JsonWrite::wants_records() const {
   return effects != nullptr && effects->wants_records();
 }
 
-void JsonWrite::record_own_words() {
-  const std::span<const Bytes> request = call_.args.words();
-  std::pmr::vector<Bytes> words(request.begin(), request.end(), call_.memory());
-  words[0] = call_.cx.spec.name;  // the administrator may have renamed it
-  call_.cx.keys.effects()->write(call_.cx.keys, key_, words);
+void JsonWrite::record_verbatim() {
+  const std::span<const Bytes> request = call_.args.argv();
+  std::pmr::vector<Bytes> argv(request.begin(), request.end(), call_.memory());
+  argv[0] = call_.cx.spec.name;  // the administrator may have renamed it
+  call_.cx.keys.effects()->write(call_.cx.keys, key_, argv);
 }
 
 void JsonWrite::record_whole() {

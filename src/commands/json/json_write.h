@@ -34,7 +34,7 @@ class JsonWrite {
   bool store(Bytes document, Event event);
   bool apply(Event event);
   bool wants_records() const;
-  void record_own_words();
+  void record_verbatim();
   void record_whole();
 
   JsonCall& call_;
@@ -46,7 +46,7 @@ class JsonWrite {
   const json::Node root;  // void after a change
   json::Change change;
   // The request means the same to Redis, Valkey and every Cobnut, if its path is plain.
-  bool has_plain_words = false;
+  bool has_plain_args = false;
 };
 
 // The limits alone. False: as for commit().

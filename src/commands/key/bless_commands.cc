@@ -15,13 +15,13 @@ namespace {
 constexpr Bytes kNoEvict = "NO-EVICT";  // the only flag there is
 
 // Returns whether that has changed something.
-bool set_stays(Context& cx, const Key& key, Found found, bool stays) {
-  if (found->stays() == stays) return false;
-  cx.keys.at(key).set_stays(cx.keys.db(), key, found, stays);
+bool set_sticky(Context& cx, const Key& key, Found found, bool is_sticky) {
+  if (found->is_sticky() == is_sticky) return false;
+  cx.keys.at(key).set_sticky(cx.keys.db(), key, found, is_sticky);
   return true;
 }
 
-// The key of a subcommand with the word NO-EVICT after it. None: an error is replied.
+// The key of a subcommand with the argument NO-EVICT after it. None: an error is replied.
 Found blessed_argument(Context& cx, Args args) {
   if (!equal_ignore_case(args[3], kNoEvict)) {
     cx.reply.error(err::kSyntax);
@@ -34,19 +34,19 @@ Found blessed_argument(Context& cx, Args args) {
 
 void cmd_bless_set(Context& cx, Args args) {
   if (const Found found = blessed_argument(cx, args))
-    cx.reply.integer(set_stays(cx, args.key(), found, true) ? 1 : 0);
+    cx.reply.integer(set_sticky(cx, args.key(), found, true) ? 1 : 0);
 }
 
 void cmd_bless_clear(Context& cx, Args args) {
   if (const Found found = blessed_argument(cx, args))
-    cx.reply.integer(set_stays(cx, args.key(), found, false) ? 1 : 0);
+    cx.reply.integer(set_sticky(cx, args.key(), found, false) ? 1 : 0);
 }
 
 void cmd_bless_get(Context& cx, Args args) {
   const Found found = cx.keys.peek(args.key());
   if (!found) return cx.reply.error(err::kNoSuchKey);
-  cx.reply.array(found->stays() ? 1 : 0);
-  if (found->stays()) cx.reply.bulk(kNoEvict);
+  cx.reply.array(found->is_sticky() ? 1 : 0);
+  if (found->is_sticky()) cx.reply.bulk(kNoEvict);
 }
 
 constexpr uint64_t kScanCount = 1024;  // keys of a call, without COUNT
@@ -66,11 +66,11 @@ void cmd_bless_scan(Context& cx, Args args) {
   if (!equal_ignore_case(args[3], kNoEvict) || (args.size() != 4 && !counted))
     return cx.reply.error(err::kSyntax);
   ScanArguments options;
-  if (!parse_scan_arguments(cx, args.words().subspan(4), ScanExtra::kNone, &options)) return;
+  if (!parse_scan_arguments(cx, args.argv().subspan(4), ScanExtra::kNone, &options)) return;
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
   const uint64_t next = walk_keys(cx, *cursor, counted ? options.count : kScanCount,
                                   [&](Bytes key, const Entry& entry) {
-                                    if (entry.stays()) keys.push_back(key);
+                                    if (entry.is_sticky()) keys.push_back(key);
                                   });
   reply_scan_cursor(cx, next);
   cx.reply.array(keys.size());
@@ -81,7 +81,7 @@ void cmd_stick(Context& cx, Args args) {
   int64_t changed = 0;
   for (size_t i = 0; i < args.key_count(); ++i) {
     const Found found = cx.keys.peek(args.key(i));
-    if (found && set_stays(cx, args.key(i), found, true)) changed++;
+    if (found && set_sticky(cx, args.key(i), found, true)) changed++;
   }
   cx.reply.integer(changed);
 }

@@ -20,14 +20,14 @@ namespace {
 void cmd_dump(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!found) return cx.reply.null();
-  const std::optional<std::string> payload = rdb::dump(*found.entry, cx.keys.due_ms());
+  const std::optional<std::string> payload = rdb::dump(*found.entry, cx.keys.expiry_cutoff_ms());
   payload ? cx.reply.bulk(*payload) : cx.reply.null();
 }
 
 struct RestoreOptions {
   bool replace = false;
   bool absolute = false;
-  PastUse past;
+  AccessHistory past;
 };
 
 // False: the error is replied.
@@ -79,7 +79,8 @@ void cmd_restore(Context& cx, Args args) {
   const Found old = cx.keys.peek(key);
   int64_t expiry_ms = kNoExpiry;
   if (*ttl != 0) expiry_ms = options.absolute ? *ttl : add_ms(*ttl, cx.keys.now_ms());
-  if (expiry_ms != kNoExpiry && expiry_ms <= cx.keys.due_ms()) {  // only removes what is there
+  if (expiry_ms != kNoExpiry &&
+      expiry_ms <= cx.keys.expiry_cutoff_ms()) {  // only removes what is there
     if (old) cx.keys.remove(key, old, Event::kDel);
     return cx.reply.ok();
   }
@@ -95,10 +96,10 @@ void cmd_restore(Context& cx, Args args) {
   if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;
   loaded.stored();
-  if (loaded.trailer == rdb::kMapTtlFact) keyspace.set_map_ttl(cx.keys.db(), key, true);
+  if (loaded.trailer == rdb::kMapTtlAux) keyspace.set_map_ttl(cx.keys.db(), key, true);
   if (old) begin_use_anew(keyspace, cx.keys.db(), key);
   if (options.past.idle_seconds >= 0 || options.past.frequency >= 0)
-    keyspace.set_past_use(cx.keys.peek(key), options.past);
+    keyspace.set_access_history(cx.keys.peek(key), options.past);
   cx.reply.ok();
 }
 

@@ -101,7 +101,7 @@ TEST_CASE("dump: strings, and what RESTORE refuses") {
   replay(server, kStrings);
 }
 
-// The payload of the key, as a word for run().
+// The payload of the key, as an argument for run().
 std::string dumped(TestServer& server, const std::string& key) { return server.run("dump " + key); }
 
 TEST_CASE("dump: members keep their deadlines") {

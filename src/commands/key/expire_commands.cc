@@ -11,19 +11,19 @@ namespace {
 enum ExpireFlag : uint8_t { kNx = 1, kXx = 2, kGt = 4, kLt = 8 };
 
 // Nothing: unknown or contradicting options, the error is replied.
-std::optional<uint8_t> parse_expire_flags(Context& cx, std::span<const Bytes> words) {
+std::optional<uint8_t> parse_expire_flags(Context& cx, std::span<const Bytes> argv) {
   uint8_t flags = 0;
-  for (Bytes word : words) {
-    if (equal_ignore_case(word, "nx")) {
+  for (Bytes arg : argv) {
+    if (equal_ignore_case(arg, "nx")) {
       flags |= kNx;
-    } else if (equal_ignore_case(word, "xx")) {
+    } else if (equal_ignore_case(arg, "xx")) {
       flags |= kXx;
-    } else if (equal_ignore_case(word, "gt")) {
+    } else if (equal_ignore_case(arg, "gt")) {
       flags |= kGt;
-    } else if (equal_ignore_case(word, "lt")) {
+    } else if (equal_ignore_case(arg, "lt")) {
       flags |= kLt;
     } else {
-      cx.reply.error_format(err::kUnsupportedOption, shown_size(word), word.data());
+      cx.reply.error_format(err::kUnsupportedOption, shown_size(arg), arg.data());
       return std::nullopt;
     }
   }
@@ -61,7 +61,7 @@ bool flags_allow(uint8_t flags, int64_t current_ms, int64_t expiry_ms) {
 }
 
 void expire(Context& cx, Args args, int64_t scale, bool relative) {
-  const std::optional<uint8_t> flags = parse_expire_flags(cx, args.words().subspan(3));
+  const std::optional<uint8_t> flags = parse_expire_flags(cx, args.argv().subspan(3));
   if (!flags) return;
   const std::optional<int64_t> expiry_ms = expiry_time(cx, {args[2], scale, relative});
   if (!expiry_ms) return;
@@ -71,7 +71,7 @@ void expire(Context& cx, Args args, int64_t scale, bool relative) {
   // The TTL of a map counts as none. But Redis, as a master, has judged by any TTL.
   const int64_t current_ms = cx.client.replays ? found->expiry_ms() : found->client_expiry_ms();
   if (!flags_allow(*flags, current_ms, *expiry_ms)) return cx.reply.integer(0);
-  if (*expiry_ms <= cx.keys.due_ms()) {
+  if (*expiry_ms <= cx.keys.expiry_cutoff_ms()) {
     cx.keys.remove(key, found, Event::kDel);
     cx.keys.at(key).stats().expired.add();
   } else if (!written(cx, cx.keys.at(key).set_expiry(cx.keys.db(), key, found, *expiry_ms,

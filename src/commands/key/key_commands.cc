@@ -49,34 +49,35 @@ void cmd_type(Context& cx, Args args) {
 
 // -- RENAME, COPY, MOVE: the value of one key becomes another's
 
-struct Place {
+struct KeyInDb {
   int db;
   Key key;
 };
 
-Found peek(Context& cx, const Place& place) {
+Found peek(Context& cx, const KeyInDb& place) {
   return cx.keys.at(place.key).peek(place.db, place.key);
 }
 
 // A target that is left as it is was looked at, as on Redis: it is no longer idle.
-void touch(Context& cx, const Place& place) {
+void touch(Context& cx, const KeyInDb& place) {
   static_cast<void>(cx.keys.at(place.key).edit(place.db, place.key));
 }
 
 // REQUIRES: `from` was found. False: no room, the error is replied.
-bool copy_value(Context& cx, Found from, const Place& to, Found overwritten, Event event) {
+bool copy_value(Context& cx, Found from, const KeyInDb& to, Found overwritten, Event event) {
   Keyspace& keyspace = cx.keys.at(to.key);
   TextBuffer buffer;
   Value value = value_of(from, buffer);
   if (!value_fits_map(cx, to.db, to.key, value)) return false;
   const bool has_map_ttl = from->has_map_ttl();
   if (value.collection != nullptr) value.collection = value.collection->copy(keyspace.heap());
-  const Written result = keyspace.put(to.db, to.key, overwritten, value, from->expiry_ms(), event);
-  if (result != Written::kOk && value.collection != nullptr) {
+  const WriteResult result =
+      keyspace.put(to.db, to.key, overwritten, value, from->expiry_ms(), event);
+  if (result != WriteResult::kOk && value.collection != nullptr) {
     keyspace.heap().discard(value.collection);
   }
-  if (has_map_ttl && result == Written::kOk) keyspace.set_map_ttl(to.db, to.key, true);
-  if (overwritten && result == Written::kOk) begin_use_anew(keyspace, to.db, to.key);
+  if (has_map_ttl && result == WriteResult::kOk) keyspace.set_map_ttl(to.db, to.key, true);
+  if (overwritten && result == WriteResult::kOk) begin_use_anew(keyspace, to.db, to.key);
   return written(cx, result);
 }
 
@@ -84,14 +85,14 @@ using Renaming = RenameContent::Command;
 
 // Both keys are announced when all is done, the old one first, as on Redis. False: no room, the
 // error is replied.
-bool rename_value(Context& cx, Renaming command, const Place& from, const Place& to,
+bool rename_value(Context& cx, Renaming command, const KeyInDb& from, const KeyInDb& to,
                   bool overwrites) {
   const bool is_move = command == Renaming::kMove;
   Keyspace& target = cx.keys.at(to.key);
   if (enters_limited_map(cx, from.db, from.key, to.db, to.key) &&
       !fits_map(cx, to.db, to.key, cx.keys.at(from.key).memory_of(from.db, peek(cx, from))))
     return false;
-  const Written result =
+  const WriteResult result =
       move_value({cx.keys.at(from.key), from.db, from.key}, {target, to.db, to.key},
                  is_move ? Event::kMoveFrom : Event::kRenameFrom);
   if (!written(cx, result)) return false;
@@ -105,7 +106,7 @@ bool rename_value(Context& cx, Renaming command, const Place& from, const Place&
 
 void rename_key(Context& cx, Args args, Renaming command) {
   const bool keeps_target = command == Renaming::kRenamenx;
-  const Place from{cx.keys.db(), args.key(0)}, to{cx.keys.db(), args.key(1)};
+  const KeyInDb from{cx.keys.db(), args.key(0)}, to{cx.keys.db(), args.key(1)};
   const bool has_target = static_cast<bool>(peek(cx, to));
   if (!cx.keys.edit(from.key)) return cx.reply.error(err::kNoSuchKey);
   const bool same = from.key.bytes == to.key.bytes;
@@ -125,7 +126,7 @@ void cmd_move(Context& cx, Args args) {
   const std::optional<int> db = database_argument(cx, args[2]);
   if (!db) return;
   if (*db == cx.keys.db()) return cx.reply.error(err::kSameObject);
-  const Place from{cx.keys.db(), args.key()}, to{*db, args.key()};
+  const KeyInDb from{cx.keys.db(), args.key()}, to{*db, args.key()};
   const Found target = peek(cx, to);
   const Found source = cx.keys.edit(from.key);
   if (source && target) touch(cx, to);
@@ -149,7 +150,7 @@ void cmd_copy(Context& cx, Args args) {
       return cx.reply.error(err::kSyntax);
     }
   }
-  const Place from{cx.keys.db(), args.key(0)}, to{db, args.key(1)};
+  const KeyInDb from{cx.keys.db(), args.key(0)}, to{db, args.key(1)};
   if (from.db == to.db && from.key.bytes == to.key.bytes) return cx.reply.error(err::kSameObject);
   const Found target = peek(cx, to);
   const Found source = cx.keys.find(from.key);
@@ -160,8 +161,8 @@ void cmd_copy(Context& cx, Args args) {
 
 // -- OBJECT
 
-bool policy_has(Context& cx, Bytes word) {
-  return cx.server.options.current().maxmemory_policy.find(word) != std::string::npos;
+bool policy_has(Context& cx, Bytes arg) {
+  return cx.server.options.current().maxmemory_policy.find(arg) != std::string::npos;
 }
 
 // Absent keys are null.
@@ -285,8 +286,8 @@ constexpr CommandSpec kObjectTable[] = {
      .tips = "nondeterministic_output"},
 };
 
-int database_in(Bytes word, int otherwise) {
-  return static_cast<int>(std::clamp<int64_t>(parse_int(word).value_or(otherwise), -1, INT32_MAX));
+int database_in(Bytes arg, int otherwise) {
+  return static_cast<int>(std::clamp<int64_t>(parse_int(arg).value_or(otherwise), -1, INT32_MAX));
 }
 
 int move_database(const Args& args, int db) { return database_in(args[2], db); }

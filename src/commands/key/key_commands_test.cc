@@ -276,9 +276,9 @@ TEST_CASE("scan: a command that asks for no more than it needs holds few shards"
   for (int i = 0; i < 6400; i++) server.run("set k" + std::to_string(i) + " v");
   const CommandSpec* scan = command_table().resolve(std::vector<Bytes>{"scan"});
   ShardSet wanted(server.server.shards);
-  const std::vector<Bytes> words = {"scan", "0", "count", "150"};
-  scan->shards(server.server, Args(words), wanted);
-  scan->useful_shards(server.server, 0, Args(words), wanted);
+  const std::vector<Bytes> argv = {"scan", "0", "count", "150"};
+  scan->shards(server.server, Args(argv), wanted);
+  scan->useful_shards(server.server, 0, Args(argv), wanted);
   int held = 0;
   for (size_t i = 0; i < server.server.shards.size(); i++) held += wanted.has(i) ? 1 : 0;
   CHECK(held >= 2);

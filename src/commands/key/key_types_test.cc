@@ -11,7 +11,7 @@ namespace {
 
 void allow_debug(TestServer& server) {
   const Status set = server.server.options.update([&](Options& options) -> Status {
-    options.enable_debug_command = Access::kYes;
+    options.enable_debug_command = AllowFrom::kYes;
     return Ok{};
   });
   REQUIRE(set.ok());
@@ -24,10 +24,10 @@ struct Made {
 };
 
 // `count` times the command with "I" for the number.
-Make many(const std::string& command, const std::string& words, int count) {
+Make many(const std::string& command, const std::string& argv, int count) {
   return [=](TestServer& server, const std::string& key) {
     for (int i = 0; i < count; i++) {
-      std::string line = words;
+      std::string line = argv;
       for (size_t at = line.find('I'); at != std::string::npos; at = line.find('I'))
         line.replace(at, 1, std::to_string(i));
       const std::string reply = server.run(command + " " + key + " " + line);

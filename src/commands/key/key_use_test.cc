@@ -25,7 +25,7 @@ void make_used(TestServer& server, const std::string& setup, const std::string& 
 }
 
 void run_untouched(TestServer& server, std::string_view request) {
-  ModeScope untouched(Keyspace::kUntouched);
+  ModeScope untouched(Keyspace::kNoTouch);
   for (Shard* shard : server.server.shards) untouched.add(shard->keyspace);
   server.run(request);
 }

@@ -26,7 +26,7 @@ void walk_useful_shards(const Server& server, int db, Bytes cursor, uint64_t cou
                         ShardSet& wanted) {
   const std::optional<uint64_t> at = parse_scan_cursor(cursor);
   if (!at) return;
-  KeySpread spread(server, db);
+  KeyDistribution spread(server, db);
   size_t shard = shard_of_cursor(*at, server.shards);
   // The keys of the first shard do not count, since most of them may be done.
   for (uint64_t keys = 0; keys < count; keys += spread.keys_of(shard)) {
@@ -46,7 +46,7 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::
     seen++;
     visit(key, entry);
   };
-  KeySpread spread(cx.server, cx.keys.db());
+  KeyDistribution spread(cx.server, cx.keys.db());
   bool is_late = false;
   do {
     const size_t shard = shard_of_cursor(cursor, shards);

@@ -16,66 +16,66 @@ namespace {
 
 constexpr size_t kKeyAt = 3, kOptionsAt = 6;
 
-// How many words follow this option.
-size_t login_words(Bytes option) {
+// How many arguments follow this option.
+size_t login_args(Bytes option) {
   if (equal_ignore_case(option, "auth")) return 1;
   return equal_ignore_case(option, "auth2") ? 2 : 0;
 }
 
-// Where the option KEYS stands; words.size(): nowhere.
-size_t keys_option_at(std::span<const Bytes> words) {
-  for (size_t i = kOptionsAt; i < words.size(); i += 1 + login_words(words[i])) {
-    if (equal_ignore_case(words[i], "keys")) return i;
+// Where the option KEYS stands; argv.size(): nowhere.
+size_t keys_option_at(std::span<const Bytes> argv) {
+  for (size_t i = kOptionsAt; i < argv.size(); i += 1 + login_args(argv[i])) {
+    if (equal_ignore_case(argv[i], "keys")) return i;
   }
-  return words.size();
+  return argv.size();
 }
 
-KeyRange single_key(std::span<const Bytes> words) {
-  return keys_option_at(words) == words.size() ? KeyRange{kKeyAt, 1, 1} : KeyRange{};
+KeyRange single_key(std::span<const Bytes> argv) {
+  return keys_option_at(argv) == argv.size() ? KeyRange{kKeyAt, 1, 1} : KeyRange{};
 }
 
-KeyRange listed_keys(std::span<const Bytes> words) {
-  const size_t at = keys_option_at(words);
-  if (at == words.size() || !words[kKeyAt].empty()) return {};
-  return {at + 1, 1, words.size() - at - 1};
+KeyRange listed_keys(std::span<const Bytes> argv) {
+  const size_t at = keys_option_at(argv);
+  if (at == argv.size() || !argv[kKeyAt].empty()) return {};
+  return {at + 1, 1, argv.size() - at - 1};
 }
 
-bool migrate_word_secret(Args args, size_t word) {
+bool migrate_arg_secret(Args args, size_t arg_index) {
   size_t i = kOptionsAt;
-  while (i < word && !equal_ignore_case(args[i], "keys")) i += 1 + login_words(args[i]);
-  if (i != word) return word >= kOptionsAt && i > word;
-  const auto is = [&](Bytes option) { return equal_ignore_case(args[word], option); };
-  return login_words(args[word]) == 0 && !is("copy") && !is("replace") && !is("keys");  // a typo
+  while (i < arg_index && !equal_ignore_case(args[i], "keys")) i += 1 + login_args(args[i]);
+  if (i != arg_index) return arg_index >= kOptionsAt && i > arg_index;
+  const auto is = [&](Bytes option) { return equal_ignore_case(args[arg_index], option); };
+  return login_args(args[arg_index]) == 0 && !is("copy") && !is("replace") &&
+         !is("keys");  // a typo
 }
 
 // The error of a malformed request, or nothing.
-Bytes read_migrate_options(std::span<const Bytes> words, Migration* migration) {
-  const size_t end = keys_option_at(words);
-  for (size_t i = kOptionsAt; i < end; i += 1 + login_words(words[i])) {
-    if (equal_ignore_case(words[i], "copy")) {
+Bytes read_migrate_options(std::span<const Bytes> argv, KeyMigration* migration) {
+  const size_t end = keys_option_at(argv);
+  for (size_t i = kOptionsAt; i < end; i += 1 + login_args(argv[i])) {
+    if (equal_ignore_case(argv[i], "copy")) {
       migration->copies = true;
-    } else if (equal_ignore_case(words[i], "replace")) {
-      migration->if_there = Migration::IfThere::kReplaces;
-    } else if (const size_t count = login_words(words[i]); count > 0 && i + count < end) {
-      const std::span<const Bytes> login = words.subspan(i + 1, count);
+    } else if (equal_ignore_case(argv[i], "replace")) {
+      migration->if_exists = KeyMigration::IfExists::kReplaces;
+    } else if (const size_t count = login_args(argv[i]); count > 0 && i + count < end) {
+      const std::span<const Bytes> login = argv.subspan(i + 1, count);
       migration->login.assign(login.begin(), login.end());
     } else {
       return err::kSyntax;
     }
   }
-  const bool lists_keys = end < words.size();
-  if (lists_keys && !words[kKeyAt].empty()) return err::kMigrateKeyAndKeys;
-  const std::span<const Bytes> keys =
-      lists_keys ? words.subspan(end + 1) : words.subspan(kKeyAt, 1);
+  const bool lists_keys = end < argv.size();
+  if (lists_keys && !argv[kKeyAt].empty()) return err::kMigrateKeyAndKeys;
+  const std::span<const Bytes> keys = lists_keys ? argv.subspan(end + 1) : argv.subspan(kKeyAt, 1);
   migration->keys.assign(keys.begin(), keys.end());
   return {};
 }
 
 // Nothing: the error is replied.
-std::optional<Migration> read_migration(Context& cx, Args args) {
+std::optional<KeyMigration> read_migration(Context& cx, Args args) {
   constexpr int64_t kUsualTimeoutMs = 1000;
-  Migration migration{.db = cx.keys.db(), .role = cx.server.replication.epoch.load()};
-  const Bytes error = read_migrate_options(args.words(), &migration);
+  KeyMigration migration{.db = cx.keys.db(), .role_epoch = cx.server.replication.role_epoch.load()};
+  const Bytes error = read_migrate_options(args.argv(), &migration);
   if (!error.empty()) return cx.reply.error(error), std::nullopt;
   const std::optional<int64_t> timeout_ms = integer_argument(cx, args[5]);
   const std::optional<int64_t> db = timeout_ms ? integer_argument(cx, args[4]) : std::nullopt;
@@ -92,14 +92,14 @@ std::optional<Migration> read_migration(Context& cx, Args args) {
 }
 
 void cmd_migrate(Context& cx, Args args) {
-  std::optional<Migration> migration = read_migration(cx, args);
+  std::optional<KeyMigration> migration = read_migration(cx, args);
   if (!migration) return;
   Session* const session = cx.session;
   HomeLoop* const home = session == nullptr ? nullptr : session->info().home;
   if (home == nullptr || cx.client.never_waits) return cx.reply.error(err::kMigrateCannotWait);
-  session->await_letter();
+  session->defer_reply();
   cx.server.cluster.migrator->submit(
-      std::move(*migration), [home, session](const MigrationEnd& end) {
+      std::move(*migration), [home, session](const KeyMigrationResult& end) {
         home->post_reply(*session, [home, session, end](Reply& reply) {
           need_all_changes(*session, home->server);
           end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
@@ -135,7 +135,7 @@ constexpr CommandSpec kMigrateRows[] = {
                "key#1@3.0.6...]",
      .tips = "nondeterministic_output",
      .history = "3.0.0 COPY and REPLACE.\n3.0.6 KEYS.\n4.0.7 AUTH.\n6.0.0 AUTH2.\n",
-     .secret = migrate_word_secret},
+     .secret = migrate_arg_secret},
 };
 static_assert(well_formed(kMigrateRows));
 

@@ -44,14 +44,14 @@ void scan_shards(const Server& server, Args args, ShardSet& wanted) {
 }
 
 void scan_useful_shards(const Server& server, int db, Args args, ShardSet& wanted) {
-  walk_useful_shards(server, db, args[1], scan_count(args.words().subspan(2)), wanted);
+  walk_useful_shards(server, db, args[1], scan_count(args.argv().subspan(2)), wanted);
 }
 
 void cmd_scan(Context& cx, Args args) {
   const std::optional<uint64_t> cursor = parse_scan_cursor(args[1]);
   if (!cursor) return cx.reply.error(err::kCursor);
   ScanArguments options;
-  if (!parse_scan_arguments(cx, args.words().subspan(2), ScanExtra::kType, &options)) return;
+  if (!parse_scan_arguments(cx, args.argv().subspan(2), ScanExtra::kType, &options)) return;
   std::vector<Bytes> keys;
   const HiddenSlots hidden(cx.server);
   const uint64_t next = walk_keys(cx, *cursor, options.count, [&](Bytes key, const Entry& entry) {

@@ -13,18 +13,18 @@ namespace {
 
 // The keys a, b, c and d are in four different shards.
 struct ManyShards {
-  std::string ask(const std::string& lines) { return party.send(1, lines); }
+  std::string ask(const std::string& lines) { return fixture.send(1, lines); }
   // While a reader stays in the shard of d, no command gets all shards.
   std::string ask_beside_reader(const std::string& lines) {
-    ShardLock& lock = party.shard_of("d").lock;
-    REQUIRE(lock.try_share());
-    HeldCount::left();  // as if another thread were the reader
+    ShardLock& lock = fixture.shard_of("d").lock;
+    REQUIRE(lock.try_lock_shared());
+    LockCount::decrement();  // as if another thread were the reader
     std::string replies = ask(lines);
-    HeldCount::entered();
-    lock.leave_shared(party.port);
+    LockCount::increment();
+    lock.unlock_shared(fixture.mailbox);
     return replies;
   }
-  Party party{false, 256};
+  TestClients fixture{false, 256};
 };
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: it needs few shards, and keeps the order of a pipeline") {
@@ -39,37 +39,37 @@ TEST_CASE_FIXTURE(ManyShards, "shortcut: it needs few shards, and keeps the orde
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: a transaction takes all shards") {
   CHECK(ask_beside_reader("multi\nset a 1\ndbsize\nexec") == "1: +OK +QUEUED +QUEUED");
-  CHECK(party.settle() == "1: *2 +OK :1");
+  CHECK(fixture.settle() == "1: *2 +OK :1");
 }
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: it does not show half of a script") {
   CHECK(ask("set a 1\ndbsize") == "1: +OK :1");
-  Intruder intruder(party.shard_of("d"));
-  CHECK(party.send_beside_script(1, "eval \"redis.call('del','a') redis.call('set','d',1)\" 0")
+  Intruder intruder(fixture.shard_of("d"));
+  CHECK(fixture.send_beside_script(1, "eval \"redis.call('del','a') redis.call('set','d',1)\" 0")
             .empty());
-  CHECK(party.send_beside_script(2, "dbsize").empty());
-  CHECK(party.send_beside_script(3, "randomkey").empty());
-  CHECK(party.send_beside_script(4, "keys *").empty());
-  intruder.leave();
-  CHECK(party.settle() == "1: $-1, 2: :1, 3: d, 4: *1 d");
+  CHECK(fixture.send_beside_script(2, "dbsize").empty());
+  CHECK(fixture.send_beside_script(3, "randomkey").empty());
+  CHECK(fixture.send_beside_script(4, "keys *").empty());
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: $-1, 2: :1, 3: d, 4: *1 d");
 }
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: it shows no key that has expired") {
   CHECK(ask("set a 1 ex 1000\nset b 1") == "1: +OK +OK");
-  party.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
+  fixture.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
   CHECK(ask("keys *") == "1: *1 b");
   for (int i = 0; i < 20; i++) CHECK(ask("randomkey") == "1: b");
 }
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: after empty draws RANDOMKEY queues behind a script") {
   CHECK(ask("set a 1 ex 1000") == "1: +OK");
-  party.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
-  Intruder intruder(party.shard_of("d"));
-  CHECK(party.send_beside_script(1, "eval \"return redis.call('incr','d')\" 0").empty());
-  CHECK(party.send_beside_script(2, "randomkey").empty());
-  CHECK(party.client(2).state() == Session::State::kAwaitsLetter);
-  intruder.leave();
-  CHECK(party.settle() == "1: :1, 2: d");
+  fixture.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
+  Intruder intruder(fixture.shard_of("d"));
+  CHECK(fixture.send_beside_script(1, "eval \"return redis.call('incr','d')\" 0").empty());
+  CHECK(fixture.send_beside_script(2, "randomkey").empty());
+  CHECK(fixture.client(2).state() == Session::State::kDeferred);
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: :1, 2: d");
 }
 
 // The bounds are more than seven standard deviations away.
@@ -86,7 +86,7 @@ TEST_CASE_FIXTURE(ManyShards, "SORT enters only the shards that the tags of its 
   CHECK(ask("rpush a 1 2\nmset {b}1 9 {b}2 8 {c}1 x {c}2 y {1} z") == "1: :2 +OK");
   CHECK(ask_beside_reader("sort a by {b}* get {c}* get #") == "1: *4 y 2 x 1");
   CHECK(ask_beside_reader("sort a by {b}* get {*}").empty());
-  CHECK(party.settle() == "1: *2 $-1 z");
+  CHECK(fixture.settle() == "1: *2 $-1 z");
 }
 
 }  // namespace

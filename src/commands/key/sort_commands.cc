@@ -53,30 +53,30 @@ struct SortOptions {
 };
 
 // The error of a malformed request, or nothing.
-Bytes read_options(std::span<const Bytes> words, bool may_store, SortOptions* options) {
-  for (size_t i = 2; i < words.size(); ++i) {
-    const size_t left = words.size() - i - 1;
-    const Bytes word = words[i];
-    if (equal_ignore_case(word, "asc")) {
+Bytes read_options(std::span<const Bytes> argv, bool may_store, SortOptions* options) {
+  for (size_t i = 2; i < argv.size(); ++i) {
+    const size_t left = argv.size() - i - 1;
+    const Bytes arg = argv[i];
+    if (equal_ignore_case(arg, "asc")) {
       options->descending = false;
-    } else if (equal_ignore_case(word, "desc")) {
+    } else if (equal_ignore_case(arg, "desc")) {
       options->descending = true;
-    } else if (equal_ignore_case(word, "alpha")) {
+    } else if (equal_ignore_case(arg, "alpha")) {
       options->alpha = true;
-    } else if (equal_ignore_case(word, "limit") && left >= 2) {
-      const std::optional<int64_t> start = parse_int(words[i + 1]), count = parse_int(words[i + 2]);
+    } else if (equal_ignore_case(arg, "limit") && left >= 2) {
+      const std::optional<int64_t> start = parse_int(argv[i + 1]), count = parse_int(argv[i + 2]);
       if (!start || !count) return err::kNotInteger;
       options->limit_start = *start;
       options->limit_count = *count;
       i += 2;
-    } else if (may_store && equal_ignore_case(word, "store") && left >= 1) {
+    } else if (may_store && equal_ignore_case(arg, "store") && left >= 1) {
       options->stores = true;
-      options->store = words[++i];
-    } else if (equal_ignore_case(word, "by") && left >= 1) {
+      options->store = argv[++i];
+    } else if (equal_ignore_case(arg, "by") && left >= 1) {
       options->by_given = true;
-      options->by = words[++i];
-    } else if (equal_ignore_case(word, "get") && left >= 1) {
-      options->gets.push_back(words[++i]);
+      options->by = argv[++i];
+    } else if (equal_ignore_case(arg, "get") && left >= 1) {
+      options->gets.push_back(argv[++i]);
     } else {
       return err::kSyntax;
     }
@@ -129,7 +129,8 @@ struct LookedUp {
 template <typename Use>
 LookedUp look_up(Context& cx, const Pattern& pattern, Found found, const Use& use) {
   if (!found || found->type() != (pattern.has_field ? Type::kHash : Type::kString)) return {};
-  const WholeEntry whole(cx.server.shards[0]->keyspace, *found.entry);  // all have the same tier
+  const MaterializedEntry whole(cx.server.shards[0]->keyspace,
+                                *found.entry);  // all have the same tier
   if (!whole) return {.fault = whole.fault()};
   if (!pattern.has_field) {
     TextBuffer buffer;
@@ -137,7 +138,8 @@ LookedUp look_up(Context& cx, const Pattern& pattern, Found found, const Use& us
     return {.is_there = true};
   }
   char digits[kIntTextMax];
-  const std::optional<HashText> value = HashView(*whole, cx.keys.due_ms()).value(pattern.field);
+  const std::optional<HashText> value =
+      HashView(*whole, cx.keys.expiry_cutoff_ms()).value(pattern.field);
   if (value) use(value->text(digits));
   return {.is_there = value.has_value()};
 }
@@ -153,9 +155,9 @@ struct SortElement {
   double score = 0;
 };
 
-class Sorting {
+class SortOperation {
  public:
-  Sorting(Context& cx, const SortOptions& options) : cx_(cx), options_(options) {}
+  SortOperation(Context& cx, const SortOptions& options) : cx_(cx), options_(options) {}
 
   // Takes the elements out of what is found, in the order that they have there. REQUIRES: a list,
   // a set or a sorted set, or nothing.
@@ -188,7 +190,7 @@ class Sorting {
   size_t cold_bytes_ = 0;  // of those. They may take as much as the loads of a request
 };
 
-void Sorting::collect(const Key& key, Found found) {
+void SortOperation::collect(const Key& key, Found found) {
   alpha_ = options_.alpha;
   by_key_ = options_.sorted_by_key();
   unsorted_ = options_.unsorted();
@@ -201,7 +203,7 @@ void Sorting::collect(const Key& key, Found found) {
         unsorted_ = false;
         alpha_ = true;
       }
-      SetView(*found.entry, cx_.keys.due_ms()).for_each([&](const SetMember& member) {
+      SetView(*found.entry, cx_.keys.expiry_cutoff_ms()).for_each([&](const SetMember& member) {
         add(member.text(digits));
       });
       return;
@@ -219,7 +221,7 @@ void Sorting::collect(const Key& key, Found found) {
 }
 
 // As strtod() reads it: spaces before it, hexadecimal digits and nothing at all are fine.
-bool Sorting::score_of(Bytes text, double* score) {
+bool SortOperation::score_of(Bytes text, double* score) {
   const std::string ended(text);
   char* end = nullptr;
   errno = 0;
@@ -229,7 +231,7 @@ bool Sorting::score_of(Bytes text, double* score) {
 
 // Digits and decompressed strings lie in a buffer that ends with look_up(). Other weights stay in
 // their entries: a copy of each would multiply a long one that many elements share.
-void Sorting::keep_weight(SortElement& element, Found found, Bytes weight) {
+void SortOperation::keep_weight(SortElement& element, Found found, Bytes weight) {
   if (found->is_cold()) {
     element.weight = keep_cold_weight(*found.entry, weight);
     return;
@@ -240,7 +242,7 @@ void Sorting::keep_weight(SortElement& element, Found found, Bytes weight) {
 }
 
 // It is kept whole, since a comparison must neither read the disk nor fail.
-Bytes Sorting::keep_cold_weight(const Entry& stub, Bytes weight) {
+Bytes SortOperation::keep_cold_weight(const Entry& stub, Bytes weight) {
   if (weight.size() <= kWeightPrefixBytes) return kept(weight);
   Bytes& copy = cold_weights_[&stub];
   if (copy.empty()) {
@@ -251,7 +253,7 @@ Bytes Sorting::keep_cold_weight(const Entry& stub, Bytes weight) {
 }
 
 // It decompresses the weights again only if their prefixes do not decide.
-int Sorting::compare_weights(const SortElement& a, const SortElement& b) {
+int SortOperation::compare_weights(const SortElement& a, const SortElement& b) {
   if (!a.has_weight || !b.has_weight) return int{a.has_weight} - int{b.has_weight};
   if (a.whole_weight == b.whole_weight) return a.weight.compare(b.weight);
   const size_t common = std::min(a.weight.size(), b.weight.size());
@@ -262,7 +264,7 @@ int Sorting::compare_weights(const SortElement& a, const SortElement& b) {
   return whole(a, weight_a_).compare(whole(b, weight_b_));
 }
 
-Bytes Sorting::weigh() {
+Bytes SortOperation::weigh() {
   if (unsorted_ || (alpha_ && !by_key_)) return {};
   const Pattern pattern(options_.by);
   bool numbers = true;
@@ -289,7 +291,7 @@ Bytes Sorting::weigh() {
   return numbers ? Bytes() : err::kNotDouble;
 }
 
-std::span<const SortElement> Sorting::sorted() {
+std::span<const SortElement> SortOperation::sorted() {
   const auto count = static_cast<int64_t>(elements_.size());
   const int64_t start = std::clamp<int64_t>(options_.limit_start, 0, count);
   const int64_t end =
@@ -313,7 +315,7 @@ std::span<const SortElement> Sorting::sorted() {
                                                          static_cast<size_t>(end - start));
 }
 
-// Calls show(text) for the words of the reply, or show_none(). Returns an error, or nothing.
+// Calls show(text) for the arguments of the reply, or show_none(). Returns an error, or nothing.
 template <typename Show, typename ShowNone>
 Bytes show_elements(Context& cx, const SortOptions& options, std::span<const SortElement> elements,
                     const Show& show, const ShowNone& show_none) {
@@ -392,7 +394,7 @@ Bytes cluster_error(const SortOptions& options, uint32_t slot) {
 
 void sort_key(Context& cx, Args args, bool may_store) {
   SortOptions options;
-  Bytes error = read_options(args.words(), may_store, &options);
+  Bytes error = read_options(args.argv(), may_store, &options);
   if (error.empty() && cx.server.cluster.enabled() && !cx.client.replays)
     error = cluster_error(options, key_slot(args[1]));
   if (error.empty() && (options.sorted_by_key() || !options.gets.empty()) &&
@@ -404,11 +406,11 @@ void sort_key(Context& cx, Args args, bool may_store) {
   if (found && found->type() != Type::kList && found->type() != Type::kSet &&
       found->type() != Type::kZset)
     return cx.reply.error(err::kWrongType);
-  Sorting sorting(cx, options);
-  sorting.collect(key, found);
-  error = sorting.weigh();
+  SortOperation operation(cx, options);
+  operation.collect(key, found);
+  error = operation.weigh();
   if (!error.empty()) return cx.reply.error(error);
-  const std::span<const SortElement> elements = sorting.sorted();
+  const std::span<const SortElement> elements = operation.sorted();
   if (options.stores) return store_sorted(cx, options, elements);
   if (cx.server.tier != nullptr && !options.gets.empty())
     return reply_from_draft(cx, options, elements);
@@ -422,7 +424,7 @@ void want_shards(Args args, bool may_store, ShardSet& wanted) {
   if (args.size() < 2) return;
   wanted.add(args[1]);
   SortOptions options;
-  if (!read_options(args.words(), may_store, &options).empty()) return;
+  if (!read_options(args.argv(), may_store, &options).empty()) return;
   if (options.stores) wanted.add(options.store);
   const auto want_keys_of = [&](const Pattern& pattern) {
     if (pattern.names_keys) pattern.has_tag() ? wanted.add(pattern.before) : wanted.add_all();
@@ -437,14 +439,14 @@ void sort_ro_shards(const Server&, Args args, ShardSet& wanted) {
 }
 
 // The key that is stored to: after the last STORE.
-KeyRange store_key(std::span<const Bytes> words) {
+KeyRange store_key(std::span<const Bytes> argv) {
   KeyRange range;
-  for (size_t i = 2; i < words.size(); ++i) {
-    if (equal_ignore_case(words[i], "limit"))
+  for (size_t i = 2; i < argv.size(); ++i) {
+    if (equal_ignore_case(argv[i], "limit"))
       i += 2;
-    else if (equal_ignore_case(words[i], "get") || equal_ignore_case(words[i], "by"))
+    else if (equal_ignore_case(argv[i], "get") || equal_ignore_case(argv[i], "by"))
       i += 1;
-    else if (equal_ignore_case(words[i], "store") && i + 1 < words.size())
+    else if (equal_ignore_case(argv[i], "store") && i + 1 < argv.size())
       range = {i + 1, 1, 1};
   }
   return range;

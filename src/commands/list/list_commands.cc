@@ -9,7 +9,7 @@ namespace {
 
 void push(Context& cx, Args args, ListEnd end, bool only_if_there) {
   const Key key = args.key();
-  const std::span<const Bytes> elements = args.words().subspan(2);
+  const std::span<const Bytes> elements = args.argv().subspan(2);
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kList)) return;
   if (only_if_there && !found) return cx.reply.integer(0);

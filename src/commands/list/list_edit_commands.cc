@@ -14,7 +14,7 @@ void cmd_lset(Context& cx, Args args) {
   if (!found) return cx.reply.error(err::kNoSuchKey);
   if (!type_or_absent(cx, found, Type::kList)) return;
   const std::optional<int64_t> index = integer_argument(cx, args[2]);
-  if (!index || !elements_allowed(cx, args.words().subspan(3))) return;
+  if (!index || !elements_allowed(cx, args.argv().subspan(3))) return;
   ListValue list = list_value(cx, key, found);
   list.about_to_add(args[3]);
   const auto size = static_cast<int64_t>(list.size());
@@ -32,7 +32,7 @@ void cmd_linsert(Context& cx, Args args) {
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kList)) return;
   if (!found) return cx.reply.integer(0);
-  if (!elements_allowed(cx, args.words().subspan(4))) return;
+  if (!elements_allowed(cx, args.argv().subspan(4))) return;
   ListValue list = list_value(cx, key, found);
   list.about_to_add(args[4]);
   const listpack::Element pivot(args[3]);
@@ -90,26 +90,26 @@ struct PositionOptions {
 };
 
 // False: an error is replied.
-bool parse_position_options(Context& cx, std::span<const Bytes> words, PositionOptions* options) {
+bool parse_position_options(Context& cx, std::span<const Bytes> argv, PositionOptions* options) {
   const auto fail = [&](Bytes error) {
     cx.reply.error(error);
     return false;
   };
-  for (size_t i = 0; i < words.size(); i += 2) {
-    if (i + 1 == words.size()) return fail(err::kSyntax);
-    const Bytes text = words[i + 1];
-    if (equal_ignore_case(words[i], "rank")) {
+  for (size_t i = 0; i < argv.size(); i += 2) {
+    if (i + 1 == argv.size()) return fail(err::kSyntax);
+    const Bytes text = argv[i + 1];
+    if (equal_ignore_case(argv[i], "rank")) {
       const std::optional<int64_t> rank = integer_argument(cx, text);
       if (!rank) return false;
       if (*rank == 0) return fail(err::kRankZero);
       if (*rank == INT64_MIN) return fail(err::kCountRange);
       options->rank = *rank;
-    } else if (equal_ignore_case(words[i], "count")) {
+    } else if (equal_ignore_case(argv[i], "count")) {
       const std::optional<int64_t> count = integer_argument(cx, text, err::kCountNegative);
       if (!count) return false;
       if (*count < 0) return fail(err::kCountNegative);
       options->count = count;
-    } else if (equal_ignore_case(words[i], "maxlen")) {
+    } else if (equal_ignore_case(argv[i], "maxlen")) {
       const std::optional<int64_t> length = integer_argument(cx, text, err::kMaxlenNegative);
       if (!length) return false;
       if (*length < 0) return fail(err::kMaxlenNegative);
@@ -148,7 +148,7 @@ void for_each_position(const Entry& list, size_t size, const listpack::Element& 
 
 void cmd_lpos(Context& cx, Args args) {
   PositionOptions options;
-  if (!parse_position_options(cx, args.words().subspan(3), &options)) return;
+  if (!parse_position_options(cx, args.argv().subspan(3), &options)) return;
   const Found found = cx.keys.find(args.key());
   if (!found) return options.count ? cx.reply.array(0) : cx.reply.null();
   if (!type_or_absent(cx, found, Type::kList)) return;

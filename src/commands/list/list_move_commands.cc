@@ -49,14 +49,14 @@ std::optional<ListMultiPop> parse_list_multi_pop(Context& cx, Args args, size_t 
   const std::optional<int64_t> keys = parse_int(args[at]);
   if (!keys || *keys <= 0) return refuse(err::kNumkeysNotPositive);
   if (*keys >= static_cast<int64_t>(args.size() - at) - 1) return refuse(err::kSyntax);
-  const std::span<const Bytes> words = args.words().subspan(at + static_cast<size_t>(*keys) + 1);
-  const std::optional<ListEnd> end = end_argument(cx, words[0]);
+  const std::span<const Bytes> argv = args.argv().subspan(at + static_cast<size_t>(*keys) + 1);
+  const std::optional<ListEnd> end = end_argument(cx, argv[0]);
   if (!end) return std::nullopt;
-  if (words.size() == 1) return ListMultiPop{*end};
-  if (words.size() < 3 || !equal_ignore_case(words[1], "count")) return refuse(err::kSyntax);
-  const std::optional<int64_t> count = parse_int(words[2]);
+  if (argv.size() == 1) return ListMultiPop{*end};
+  if (argv.size() < 3 || !equal_ignore_case(argv[1], "count")) return refuse(err::kSyntax);
+  const std::optional<int64_t> count = parse_int(argv[2]);
   if (!count || *count <= 0) return refuse(err::kCountPositive);
-  if (words.size() > 3) return refuse(err::kSyntax);
+  if (argv.size() > 3) return refuse(err::kSyntax);
   return ListMultiPop{*end, static_cast<size_t>(*count)};
 }
 

@@ -41,8 +41,8 @@ std::string pop_end(Elements& elements, bool left) {
 void push_end(Elements& elements, bool left, const std::string& element) {
   left ? elements.push_front(element) : elements.push_back(element);
 }
-Words pop_some(Elements& elements, bool left, size_t count) {
-  Words popped;
+Strings pop_some(Elements& elements, bool left, size_t count) {
+  Strings popped;
   for (; count > 0 && !elements.empty(); count--) popped.push_back(pop_end(elements, left));
   return popped;
 }
@@ -54,11 +54,11 @@ void push_or_pop(Lists& lists, const std::string& key, bool growing) {
   const char end = left ? 'L' : 'R';
   if (run.below(10) < (growing ? 7u : 3u)) {
     const bool only_there = run.one_in(8);
-    Words words{end + std::string(only_there ? "PUSHX" : "PUSH"), key};
-    for (uint64_t i = run.below(6); i <= 6; i++) words.push_back(run.some_text());
+    Strings argv{end + std::string(only_there ? "PUSHX" : "PUSH"), key};
+    for (uint64_t i = run.below(6); i <= 6; i++) argv.push_back(run.some_text());
     if (!only_there || !elements.empty())
-      for (size_t i = 2; i < words.size(); i++) push_end(elements, left, words[i]);
-    return run.expect(words, number(std::ssize(elements)));
+      for (size_t i = 2; i < argv.size(); i++) push_end(elements, left, argv[i]);
+    return run.expect(argv, number(std::ssize(elements)));
   }
   if (run.one_in(2)) {
     const bool there = !elements.empty();
@@ -137,7 +137,7 @@ void look(Lists& lists, const std::string& key) {
   const std::string known = known_text(lists, elements);
   const int64_t rank = run.between(1, 3) * (run.one_in(2) ? 1 : -1);
   const size_t count = run.below(4), looked_at = run.below(elements.size() + 2);
-  Words places;
+  Strings places;
   int64_t matches = 0;
   for (size_t i = 0; i < elements.size() && (looked_at == 0 || i < looked_at); i++) {
     const size_t place = rank > 0 ? i : elements.size() - 1 - i;
@@ -166,7 +166,7 @@ void over_keys(Lists& lists) {
     case 2: {
       const std::string key = lists.of(from).empty() ? to : from;
       const size_t count = 1 + run.below(4);
-      const Words popped = pop_some(lists.of(key), left, count);
+      const Strings popped = pop_some(lists.of(key), left, count);
       return run.expect(
           {"LMPOP", "2", from, to, left ? "LEFT" : "RIGHT", "COUNT", std::to_string(count)},
           popped.empty() ? "nil" : array({in_quotes(key), bulks(popped)}));

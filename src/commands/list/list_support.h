@@ -19,9 +19,9 @@ inline ListValue list_value(Context& cx, const Key& key, Found found) {
           List::limit_of(cx.server.options.current().list_max_listpack_size)};
 }
 
-inline std::optional<ListEnd> end_argument(Context& cx, Bytes word) {
-  if (equal_ignore_case(word, "left")) return ListEnd::kFront;
-  if (equal_ignore_case(word, "right")) return ListEnd::kBack;
+inline std::optional<ListEnd> end_argument(Context& cx, Bytes arg) {
+  if (equal_ignore_case(arg, "left")) return ListEnd::kFront;
+  if (equal_ignore_case(arg, "right")) return ListEnd::kBack;
   cx.reply.error(err::kSyntax);
   return std::nullopt;
 }
@@ -62,7 +62,7 @@ inline void reply_and_pop(Context& cx, ListValue& list, ListEnd end, size_t coun
 // LMOVE, of its first key and its second.
 void move_element(Context& cx, Args args, ListEnd from, ListEnd to);
 
-// "numkeys key ... LEFT|RIGHT [COUNT count]", from word `at` on.
+// "numkeys key ... LEFT|RIGHT [COUNT count]", from argument `at` on.
 struct ListMultiPop {
   ListEnd end = ListEnd::kFront;
   size_t count = 1;

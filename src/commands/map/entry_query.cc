@@ -77,18 +77,18 @@ bool EntryQuery::is_met_by(const Entry& entry, int64_t now_ms) const {
   });
 }
 
-Result<EntryQuery> read_entry_query(std::span<const Bytes> words) {
+Result<EntryQuery> read_entry_query(std::span<const Bytes> argv) {
   const Error syntax{std::string(err::kSyntax)};
-  // Takes the keyword off the front, if it is there and so many words follow it.
+  // Takes the keyword off the front, if it is there and so many arguments follow it.
   const auto take = [&](Bytes keyword, size_t follow) {
-    const bool is_there = words.size() > follow && equal_ignore_case(words[0], keyword);
-    if (is_there) words = words.subspan(1);
+    const bool is_there = argv.size() > follow && equal_ignore_case(argv[0], keyword);
+    if (is_there) argv = argv.subspan(1);
     return is_there;
   };
-  const auto next = [&] { return std::exchange(words, words.subspan(1))[0]; };
+  const auto next = [&] { return std::exchange(argv, argv.subspan(1))[0]; };
   if (!take("match", 1)) return syntax;
   EntryQuery query{.pattern = next()};
-  while (!words.empty() && !take("args", 0)) {
+  while (!argv.empty() && !take("args", 0)) {
     if (take(query.conditions.empty() ? "where" : "and", 3)) {
       const Bytes field = next(), op = next(), value = next();
       const std::optional<FieldCondition> condition = read_condition(field, op, value);
@@ -106,7 +106,7 @@ Result<EntryQuery> read_entry_query(std::span<const Bytes> words) {
       return syntax;
     }
   }
-  query.arguments = words;
+  query.arguments = argv;
   return query;
 }
 

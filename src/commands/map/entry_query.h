@@ -36,6 +36,6 @@ struct EntryQuery {
   bool is_met_by(const Entry& entry, int64_t now_ms) const;
 };
 
-Result<EntryQuery> read_entry_query(std::span<const Bytes> words);  // the error is a reply
+Result<EntryQuery> read_entry_query(std::span<const Bytes> argv);  // the error is a reply
 
 }  // namespace cobnut

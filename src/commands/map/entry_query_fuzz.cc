@@ -1,5 +1,5 @@
-// No words may crash the reader of MAP.FCALL's arguments. A query keeps to its limits, and of two
-// texts exactly one is less, unless they are equal.
+// No arguments may crash the reader of MAP.FCALL's arguments. A query keeps to its limits, and of
+// two texts exactly one is less, unless they are equal.
 #include <iterator>
 #include <vector>
 
@@ -8,8 +8,8 @@
 
 using namespace cobnut;
 
-// Random bytes never make a query: most of them stand for some words of one.
-static std::vector<Bytes> words_of(Bytes input) {
+// Random bytes never make a query: most of them stand for some arguments of one.
+static std::vector<Bytes> argv_of(Bytes input) {
   static const std::vector<Bytes> kPieces[] = {{"where"},
                                                {"and"},
                                                {"where", "f", "<"},
@@ -25,15 +25,15 @@ static std::vector<Bytes> words_of(Bytes input) {
                                                {"nan"},
                                                {"inf"},
                                                {"9223372036854775808"}};
-  std::vector<Bytes> words;
-  if (input.size() % 8 != 0) words = {"match", "*"};
+  std::vector<Bytes> argv;
+  if (input.size() % 8 != 0) argv = {"match", "*"};
   for (size_t i = 0; i < input.size(); i++) {
     const auto byte = static_cast<uint8_t>(input[i]);
     const std::vector<Bytes> piece = byte < 200 ? kPieces[byte % std::size(kPieces)]
                                                 : std::vector{input.substr(i + 1, byte % 8)};
-    words.insert(words.end(), piece.begin(), piece.end());
+    argv.insert(argv.end(), piece.begin(), piece.end());
   }
-  return words;
+  return argv;
 }
 
 static void check_order(Bytes a, Bytes b) {
@@ -45,15 +45,15 @@ static void check_order(Bytes a, Bytes b) {
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  const std::vector<Bytes> words = words_of({reinterpret_cast<const char*>(data), size});
-  for (size_t i = 1; i < words.size(); i++) check_order(words[i - 1], words[i]);
-  for (size_t count = 0; count <= std::min<size_t>(words.size(), 300); count++) {
-    Result<EntryQuery> query = read_entry_query(std::span(words).first(count));
+  const std::vector<Bytes> argv = argv_of({reinterpret_cast<const char*>(data), size});
+  for (size_t i = 1; i < argv.size(); i++) check_order(argv[i - 1], argv[i]);
+  for (size_t count = 0; count <= std::min<size_t>(argv.size(), 300); count++) {
+    Result<EntryQuery> query = read_entry_query(std::span(argv).first(count));
     if (!query.ok()) {
       ASSERT(query.error().starts_with("ERR "));
       continue;
     }
-    ASSERT(query->pattern == words[1] && query->calls_max > 0);
+    ASSERT(query->pattern == argv[1] && query->calls_max > 0);
     ASSERT(query->conditions.size() <= EntryQuery::kConditionsMax);
     ASSERT(2 + 4 * query->conditions.size() + query->arguments.size() <= count);
   }

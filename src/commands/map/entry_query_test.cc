@@ -8,11 +8,11 @@
 namespace cobnut::testing {
 namespace {
 
-// Keeps the words that the query is a view of.
+// Keeps the arguments that the query is a view of.
 struct QueryOfLine {
-  explicit QueryOfLine(std::string_view line) : words(split_line(line)) {}
-  const Words words;
-  const std::vector<Bytes> views{words.begin(), words.end()};
+  explicit QueryOfLine(std::string_view line) : argv(split_line(line)) {}
+  const Strings argv;
+  const std::vector<Bytes> views{argv.begin(), argv.end()};
   Result<EntryQuery> query = read_entry_query(views);
 };
 

@@ -20,8 +20,8 @@ void reply_figure(Reply& reply, Bytes name, uint64_t value) {
 }
 
 // Nothing: the error is replied.
-std::optional<MapFacts> facts_of(Context& cx, Bytes name) {
-  std::vector<MapFacts> found = cx.server.maps.facts(name);
+std::optional<MapStats> stats_of(Context& cx, Bytes name) {
+  std::vector<MapStats> found = cx.server.maps.stats(name);
   if (!found.empty()) return std::move(found.front());
   cx.reply.error(err::kNoSuchMap);
   return std::nullopt;
@@ -36,32 +36,32 @@ void cmd_map_list(Context& cx, Args) {
 void cmd_map_get(Context& cx, Args args) {
   const MapDefinition* const map = find_map(cx.server.options.current(), args[1]);
   if (map == nullptr) return cx.reply.error(err::kNoSuchMap);
-  const std::optional<MapFacts> facts = facts_of(cx, args[1]);
-  if (!facts) return;
+  const std::optional<MapStats> stats = stats_of(cx, args[1]);
+  if (!stats) return;
   cx.reply.map(map_fields().size() + 1);
   for (const MapField& field : map_fields()) {
     cx.reply.bulk(field.name);
     const std::string text = field.text(*map);
     cx.reply.bulk(field.secret && !text.empty() ? "(hidden)" : text);
   }
-  reply_figure(cx.reply, "keys-to-sort", facts->keys_to_sort);
+  reply_figure(cx.reply, "keys-to-sort", stats->keys_to_reassign);
 }
 
 void cmd_map_stats(Context& cx, Args args) {
-  const std::optional<MapFacts> facts = facts_of(cx, args[1]);
-  if (!facts) return;
+  const std::optional<MapStats> stats = stats_of(cx, args[1]);
+  if (!stats) return;
   std::vector<std::pair<Bytes, uint64_t>> figures = {
-      {"keys", facts->keys},           {"bytes", facts->bytes},     {"max-keys", facts->max_keys},
-      {"max-bytes", facts->max_bytes}, {"hits", facts->hits},       {"misses", facts->misses},
-      {"evicted", facts->evicted},     {"expired", facts->expired}, {"refused", facts->refused}};
-  if (const std::optional<CompressionFacts>& compression = facts->compression) {
+      {"keys", stats->keys},           {"bytes", stats->bytes},     {"max-keys", stats->max_keys},
+      {"max-bytes", stats->max_bytes}, {"hits", stats->hits},       {"misses", stats->misses},
+      {"evicted", stats->evicted},     {"expired", stats->expired}, {"refused", stats->refused}};
+  if (const std::optional<CompressionStats>& compression = stats->compression) {
     figures.insert(figures.end(), {{"compressed-values", compression->values},
                                    {"compressed-bytes", compression->stored_bytes},
                                    {"compression-saved-bytes", compression->saved_bytes},
                                    {"compression-ratio-percent", compression->ratio_percent()},
                                    {"compression-dictionaries", compression->dictionaries}});
   }
-  if (const std::optional<MapTierFacts>& tier = facts->tier) {
+  if (const std::optional<MapTierStats>& tier = stats->tier) {
     figures.insert(figures.end(), {{"cold-keys", tier->cold_keys},
                                    {"cold-bytes", tier->cold_bytes},
                                    {"tierable-bytes", tier->tierable_bytes}});
@@ -124,7 +124,7 @@ void drop_keys_of_other_stores(Context& cx, const MapTable& before,
 // replied.
 bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefinition>&)>& edit) {
   Server& server = cx.server;
-  const std::vector<std::string> known_doubts = map_doubts(server.options.current());
+  const std::vector<std::string> known_warnings = map_warnings(server.options.current());
   const std::vector<MapDefinition> maps_before = server.options.current().maps;
   const Status changed = server.options.update([&](Options& options) -> Status {
     if (Status edited = edit(options.maps); !edited.ok()) return edited;
@@ -136,11 +136,12 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
   const std::vector<StorePointer> stores_before = server.stores.all();
   server.maps.follow(server.options.current());
   drop_keys_of_other_stores(cx, *before, stores_before);
-  for (const std::string& doubt : map_doubts(server.options.current())) {
-    if (std::ranges::count(known_doubts, doubt) == 0) log::warning("config", "%s", doubt.c_str());
+  for (const std::string& warning : map_warnings(server.options.current())) {
+    if (std::ranges::count(known_warnings, warning) == 0)
+      log::warning("config", "%s", warning.c_str());
   }
-  for (const std::string& doubt : map_change_doubts(maps_before, server.options.current().maps))
-    log::warning("config", "%s", doubt.c_str());
+  for (const std::string& warning : map_change_warnings(maps_before, server.options.current().maps))
+    log::warning("config", "%s", warning.c_str());
   return true;
 }
 
@@ -162,18 +163,18 @@ void cmd_map_set(Context& cx, Args args) {
   };
   if (!change_maps(cx, set_fields)) return;
   for (size_t i = 2; i < args.size(); i += 2) {
-    const std::string doubt = map_field_doubt(args[1], args[i], args[i + 1]);
-    if (!doubt.empty()) log::warning("config", "%s", doubt.c_str());
+    const std::string warning = map_field_warning(args[1], args[i], args[i + 1]);
+    if (!warning.empty()) log::warning("config", "%s", warning.c_str());
   }
   cx.reply.ok();
 }
 
 // After a typo or missing quotes, an unknown field or its value may be a password too.
-bool is_secret_value(Args args, size_t word) {
-  if (word < 2) return false;
-  const bool is_value = word % 2 == 1;
-  const MapField* const field = find_map_field(args[is_value ? word - 1 : word]);
-  return field == nullptr || (is_value && (field->secret || may_hold_password(args[word])));
+bool is_secret_value(Args args, size_t arg) {
+  if (arg < 2) return false;
+  const bool is_value = arg % 2 == 1;
+  const MapField* const field = find_map_field(args[is_value ? arg - 1 : arg]);
+  return field == nullptr || (is_value && (field->secret || may_hold_password(args[arg])));
 }
 
 void cmd_map_del(Context& cx, Args args) {

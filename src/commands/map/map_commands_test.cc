@@ -85,7 +85,7 @@ std::set<std::string> commands_by_ttl(const std::string& ttl_on, bool restarts) 
         keys.emplace_back(change.key.bytes);
     }
     bool passes_new_keys = false;
-    Words keys;
+    Strings keys;
     std::set<std::string> made;  // by this request
   } writes;
   writes.passes_new_keys = restarts;
@@ -94,10 +94,10 @@ std::set<std::string> commands_by_ttl(const std::string& ttl_on, bool restarts) 
   run_each(server, "map.set * ttl 1000s ttl-on " + ttl_on);
   KeptEffects kept(server);  // so that members expire before a write
   server.server.shards[0]->keyspace.add_listener(&writes);
-  Asker asker(server, 1);
+  RequestGenerator generator(server, 1);
   std::set<std::string> commands;
   for (int step = 0; step < 6000; step++, server.now_ms++) {
-    const Words request = asker.request();
+    const Strings request = generator.request();
     writes.made.clear();
     server.run(request);
     for (const std::string& key : std::exchange(writes.keys, {})) {
@@ -114,7 +114,7 @@ bool refreshes(const char* request, bool touching = true) {
   TestServer server(1);
   run_each(server, "map.set i:* max-idle 10s; set i:k 1");
   server.now_ms += 8000;
-  ModeScope untouched(Keyspace::kUntouched);
+  ModeScope untouched(Keyspace::kNoTouch);
   if (!touching) untouched.add(server.server.shards[0]->keyspace);
   run_each(server, request);
   server.now_ms += 8000;

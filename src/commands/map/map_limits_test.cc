@@ -22,12 +22,12 @@ struct LimitedServer {
   }
   // One MSET of the keys <prefix><first> to before <prefix><end>.
   std::string mset(const std::string& prefix, int first, int end, size_t bytes = 1) {
-    Words words = {"mset"};
+    Strings argv = {"mset"};
     for (int i = first; i < end; i++)
-      words.insert(words.end(), {prefix + std::to_string(i), std::string(bytes, 'v')});
-    return server.run(words);
+      argv.insert(argv.end(), {prefix + std::to_string(i), std::string(bytes, 'v')});
+    return server.run(argv);
   }
-  MapFacts facts(size_t map = 0) const { return server.server.maps.facts()[map]; }
+  MapStats stats(size_t map = 0) const { return server.server.maps.stats()[map]; }
 
   TestServer server;
 };
@@ -44,11 +44,11 @@ TEST_CASE("map limits: one client never exceeds a limit in keys") {
         limited.server.run("multi");  // else the shards that TestServer holds would seem busy
         limited.mset(prefix, i, i + 1);
         REQUIRE(limited.server.run("exec") == "[+OK]");
-        most = std::max(most, limited.facts().keys);
+        most = std::max(most, limited.stats().keys);
       }
       CHECK(most == limit);
-      CHECK(limited.facts().keys + 2 >= limit);
-      CHECK(limited.server.run("dbsize") == ":" + std::to_string(100 + limited.facts().keys));
+      CHECK(limited.stats().keys + 2 >= limit);
+      CHECK(limited.server.run("dbsize") == ":" + std::to_string(100 + limited.stats().keys));
     }
   }
 }
@@ -58,7 +58,7 @@ TEST_CASE("map limits: a request makes room for all of its keys, though the time
   limited.server.run("config set maxmemory-eviction-tenacity 0");
   REQUIRE(limited.mset("m:", 0, 500, 1000) == "+OK");
   CHECK(limited.mset("m:", 500, 900) == "+OK");
-  CHECK(limited.facts().keys == 500);
+  CHECK(limited.stats().keys == 500);
 }
 
 TEST_CASE("map limits: a limit in bytes is exceeded by no more than one write") {
@@ -67,33 +67,34 @@ TEST_CASE("map limits: a limit in bytes is exceeded by no more than one write") 
     const std::string key = "m:" + std::to_string(i % 2 == 0 ? i : 1);
     REQUIRE(limited.server.run({"rpush", key, std::string(i % 2 == 0 ? 2000 : 100, 'v')})[0] ==
             ':');
-    REQUIRE(limited.facts().bytes < 110 * 1024);
+    REQUIRE(limited.stats().bytes < 110 * 1024);
   }
-  CHECK(limited.facts().bytes > 90 * 1024);
+  CHECK(limited.stats().bytes > 90 * 1024);
   CHECK(limited.server.run("llen m:1") == ":200");
-  const uint64_t evicted = limited.facts().evicted;
+  const uint64_t evicted = limited.stats().evicted;
   CHECK(limited.mset("m:", 0, 1, 200'000) == kMapIsFull);
-  CHECK(limited.facts().evicted == evicted);
+  CHECK(limited.stats().evicted == evicted);
 }
 
 TEST_CASE("map limits: long keys, long values and large collections weigh what they take") {
   LimitedServer limited("max-size 1gb eviction none ttl 1h ttl-on write");
-  const auto run = [&](const Words& request) {
+  const auto run = [&](const Strings& request) {
     REQUIRE(!limited.server.run(request).starts_with('-'));
     for (Shard* shard : limited.server.server.shards)
       REQUIRE_MESSAGE(fault_in_maps(shard->keyspace) == "", request[0]);
   };
   const std::string key = "m:" + std::string(2000, 'k'), text(50'000, 'v');
-  const Words writes[] = {
+  const Strings writes[] = {
       {"append", key, text},    {"set", key, text},           {"setbit", key, "9000000", "1"},
       {"rpush", key, text},     {"sadd", key, text},          {"hset", key, "f", text},
       {"zadd", key, "1", text}, {"xadd", key, "*", "f", text}};
-  for (const Words& write : writes) {
-    for (const Words& request : {write, write, Words{"persist", key}, Words{"copy", key, "m:copy"},
-                                 Words{"rename", key, "outside"}, Words{"rename", "outside", key},
-                                 write, Words{"rename", key, "m:copy"}, Words{"del", "m:copy"}})
+  for (const Strings& write : writes) {
+    for (const Strings& request :
+         {write, write, Strings{"persist", key}, Strings{"copy", key, "m:copy"},
+          Strings{"rename", key, "outside"}, Strings{"rename", "outside", key}, write,
+          Strings{"rename", key, "m:copy"}, Strings{"del", "m:copy"}})
       run(request);
-    CHECK(limited.facts().bytes == 0);
+    CHECK(limited.stats().bytes == 0);
   }
   for (int i = 0; i < 300; i++) {  // its table of members grows
     const std::string member = std::to_string(i) + std::string(70, 'm');
@@ -110,7 +111,7 @@ TEST_CASE("map limits: the keys that a request names stay") {
   CHECK(limited.mset("m:", 0, 40) == "+OK");
   CHECK(limited.server.run("exists m:newest") == ":0");
   CHECK(limited.mset("m:", 0, 41) == kMapIsFull);
-  CHECK(limited.facts().evicted == 1);
+  CHECK(limited.stats().evicted == 1);
 }
 
 TEST_CASE("map limits: a map that evicts nothing refuses only what adds to it") {
@@ -162,12 +163,12 @@ TEST_CASE("at maxmemory, limited maps give last, and maps without eviction never
     for (; limited.mset("never:", written, written + 1, 10'000) == "+OK"; written++) {
       REQUIRE(written < 1000);
       for (Shard* shard : server.server.shards) shard->publish_all_memory();
-      if (limited.facts(0).evicted == 0) continue;
-      REQUIRE(limited.facts(1).keys == 0);
+      if (limited.stats(0).evicted == 0) continue;
+      REQUIRE(limited.stats(1).keys == 0);
       if (evicts_outside) REQUIRE(server.run("keys out:*") == "[]");
     }
-    CHECK(limited.facts(0).keys == 0);
-    CHECK(limited.facts(2).keys == written);
+    CHECK(limited.stats(0).keys == 0);
+    CHECK(limited.stats(2).keys == written);
     CHECK(server.run("dbsize") == ":" + std::to_string(written + (evicts_outside ? 0 : 100)));
   }
 }

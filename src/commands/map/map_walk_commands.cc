@@ -33,7 +33,7 @@ class MapClearing final : public SlicedCommand {
         maps_(std::move(maps)),
         map_(map),
         client_(cx.client) {
-    client_.judged = false;  // each slice checks the rights for the whole prefix
+    client_.needs_acl_check = false;  // each slice checks the rights for the whole prefix
   }
 
  private:
@@ -44,9 +44,9 @@ class MapClearing final : public SlicedCommand {
     return maps_->match(db, key) == map_;
   }
   void visit(int db, const Key& key, const Entry&) override {
-    const Bytes words[] = {"del", key.bytes};
+    const Bytes argv[] = {"del", key.bytes};
     client_.db = db;
-    call(removal_row(), words, key, client_);
+    call(removal_row(), argv, key, client_);
   }
   void write_reply(Reply& reply) override { reply.integer(static_cast<int64_t>(keys_done())); }
 
@@ -62,8 +62,8 @@ void cmd_map_clear(Context& cx, Args args) {
   if (can_wait_for_slices(cx)) (new MapClearing(cx, args, std::move(maps), map))->begin();
 }
 
-KeyPrefix prefix_to_clear(std::span<const Bytes> words) {
-  return {1, std::string(prefix_of_map(words[1])), "RM delete"};
+KeyPrefix prefix_to_clear(std::span<const Bytes> argv) {
+  return {1, std::string(prefix_of_map(argv[1])), "RM delete"};
 }
 
 // ---- MAP.FCALL
@@ -75,11 +75,11 @@ class EntryProcessor final : public SlicedCommand {
   // `fcall`: the row by which each key's call is admitted.
   EntryProcessor(Context& cx, Args request, const CommandSpec& fcall)
       : SlicedCommand(cx, request, cx.keys.db(), cx.keys.db() + 1),
-        query_(*read_entry_query(args().words().subspan(kQueryAt))),
+        query_(*read_entry_query(args().argv().subspan(kQueryAt))),
         fcall_(fcall),
         session_(*cx.session),
-        words_{fcall.name, args()[1], "1", {}} {
-    words_.insert(words_.end(), query_.arguments.begin(), query_.arguments.end());
+        argv_{fcall.name, args()[1], "1", {}} {
+    argv_.insert(argv_.end(), query_.arguments.begin(), query_.arguments.end());
     results_.set_limit(reply_bytes_max(session_, cx.server.options.current()));
     running_scripts().begin_walk(is_killed_);
     if (cx.keys.db() == 0) ask_indexes();
@@ -90,7 +90,7 @@ class EntryProcessor final : public SlicedCommand {
   static constexpr size_t kKeyAt = 3;
 
   void ask_indexes() {
-    const std::string prefix = glob_beginning(query_.pattern).literal;
+    const std::string prefix = glob_prefix(query_.pattern).literal;
     for (const FieldCondition& condition : query_.conditions) {
       if (condition.if_less || condition.if_greater) continue;
       if (auto found = server().search->candidates({prefix, condition.field, condition.value}))
@@ -109,10 +109,10 @@ class EntryProcessor final : public SlicedCommand {
   }
   void visit(int, const Key& key, const Entry& entry) override {
     if (!query_.is_met_by(entry, now_ms())) return;
-    words_[kKeyAt] = key.bytes;
+    argv_[kKeyAt] = key.bytes;
     Client client = session_.client;
     client.has_one_key = true;
-    const std::optional<Bytes> result = call(fcall_, words_, key, client);
+    const std::optional<Bytes> result = call(fcall_, argv_, key, client);
     if (result && query_.has_results && *result != "$-1\r\n" && *result != "_\r\n")
       add_result(key, *result);
     if (keys_done() == query_.calls_max) end_early();
@@ -136,34 +136,34 @@ class EntryProcessor final : public SlicedCommand {
   const EntryQuery query_;
   const CommandSpec& fcall_;
   Session& session_;
-  std::vector<Bytes> words_;  // of one call
+  std::vector<Bytes> argv_;  // of one call
   Output results_;
   size_t result_count_ = 0;
   std::atomic<bool> is_killed_{false};
 };
 
-bool names_reading_function(std::span<const Bytes> words) {
-  const std::shared_ptr<const Function> function =
-      words.size() < 2 ? nullptr : function_store().find(words[1]);
+bool names_reading_function(std::span<const Bytes> argv) {
+  const std::shared_ptr<const LuaFunction> function =
+      argv.size() < 2 ? nullptr : function_store().find(argv[1]);
   return function != nullptr && function->flags.no_writes;
 }
 
 // FCALL_RO for a function that only reads, since FCALL needs the right to write its keys.
 void cmd_map_fcall(Context& cx, Args args) {
-  if (const auto query = read_entry_query(args.words().subspan(kQueryAt)); !query.ok())
+  if (const auto query = read_entry_query(args.argv().subspan(kQueryAt)); !query.ok())
     return cx.reply.error(query.error());
-  const std::shared_ptr<const Function> function = function_store().find(args[1]);
+  const std::shared_ptr<const LuaFunction> function = function_store().find(args[1]);
   if (function == nullptr) return cx.reply.error(err::kNoFunction);
   const bool writes = !function->flags.no_writes;
   const Request request{cx.session, &cx.spec, args};
   const uint64_t declared =
       (writes ? uint64_t{kWrite} : 0) | (function->flags.allow_stale ? uint64_t{kStale} : 0);
   const Bytes error =
-      refusal(Way::kScriptStart, {request, cx.client, cx.server, nullptr, declared});
+      refusal(CallSite::kScriptStart, {request, cx.client, cx.server, nullptr, declared});
   if (!error.empty()) return cx.reply.error(error);
   const auto is_allowed = [&](const CommandSpec* row) {
     return row != nullptr &&
-           (!cx.client.judged ||
+           (!cx.client.needs_acl_check ||
             cx.server.users.may_run(*cx.server.users.newest_of(*cx.client.info), {row->name}));
   };
   const CommandSpec* row = writes ? nullptr : command_table().find_by_either_name("fcall_ro");
@@ -172,10 +172,10 @@ void cmd_map_fcall(Context& cx, Args args) {
   if (can_wait_for_slices(cx)) (new EntryProcessor(cx, args, *row))->begin();
 }
 
-KeyPrefix prefix_to_process(std::span<const Bytes> words) {
+KeyPrefix prefix_to_process(std::span<const Bytes> argv) {
   constexpr size_t kPatternAt = kQueryAt + 1;
-  return {kPatternAt, glob_beginning(words[kPatternAt]).literal,
-          names_reading_function(words) ? KeyFlags("RO access") : KeyFlags("RW access update")};
+  return {kPatternAt, glob_prefix(argv[kPatternAt]).literal,
+          names_reading_function(argv) ? KeyFlags("RO access") : KeyFlags("RW access update")};
 }
 
 constexpr CommandSpec kMapWalkRows[] = {

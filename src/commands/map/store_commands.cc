@@ -45,14 +45,14 @@ void reply_cause(Reply& reply, Bytes name, Bytes cause) {
 
 constexpr size_t kFollowFields = 6;
 
-void reply_follow(Reply& reply, const FollowFacts& facts) {
-  const Figure figures[] = {{"following", facts.has_stream},
-                            {"stale-ms", facts.stale_ms},
-                            {"invalidations", facts.invalidations},
-                            {"resets", facts.resets}};
+void reply_follow(Reply& reply, const FollowStats& stats) {
+  const Figure figures[] = {{"following", stats.has_stream},
+                            {"stale-ms", stats.stale_ms},
+                            {"invalidations", stats.invalidations},
+                            {"resets", stats.resets}};
   reply_figures(reply, figures);
-  reply_cause(reply, "last-reset", facts.reset_cause);
-  reply_cause(reply, "stream-error", facts.stream_error);
+  reply_cause(reply, "last-reset", stats.reset_cause);
+  reply_cause(reply, "stream-error", stats.stream_error);
 }
 
 void reply_store(Context& cx, MapNumber map) {
@@ -68,21 +68,21 @@ void reply_store(Context& cx, MapNumber map) {
       since_ms = entry.since_ms;
     }
   });
-  const StoreFacts facts = cx.server.stores.facts(*cx.server.stores.of(map), map);
-  const Figure figures[] = {{"loads", facts.loads},
-                            {"filling", facts.is_filling},
-                            {"rows-written", facts.rows_written},
-                            {"rows-refused", facts.rows_refused},
-                            {"failures", facts.failures},
-                            {"outbox-keys", facts.outbox_keys},
-                            {"outbox-bytes", facts.outbox_bytes},
+  const StoreStats stats = cx.server.stores.stats(*cx.server.stores.of(map), map);
+  const Figure figures[] = {{"loads", stats.loads},
+                            {"filling", stats.is_filling},
+                            {"rows-written", stats.rows_written},
+                            {"rows-refused", stats.rows_refused},
+                            {"failures", stats.failures},
+                            {"outbox-keys", stats.outbox_keys},
+                            {"outbox-bytes", stats.outbox_bytes},
                             {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
-                            {"set-aside", facts.set_aside}};
+                            {"set-aside", stats.set_aside}};
   Reply& reply = cx.reply;
-  reply.map(std::size(figures) + 4 + (facts.follow ? kFollowFields : 0));
+  reply.map(std::size(figures) + 4 + (stats.follow ? kFollowFields : 0));
   reply.bulk("state");
-  reply.bulk(facts.is_fenced ? "fenced" : facts.is_up ? "up" : "away");
-  reply_cause(reply, "last-error", facts.last_error);
+  reply.bulk(stats.is_fenced ? "fenced" : stats.is_up ? "up" : "away");
+  reply_cause(reply, "last-error", stats.last_error);
   reply_figures(reply, figures);
   reply.bulk("oldest-key");
   oldest == nullptr ? reply.null() : reply.bulk(*oldest);
@@ -92,7 +92,7 @@ void reply_store(Context& cx, MapNumber map) {
     reply.bulk(key);
     reply.bulk(reason);
   }
-  if (facts.follow) reply_follow(reply, *facts.follow);
+  if (stats.follow) reply_follow(reply, *stats.follow);
 }
 
 bool drop_key(Context& cx, const Key& key) {
@@ -150,15 +150,15 @@ void await_sync(Session& session, const StorePointer& store, const SignalPointer
                 int64_t until_ms) {
   HomeLoop& home = *session.info().home;
   if (!synced->has_fired() && !session.closing && monotonic_clock_ms() < until_ms) {
-    return home.signals.hold(*synced, until_ms, [&session, store, synced, until_ms] {
+    return home.signals.add(*synced, until_ms, [&session, store, synced, until_ms] {
       await_sync(session, store, synced, until_ms);
     });
   }
   home.post_reply(session, [store, synced](Reply& reply) {
     if (synced->has_fired()) return reply.ok();
-    const FollowFacts facts = store->facts().follow.value_or(FollowFacts{});
-    const bool has_cause = !facts.has_stream && !facts.stream_error.empty();
-    reply.error("STORE timeout" + (has_cause ? ": " + facts.stream_error : ""));
+    const FollowStats stats = store->stats().follow.value_or(FollowStats{});
+    const bool has_cause = !stats.has_stream && !stats.stream_error.empty();
+    reply.error("STORE timeout" + (has_cause ? ": " + stats.stream_error : ""));
   });
 }
 
@@ -169,12 +169,12 @@ void cmd_map_sync(Context& cx, Args args) {
   if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
   if (cx.server.cluster.enabled() && !cx.server.has_slots()) return cx.reply.ok();
-  cx.session->await_letter();
+  cx.session->defer_reply();
   await_sync(*cx.session, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
 }
 
-KeyPrefix prefix_to_sync(std::span<const Bytes> words) {
-  return {1, std::string(prefix_of_map(words[1])), "RO access"};
+KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {
+  return {1, std::string(prefix_of_map(argv[1])), "RO access"};
 }
 
 // ---- MAP.EVICT
@@ -222,7 +222,7 @@ constexpr CommandSpec kStoreRows[] = {
      .arity = -2,
      .flags = kAdmin | kNoscript | kNoMulti | kStale | kMayReplicate,
      .route = Route::kAll,
-     .only_reads = [](std::span<const Bytes> words) { return words.size() <= 2; },
+     .only_reads = [](std::span<const Bytes> argv) { return argv.size() <= 2; },
      .group = "map",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of writes that stores still lack",

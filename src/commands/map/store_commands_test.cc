@@ -37,13 +37,13 @@ struct StoredMap {
     for (const auto& field : entry(key).change->fields) names += field.first;
     return names;
   }
-  static void answer(Fetch& fetch, Row row) {
+  static void answer(Fetch& fetch, StoreRow row) {
     fetch.row = std::move(row);
     fetch.fresh_until_ms = INT64_MAX;
     fetch.fire();
   }
   // Runs a request that misses, answers its load, and runs it again.
-  std::string run_with_row(const std::string& line, Row row) {
+  std::string run_with_row(const std::string& line, StoreRow row) {
     store.asked.clear();
     REQUIRE(run(line) == kWaitsForStore);
     REQUIRE(store.asked.size() == 1);
@@ -67,8 +67,8 @@ struct StoredHashes : StoredMap {
 
 struct WrittenThrough : StoredMap {
   WrittenThrough() : StoredMap(StoreWrite::kThrough) {}
-  std::string run(const std::string& line, StoreWait& wait) {
-    node.store_wait = &wait;
+  std::string run(const std::string& line, RequestWait& wait) {
+    node.request_wait = &wait;
     return node.run(line);
   }
   // As the writer does while writes are paused: the entry stays.
@@ -80,7 +80,7 @@ struct WrittenThrough : StoredMap {
   }
 };
 
-Row string_row(const std::string& text) { return {Row::Kind::kString, {text}}; }
+StoreRow string_row(const std::string& text) { return {StoreRow::Kind::kString, {text}}; }
 
 }  // namespace
 
@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(StoredMap, "O1: a client's change enters the outbox, also DEL 
 }
 
 TEST_CASE_FIXTURE(StoredMap, "O1: what only changes memory stays out of the outbox") {
-  Row row = string_row("row");
+  StoreRow row = string_row("row");
   row.expiry_ms = node.now_ms + 1000;
   REQUIRE(run_with_row("get m:a", row) == "\"row\"");
   SUBCASE("an eviction") { CHECK(run("map.evict m:a") == ":1"); }
@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(StoredMap,
       const FetchPointer load = store.asked.back();
       if (is_answered) answer(*load, string_row("old"));
       if (change.empty()) {
-        store.taken_over.store(++server.replication.epoch);
+        store.taken_over.store(++server.replication.role_epoch);
       } else {
         run(change);
       }
@@ -161,17 +161,18 @@ TEST_CASE_FIXTURE(StoredMap,
 
 TEST_CASE_FIXTURE(StoredMap, "O6: a new master serves the map only after its takeover") {
   run("mset m:a 1 other 2");
-  server.replication.epoch++;
+  server.replication.role_epoch++;
   CHECK(run("get m:a") == kWaitsForStore);
   CHECK(run("set m:a 3") == kWaitsForStore);
   CHECK(run("get other") == "\"2\"");
-  store.taken_over.store(server.replication.epoch.load());
+  store.taken_over.store(server.replication.role_epoch.load());
   CHECK(run("get m:a") == "\"1\"");
 }
 
 TEST_CASE_FIXTURE(StoredHashes, "O8: an entry names only the parts that clients have changed") {
   using Scope = RowChange::Scope;
-  CHECK(run_with_row("hset m:a x 5", {Row::Kind::kHash, {"x", "1", "y", "2", "z", "3"}}) == ":0");
+  CHECK(run_with_row("hset m:a x 5", {StoreRow::Kind::kHash, {"x", "1", "y", "2", "z", "3"}}) ==
+        ":0");
   CHECK(changed_fields("m:a") == "x");
   run("hdel m:a y");
   CHECK(changed_fields("m:a") == "xy");
@@ -194,7 +195,7 @@ TEST_CASE_FIXTURE(StoredHashes, "O9: an outdated entry is not served, until the 
   run_with_row("hset m:a x old", {});
   set_outbox_entry_aside(server, Key("m:a"), outdated::kReplaced, nullptr);
   run("map.evict m:a");
-  CHECK(run_with_row("hget m:a x", {Row::Kind::kHash, {"x", "newer"}}) == "\"newer\"");
+  CHECK(run_with_row("hget m:a x", {StoreRow::Kind::kHash, {"x", "newer"}}) == "\"newer\"");
   SUBCASE("a later write takes over none of its parts") {
     run("hset m:a y 1");
     CHECK(changed_fields("m:a") == "y");
@@ -208,11 +209,11 @@ TEST_CASE_FIXTURE(StoredHashes, "O9: an outdated entry is not served, until the 
 
 TEST_CASE_FIXTURE(StoredHashes, "F10: a load gets the fields that were pending when it began") {
   const Key key("m:a");
-  run_with_row("hset m:a x 5", {Row::Kind::kHash, {"x", "1", "y", "2", "z", "3"}});
+  run_with_row("hset m:a x 5", {StoreRow::Kind::kHash, {"x", "1", "y", "2", "z", "3"}});
   run("hdel m:a z");
   drop_row(server.shards.of(key.position), key);
   REQUIRE(run("hget m:a x") == kWaitsForStore);
-  const Row row{Row::Kind::kHash, {"x", "1", "y", "9", "z", "3"}};
+  const StoreRow row{StoreRow::Kind::kHash, {"x", "1", "y", "9", "z", "3"}};
   answer(*store.asked.back(), row);
   SUBCASE("they wait") { CHECK(run("hvals m:a") == R"(["5", "9"])"); }
   SUBCASE("the store has taken them since") {
@@ -234,13 +235,13 @@ TEST_CASE_FIXTURE(StoredHashes, "F10: a load gets the fields that were pending w
 }
 
 TEST_CASE_FIXTURE(StoredHashes, "O17: writes of other fields neither wait nor cancel the load") {
-  run_with_row("hset m:a x 5", {Row::Kind::kHash, {"x", "1", "y", "2"}});
+  run_with_row("hset m:a x 5", {StoreRow::Kind::kHash, {"x", "1", "y", "2"}});
   store.new_columns = {"z"};
   REQUIRE(run("hincrby m:a z 1") == kWaitsForStore);
   CHECK(run("hincrby m:a x 1") == ":6");
   note_stored("m:a");
   CHECK(run("hincrby m:a y 1") == ":3");
-  answer(*store.asked.back(), {Row::Kind::kHash, {"x", "1", "y", "2", "z", "100"}});
+  answer(*store.asked.back(), {StoreRow::Kind::kHash, {"x", "1", "y", "2", "z", "100"}});
   CHECK(run("hincrby m:a z 1") == ":101");
   CHECK(run("hvals m:a") == R"(["6", "3", "101"])");
   CHECK(changed_fields("m:a") == "yz");
@@ -265,21 +266,21 @@ TEST_CASE_FIXTURE(StoredMap, "O16: a busy key needs its row once the store has i
 }
 
 TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through waits for it") {
-  StoreWait writer, reader, repeater, later;
+  RequestWait writer, reader, repeater, later;
   CHECK(run("set m:a 1", writer) == "+OK");
   CHECK(run("get m:a", reader) == "\"1\"");
   store.has_checks.store(false);
   CHECK(run("setnx m:a 1", repeater) == ":0");
   const uint64_t first = entry("m:a").number;
   CHECK(run("set m:a 2", later) == "+OK");
-  for (StoreWait* wait : {&writer, &reader, &repeater}) CHECK(wait->next_ticket(0) != nullptr);
+  for (RequestWait* wait : {&writer, &reader, &repeater}) CHECK(wait->next_ticket(0) != nullptr);
 
   std::string error;
   SUBCASE("the store takes the first write") {}
   SUBCASE("the store refuses it") { error = "no"; }
   outbox_of("m:a").edit(Key("m:a"),
                         [&](OutboxEntry& own) { own.settle_tickets(first, error, true); });
-  for (StoreWait* wait : {&writer, &reader, &repeater}) {
+  for (RequestWait* wait : {&writer, &reader, &repeater}) {
     CHECK(wait->next_ticket(0) == nullptr);
     CHECK(wait->tickets_error() == (error.empty() ? "" : "STORE no; 'm:a' is not stored"));
   }
@@ -287,7 +288,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through wa
 }
 
 TEST_CASE_FIXTURE(WrittenThrough, "O13: requests get their keys in the order of their arrival") {
-  StoreWait first, both, crosswise, last;
+  RequestWait first, both, crosswise, last;
   CHECK(run("del m:a", first) == ":0");
   CHECK(run("mset m:a 1 m:b 1", both) == kWaitsForStore);
   CHECK(run("del m:b m:a m:b", crosswise) == kWaitsForStore);
@@ -306,7 +307,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O13: requests get their keys in the order of 
 
 TEST_CASE_FIXTURE(WrittenThrough, "O13: queues that all clients have left do not pile up") {
   for (int i = 0; i < 100; i++) {
-    StoreWait first, leaver;
+    RequestWait first, leaver;
     run("del m:{a}" + std::to_string(i), first);
     REQUIRE(run("del m:{a}" + std::to_string(i), leaver) == kWaitsForStore);
   }
@@ -316,7 +317,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O13: queues that all clients have left do not
 TEST_CASE_FIXTURE(WrittenThrough,
                   "O13: a refused entry that has yet to go takes no further write") {
   store.has_checks.store(false);
-  StoreWait first, second;
+  RequestWait first, second;
   CHECK(run("set m:a 1", first) == "+OK");
   note_refused("m:a");
   CHECK(run("incr m:a", second) == kWaitsForStore);
@@ -341,7 +342,7 @@ TEST_CASE_FIXTURE(StoredMap, "O1 to O3: random commands beside slow loads see th
   std::deque<std::pair<FetchPointer, std::string>> loads;
   const auto send = [&](const std::string& key) {
     if (outbox_of(key).find(key) == nullptr) return;
-    const Row& row = entry(key).change->row;
+    const StoreRow& row = entry(key).change->row;
     rows[key] = row.texts.empty() ? "" : row.texts[0];
     note_stored(key);
   };
@@ -363,7 +364,7 @@ TEST_CASE_FIXTURE(StoredMap, "O1 to O3: random commands beside slow loads see th
       send(key);
     } else if (choice < 8 && !loads.empty()) {
       const auto& [fetch, value] = loads.front();
-      answer(*fetch, value.empty() ? Row{} : string_row(value));
+      answer(*fetch, value.empty() ? StoreRow{} : string_row(value));
       loads.pop_front();
     } else if (const std::string reply = run("get " + key); reply != kWaitsForStore) {
       REQUIRE(reply == (written[key].empty() ? "nil" : in_quotes(written[key])));

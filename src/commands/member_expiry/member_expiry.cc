@@ -20,15 +20,15 @@ void reply_same(Context& cx, size_t count, int64_t answer) {
   for (size_t i = 0; i < count; i++) cx.reply.integer(answer);
 }
 
-ExpireCondition condition_of(Bytes word) {
+ExpireCondition condition_of(Bytes keyword) {
   struct Condition {
-    Bytes word;
+    Bytes keyword;
     ExpireCondition condition;
   };
   constexpr Condition kConditions[] = {
       {"nx", kOnlyWithout}, {"xx", kOnlyWith}, {"gt", kOnlyLater}, {"lt", kOnlyEarlier}};
   for (const Condition& each : kConditions) {
-    if (equal_ignore_case(word, each.word)) return each.condition;
+    if (equal_ignore_case(keyword, each.keyword)) return each.condition;
   }
   return kNoCondition;
 }
@@ -53,15 +53,15 @@ bool is_met(ExpireCondition condition, int64_t current_ms, int64_t deadline_ms) 
 
 }  // namespace
 
-constinit const MemberWords kFieldWords = {
-    .word = "fields",
+constinit const MemberListSyntax kFieldsSyntax = {
+    .keyword = "fields",
     .missing = "ERR Mandatory argument FIELDS is missing or not at the right position",
     .count_not_positive = "ERR Parameter `numFields` should be greater than 0",
     .count = "ERR Number of fields must be a positive integer",
     .count_mismatch = "ERR The `numfields` parameter must match the number of arguments"};
 
-constinit const MemberWords kMemberWords = {
-    .word = "members",
+constinit const MemberListSyntax kMembersSyntax = {
+    .keyword = "members",
     .missing = "ERR Mandatory argument MEMBERS is missing or not at the right position",
     .count_not_positive = "ERR Parameter `numMembers` should be greater than 0",
     .count = "ERR Number of members must be a positive integer",
@@ -83,19 +83,20 @@ std::optional<int64_t> parse_member_deadline(Context& cx, Bytes text, int64_t sc
   return *time * scale + base_ms;
 }
 
-std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const Bytes> words,
-                                                    const MemberWords& texts, Bytes count_error) {
-  if (words.size() < 2 || !equal_ignore_case(words[0], texts.word)) {
+std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const Bytes> argv,
+                                                    const MemberListSyntax& texts,
+                                                    Bytes count_error) {
+  if (argv.size() < 2 || !equal_ignore_case(argv[0], texts.keyword)) {
     cx.reply.error(texts.missing);
     return std::nullopt;
   }
-  const std::optional<int64_t> count = integer_argument(cx, words[1], count_error);
+  const std::optional<int64_t> count = integer_argument(cx, argv[1], count_error);
   if (!count) return std::nullopt;
   if (*count < 1) {
     cx.reply.error(count_error);
     return std::nullopt;
   }
-  const std::span<const Bytes> members = words.subspan(2);
+  const std::span<const Bytes> members = argv.subspan(2);
   if (static_cast<size_t>(*count) != members.size()) {
     cx.reply.error(texts.count_mismatch);
     return std::nullopt;
@@ -103,25 +104,26 @@ std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const
   return members;
 }
 
-size_t words_behind_members(std::span<const Bytes> words, const MemberWords& texts, size_t each) {
-  if (words.size() < 2 || !equal_ignore_case(words[0], texts.word)) return 0;
-  const std::optional<int64_t> count = parse_int(words[1]);
-  const size_t rest = words.size() - 2;
+size_t args_after_members(std::span<const Bytes> argv, const MemberListSyntax& texts, size_t each) {
+  if (argv.size() < 2 || !equal_ignore_case(argv[0], texts.keyword)) return 0;
+  const std::optional<int64_t> count = parse_int(argv[1]);
+  const size_t rest = argv.size() - 2;
   if (!count || *count < 1 || static_cast<uint64_t>(*count) > rest / each) return 0;
   return rest - static_cast<size_t>(*count) * each;
 }
 
 std::optional<MemberExpireRequest> parse_member_expire(Context& cx, Args args, int64_t scale,
-                                                       bool relative, const MemberWords& texts) {
+                                                       bool relative,
+                                                       const MemberListSyntax& texts) {
   const std::optional<int64_t> deadline_ms = parse_member_deadline(cx, args[2], scale, relative);
   if (!deadline_ms) return std::nullopt;
   MemberExpireRequest request{.deadline_ms = *deadline_ms, .condition = condition_of(args[3])};
-  std::span<const Bytes> words = args.words().subspan(request.condition == kNoCondition ? 3 : 4);
-  if (request.condition == kNoCondition && words_behind_members(words, texts, 1) == 1) {
-    request.condition = condition_of(words.back());
-    if (request.condition != kNoCondition) words = words.first(words.size() - 1);
+  std::span<const Bytes> argv = args.argv().subspan(request.condition == kNoCondition ? 3 : 4);
+  if (request.condition == kNoCondition && args_after_members(argv, texts, 1) == 1) {
+    request.condition = condition_of(argv.back());
+    if (request.condition != kNoCondition) argv = argv.first(argv.size() - 1);
   }
-  const auto members = parse_members(cx, words, texts, texts.count_not_positive);
+  const auto members = parse_members(cx, argv, texts, texts.count_not_positive);
   if (!members) return std::nullopt;
   request.members = *members;
   return request;
@@ -132,7 +134,7 @@ MemberExpired expire_member(Context& cx, ExpiringMembers& members, Bytes member,
   const std::optional<int64_t> current_ms = members.deadline_ms(member);
   if (!current_ms) return MemberExpired::kNoMember;
   if (!is_met(condition, *current_ms, deadline_ms)) return MemberExpired::kNotMet;
-  if (deadline_ms <= cx.keys.due_ms()) {
+  if (deadline_ms <= cx.keys.expiry_cutoff_ms()) {
     members.erase(member);
     return MemberExpired::kErased;
   }
@@ -204,11 +206,11 @@ void reply_member_ttl(Context& cx, std::span<const Bytes> names, const ExpiringM
 
 std::span<const Bytes> named_members(Args args, size_t each) {
   size_t at = 2;
-  while (!equal_ignore_case(args[at], kFieldWords.word) &&
-         !equal_ignore_case(args[at], kMemberWords.word))
+  while (!equal_ignore_case(args[at], kFieldsSyntax.keyword) &&
+         !equal_ignore_case(args[at], kMembersSyntax.keyword))
     at++;
   const std::optional<int64_t> count = parse_int(args[at + 1]);
-  return args.words().subspan(at + 2, static_cast<size_t>(*count) * each);
+  return args.argv().subspan(at + 2, static_cast<size_t>(*count) * each);
 }
 
 void record_members(Context& cx, const Key& key, const ExpiringMembers& members,
@@ -225,11 +227,11 @@ void record_members(Context& cx, const Key& key, const ExpiringMembers& members,
   for (const auto& [deadline_ms, same] : by_deadline) {
     const std::string time = to_text(deadline_ms);
     const std::string count = to_text(static_cast<int64_t>(same.size()));
-    std::vector<Bytes> words = {commands.persist, key.bytes};
-    if (deadline_ms != kMemberNoDeadline) words = {commands.expire, key.bytes, time};
-    words.insert(words.end(), {commands.list, count});
-    words.insert(words.end(), same.begin(), same.end());
-    effects.write(cx.keys, key, words);
+    std::vector<Bytes> argv = {commands.persist, key.bytes};
+    if (deadline_ms != kMemberNoDeadline) argv = {commands.expire, key.bytes, time};
+    argv.insert(argv.end(), {commands.list, count});
+    argv.insert(argv.end(), same.begin(), same.end());
+    effects.write(cx.keys, key, argv);
   }
 }
 

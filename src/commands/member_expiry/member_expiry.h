@@ -5,7 +5,7 @@
 //   HTTL    key FIELDS numfields field [field ...]
 //
 // How a family uses it (commands/hash/hash_expiry_commands.cc is the model; sets and sorted sets
-// write kMemberWords where hashes write kFieldWords):
+// write kMembersSyntax where hashes write kFieldsSyntax):
 // 1. a class of its own implements ExpiringMembers over the open collection, four short functions;
 // 2. member_expiry_family.h makes its nine commands and their rows;
 // 3. HGETEX and the like, which set members and deadlines at once: parse_member_deadline(), then
@@ -58,28 +58,30 @@ struct MemberExpireRequest {
 };
 
 // How a family writes the list of members, and complains about it.
-struct MemberWords {
-  const char* word;          // "FIELDS", "MEMBERS"
-  Bytes missing;             // the word is not there
+struct MemberListSyntax {
+  const char* keyword;       // "FIELDS", "MEMBERS"
+  Bytes missing;             // the argument is not there
   Bytes count_not_positive;  // HEXPIRE's text
   Bytes count;               // the others'
   Bytes count_mismatch;
 };
-extern const MemberWords kFieldWords;   // of hashes
-extern const MemberWords kMemberWords;  // of sets and sorted sets, in the same words
+extern const MemberListSyntax kFieldsSyntax;   // of hashes
+extern const MemberListSyntax kMembersSyntax;  // of sets and sorted sets, in the same words
 
 // All parse_...() reply the error themselves and return nothing then.
 // A time as it is given: seconds (`scale` 1000) or milliseconds, from now on or Unix time.
 std::optional<int64_t> parse_member_deadline(Context& cx, Bytes text, int64_t scale, bool relative);
 // WORD count member..., to the end of the request.
-std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const Bytes> words,
-                                                    const MemberWords& texts, Bytes count_error);
-// How many words stand after WORD count member..., where each member is `each` words long; 0:
-// none, or `words` do not begin like that. Options may stand there, too.
-size_t words_behind_members(std::span<const Bytes> words, const MemberWords& texts, size_t each);
+std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const Bytes> argv,
+                                                    const MemberListSyntax& texts,
+                                                    Bytes count_error);
+// How many arguments stand after WORD count member..., where each member is `each` arguments long;
+// 0: none, or `argv` do not begin like that. Options may stand there, too.
+size_t args_after_members(std::span<const Bytes> argv, const MemberListSyntax& texts, size_t each);
 // Everything after the key of HEXPIRE.
 std::optional<MemberExpireRequest> parse_member_expire(Context& cx, Args args, int64_t scale,
-                                                       bool relative, const MemberWords& texts);
+                                                       bool relative,
+                                                       const MemberListSyntax& texts);
 
 // What became of a member, as HEXPIRE answers.
 enum class MemberExpired : int8_t { kNoMember = -2, kNotMet = 0, kSet = 1, kErased = 2, kNoMemory };
@@ -101,7 +103,7 @@ void reply_member_ttl(Context& cx, std::span<const Bytes> names, const ExpiringM
                       MemberTtlForm form);
 
 // -- records (command_api/changes/effects.h)
-// The members that a request names after FIELDS or MEMBERS, each with the words after it that
+// The members that a request names after FIELDS or MEMBERS, each with the arguments after it that
 // belong to it: `each` in all. REQUIRES: the command was run and found no mistake.
 std::span<const Bytes> named_members(Args args, size_t each);
 struct MemberCommands {

@@ -9,7 +9,7 @@
 //     static constexpr std::string_view kGroup = "hash", kAcl = "@hash", kComplexity = "O(N) ...";
 //     static constexpr Type kType = Type::kHash;
 //     static constexpr MemberEvents kEvents = {...};
-//     static constexpr const MemberWords& kWords = kFieldWords;
+//     static constexpr const MemberListSyntax& kListSyntax = kFieldsSyntax;
 //     using Members = ...;  // an ExpiringMembers, made of (Context&, const Key&, Found)
 //   };
 //   constinit const std::span<const CommandSpec> kHashExpiryCommands{
@@ -66,7 +66,7 @@ void expire_members(Context& cx, Args args, int64_t scale, bool relative) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Family::kType)) return;
-  const auto request = parse_member_expire(cx, args, scale, relative, Family::kWords);
+  const auto request = parse_member_expire(cx, args, scale, relative, Family::kListSyntax);
   if (!request) return;
   OpenMembers<Family> members(cx, key, found);
   reply_member_expire(cx, *request, members.or_null(), Family::kEvents);
@@ -77,8 +77,8 @@ void reply_members_ttl(Context& cx, Args args, MemberTtlForm form) {
   const Key key = args.key();
   const Found found = cx.keys.peek(key);
   if (!type_or_absent(cx, found, Family::kType)) return;
-  const MemberWords& words = Family::kWords;
-  const auto names = parse_members(cx, args.words().subspan(2), words, words.count);
+  const MemberListSyntax& syntax = Family::kListSyntax;
+  const auto names = parse_members(cx, args.argv().subspan(2), syntax, syntax.count);
   if (!names) return;
   OpenMembers<Family> members(cx, key, found);
   reply_member_ttl(cx, *names, members.or_null(), form);
@@ -89,8 +89,8 @@ void persist_members(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Family::kType)) return;
-  const MemberWords& words = Family::kWords;
-  const auto names = parse_members(cx, args.words().subspan(2), words, words.count);
+  const MemberListSyntax& syntax = Family::kListSyntax;
+  const auto names = parse_members(cx, args.argv().subspan(2), syntax, syntax.count);
   if (!names) return;
   OpenMembers<Family> members(cx, key, found);
   reply_member_persist(cx, *names, members.or_null(), Family::kEvents);
@@ -101,7 +101,7 @@ MemberCommands member_commands() {
   return {.erase = event_name(Family::kEvents.erase),
           .expire = kJoined<Family::kPrefix, "pexpireat">,
           .persist = kJoined<Family::kPrefix, "persist">,
-          .list = Family::kWords.word};
+          .list = Family::kListSyntax.keyword};
 }
 
 // What all nine rows have in common. `run` is a lambda: under the undefined-behaviour sanitizer g++

@@ -15,13 +15,13 @@ namespace {
 
 void cmd_fcall(Context& cx, Args args) {
   show_script_to_monitors(cx, args);
-  const std::shared_ptr<const Function> function = function_to_call(args[1]);
+  const std::shared_ptr<const LuaFunction> function = function_to_call(args[1]);
   function != nullptr ? run_function(cx, args, *function) : cx.reply.error(err::kNoFunction);
 }
 
-bool fcall_only_reads(std::span<const Bytes> words) {
-  const std::shared_ptr<const Function> function =
-      words.size() < 2 ? nullptr : function_to_call(words[1]);
+bool fcall_only_reads(std::span<const Bytes> argv) {
+  const std::shared_ptr<const LuaFunction> function =
+      argv.size() < 2 ? nullptr : function_to_call(argv[1]);
   return function != nullptr && function->flags.no_writes;
 }
 
@@ -39,7 +39,7 @@ void library_shards(const Server&, Args, ShardSet& wanted) { wanted.add_shard(0)
 
 // The libraries have changed: the log needs to know.
 void record_change(Context& cx, Args args) {
-  if (cx.keys.effects() != nullptr) cx.keys.effects()->write_function(args.words());
+  if (cx.keys.effects() != nullptr) cx.keys.effects()->write_function(args.argv());
 }
 
 void cmd_function_load(Context& cx, Args args) {
@@ -79,7 +79,7 @@ void cmd_function_kill(Context& cx, Args) {
   error.empty() ? cx.reply.ok() : cx.reply.error(error);
 }
 
-void reply_function(Reply& reply, const Function& function) {
+void reply_function(Reply& reply, const LuaFunction& function) {
   reply.map(3);
   reply.bulk("name");
   reply.bulk(function.name);
@@ -115,7 +115,7 @@ void cmd_function_list(Context& cx, Args args) {
     cx.reply.bulk("LUA");
     cx.reply.bulk("functions");
     cx.reply.array(library->functions.size());
-    for (const Function& function : library->functions) reply_function(cx.reply, function);
+    for (const LuaFunction& function : library->functions) reply_function(cx.reply, function);
     if (!with_code) continue;
     cx.reply.bulk("library_code");
     cx.reply.bulk(library->code);
@@ -131,7 +131,7 @@ void cmd_function_stats(Context& cx, Args) {
     cx.reply.bulk(script.name);
     cx.reply.bulk("command");
     cx.reply.array(script.args.size());
-    for (const Bytes word : script.args.words()) cx.reply.bulk(word);
+    for (const Bytes arg : script.args.argv()) cx.reply.bulk(arg);
     cx.reply.bulk("duration_ms");
     cx.reply.integer(monotonic_clock_ms() - script.began_ms);
   });

@@ -15,7 +15,7 @@ std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
   Result<Script> script = make_script(text);
   if (!script.ok()) return cx.reply.error(script.error()), nullptr;
   const uint64_t id = script->id;
-  InterpreterInUse interpreter;
+  InterpreterLease interpreter;
   const Status compiled = interpreter->compile(*script);
   if (!compiled.ok()) {
     cx.reply.error("ERR Error compiling script (new function): " + compiled.error());
@@ -42,15 +42,15 @@ void cmd_evalsha(Context& cx, Args args) {
 }
 
 // The script need not be known yet.
-bool eval_only_reads(std::span<const Bytes> words) {
-  if (words.size() < 2) return false;
-  Result<ScriptFlags> flags = script_flags(words[1]);
+bool eval_only_reads(std::span<const Bytes> argv) {
+  if (argv.size() < 2) return false;
+  Result<ScriptFlags> flags = script_flags(argv[1]);
   return flags.ok() && flags->no_writes;
 }
 
-bool evalsha_only_reads(std::span<const Bytes> words) {
-  if (words.size() < 2) return false;
-  const std::shared_ptr<const Script> script = script_to_call(words[1]);
+bool evalsha_only_reads(std::span<const Bytes> argv) {
+  if (argv.size() < 2) return false;
+  const std::shared_ptr<const Script> script = script_to_call(argv[1]);
   return script != nullptr && script->flags.no_writes;
 }
 
@@ -71,7 +71,7 @@ void cmd_script_debug(Context& cx, Args args) {
 
 void cmd_script_exists(Context& cx, Args args) {
   cx.reply.array(args.size() - 2);
-  for (const Bytes sha : args.words().subspan(2))
+  for (const Bytes sha : args.argv().subspan(2))
     cx.reply.integer(script_store().find(to_lower(sha)) != nullptr);
 }
 

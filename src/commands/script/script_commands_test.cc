@@ -148,7 +148,7 @@ TEST_CASE("functions: a stored library that does not load keeps its code, a clie
     CHECK(server.run("fcall g 0") == ":2");
     CHECK(library_codes() == std::vector<std::string>{good, old, fails});
   };
-  rdb::FileFacts dump_file;
+  rdb::FileInfo dump_file;
   dump_file.libraries = {old, good, fails};
   LibraryData libraries;
   libraries.clear(nullptr);
@@ -160,7 +160,7 @@ TEST_CASE("functions: a stored library that does not load keeps its code, a clie
   CHECK(server.run({"function", "restore", dump}).starts_with("-ERR Error compiling function: "));
   CHECK(server.run({"function", "load", old}).starts_with("-ERR Error compiling function: "));
   CHECK(server.run("function list") == "[]");
-  server.client.replays = true;  // as the data log is
+  server.client.replays = true;  // as the AOF is
   for (const std::string& code : {old, good, fails})
     CHECK(server.run({"function", "load", "replace", code}).starts_with("\""));
   server.client.replays = false;
@@ -203,7 +203,7 @@ TEST_CASE("scripts: those that are gone take no memory") {
   run_many(3 * ScriptStore::kEvalMax);
   CHECK(interpreter_bytes() - before < 3 * full);
   server.run("script flush");
-  tidy_interpreters();
+  trim_interpreters();
   CHECK(interpreter_bytes() < before + full / 10);
 }
 

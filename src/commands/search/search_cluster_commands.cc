@@ -10,15 +10,16 @@
 namespace cobnut {
 namespace {
 
-void answer_node(indexing::Task& task, Args args, Reply& reply) {
+void answer_node(search_service::Task& task, Args args, Reply& reply) {
   if (!task.server.cluster.enabled()) return task.fail(std::string(err::kClusterDisabled));
   const bool may_write = (task.request().spec->flags & kWrite) != 0;
   if (!task.require({.prefixes = {""}}, may_write ? acl::kReadsAndWrites : acl::kReads)) return;
-  const indexing::Question question = indexing::decode_question(args[2], task);
-  if (question.writes() && !may_write) task.fail("ERR this message needs FT._NODE WRITE");
+  const search_service::NodeRequest request = search_service::decode_request(args[2], task);
+  if (request.writes() && !may_write) task.fail("ERR this message needs FT._NODE WRITE");
   if (!task.ok()) return;
-  task.set_timeout(question.timeout_ms);
-  const std::string answer = indexing::encode(indexing::own_answer(task, question), task);
+  task.set_timeout(request.timeout_ms);
+  const std::string answer =
+      search_service::encode(search_service::own_answer(task, request), task);
   if (task.ok()) reply.bulk(answer);
 }
 

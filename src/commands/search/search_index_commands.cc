@@ -15,23 +15,23 @@
 namespace cobnut {
 namespace {
 
-using indexing::CatalogEntry;
-using indexing::Task;
-using IndexCatalog = indexing::Catalog;
+using search_service::CatalogEntry;
+using search_service::IndexCatalog;
+using search_service::Task;
 
 // What happens if the thing to add exists, or the thing to remove does not.
 enum class Conflict : uint8_t { kFails, kIsFine, kReplaces };
 
 void change_catalog(Task& task, Reply& reply, const std::function<void(IndexCatalog&)>& edit) {
-  const auto reach = indexing::reach_of(task);
-  reach->pull_catalog();
-  if (task.edit_catalog(edit)) reach->spread_catalog();
+  const auto coordinator = search_service::make_coordinator(task);
+  coordinator->pull_catalog();
+  if (task.edit_catalog(edit)) coordinator->push_catalog();
   reply.ok();
 }
 
 void put_entry(Task& task, IndexCatalog& catalog, CatalogEntry entry) {
   entry.version = task.client.replays ? CatalogEntry::kFromRedis : catalog.next_version();
-  const std::string name = entry.words[0];
+  const std::string name = entry.argv[0];
   if (task.ok()) task.check(catalog.put(name, std::move(entry)));
 }
 
@@ -45,7 +45,7 @@ bool require_index(Task& task, const CatalogEntry& entry) {
 // ---- indexes
 
 void warn_of_covered_stores(const Server& server, const search::Definition& definition) {
-  for (const StorePointer& store : indexing::covered_stores(server, definition)) {
+  for (const StorePointer& store : search_service::covered_stores(server, definition)) {
     log::warning("search",
                  "index '%s' finds only the keys of map '%s' that are in memory, and not the other "
                  "rows of its store",
@@ -56,13 +56,13 @@ void warn_of_covered_stores(const Server& server, const search::Definition& defi
 template <Conflict kConflict>
 void create_index(Task& task, Args args, Reply& reply) {
   if (task.client.db != 0) return task.fail("Cannot create index on db != 0");
-  const auto definition = task.check(search::parse_create(args.words().subspan(1)));
+  const auto definition = task.check(search::parse_create(args.argv().subspan(1)));
   if (!definition || !task.check(search::Extractor::make(*definition)) ||
       !task.require(*definition, acl::kReads))
     return;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     if (catalog.find(definition->name) == nullptr)
-      return put_entry(task, catalog, {.words = search::canonical_words(*definition)});
+      return put_entry(task, catalog, {.argv = search::canonical_argv(*definition)});
     if (kConflict == Conflict::kFails) task.fail(err::kIndexExists);
   });
   if (task.ok()) warn_of_covered_stores(task.server, *definition);
@@ -76,42 +76,41 @@ void alter_index(Task& task, Args args, Reply& reply) {
     const auto before = task.check(entry->definition());
     if (!before || !task.require(*before, acl::kReads)) return;
     if (kConflict == Conflict::kIsFine && before->find(args[4]) != nullptr) return;
-    const auto after = task.check(search::parse_alter(*before, args.words().subspan(2)));
+    const auto after = task.check(search::parse_alter(*before, args.argv().subspan(2)));
     if (after && task.check(search::Extractor::make(*after)))
-      put_entry(task, catalog,
-                {.aliases = entry->aliases, .words = search::canonical_words(*after)});
+      put_entry(task, catalog, {.aliases = entry->aliases, .argv = search::canonical_argv(*after)});
   });
 }
 
 void remove_documents(Task& task, Bytes name) {
-  const auto reach = indexing::reach_of(task);
-  reach->pull_catalog();
+  const auto coordinator = search_service::make_coordinator(task);
+  coordinator->pull_catalog();
   const IndexCatalog catalog(task.server);
   const CatalogEntry* const entry = catalog.find(name);
   const auto definition = entry != nullptr ? task.check(entry->definition()) : std::nullopt;
   if (definition && task.require(*definition, acl::kReadsAndWrites))
-    reach->remove_documents(*definition);
+    coordinator->remove_documents(*definition);
 }
 
 // The documents go first. So a drop that fails half way can be repeated.
-template <Conflict kConflict, DocumentFate kUsual>
+template <Conflict kConflict, DropDocuments kUsual>
 void drop_index(Task& task, Args args, Reply& reply) {
-  if (task.check(read_drop_option(args.words(), kUsual)) == DocumentFate::kGo)
+  if (task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes)
     remove_documents(task, args[1]);
   if (!task.ok()) return;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const entry = catalog.find(args[1]);
     if (entry == nullptr && kConflict == Conflict::kFails)
       fail_without_index(task, args[1], err::kNoIndexToDrop);
-    if (entry != nullptr && require_index(task, *entry)) catalog.drop(std::string(entry->words[0]));
+    if (entry != nullptr && require_index(task, *entry)) catalog.drop(std::string(entry->argv[0]));
   });
 }
 
 void list_indexes(Task& task, Args, Reply& reply) {
-  indexing::reach_of(task)->pull_catalog();
-  const auto listing = task.indexes.listing();
+  search_service::make_coordinator(task)->pull_catalog();
+  const auto index_set = task.indexes.index_set();
   std::vector<Bytes> names;
-  for (const auto& [name, named] : listing->by_name) {
+  for (const auto& [name, named] : index_set->by_name) {
     if (task.may_use(named.index->definition(), acl::kReads)) names.emplace_back(name);
   }
   reply.set(names.size());
@@ -130,7 +129,7 @@ void add_alias(Task& task, Args args, Reply& reply) {
   const Bytes alias = args[1], name = args[2];
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const target = catalog.find(name);
-    if (target == nullptr || target->words[0] != name)
+    if (target == nullptr || target->argv[0] != name)
       return task.fail("Unknown index name (or name is an alias itself)");
     const CatalogEntry* const owner = catalog.of_alias(alias);
     if (!require_index(task, *target) || (owner != nullptr && !require_index(task, *owner))) return;
@@ -155,10 +154,10 @@ void delete_alias(Task& task, Args args, Reply& reply) {
 }
 
 void list_aliases(Task& task, Args args, Reply& reply) {
-  indexing::reach_of(task)->pull_catalog();
+  search_service::make_coordinator(task)->pull_catalog();
   const IndexCatalog catalog(task.server);
   const CatalogEntry* const entry = catalog.find(args[1]);
-  if (entry == nullptr || entry->words[0] != args[1])
+  if (entry == nullptr || entry->argv[0] != args[1])
     return fail_without_index(task, args[1], err::kNoIndex);
   if (!require_index(task, *entry)) return;
   reply.set(entry->aliases.size());
@@ -191,7 +190,7 @@ constexpr CommandSpec kSearchIndexRows[] = {
                 .summary = "FT.CREATE, as Redis sends it to replicas.",
                 .syntax = "index:string argument..."}),
     search_row({.name = "ft._dropifx",
-                .run = as_task<drop_index<Conflict::kIsFine, DocumentFate::kGo>>,
+                .run = as_task<drop_index<Conflict::kIsFine, DropDocuments::kYes>>,
                 .arity = -2,
                 .flags = kChangesIndex | kSystem,
                 .acl = "@dangerous @search",
@@ -199,7 +198,7 @@ constexpr CommandSpec kSearchIndexRows[] = {
                 .summary = "FT.DROP, as Redis sends it to replicas.",
                 .syntax = "index:string [KEEPDOCS]"}),
     search_row({.name = "ft._dropindexifx",
-                .run = as_task<drop_index<Conflict::kIsFine, DocumentFate::kStay>>,
+                .run = as_task<drop_index<Conflict::kIsFine, DropDocuments::kNo>>,
                 .arity = -2,
                 .flags = kChangesIndex | kSystem,
                 .acl = "@dangerous @search",
@@ -253,7 +252,7 @@ constexpr CommandSpec kSearchIndexRows[] = {
                           "[word...]}] [SKIPINITIALSCAN] SCHEMA field{identifier [AS name] "
                           "type{TEXT | TAG | NUMERIC | GEO | VECTOR} [option...]}..."}),
     search_row({.name = "ft.drop",
-                .run = as_task<drop_index<Conflict::kFails, DocumentFate::kGo>>,
+                .run = as_task<drop_index<Conflict::kFails, DropDocuments::kYes>>,
                 .arity = -2,
                 .flags = kChangesIndex,
                 .acl = "@dangerous @search",
@@ -261,7 +260,7 @@ constexpr CommandSpec kSearchIndexRows[] = {
                 .summary = "Removes an index and its documents.",
                 .syntax = "index:string [KEEPDOCS]"}),
     search_row({.name = "ft.dropindex",
-                .run = as_task<drop_index<Conflict::kFails, DocumentFate::kStay>>,
+                .run = as_task<drop_index<Conflict::kFails, DropDocuments::kNo>>,
                 .arity = -2,
                 .flags = kChangesIndex,
                 .acl = "@dangerous @search",

@@ -18,15 +18,15 @@
 namespace cobnut {
 namespace {
 
-using indexing::Cursors;
-using indexing::Task;
+using search_service::Cursors;
+using search_service::Task;
 
 // The index that a command names. It is usable unless the task has failed.
-class AskedIndex final : public search::Finder {
+class QueriedIndex final : public search::Finder {
  public:
-  AskedIndex(Task& task, Bytes name, std::span<const Bytes> query, const char* absent = nullptr)
-      : reach(indexing::reach_of(task)),
-        index(indexing::index_for(task.indexes, name, query)),
+  QueriedIndex(Task& task, Bytes name, std::span<const Bytes> query, const char* absent = nullptr)
+      : coordinator(search_service::make_coordinator(task)),
+        index(search_service::index_for(task.indexes, name, query)),
         task_(task),
         name_(name),
         query_(query),
@@ -40,14 +40,14 @@ class AskedIndex final : public search::Finder {
 
   // True: this node may have been behind its cluster, so the name was looked up again.
   bool refresh() {
-    if (is_pulled_ || !reach->may_be_behind()) return false;
+    if (is_pulled_ || !coordinator->may_be_behind()) return false;
     pull();
     return true;
   }
 
   const search::Definition& definition() const { return index->definition(); }
-  search::Rows find(const search::Selection& selection, search::Budget&) override {
-    return task_.ok() ? reach->find(index, selection, access) : search::Rows();
+  search::ResultRows find(const search::Selection& selection, search::Budget&) override {
+    return task_.ok() ? coordinator->find(index, selection, access) : search::ResultRows();
   }
 
   template <typename Parsed>
@@ -62,7 +62,7 @@ class AskedIndex final : public search::Finder {
     Result<Parsed> parsed = parser(query_, definition(), defaults);
     if (parsed && parsed->timeout_ms) task_.set_timeout(*parsed->timeout_ms);
     if (parsed && defaults.dialect == 1 && needs_second_dialect(*parsed)) {
-      defaults.dialect = 2;  // a DIALECT among the words still overrides it
+      defaults.dialect = 2;  // a DIALECT among the arguments still overrides it
       parsed = parser(query_, definition(), defaults);
     }
     if (!task_.ok()) return std::nullopt;
@@ -74,9 +74,9 @@ class AskedIndex final : public search::Finder {
     return {definition().name, info != nullptr ? task_.server.users.newest_of(*info)->name() : ""};
   }
 
-  const std::unique_ptr<indexing::Reach> reach;
-  indexing::IndexPointer index;
-  indexing::Access access = indexing::Access::kReturn;
+  const std::unique_ptr<search_service::Coordinator> coordinator;
+  search_service::IndexPointer index;
+  search_service::RowAccess access = search_service::RowAccess::kReturn;
 
  private:
   bool needs_second_dialect(search::SearchRequest& request) {
@@ -90,8 +90,8 @@ class AskedIndex final : public search::Finder {
   void pull() {
     constexpr size_t kNameShown = 256;
     is_pulled_ = true;
-    reach->pull_catalog();
-    index = indexing::index_for(task_.indexes, name_, query_);
+    coordinator->pull_catalog();
+    index = search_service::index_for(task_.indexes, name_, query_);
     if (index != nullptr) {
       task_.require(definition(), acl::kReads);
     } else {
@@ -111,7 +111,7 @@ class AskedIndex final : public search::Finder {
 // ---- cursors
 
 // Returns 0 if the task has failed.
-int64_t open_cursor(Task& task, const AskedIndex& asked, const Cursors::Contents& contents,
+int64_t open_cursor(Task& task, const QueriedIndex& asked, const Cursors::Contents& contents,
                     const search::CursorOptions& options) {
   if (!task.ok()) return 0;
   return task
@@ -121,11 +121,11 @@ int64_t open_cursor(Task& task, const AskedIndex& asked, const Cursors::Contents
 }
 
 // The rows of a page that fails are lost, so its cursor ends.
-void write_page(Task& task, const AskedIndex& asked, int64_t id, size_t count, Reply& reply) {
+void write_page(Task& task, const QueriedIndex& asked, int64_t id, size_t count, Reply& reply) {
   Cursors& cursors = task.indexes.cursors;
   auto page = cursors.read(asked.cursor_owner(), id, count, monotonic_clock_ms());
   if (!page) return task.fail("Cursor not found, id: " + std::to_string(id));
-  indexing::complete_page(task, *asked.reach, asked.index, *page);
+  search_service::complete_page(task, *asked.coordinator, asked.index, *page);
   reply.array(2);
   search::write_table(reply, page->table, page->first, page->count, task);
   reply.integer(page->cursor);
@@ -139,14 +139,14 @@ void read_cursor(Task& task, Args args, Reply& reply) {
   if (args.size() > 4 && !has_count) return task.fail(std::string(err::kSyntax));
   const std::optional<uint64_t> count = has_count ? parse_uint(args[5]) : 0;
   if (!count) return task.fail("Bad value for COUNT");
-  const AskedIndex asked(task, args[2], {});
+  const QueriedIndex asked(task, args[2], {});
   if (task.ok()) write_page(task, asked, *id, *count, reply);
 }
 
 void delete_cursor(Task& task, Args args, Reply& reply) {
   const std::optional<int64_t> id = parse_int(args[3]);
   if (!id) return task.fail("Bad cursor ID");
-  const AskedIndex asked(task, args[2], {});
+  const QueriedIndex asked(task, args[2], {});
   if (task.ok() && !task.indexes.cursors.close(asked.cursor_owner(), *id))
     task.fail("Cursor does not exist");
   reply.ok();
@@ -155,30 +155,31 @@ void delete_cursor(Task& task, Args args, Reply& reply) {
 // ---- queries
 
 void search_index(Task& task, Args args, Reply& reply) {
-  AskedIndex asked(task, args[1], args.words().subspan(2));
+  QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_search);
   if (!request) return;
-  const search::Rows rows = asked.find(request->selection, task);
+  const search::ResultRows rows = asked.find(request->selection, task);
   if (task.ok()) search::write_search(reply, *request, rows, task);
 }
 
 void aggregate_index(Task& task, Args args, Reply& reply) {
-  AskedIndex asked(task, args[1], args.words().subspan(2));
+  QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_aggregate);
   if (!request) return;
-  const Cursors::Contents result = indexing::aggregate(task, *asked.reach, asked.index, *request);
-  const search::Table& table = result.table;
-  if (!request->cursor) indexing::note_rows(task, *asked.reach, table);
+  const Cursors::Contents result =
+      search_service::aggregate(task, *asked.coordinator, asked.index, *request);
+  const search::ResultTable& table = result.table;
+  if (!request->cursor) search_service::note_rows(task, *asked.coordinator, table);
   if (!task.ok()) return;
   if (!request->cursor) return search::write_table(reply, table, task);
   write_page(task, asked, open_cursor(task, asked, result, *request->cursor), 0, reply);
 }
 
 void search_hybrid(Task& task, Args args, Reply& reply) {
-  AskedIndex asked(task, args[1], args.words().subspan(2));
+  QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_hybrid);
   if (!request) return;
-  asked.access = indexing::Access::kLook;
+  asked.access = search_service::RowAccess::kPeek;
   if (request->cursor) {
     const search::HybridSides sides = search::run_hybrid_sides(*request, asked, task);
     const int64_t of_text = open_cursor(task, asked, {sides.search}, *request->cursor);
@@ -186,20 +187,20 @@ void search_hybrid(Task& task, Args args, Reply& reply) {
     if (!task.ok()) task.indexes.cursors.close(asked.cursor_owner(), of_text);
     return search::write_hybrid_cursors(reply, of_text, of_vector);
   }
-  const search::Table table = search::run_hybrid(*request, asked.definition(), asked, task);
-  indexing::note_rows(task, *asked.reach, table);
+  const search::ResultTable table = search::run_hybrid(*request, asked.definition(), asked, task);
+  search_service::note_rows(task, *asked.coordinator, table);
   if (task.ok())
     search::write_hybrid(reply, table, static_cast<double>(task.elapsed_us()) / 1000, task);
 }
 
 void list_tags(Task& task, Args args, Reply& reply) {
-  AskedIndex asked(task, args[1], args.words().subspan(2));
+  QueriedIndex asked(task, args[1], args.argv().subspan(2));
   asked.refresh();
   if (!task.ok()) return;
   const search::Field* const field = asked.definition().find(args[2]);
   if (field == nullptr) return task.fail("No such field");
   if (field->type != search::FieldType::kTag) return task.fail("Not a tag field");
-  const std::vector<std::string> tags = asked.reach->tag_values(asked.index, field->number);
+  const std::vector<std::string> tags = asked.coordinator->tag_values(asked.index, field->number);
   reply.set(tags.size());
   for (const std::string& tag : tags) {
     if (task.step(2)) reply.bulk(tag);
@@ -208,19 +209,20 @@ void list_tags(Task& task, Args args, Reply& reply) {
 
 void describe_index(Task& task, Args args, Reply& reply) {
   bool is_local = false;
-  for (const Bytes word : args.words().subspan(2)) {
-    if (search::is_wholeness_option(word)) continue;
-    is_local = equal_ignore_case(word, "local");
-    if (!is_local && !equal_ignore_case(word, "primary") && !equal_ignore_case(word, "cluster"))
+  for (const Bytes arg : args.argv().subspan(2)) {
+    if (search::is_wholeness_option(arg)) continue;
+    is_local = equal_ignore_case(arg, "local");
+    if (!is_local && !equal_ignore_case(arg, "primary") && !equal_ignore_case(arg, "cluster"))
       return task.fail(std::string(err::kSyntax));
   }
-  AskedIndex asked(task, args[1], {}, err::kNoIndex);
+  QueriedIndex asked(task, args[1], {}, err::kNoIndex);
   asked.refresh();
   if (!task.ok()) return;
-  const indexing::Reach::Report report =
-      is_local ? indexing::Reach(task).report(asked.index) : asked.reach->report(asked.index);
+  const search_service::Coordinator::Report report =
+      is_local ? search_service::Coordinator(task).report(asked.index)
+               : asked.coordinator->report(asked.index);
   std::vector<std::string> cached_only_maps;
-  for (const StorePointer& store : indexing::covered_stores(task.server, asked.definition()))
+  for (const StorePointer& store : search_service::covered_stores(task.server, asked.definition()))
     cached_only_maps.push_back(store->name);
   search::write_info(reply, asked.definition(), report.stats, report.state,
                      asked.index->index.vector_stores(), cached_only_maps);

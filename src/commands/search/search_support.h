@@ -14,17 +14,17 @@ constexpr char kNoIndex[] = "Unknown index name";
 constexpr char kIndexExists[] = "Index already exists";
 }  // namespace err
 
-enum class DocumentFate : uint8_t { kStay, kGo };
+enum class DropDocuments : uint8_t { kNo, kYes };
 
-// Older clients send an empty word for no option. Redis tells replicas _FORCEKEEPDOCS.
-inline Result<DocumentFate> read_drop_option(std::span<const Bytes> words, DocumentFate usual) {
-  DocumentFate fate = usual;
-  for (const Bytes word : words.subspan(2)) {
-    if (usual == DocumentFate::kStay && equal_ignore_case(word, "dd")) {
-      fate = DocumentFate::kGo;
-    } else if (equal_ignore_case(word, "keepdocs") || equal_ignore_case(word, "_forcekeepdocs")) {
-      fate = DocumentFate::kStay;
-    } else if (!word.empty()) {
+// Older clients send an empty argument for no option. Redis tells replicas _FORCEKEEPDOCS.
+inline Result<DropDocuments> read_drop_option(std::span<const Bytes> argv, DropDocuments usual) {
+  DropDocuments fate = usual;
+  for (const Bytes arg : argv.subspan(2)) {
+    if (usual == DropDocuments::kNo && equal_ignore_case(arg, "dd")) {
+      fate = DropDocuments::kYes;
+    } else if (equal_ignore_case(arg, "keepdocs") || equal_ignore_case(arg, "_forcekeepdocs")) {
+      fate = DropDocuments::kNo;
+    } else if (!arg.empty()) {
       return Error{"Unknown argument"};
     }
   }
@@ -32,9 +32,9 @@ inline Result<DocumentFate> read_drop_option(std::span<const Bytes> words, Docum
 }
 
 // The function of a row, from the body of its task.
-template <indexing::Task::Body kBody>
+template <search_service::Task::Body kBody>
 void as_task(Context& cx, Args args) {
-  indexing::Task::run(cx, args, kBody);
+  search_service::Task::run(cx, args, kBody);
 }
 
 // Fills in what the rows of all FT commands have in common.

@@ -10,13 +10,13 @@
 namespace cobnut {
 
 // Fails the task with Redis's `error`. Valkey's libraries also get the words of valkey-search.
-void fail_without_index(indexing::Task& task, Bytes name, std::string error);
+void fail_without_index(search_service::Task& task, Bytes name, std::string error);
 
 bool is_glide(const Client& client);
 
 // valkey-search replies with arrays in RESP3 too, and valkey-glide can convert nothing else.
-template <indexing::Task::Body kBody>
-void with_arrays_for_glide(indexing::Task& task, Args args, Reply& reply) {
+template <search_service::Task::Body kBody>
+void with_arrays_for_glide(search_service::Task& task, Args args, Reply& reply) {
   if (task.ok() && is_glide(task.client)) reply.set_resp(2);  // the task has a Reply of its own
   kBody(task, args, reply);
 }

@@ -14,17 +14,17 @@
 namespace cobnut::testing {
 namespace {
 
-using data_log::testing::read_file;
-using data_log::testing::TestLog;
-using data_log::testing::write_file;
+using aof::testing::read_file;
+using aof::testing::TestLog;
+using aof::testing::write_file;
 
 std::string requests(std::initializer_list<const char*> lines) {
   std::string text;
   for (const char* line : lines) {
-    const std::vector<std::string> words = split_line(line);
-    text += "*" + std::to_string(words.size()) + "\r\n";
-    for (const std::string& word : words)
-      text += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    const std::vector<std::string> argv = split_line(line);
+    text += "*" + std::to_string(argv.size()) + "\r\n";
+    for (const std::string& arg : argv)
+      text += "$" + std::to_string(arg.size()) + "\r\n" + arg + "\r\n";
   }
   return text;
 }
@@ -32,28 +32,28 @@ std::string requests(std::initializer_list<const char*> lines) {
 class Importing {
  public:
   Importing() {
-    server.server.loops.push_back(&port_);
+    server.server.loops.push_back(&mailbox_);
     log::set_level(log::Level::kNothing);
   }
   ~Importing() { log::set_level(log::Level::kNotice); }
 
   // "none", "read", or what is wrong.
-  std::string import(const AofHow& how = {}) {
+  std::string import(const AofImportOptions& how = {}) {
     server.run("flushall");
-    for (Shard* shard : server.server.shards) shard->lock.leave(port_);
-    auto read = import_aof(server.server, folder.folder, how);
-    for (Shard* shard : server.server.shards) REQUIRE(shard->lock.try_enter());
+    for (Shard* shard : server.server.shards) shard->lock.unlock(mailbox_);
+    auto read = import_aof(server.server, directory.directory, how);
+    for (Shard* shard : server.server.shards) REQUIRE(shard->lock.try_lock());
     if (!read.ok()) return read.error();
     return *read ? "read" : "none";
   }
   TestServer server;
-  TestLog folder;
-  std::string single = folder.folder + "/appendonly.aof";
+  TestLog directory;
+  std::string single = directory.directory + "/appendonly.aof";
 
  private:
-  struct Port final : LoopPort {
+  struct IdleMailbox final : Mailbox {
     void wake() override {}
-  } port_;
+  } mailbox_;
 };
 
 TEST_CASE("aof import: a single file of commands") {
@@ -89,7 +89,7 @@ TEST_CASE("aof import: a single file of commands") {
 
 TEST_CASE("aof import: files with a manifest, the first one in RDB") {
   Importing importing;
-  const std::string directory = importing.folder.folder + "/appendonlydir";
+  const std::string directory = importing.directory.directory + "/appendonlydir";
   std::filesystem::create_directory(directory);
   TestServer origin;
   origin.run("rpush list a b c");
@@ -184,7 +184,7 @@ TEST_CASE("aof import: bad files are refused in words") {
     const std::string result = importing.import();
     CHECK(result.find(importing.single + ": ") == 0);
   }
-  const std::string directory = importing.folder.folder + "/appendonlydir";
+  const std::string directory = importing.directory.directory + "/appendonlydir";
   std::filesystem::create_directory(directory);
   for (const char* line : {"file", "file ../x seq 1 type i", "file x seq 0 type i", "file \"x"}) {
     write_file(directory + "/appendonly.aof.manifest", line);

@@ -21,22 +21,22 @@ namespace {
 const CommandSpec* find_by_full_name(Bytes name) {
   const size_t bar = name.find('|');
   if (bar == Bytes::npos) return command_table().find(name);
-  const Bytes words[] = {name.substr(0, bar), name.substr(bar + 1)};
-  const CommandSpec* spec = command_table().resolve(words);
+  const Bytes argv[] = {name.substr(0, bar), name.substr(bar + 1)};
+  const CommandSpec* spec = command_table().resolve(argv);
   const bool found = spec != nullptr && spec->name.find('|') != Bytes::npos;
   return found ? spec : nullptr;
 }
 
 // -- COMMAND INFO
 
-void reply_words(Context& cx, std::span<const Bytes> words) {
-  cx.reply.set(words.size());
-  for (const Bytes word : words) cx.reply.bulk(word);
+void reply_bulk_set(Context& cx, std::span<const Bytes> argv) {
+  cx.reply.set(argv.size());
+  for (const Bytes arg : argv) cx.reply.bulk(arg);
 }
 
-void reply_status_words(Context& cx, std::span<const Bytes> words, Bytes prefix) {
-  cx.reply.set(words.size());
-  for (const Bytes word : words) cx.reply.simple(std::string(prefix) + std::string(word));
+void reply_status_set(Context& cx, std::span<const Bytes> argv, Bytes prefix) {
+  cx.reply.set(argv.size());
+  for (const Bytes arg : argv) cx.reply.simple(std::string(prefix) + std::string(arg));
 }
 
 void reply_number(Context& cx, Bytes name, int64_t value) {
@@ -53,7 +53,7 @@ void reply_unknown(Context& cx, Bytes name) {
   cx.reply.map(0);
 }
 
-// Where the keys begin: at a word's index, or after a word.
+// Where the keys begin: at an argument's index, or after an argument.
 void reply_begin_search(Context& cx, const KeySpec& keys) {
   if (keys.first == 0) return reply_unknown(cx, "begin_search");
   cx.reply.bulk("begin_search");
@@ -72,7 +72,7 @@ void reply_begin_search(Context& cx, const KeySpec& keys) {
   }
 }
 
-// How many there are from there on: up to a last one, or as many as a word says.
+// How many there are from there on: up to a last one, or as many as an argument says.
 void reply_find_keys(Context& cx, const KeySpec& keys) {
   if (keys.first == 0) return reply_unknown(cx, "find_keys");
   cx.reply.bulk("find_keys");
@@ -89,7 +89,7 @@ void reply_find_keys(Context& cx, const KeySpec& keys) {
   } else {
     reply_number(cx, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
     reply_number(cx, "keystep", keys.step);
-    // Half of the words after a keyword are keys, unless it is searched from the end.
+    // Half of the arguments after a keyword are keys, unless it is searched from the end.
     reply_number(cx, "limit", keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
   }
 }
@@ -100,7 +100,7 @@ void reply_key_uses(Context& cx, const CommandSpec& spec) {
   for (const KeyUse& use : uses) {
     cx.reply.map(3);
     cx.reply.bulk("flags");
-    reply_status_words(cx, flag_names(use.flags), "");
+    reply_status_set(cx, flag_names(use.flags), "");
     reply_begin_search(cx, use.keys);
     reply_find_keys(cx, use.keys);
   }
@@ -112,12 +112,12 @@ void reply_info(Context& cx, const CommandSpec* spec) {
   cx.reply.array(10);
   cx.reply.bulk(spec->name);
   cx.reply.integer(spec->arity);
-  reply_status_words(cx, flag_names(*spec), "");
+  reply_status_set(cx, flag_names(*spec), "");
   cx.reply.integer(keys.first);
   cx.reply.integer(keys.last);
   cx.reply.integer(keys.step);
-  reply_status_words(cx, acl_categories(*spec), "@");
-  reply_words(cx, words_of(spec->tips));
+  reply_status_set(cx, acl_categories(*spec), "@");
+  reply_bulk_set(cx, words_of(spec->tips));
   reply_key_uses(cx, *spec);
   if (spec->subcommands.empty()) return cx.reply.set(0);
   cx.reply.array(spec->subcommands.size());
@@ -133,7 +133,7 @@ void cmd_command(Context& cx, Args) {
 void cmd_command_info(Context& cx, Args args) {
   if (args.size() == 2) return cmd_command(cx, args);
   cx.reply.array(args.size() - 2);
-  for (const Bytes name : args.words().subspan(2)) reply_info(cx, find_by_full_name(name));
+  for (const Bytes name : args.argv().subspan(2)) reply_info(cx, find_by_full_name(name));
 }
 
 void cmd_command_count(Context& cx, Args) {
@@ -189,7 +189,7 @@ void cmd_command_list(Context& cx, Args args) {
 
 void cmd_command_docs(Context& cx, Args args) {
   std::vector<const CommandSpec*> specs;
-  for (const Bytes name : args.words().subspan(2)) {
+  for (const Bytes name : args.argv().subspan(2)) {
     const CommandSpec* spec = find_by_full_name(name);
     if (spec != nullptr) specs.push_back(spec);
   }
@@ -211,20 +211,20 @@ std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
     cx.reply.error(error);
     return std::nullopt;
   };
-  const std::span<const Bytes> words = args.words().subspan(2);
-  const CommandSpec* spec = command_table().resolve(words);
-  if (spec == nullptr || (words.size() > 1 && !spec->subcommands.empty()))
+  const std::span<const Bytes> argv = args.argv().subspan(2);
+  const CommandSpec* spec = command_table().resolve(argv);
+  if (spec == nullptr || (argv.size() > 1 && !spec->subcommands.empty()))
     return refuse(err::kInvalidCommand);
   const std::vector<KeyUse> uses = key_uses(*spec);
   if (uses.empty() || uses.front().flags.has(KeyFlags::kNotKey))
     return refuse(err::kNoKeyArguments);
-  if (!arity_matches(*spec, words.size())) return refuse(err::kInvalidKeyArity);
+  if (!arity_matches(*spec, argv.size())) return refuse(err::kInvalidKeyArity);
   std::vector<UsedKey> keys;
-  for_each_access(*spec, words, 0, [&](const KeyAccess& access) {
-    if (access.of_row.has(KeyFlags::kAnyWord)) keys.push_back({access.name(), access.flags()});
+  for_each_access(*spec, argv, 0, [&](const KeyAccess& access) {
+    if (access.of_row.has(KeyFlags::kAnyNamed)) keys.push_back({access.name(), access.flags()});
   });
   const auto has_bad_count = [&](const KeyUse& use) {
-    return use.keys.count_at > 0 && key_range_by_rule(use.keys, words).count == 0;
+    return use.keys.count_at > 0 && key_range_by_rule(use.keys, argv).count == 0;
   };
   const bool lacks_keys = keys.empty() || std::ranges::any_of(uses, has_bad_count);
   if (lacks_keys && !(spec->flags & kNoMandatoryKeys)) return refuse(err::kInvalidKeyArguments);
@@ -245,7 +245,7 @@ void cmd_command_getkeysandflags(Context& cx, Args args) {
   for (const UsedKey& used : *keys) {
     cx.reply.array(2);
     cx.reply.bulk(used.key);
-    reply_status_words(cx, flag_names(used.flags), "");
+    reply_status_set(cx, flag_names(used.flags), "");
   }
 }
 

@@ -184,7 +184,7 @@ void check_row(const CommandSpec& spec) {
     CHECK(word.starts_with('@'));
     CHECK(std::ranges::find(known, word.substr(1)) != known.end());
   }
-  Result<std::vector<Argument>> arguments = parse_syntax(spec.syntax);
+  Result<std::vector<ArgumentDoc>> arguments = parse_syntax(spec.syntax);
   CHECK_MESSAGE(arguments.ok(), (arguments.ok() ? "" : arguments.error()));
   for (const CommandSpec& subcommand : spec.subcommands) check_row(subcommand);
 }

@@ -14,13 +14,13 @@ void reply_pair(Reply& reply, Bytes name, Bytes value) {
   reply.bulk(value);
 }
 
-void reply_doc_words(Reply& reply, Bytes name, std::span<const Bytes> words) {
+void reply_doc_flags(Reply& reply, Bytes name, std::span<const Bytes> names) {
   reply.bulk(name);
-  reply.set(words.size());
-  for (const Bytes word : words) reply.simple(word);
+  reply.set(names.size());
+  for (const Bytes word : names) reply.simple(word);
 }
 
-std::vector<Bytes> argument_flags(const Argument& argument) {
+std::vector<Bytes> argument_flags(const ArgumentDoc& argument) {
   std::vector<Bytes> flags;
   if (argument.optional) flags.emplace_back("optional");
   if (argument.multiple) flags.emplace_back("multiple");
@@ -28,10 +28,10 @@ std::vector<Bytes> argument_flags(const Argument& argument) {
   return flags;
 }
 
-void reply_arguments(Reply& reply, std::span<const Argument> arguments);
+void reply_arguments(Reply& reply, std::span<const ArgumentDoc> arguments);
 
 // Only the fields that say something; their number comes first.
-void reply_argument(Reply& reply, const Argument& argument) {
+void reply_argument(Reply& reply, const ArgumentDoc& argument) {
   const std::vector<Bytes> flags = argument_flags(argument);
   const bool shown = argument.arguments.empty();  // redis-cli's hints show it by its display_text
   size_t fields = 2;
@@ -54,14 +54,14 @@ void reply_argument(Reply& reply, const Argument& argument) {
   if (!argument.since.empty()) reply_pair(reply, "since", argument.since);
   if (!argument.deprecated_since.empty())
     reply_pair(reply, "deprecated_since", argument.deprecated_since);
-  if (!flags.empty()) reply_doc_words(reply, "flags", flags);
+  if (!flags.empty()) reply_doc_flags(reply, "flags", flags);
   if (!argument.arguments.empty()) reply_arguments(reply, argument.arguments);
 }
 
-void reply_arguments(Reply& reply, std::span<const Argument> arguments) {
+void reply_arguments(Reply& reply, std::span<const ArgumentDoc> arguments) {
   reply.bulk("arguments");
   reply.array(arguments.size());
-  for (const Argument& argument : arguments) reply_argument(reply, argument);
+  for (const ArgumentDoc& argument : arguments) reply_argument(reply, argument);
 }
 
 // Lines of a version, a blank and a note.
@@ -83,7 +83,7 @@ void reply_doc_history(Reply& reply, Bytes history) {
 }
 
 void reply_document(Reply& reply, const CommandSpec& spec) {
-  Result<std::vector<Argument>> arguments = parse_syntax(spec.syntax);
+  Result<std::vector<ArgumentDoc>> arguments = parse_syntax(spec.syntax);
   ASSERT(arguments.ok());  // a test reads all rows
   std::vector<Bytes> flags;
   if (!spec.deprecated_since.empty()) flags.emplace_back("deprecated");
@@ -100,7 +100,7 @@ void reply_document(Reply& reply, const CommandSpec& spec) {
   reply_pair(reply, "since", spec.since);
   reply_pair(reply, "group", spec.group);
   reply_pair(reply, "complexity", spec.complexity);
-  if (!flags.empty()) reply_doc_words(reply, "doc_flags", flags);
+  if (!flags.empty()) reply_doc_flags(reply, "doc_flags", flags);
   if (deprecated) {
     reply_pair(reply, "deprecated_since", spec.deprecated_since);
     reply_pair(reply, "replaced_by", spec.replaced_by);

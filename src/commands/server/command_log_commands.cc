@@ -9,8 +9,8 @@
 namespace cobnut {
 namespace {
 
-void reply_latest(Context& cx, const CommandLog& log, Bytes count_word) {
-  const std::optional<int64_t> count = integer_argument(cx, count_word, err::kSlowlogCount);
+void reply_latest(Context& cx, const CommandLog& log, Bytes count_arg) {
+  const std::optional<int64_t> count = integer_argument(cx, count_arg, err::kSlowlogCount);
   if (!count) return;
   if (*count < -1) return cx.reply.error(err::kSlowlogCount);
   const auto commands = log.latest(*count < 0 ? SIZE_MAX : static_cast<size_t>(*count));
@@ -20,8 +20,8 @@ void reply_latest(Context& cx, const CommandLog& log, Bytes count_word) {
     cx.reply.integer(command.id);
     cx.reply.integer(command.time_s);
     cx.reply.integer(command.amount);
-    cx.reply.array(command.words.size());
-    for (const std::string& word : command.words) cx.reply.bulk(word);
+    cx.reply.array(command.argv.size());
+    for (const std::string& arg : command.argv) cx.reply.bulk(arg);
     cx.reply.bulk(command.address);
     cx.reply.bulk(command.client_name);
   }

@@ -40,7 +40,7 @@ TEST_CASE("SLOWLOG GET shows what is kept, the newest first") {
   for (int i = 0; i < 12; i++) {
     log.add({.time_s = 1000 + i,
              .amount = 10 * i,
-             .words = {"set", "k", std::to_string(i)},
+             .argv = {"set", "k", std::to_string(i)},
              .address = "127.0.0.1:1",
              .client_name = "joe"},
             100);
@@ -74,12 +74,12 @@ TEST_CASE("MONITOR: keys are out of reach until RESET") {
 
 TEST_CASE("secrets are blanked") {
   TestServer server;
-  const auto shown = [](const std::vector<Bytes>& words) {
-    const CommandSpec* spec = command_table().resolve(words);
+  const auto shown = [](const std::vector<Bytes>& argv) {
+    const CommandSpec* spec = command_table().resolve(argv);
     REQUIRE(spec != nullptr);
     std::string text;
-    for (const Bytes word : words_without_secrets(*spec, Args(words))) {
-      text += word == "(redacted)" ? "*" : std::string(word);
+    for (const Bytes arg : redacted_argv(*spec, Args(argv))) {
+      text += arg == "(redacted)" ? "*" : std::string(arg);
       text += ' ';
     }
     return text;

@@ -58,8 +58,8 @@ Status for_each_whole(const Keyspace& keyspace, int db, const KeyReader::Visit& 
     const std::vector<tier::LoadPointer> kept = load_in_place(*keyspace.tier(), stubs);
     bytes = 0;
     for (const Entry* stub : std::exchange(stubs, {})) {
-      const WholeEntry whole(keyspace, *stub);
-      if (!whole) return Error{UnreadValue(stub->key(), whole.fault()).error()};
+      const MaterializedEntry whole(keyspace, *stub);
+      if (!whole) return Error{UnreadableValue(stub->key(), whole.fault()).error()};
       visit(stub->key(), *whole);
     }
     return Ok{};
@@ -96,12 +96,12 @@ void debug_digest(Context& cx, Args) {
 
 void debug_digest_value(Context& cx, Args args) {
   std::vector<std::string> digests;
-  for (const Bytes word : args.words().subspan(2)) {
-    const Key key(word);
+  for (const Bytes arg : args.argv().subspan(2)) {
+    const Key key(arg);
     rdb::Digest digest;
     if (const Found found = cx.keys.peek(key)) {
-      const WholeEntry whole(cx.keys.at(key), *found.entry);
-      if (!whole) return cx.reply.error(UnreadValue(word, whole.fault()).error());
+      const MaterializedEntry whole(cx.keys.at(key), *found.entry);
+      if (!whole) return cx.reply.error(UnreadableValue(arg, whole.fault()).error());
       digest = rdb::value_digest(*whole, cx.keys.now_ms());
     }
     digests.push_back(digest.hex());
@@ -119,10 +119,10 @@ size_t serialized_bytes(const Entry& entry, int64_t now_ms) {
 void debug_object(Context& cx, Args args) {
   const Key key(args[2]);
   // A replica shows a key that has expired, until its master removes it.
-  const NothingDue still(cx.keys.at(key), cx.server.replication.is_replica.load());
+  const IgnoreExpiry still(cx.keys.at(key), cx.server.replication.is_replica.load());
   const Found found = cx.keys.peek(key);
   if (!found) return cx.reply.error(err::kNoSuchKey);
-  const WholeEntry whole(cx.keys.at(key), *found.entry);
+  const MaterializedEntry whole(cx.keys.at(key), *found.entry);
   if (!whole) return cx.reply.error(tier::error_of(whole.fault()));
   const uint32_t idle_s = found->idle_seconds(cx.keys.at(key).clock_ms());
   const int64_t clock_s = (cx.keys.now_ms() / 1000) & ((1 << 24) - 1);
@@ -192,9 +192,9 @@ void debug_compress_all_strings(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-void debug_tier_timeout(Context& cx, Bytes word) {
+void debug_tier_timeout(Context& cx, Bytes arg) {
   constexpr int64_t kMostMs = 3'600'000;
-  const std::optional<int64_t> ms = parse_int(word);
+  const std::optional<int64_t> ms = parse_int(arg);
   if (!ms || *ms < 1 || *ms > kMostMs)
     return cx.reply.error("ERR the timeout must be between 1 and 3600000 ms");
   cx.server.tier->settings.timeout_ms.store(*ms);
@@ -233,12 +233,12 @@ void debug_reload(Context& cx, Args args) {
   Saver& saver = *cx.server.saving.saver;
   Saver::Reload how;
   bool saves = true;
-  for (const Bytes word : args.words().subspan(2)) {
-    if (equal_ignore_case(word, "nosave")) {
+  for (const Bytes arg : args.argv().subspan(2)) {
+    if (equal_ignore_case(arg, "nosave")) {
       saves = false;
-    } else if (equal_ignore_case(word, "noflush")) {
+    } else if (equal_ignore_case(arg, "noflush")) {
       how.flush = false;
-    } else if (equal_ignore_case(word, "merge")) {
+    } else if (equal_ignore_case(arg, "merge")) {
       how.merge = true;
     } else {
       return cx.reply.error(err::kReloadOption);
@@ -257,7 +257,7 @@ void debug_reload(Context& cx, Args args) {
 // What has changed so far goes to the log before that is read. Nobody records what the log repeats.
 // EXEC is refused: the log would get one half of it before the other.
 void debug_loadaof(Context& cx, Args) {
-  AppendOnlyLog* const log = cx.server.data_log.log;
+  AppendOnlyLog* const log = cx.server.aof.log;
   if (log == nullptr) return cx.reply.error(err::kNoLog);
   if (cx.client.never_waits) return cx.reply.error(err::kNotInMulti);
   if (cx.server.saving.running.load()) return cx.reply.error(err::kSaveRuns);
@@ -274,7 +274,7 @@ void debug_loadaof(Context& cx, Args) {
 
 // nullptr: an error is replied.
 AppendOnlyLog* log_that_is_on(Context& cx) {
-  if (cx.server.data_log.on.load()) return cx.server.data_log.log;
+  if (cx.server.aof.on.load()) return cx.server.aof.log;
   cx.reply.error("ERR appendonly is off");
   return nullptr;
 }
@@ -282,7 +282,7 @@ AppendOnlyLog* log_that_is_on(Context& cx) {
 void debug_log_compact(Context& cx, Args) {
   AppendOnlyLog* const log = log_that_is_on(cx);
   if (log == nullptr) return;
-  log->begin_generational_cycle();
+  log->begin_generational_compaction();
   cx.reply.ok();
 }
 
@@ -291,8 +291,8 @@ void debug_log_file_size(Context& cx, Args args) {
   const std::optional<int64_t> bytes = parse_int(args[2]);
   if (!bytes || *bytes < kLeast || *bytes > kMost)
     return cx.reply.error("ERR the size must be between 1024 and 1073741824 bytes");
-  if (cx.server.data_log.log == nullptr) return cx.reply.error(err::kNoLog);
-  cx.server.data_log.log->set_file_bytes(static_cast<uint64_t>(*bytes));
+  if (cx.server.aof.log == nullptr) return cx.reply.error(err::kNoLog);
+  cx.server.aof.log->set_file_bytes(static_cast<uint64_t>(*bytes));
   cx.reply.ok();
 }
 
@@ -306,9 +306,9 @@ void debug_log_verify(Context& cx, Args) {
 }
 
 void debug_replicate(Context& cx, Args args) {
-  const std::span<const Bytes> words = args.words().subspan(2);
+  const std::span<const Bytes> argv = args.argv().subspan(2);
   Replication* const replication = cx.server.replication.replication;
-  if (replication != nullptr) replication->send({words.begin(), words.end()});
+  if (replication != nullptr) replication->send({argv.begin(), argv.end()});
   cx.reply.ok();
 }
 
@@ -463,11 +463,11 @@ void debug_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
-enum class Needs : uint8_t { kNothing, kKeys, kShards };  // kKeys: all words from the third on
+enum class Needs : uint8_t { kNothing, kKeys, kShards };  // kKeys: all arguments from the third on
 
 struct Subcommand {
   Bytes name;
-  size_t least, most;  // words
+  size_t least, most;  // arguments
   void (*run)(Context&, Args);
   Needs needs;
 };
@@ -514,7 +514,7 @@ void debug_shards(const Server& server, Args args, ShardSet& wanted) {
   const Subcommand* sub = find_subcommand(args);
   if (sub == nullptr || sub->needs == Needs::kNothing || !server.lifecycle.has_data()) return;
   if (sub->needs == Needs::kShards) return wanted.add_all();
-  for (const Bytes word : args.words().subspan(2)) wanted.add(word);
+  for (const Bytes arg : args.argv().subspan(2)) wanted.add(arg);
 }
 
 // Whether it needs shards, and has none: the data were not there yet.

@@ -7,7 +7,7 @@
 namespace cobnut::testing {
 namespace {
 
-void allow(TestServer& server, Access access) {
+void allow(TestServer& server, AllowFrom access) {
   const Status set = server.server.options.update([&](Options& options) -> Status {
     options.enable_debug_command = access;
     return Ok{};
@@ -111,19 +111,19 @@ constexpr Step kDigests[] = {
 
 TEST_CASE("DEBUG DIGEST tells what Redis tells") {
   TestServer server;
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   replay(server, kDigests);
 }
 
 TEST_CASE("DEBUG answers as Redis") {
   TestServer server;
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   replay(server, kSteps);
 }
 
 TEST_CASE("DEBUG PROTOCOL in RESP3") {
   TestServer server;
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   server.client.resp = 3;
   constexpr Step kResp3[] = {
       {"DEBUG PROTOCOL double", ",3.141"},
@@ -142,18 +142,18 @@ TEST_CASE("DEBUG is refused unless it is allowed, from here or from everywhere")
   TestServer server;
   CHECK(server.run("debug digest").starts_with(refused));
   CHECK(server.run("debug nosuch").starts_with(refused));
-  allow(server, Access::kLocal);
+  allow(server, AllowFrom::kLocal);
   CHECK_EQ(server.run("debug error x"), "-x");
   server.client.local = false;
   CHECK(server.run("debug error x").starts_with(refused));
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   CHECK_EQ(server.run("debug error x"), "-x");
 }
 
 TEST_CASE("DEBUG DIGEST is that of the content: not of order, encoding, shards or times") {
   const auto digest_of_steps = [](uint32_t shards, const std::vector<std::string>& requests) {
     TestServer server(shards);
-    allow(server, Access::kYes);
+    allow(server, AllowFrom::kYes);
     for (const std::string& request : requests) server.run(request);
     return server.run("debug digest");
   };
@@ -176,7 +176,7 @@ TEST_CASE("DEBUG DIGEST is that of the content: not of order, encoding, shards o
 TEST_CASE("DEBUG DIGEST of collections: whatever the order and the encoding, each part counts") {
   const auto digest_of = [](std::vector<std::string> requests) {
     TestServer server;
-    allow(server, Access::kYes);
+    allow(server, AllowFrom::kYes);
     for (const std::string& request : requests) CHECK(!server.run(request).starts_with("-"));
     return server.run("debug digest-value k");
   };
@@ -200,7 +200,7 @@ TEST_CASE("DEBUG DIGEST of collections: whatever the order and the encoding, eac
 
 TEST_CASE("DEBUG DIGEST-VALUE tells values apart, and whether they expire") {
   TestServer server;
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   server.run("mset a 1 b 1 c 2");
   server.run("set d 1 ex 10");
   server.run("append e 1");
@@ -217,7 +217,7 @@ TEST_CASE("DEBUG DIGEST-VALUE tells values apart, and whether they expire") {
 
 TEST_CASE("DEBUG OBJECT tells the encoding, and when the value was last used") {
   TestServer server;
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   server.run("set a 1");
   server.run("set b abc");
   server.now_ms += 5'000;
@@ -231,7 +231,7 @@ TEST_CASE("DEBUG OBJECT tells the encoding, and when the value was last used") {
 
 TEST_CASE("DEBUG SET-ACTIVE-EXPIRE 0 leaves due keys to who asks for them") {
   TestServer server(1);
-  allow(server, Access::kYes);
+  allow(server, AllowFrom::kYes);
   Keyspace& keyspace = server.server.shards[0]->keyspace;
   CHECK_EQ(server.run("debug set-active-expire 0"), "+OK");
   server.run("psetex a 10 v");

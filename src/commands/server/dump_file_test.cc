@@ -16,22 +16,22 @@
 namespace cobnut::testing {
 namespace {
 
-using data_log::testing::TestLog;
-using data_log::testing::write_file;
+using aof::testing::TestLog;
+using aof::testing::write_file;
 
 struct Loading {
   Loading() { log::set_level(log::Level::kNothing); }
   ~Loading() { log::set_level(log::Level::kNotice); }
 
   // How many keys were read, or what is wrong.
-  std::string load(const LoadHow& how = {}) {
+  std::string load(const DumpLoadOptions& how = {}) {
     server.run("flushall");
     auto loaded = load_dump(server.server, path, how);
     return loaded.ok() ? std::to_string(*loaded) : loaded.error();
   }
-  TestLog folder;
+  TestLog directory;
   TestServer server;
-  std::string path = folder.folder + "/dump.rdb";
+  std::string path = directory.directory + "/dump.rdb";
 };
 
 TEST_CASE("dump file: a consumer that never got an entry stays so") {
@@ -103,10 +103,10 @@ TEST_CASE("dump file: one that is cut while it is read is an error") {
 }
 
 TEST_CASE("file bytes: what can't be read is an error") {
-  const TestLog folder;
-  const std::string path = folder.folder + "/file";
+  const TestLog directory;
+  const std::string path = directory.directory + "/file";
   CHECK(FileBytes::read(path).error() == "cannot open it: No such file or directory");
-  CHECK(FileBytes::read(folder.folder).error() == "it is no regular file");
+  CHECK(FileBytes::read(directory.directory).error() == "it is no regular file");
   write_file(path, "");
   CHECK((*FileBytes::read(path))->bytes().empty());
   write_file(path, "some bytes");

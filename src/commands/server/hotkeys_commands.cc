@@ -27,7 +27,7 @@ SlotSet trackable_slots(const ClusterState& cluster) {
 // Reads the arguments of START. A function that returns false has replied the error.
 class HotKeyArguments {
  public:
-  HotKeyArguments(Context& cx, Args args) : cx_(cx), rest_(args.words().subspan(2)) {}
+  HotKeyArguments(Context& cx, Args args) : cx_(cx), rest_(args.argv().subspan(2)) {}
 
   bool read() {
     bool ok = read_metrics();

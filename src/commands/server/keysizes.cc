@@ -61,7 +61,7 @@ class KeysizesWalk final : private MultiShardJob {
  public:
   KeysizesWalk(Session& session, std::string info)
       : session_(session), home_(*session.info().home), info_(std::move(info)) {
-    runs_on = &home_.port;
+    runs_on = &home_.mailbox;
   }
 
   // A slice begins by a message, so that the loop looks at its sockets first.
@@ -71,7 +71,7 @@ class KeysizesWalk final : private MultiShardJob {
       bins_.clear();
     } else if (shard_ < server.shards.size() && error_.empty()) {
       locks = {&server.shards[shard_]->lock};
-      return home_.port.post_call([this] { submit(this, home_.port); });
+      return home_.mailbox.post_call([this] { submit(this, home_.mailbox); });
     }
     home_.post_reply(session_, [all = text(), error = error_](Reply& reply) {
       error.empty() ? reply.verbatim(all, "txt") : reply.error(error);
@@ -80,7 +80,7 @@ class KeysizesWalk final : private MultiShardJob {
   }
 
  private:
-  void execute(LoopPort&) override {
+  void execute(Mailbox&) override {
     constexpr int64_t kSliceUs = 100;
     if (!home_.server.lifecycle.has_data()) return;
     Keyspace& keyspace = home_.server.shards[shard_]->keyspace;
@@ -91,7 +91,7 @@ class KeysizesWalk final : private MultiShardJob {
       goes_on = cold_.empty() ? count_segment() : count_next_cold(keyspace);
     } while (goes_on && monotonic_clock_us() < deadline_us);
   }
-  void finished(LoopPort&) override {
+  void finished(Mailbox&) override {
     if (!cold_.await_reads(home_, [this] { go_on(); })) go_on();
   }
 
@@ -108,7 +108,7 @@ class KeysizesWalk final : private MultiShardJob {
   bool count_next_cold(const Keyspace& keyspace) {
     if (cold_.look_ahead(keyspace, walk_->db(), is_cold_hash)) return false;
     if (const Entry* const entry = keyspace.reader(walk_->db()).with_expired().find(cold_.next())) {
-      if (const WholeEntry whole(keyspace, *entry); whole)
+      if (const MaterializedEntry whole(keyspace, *entry); whole)
         count(*whole);
       else
         error_ = tier::error_of(whole.fault());
@@ -146,7 +146,7 @@ class KeysizesWalk final : private MultiShardJob {
 }  // namespace
 
 void reply_with_keysizes(Session& session, std::string info) {
-  session.await_letter();
+  session.defer_reply();
   (new KeysizesWalk(session, std::move(info)))->go_on();
 }
 

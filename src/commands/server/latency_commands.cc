@@ -46,7 +46,7 @@ void cmd_latency_reset(Context& cx, Args args) {
   if (args.size() == 2)
     return cx.reply.integer(static_cast<int64_t>(cx.server.latency.forget_all()));
   int64_t forgotten = 0;
-  for (const Bytes event : args.words().subspan(2))
+  for (const Bytes event : args.argv().subspan(2))
     forgotten += cx.server.latency.forget(event) ? 1 : 0;
   cx.reply.integer(forgotten);
 }
@@ -113,7 +113,7 @@ std::vector<const CommandSpec*> used_rows_named(const Server& server, Args args)
   std::vector<const CommandSpec*> used = used_commands(server);
   if (args.size() == 2) return used;
   std::vector<const CommandSpec*> rows;
-  for (const Bytes name : args.words().subspan(2)) {
+  for (const Bytes name : args.argv().subspan(2)) {
     for (const CommandSpec* spec : used) {
       const Bytes full = spec->name;
       const Bytes container = full.substr(0, full.find('|'));

@@ -6,7 +6,7 @@
 namespace cobnut::testing {
 namespace {
 
-Moment at(int64_t s) { return {s * 1000, s * 1000}; }
+Timestamp at(int64_t s) { return {s * 1000, s * 1000}; }
 
 constexpr Step kSteps[] = {
     {"LATENCY", "-ERR wrong number of arguments for 'latency' command"},
@@ -59,8 +59,8 @@ TEST_CASE("LATENCY DOCTOR tells what there is") {
 TEST_CASE("LATENCY HISTOGRAM names commands, and all subcommands of a container") {
   TestServer server;
   LoopStats& stats = server.server.stats[0];
-  const auto ran = [&](const std::vector<Bytes>& words, uint64_t ns) {
-    stats.ran(command_table().resolve(words)->number, ns, true);
+  const auto ran = [&](const std::vector<Bytes>& argv, uint64_t ns) {
+    stats.ran(command_table().resolve(argv)->number, ns, true);
   };
   ran({"get", "a"}, 900);
   ran({"get", "a"}, 3'000);

@@ -12,31 +12,32 @@
 namespace cobnut::testing {
 namespace {
 
-using data_log::FileHeader;
-using data_log::kFormat;
-using data_log::testing::cycle_record;
-using data_log::testing::TestLog;
-using data_log::testing::words_record;
+using aof::FileHeader;
+using aof::kFormat;
+using aof::testing::command_record;
+using aof::testing::compaction_record;
+using aof::testing::TestLog;
 
 class Started {
  public:
-  Started() { server_.server.loops.push_back(&port_); }
-  Result<data_log::Begun> load(const TestLog& log, data_log::OnDamage on_damage = {}) {
-    for (Shard* shard : server_.server.shards) shard->lock.leave(port_);
-    auto begun = data_log::load_log(server_.server, log.folder, {.read = {.on_damage = on_damage}});
-    for (Shard* shard : server_.server.shards) REQUIRE(shard->lock.try_enter());
+  Started() { server_.server.loops.push_back(&mailbox_); }
+  Result<aof::LoadedLog> load(const TestLog& log, aof::OnCorruption on_corruption = {}) {
+    for (Shard* shard : server_.server.shards) shard->lock.unlock(mailbox_);
+    auto begun =
+        aof::load_log(server_.server, log.directory, {.read = {.on_corruption = on_corruption}});
+    for (Shard* shard : server_.server.shards) REQUIRE(shard->lock.try_lock());
     return begun;
   }
   std::string run(std::string_view request) { return server_.run(request); }
 
  private:
-  struct Port final : LoopPort {
+  struct IdleMailbox final : Mailbox {
     void wake() override {}
-  } port_;
+  } mailbox_;
   TestServer server_;
 };
 
-std::string made(const std::vector<Bytes>& words) { return words_record(words, Record::kMade); }
+std::string made(const std::vector<Bytes>& argv) { return command_record(argv, Record::kMade); }
 
 // For each shard of so many: which of these keys count.
 std::string marks_of(const std::vector<std::pair<std::string, bool>>& keys, uint8_t shards_log2,
@@ -67,26 +68,27 @@ TEST_CASE("log content: of older files only the marked values come back, into th
     log.format = kFormat;
     log.begin(3);
     log.frame(made({"SET", "a", "1"}) + made({"SET", "b", "1"}));
-    log.frame(words_record({"INCR", "a"}) + made({"RPUSH", "c", "x", "y"}));
+    log.frame(command_record({"INCR", "a"}) + made({"RPUSH", "c", "x", "y"}));
     log.frame(made({"SET", "b", "2"}) + made({"SET", "d", "1"}));
     log.kind = FileHeader::Kind::kKept;
     log.begin(1);
     log.copy(made({"SADD", "s", "m"}));
     log.kind = FileHeader::Kind::kLog;
     log.begin(7);
-    log.frame(made({"SET", "e", "1"}) + words_record({"DEL", "d"}, Record::kGone));
+    log.frame(made({"SET", "e", "1"}) + command_record({"DEL", "d"}, Record::kGone));
     log.copy(marks_of({{"a", false}, {"b", false}, {"c", true}, {"b", true}, {"d", true}},
                       shards_log2, {.from = 7, .file = 3}) +
              marks_of({{"s", true}}, shards_log2,
                       {.from = 7, .file = 1, .kind = MarksContent::File::kKept}, 2));
-    log.copy(cycle_record(7, 7));
-    const Bookmark bookmark{.id = std::string(Bookmark::kIdDigits, 'c'), .offset = 5, .db = 2};
-    log.frame(words_record({"INCR", "b"}) + record_of(bookmark));
+    log.copy(compaction_record(7, 7));
+    const ReplicationCheckpoint checkpoint{
+        .id = std::string(ReplicationCheckpoint::kIdDigits, 'c'), .offset = 5, .db = 2};
+    log.frame(command_record({"INCR", "b"}) + record_of(checkpoint));
     Started server;
     auto begun = server.load(log);
     REQUIRE_MESSAGE(begun.ok(), begun.error());
     CHECK(begun->marks == 7);
-    CHECK(begun->bookmark == bookmark);
+    CHECK(begun->checkpoint == checkpoint);
     CHECK(server.run("dbsize") == ":3");
     CHECK(server.run("get b") == "\"3\"");
     CHECK(server.run("lrange c 0 -1") == "[\"x\", \"y\"]");
@@ -107,15 +109,15 @@ TEST_CASE("log content: after damage in an older file, its records are counted f
   log.begin(7);
   log.copy(marks_of({{"a", true}, {"b", true}, {"c", true}, {"d", false}, {"e", true}}, 0,
                     {.from = 7, .file = 3}));
-  log.copy(cycle_record(7, 7));
-  std::string damaged = data_log::testing::read_file(log.path(3));
+  log.copy(compaction_record(7, 7));
+  std::string damaged = aof::testing::read_file(log.path(3));
   damaged[middle + 45] ^= 1;
-  data_log::testing::write_file(log.path(3), damaged);
+  aof::testing::write_file(log.path(3), damaged);
   log::set_level(log::Level::kNothing);
   Started server;
   CHECK_FALSE(server.load(log).ok());
   server.run("flushall");
-  REQUIRE(server.load(log, data_log::OnDamage::kSkip).ok());
+  REQUIRE(server.load(log, aof::OnCorruption::kSkip).ok());
   log::set_level(log::Level::kNotice);
   CHECK(server.run("mget a b c d e") == "[\"1\", nil, nil, nil, \"1\"]");
 }
@@ -160,7 +162,7 @@ TEST_CASE("log content: parts take the place of the members in their range") {
                   {.first = first, .last = last, .members = members});
       log.copy(record);
     };
-    part(body_of(source, "old"), 0, kMiddle - 1);  // of an earlier cycle: nothing of it stays
+    part(body_of(source, "old"), 0, kMiddle - 1);  // of an earlier compaction: nothing of it stays
     part(body_of(source, "high"), kMiddle, UINT64_MAX);
     part(body_of(source, "low"), 0, kMiddle - 1);
     part(body_of(source, "high"), kMiddle, UINT64_MAX);
@@ -183,7 +185,7 @@ TEST_CASE("log content: prefixes that are cleared, spared keys, and stores") {
   std::string records;
   append_clear(records, ClearContent::kAllDatabases, {.prefix = "map:", .longer = {"map:deep:"}});
   const Bytes of_store("\1\5\0\0\0\0\0\0\0\3map\0", 14);  // what 1, number 5
-  append_record(records, {.kind = Record::Kind::kStore, .key_word = 0, .value = of_store});
+  append_record(records, {.kind = Record::Kind::kStore, .key_index = 0, .value = of_store});
   TestServer source;
   source.run("rpush l a b");
   const std::string value = body_of(source, "l");

@@ -1,4 +1,4 @@
-// The start with a data log (persist/aof/replay/log_start.h), whose records are made by commands.
+// The start with an AOF (persist/aof/replay/log_start.h), whose records are made by commands.
 #include "persist/aof/replay/log_start.h"
 
 #include <doctest/doctest.h>
@@ -11,29 +11,29 @@
 namespace cobnut::testing {
 namespace {
 
-using data_log::Begun;
-using data_log::FileHeader;
-using data_log::LoadHow;
-using data_log::OnDamage;
-using data_log::testing::read_file;
-using data_log::testing::TestLog;
-using data_log::testing::write_file;
+using aof::FileHeader;
+using aof::LoadedLog;
+using aof::LogLoadOptions;
+using aof::OnCorruption;
+using aof::testing::read_file;
+using aof::testing::TestLog;
+using aof::testing::write_file;
 
 // A server that has just been started, and whose loops have nothing to do.
 class Started {
  public:
   Started() {
-    server.server.loops.push_back(&port_);
+    server.server.loops.push_back(&mailbox_);
     log::set_level(log::Level::kNothing);  // there are thousands of starts
   }
   ~Started() { log::set_level(log::Level::kNotice); }
 
-  Result<Begun> load(const std::string& folder, const LoadHow& how = {}) {
+  Result<LoadedLog> load(const std::string& directory, const LogLoadOptions& how = {}) {
     server.run("flushall");
     server.run_background();
-    for (Shard* shard : server.server.shards) shard->lock.leave(port_);
-    auto begun = data_log::load_log(server.server, folder, how);
-    for (Shard* shard : server.server.shards) REQUIRE(shard->lock.try_enter());
+    for (Shard* shard : server.server.shards) shard->lock.unlock(mailbox_);
+    auto begun = aof::load_log(server.server, directory, how);
+    for (Shard* shard : server.server.shards) REQUIRE(shard->lock.try_lock());
     return begun;
   }
   std::string digest(int64_t now_ms) {
@@ -43,23 +43,23 @@ class Started {
   TestServer server;
 
  private:
-  struct Port final : LoopPort {
+  struct IdleMailbox final : Mailbox {
     void wake() override {}
-  } port_;
+  } mailbox_;
 };
 
 // What random commands have written, a frame for each, into 1.log.
 struct Recorded {
   explicit Recorded(uint64_t frames, uint64_t seed = 1) {
-    Asker asker(server, seed);
+    RequestGenerator generator(server, seed);
     KeptEffects kept(server);
     log.begin(1);
     digests.push_back(server.run("debug digest"));
     ends.push_back(log.size());
     while (ends.size() <= frames) {
-      if (asker.one_in(10)) server.now_ms += 500;
+      if (generator.one_in(10)) server.now_ms += 500;
       server.client.never_waits = true;
-      server.run(asker.request());
+      server.run(generator.request());
       std::string records;
       for (const KeptEffects::Batch& batch : kept.take()) records += batch.records;
       if (records.empty()) continue;
@@ -85,7 +85,7 @@ TEST_CASE("log start: a log that is cut at any byte brings back what its whole f
     while (frames < 30 && recorded.ends[frames + 1] <= size) frames++;
     CAPTURE(size);
     write_file(recorded.log.path(1), recorded.bytes.substr(0, size));
-    auto begun = started.load(recorded.log.folder);
+    auto begun = started.load(recorded.log.directory);
     REQUIRE_MESSAGE(begun.ok(), begun.error());
     REQUIRE(started.digest(recorded.server.now_ms) == recorded.digests[frames]);
     CHECK(begun->next_number == 2);
@@ -105,7 +105,7 @@ TEST_CASE("log start: no damaged byte makes a state that never was") {
     std::string damaged = recorded.bytes;
     damaged[at] = static_cast<char>(damaged[at] ^ (1 << at % 8));
     write_file(recorded.log.path(1), damaged);
-    auto begun = started.load(recorded.log.folder);
+    auto begun = started.load(recorded.log.directory);
     REQUIRE(begun.ok() == (at >= durable));
     if (begun.ok()) {
       REQUIRE(started.digest(recorded.server.now_ms) == recorded.digests[frame - 1]);
@@ -114,25 +114,25 @@ TEST_CASE("log start: no damaged byte makes a state that never was") {
       REQUIRE(read_file(recorded.log.path(1)) == damaged);
     }
     if (at % 16 != 0) continue;
-    begun = started.load(recorded.log.folder, {.read = {.on_damage = OnDamage::kSkip}});
+    begun = started.load(recorded.log.directory, {.read = {.on_corruption = OnCorruption::kSkip}});
     CHECK(begun.ok() == (at >= FileHeader::kBytes));
   }
 }
 
 TEST_CASE("log start: what was cut is no damage for the next start, however soon it comes") {
-  using data_log::testing::words_record;
+  using aof::testing::command_record;
   TestLog log;
   log.begin(1);
-  log.frame(words_record({"SET", "a", "1"}));
+  log.frame(command_record({"SET", "a", "1"}));
   const size_t end = log.size();
-  log.frame(words_record({"SET", "b", "1"}));
+  log.frame(command_record({"SET", "b", "1"}));
   std::string damaged = read_file(log.path(1));
   damaged.back() = '!';
-  data_log::NewestFile newest{.number = 1, .bytes = damaged.size()};
+  aof::NewestFile newest{.number = 1, .bytes = damaged.size()};
   const auto add_files = [&] {
     for (const uint32_t number : {2, 3}) {
       log.begin(number);
-      log.frame(words_record({"SET", "c", "1"}));
+      log.frame(command_record({"SET", "c", "1"}));
     }
     newest = {.number = 3, .bytes = log.size()};
   };
@@ -152,21 +152,21 @@ TEST_CASE("log start: what was cut is no damage for the next start, however soon
     write_file(log.path(1), damaged);
     has_room = false;
   }
-  REQUIRE(write_newest(log.folder, newest) == 0);
-  if (!has_room) std::filesystem::create_directory(log.folder + "/newest.new");
+  REQUIRE(write_newest(log.directory, newest) == 0);
+  if (!has_room) std::filesystem::create_directory(log.directory + "/newest.new");
   Started started;
-  CHECK_FALSE(started.load(log.folder).ok());
-  // It fails at the first file that it renames: by then the folder names what stays.
+  CHECK_FALSE(started.load(log.directory).ok());
+  // It fails at the first file that it renames: by then the directory names what stays.
   const std::string obstacle = log.path(3) + ".dropped";
-  const LoadHow cut{.read = {.on_damage = OnDamage::kCut}};
+  const LogLoadOptions cut{.read = {.on_corruption = OnCorruption::kCut}};
   if (newest.number == 3) {
     std::filesystem::create_directory(obstacle);
-    CHECK_FALSE(started.load(log.folder, cut).ok());
-    CHECK(data_log::read_newest(log.folder)->number == (has_room ? 1 : 0));
+    CHECK_FALSE(started.load(log.directory, cut).ok());
+    CHECK(aof::read_newest(log.directory)->number == (has_room ? 1 : 0));
     std::filesystem::remove(obstacle);
   }
-  for (const LoadHow& how : {cut, LoadHow{}}) {
-    auto begun = started.load(log.folder, how);
+  for (const LogLoadOptions& how : {cut, LogLoadOptions{}}) {
+    auto begun = started.load(log.directory, how);
     REQUIRE_MESSAGE(begun.ok(), begun.error());
     CHECK(begun->next_number == 2);
     CHECK(started.server.run("get a") == "\"1\"");
@@ -193,7 +193,7 @@ TEST_CASE("log start: limits of clients do not apply, and commands keep their na
   for (const char* option : {"maxmemory 1mb", "proto-max-bulk-len 1mb", "requirepass secret"})
     REQUIRE(other.run(std::string("config set ") + option) == "+OK");
   other.client.authenticated = true;
-  auto begun = started.load(log.folder);
+  auto begun = started.load(log.directory);
   REQUIRE_MESSAGE(begun.ok(), begun.error());
   CHECK(started.digest(server.now_ms) == server.run("debug digest"));
 }
@@ -210,14 +210,14 @@ TEST_CASE("log start: who listens from its end on hears of all that has expired"
   for (const KeptEffects::Batch& batch : kept.take()) log.frame(batch.records, 0, batch.now_ms);
   Started started;
   std::unique_ptr<KeptEffects> heard;
-  const auto listen = [&](const Begun& begun) -> Status {
+  const auto listen = [&](const LoadedLog& begun) -> Status {
     CHECK(begun.next_number == 2);
     CHECK(begun.log_id == 7);
     for (const Shard* shard : started.server.server.shards) CHECK(shard->lock.held());
     heard = std::make_unique<KeptEffects>(started.server);
     return Ok{};
   };
-  REQUIRE(started.load(log.folder, {.then = listen}).ok());
+  REQUIRE(started.load(log.directory, {.then = listen}).ok());
   started.server.now_ms += 1000;
   CHECK(started.server.run("get later") == "\"v\"");
   CHECK(started.server.run("get k") == "nil");
@@ -232,20 +232,20 @@ TEST_CASE("log start: a value that was due when a cycle copied it is there until
   server.run("rpush k a b");
   server.run("copy k l");
   std::string records = kept.take().back().records;
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
   Bytes rest = records;
-  REQUIRE(read_record(&rest, &words, &record));
+  REQUIRE(read_record(&rest, &argv, &record));
   record.expiry_ms = server.now_ms - 1000;
   record.last_use_s = 1;
-  std::string due;
-  append_record(due, record);
+  std::string expired;
+  append_record(expired, record);
   TestLog log;
   log.begin(1);
-  log.frame(due, 0, server.now_ms);
-  log.frame(data_log::testing::words_record({"PERSIST", "l"}), 0, server.now_ms - 5000);
+  log.frame(expired, 0, server.now_ms);
+  log.frame(aof::testing::command_record({"PERSIST", "l"}), 0, server.now_ms - 5000);
   Started started;
-  REQUIRE(started.load(log.folder).ok());
+  REQUIRE(started.load(log.directory).ok());
   CHECK(started.server.run("lrange l 0 -1") == "[\"a\", \"b\"]");
 }
 
@@ -257,10 +257,10 @@ TEST_CASE("log start: a SET that is stored directly has the effect of the comman
     TestLog log;
     log.begin(1);
     for (const std::string& each : {std::string("rpush k a"), request}) {
-      const std::vector<std::string> words = split_line(each);
-      log.frame(data_log::testing::words_record({words.begin(), words.end()}), 0, now_ms);
+      const std::vector<std::string> argv = split_line(each);
+      log.frame(aof::testing::command_record({argv.begin(), argv.end()}), 0, now_ms);
     }
-    if (!started.load(log.folder).ok()) return std::string("refused");
+    if (!started.load(log.directory).ok()) return std::string("refused");
     std::string state = started.digest(now_ms);
     for (const char* query : {"object encoding k", "pexpiretime k"})
       state += started.server.run(query);
@@ -286,36 +286,36 @@ TEST_CASE("log start: a SET that is stored directly has the effect of the comman
 TEST_CASE("log start: a record that cannot be applied stops it, unless its value follows") {
   TestLog log;
   log.begin(1);
-  using data_log::testing::words_record;
-  log.frame(words_record({"SET", "k", "text"}));
-  const std::string push = words_record({"RPUSH", "k", "a"});
+  using aof::testing::command_record;
+  log.frame(command_record({"SET", "k", "text"}));
+  const std::string push = command_record({"RPUSH", "k", "a"});
   Started started;
   SUBCASE("a wrong type") {
     log.frame(push);
-    auto begun = started.load(log.folder);
+    auto begun = started.load(log.directory);
     REQUIRE_FALSE(begun.ok());
     CHECK(begun.error().find("RPUSH k replied -WRONGTYPE") != std::string::npos);
-    CHECK(started.load(log.folder, {.read = {.on_damage = OnDamage::kSkip}}).ok());
+    CHECK(started.load(log.directory, {.read = {.on_corruption = OnCorruption::kSkip}}).ok());
     CHECK(started.server.run("get k") == "\"text\"");
   }
   SUBCASE("before the end of the newest cycle") {
     log.frame(push);
-    log.frame(words_record({"SET", "k", "new"}));
-    log.frame(data_log::testing::cycle_record(1));
-    CHECK(started.load(log.folder).ok());
+    log.frame(command_record({"SET", "k", "new"}));
+    log.frame(aof::testing::compaction_record(1));
+    CHECK(started.load(log.directory).ok());
     CHECK(started.server.run("get k") == "\"new\"");
     log.frame(push);
-    CHECK_FALSE(started.load(log.folder).ok());
+    CHECK_FALSE(started.load(log.directory).ok());
   }
   SUBCASE("commands that no log holds") {
     for (const char* request :
          {"ping k", "wait 0 0", "eval script 0", "shutdown now", "exec x", "mset k 1 l 2",
           "nothing k", "set k", "subscribe k", "debug k", "sort k store l"}) {
       CAPTURE(request);
-      const std::vector<std::string> words = split_line(request);
+      const std::vector<std::string> argv = split_line(request);
       log.begin(1);
-      log.frame(words_record({words.begin(), words.end()}));
-      CHECK_FALSE(started.load(log.folder).ok());
+      log.frame(command_record({argv.begin(), argv.end()}));
+      CHECK_FALSE(started.load(log.directory).ok());
     }
   }
 }

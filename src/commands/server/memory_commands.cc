@@ -52,30 +52,30 @@ void reply_database(Context& cx, size_t db, uint64_t bytes) {
 }
 
 void cmd_memory_stats(Context& cx, Args) {
-  const MetricFacts facts =
-      gather_metric_facts(cx.server, info_section::kMemory | info_section::kKeyspace);
-  const uint64_t used = facts.keyspace_bytes;
-  const uint64_t overhead = beyond(used, facts.entry_bytes);
-  const uint64_t net = beyond(used, facts.memory_at_start);
+  const ServerStats stats =
+      gather_server_stats(cx.server, info_section::kMemory | info_section::kKeyspace);
+  const uint64_t used = stats.keyspace_bytes;
+  const uint64_t overhead = beyond(used, stats.entry_bytes);
+  const uint64_t net = beyond(used, stats.memory_at_start);
   uint64_t keys = 0, databases = 0;
-  for (const MetricFacts::Database& database : facts.databases) {
+  for (const ServerStats::Database& database : stats.databases) {
     keys += database.keys;
     databases += database.keys > 0;
   }
   constexpr size_t kFields = 34;
   cx.reply.map(kFields + databases);
-  reply_statistic(cx, "peak.allocated", facts.memory_peak);
+  reply_statistic(cx, "peak.allocated", stats.memory_peak);
   reply_statistic(cx, "total.allocated", used);
-  reply_statistic(cx, "startup.allocated", facts.memory_at_start);
+  reply_statistic(cx, "startup.allocated", stats.memory_at_start);
   reply_statistic(cx, "replication.backlog", 0);
   reply_statistic(cx, "clients.slaves", 0);
-  reply_statistic(cx, "clients.normal", facts.client_buffer_bytes);
-  reply_statistic(cx, "cluster.links", facts.cluster_link_bytes);
-  reply_statistic(cx, "aof.buffer", facts.log_waiting_bytes);
-  reply_statistic(cx, "lua.caches", facts.script_bytes);
+  reply_statistic(cx, "clients.normal", stats.client_buffer_bytes);
+  reply_statistic(cx, "cluster.links", stats.cluster_link_bytes);
+  reply_statistic(cx, "aof.buffer", stats.log_waiting_bytes);
+  reply_statistic(cx, "lua.caches", stats.script_bytes);
   reply_statistic(cx, "functions.caches", 0);
-  for (size_t db = 0; db < facts.databases.size(); db++) {
-    const uint64_t there = facts.databases[db].keys;
+  for (size_t db = 0; db < stats.databases.size(); db++) {
+    const uint64_t there = stats.databases[db].keys;
     if (there == 0) continue;
     const double part = ratio(there, keys) * static_cast<double>(overhead);
     reply_database(cx, db, static_cast<uint64_t>(part));
@@ -83,30 +83,30 @@ void cmd_memory_stats(Context& cx, Args) {
   reply_statistic(cx, "overhead.total", overhead);
   reply_statistic(cx, "keys.count", keys);
   reply_statistic(cx, "keys.bytes-per-key", keys == 0 ? 0 : net / keys);
-  reply_statistic(cx, "dataset.bytes", facts.entry_bytes);
-  reply_real(cx, "dataset.percentage", ratio(facts.entry_bytes, net) * 100);
-  reply_real(cx, "peak.percentage", ratio(used, facts.memory_peak) * 100);
-  reply_statistic(cx, "allocator.allocated", facts.allocator_allocated);
-  reply_statistic(cx, "allocator.active", facts.allocator_active);
-  reply_statistic(cx, "allocator.resident", facts.allocator_resident);
+  reply_statistic(cx, "dataset.bytes", stats.entry_bytes);
+  reply_real(cx, "dataset.percentage", ratio(stats.entry_bytes, net) * 100);
+  reply_real(cx, "peak.percentage", ratio(used, stats.memory_peak) * 100);
+  reply_statistic(cx, "allocator.allocated", stats.allocator_allocated);
+  reply_statistic(cx, "allocator.active", stats.allocator_active);
+  reply_statistic(cx, "allocator.resident", stats.allocator_resident);
   reply_real(cx, "allocator-fragmentation.ratio",
-             ratio(facts.allocator_active, facts.allocator_allocated));
+             ratio(stats.allocator_active, stats.allocator_allocated));
   reply_statistic(cx, "allocator-fragmentation.bytes",
-                  beyond(facts.allocator_active, facts.allocator_allocated));
-  reply_real(cx, "allocator-rss.ratio", ratio(facts.allocator_resident, facts.allocator_active));
+                  beyond(stats.allocator_active, stats.allocator_allocated));
+  reply_real(cx, "allocator-rss.ratio", ratio(stats.allocator_resident, stats.allocator_active));
   reply_statistic(cx, "allocator-rss.bytes",
-                  beyond(facts.allocator_resident, facts.allocator_active));
-  reply_real(cx, "rss-overhead.ratio", ratio(facts.process_resident, facts.allocator_resident));
+                  beyond(stats.allocator_resident, stats.allocator_active));
+  reply_real(cx, "rss-overhead.ratio", ratio(stats.process_resident, stats.allocator_resident));
   reply_statistic(cx, "rss-overhead.bytes",
-                  beyond(facts.process_resident, facts.allocator_resident));
-  reply_real(cx, "fragmentation", ratio(facts.process_resident, used));
-  reply_statistic(cx, "fragmentation.bytes", beyond(facts.process_resident, used));
+                  beyond(stats.process_resident, stats.allocator_resident));
+  reply_real(cx, "fragmentation", ratio(stats.process_resident, used));
+  reply_statistic(cx, "fragmentation.bytes", beyond(stats.process_resident, used));
   // What Redis does not have.
-  reply_statistic(cx, "pages.mapped", facts.pages_mapped);
-  reply_statistic(cx, "pages.free", facts.pages_free);
-  reply_statistic(cx, "pool.used", facts.pool_used);
-  reply_statistic(cx, "pool.held", facts.pool_held);
-  reply_real(cx, "pool-fragmentation.ratio", ratio(facts.pool_held, facts.pool_used));
+  reply_statistic(cx, "pages.mapped", stats.pages_mapped);
+  reply_statistic(cx, "pages.free", stats.pages_free);
+  reply_statistic(cx, "pool.used", stats.pool_used);
+  reply_statistic(cx, "pool.held", stats.pool_committed);
+  reply_real(cx, "pool-fragmentation.ratio", ratio(stats.pool_committed, stats.pool_used));
   reply_statistic(cx, "metadata.bytes", overhead);
   reply_real(cx, "metadata.percentage", ratio(overhead, used) * 100);
 }
@@ -119,23 +119,23 @@ std::string remedy(const std::string& what, bool defragments) {
              : "CONFIG SET activedefrag yes moves " + what + " together, above its thresholds.\n";
 }
 
-std::string doctor_report(const MetricFacts& facts) {
+std::string doctor_report(const ServerStats& stats) {
   constexpr uint64_t kWorthwhile = 5 << 20;  // bytes: below, shares say nothing
   constexpr double kPeak = 1.5, kFragmented = 1.4;
   constexpr size_t kGapsPercent = 40;            // of what is allocated
   constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes a client
-  if (facts.keyspace_bytes < kWorthwhile)
+  if (stats.keyspace_bytes < kWorthwhile)
     return "There is so little data here that nothing can be said about its memory.\n";
   std::string report;
-  const bool fragmented = ratio(facts.process_resident, facts.keyspace_bytes) > kFragmented;
-  if (fragmented && ratio(facts.memory_peak, facts.keyspace_bytes) > kPeak)
-    report += "- At its peak the data took " + human_bytes(facts.memory_peak) + ", now " +
-              human_bytes(facts.keyspace_bytes) +
+  const bool fragmented = ratio(stats.process_resident, stats.keyspace_bytes) > kFragmented;
+  if (fragmented && ratio(stats.memory_peak, stats.keyspace_bytes) > kPeak)
+    report += "- At its peak the data took " + human_bytes(stats.memory_peak) + ", now " +
+              human_bytes(stats.keyspace_bytes) +
               ": pages that are only partly empty stay with the process.\n";
   if (fragmented)
-    report += "- The process holds " + human_bytes(facts.process_resident) + " for " +
-              human_bytes(facts.keyspace_bytes) + " of data and tables.\n";
-  const uint64_t free_pages = beyond(facts.allocator_resident, facts.allocator_active);
+    report += "- The process holds " + human_bytes(stats.process_resident) + " for " +
+              human_bytes(stats.keyspace_bytes) + " of data and tables.\n";
+  const uint64_t free_pages = beyond(stats.allocator_resident, stats.allocator_active);
   if (fragmented && free_pages > kWorthwhile)
     report += "- The heap has " + human_bytes(free_pages) +
               " of free pages: MEMORY PURGE gives them back to the system.\n";
@@ -144,30 +144,30 @@ std::string doctor_report(const MetricFacts& facts) {
   if (gaps.bytes > kWorthwhile && gaps.percent > kGapsPercent)
     report += "- The heap has " + human_bytes(gaps.bytes) +
               " of gaps between long strings, and between parts of large collections: " +
-              remedy("the strings", facts.defrag_percent > 0);
-  if (facts.pool_held > facts.pool_used + kWorthwhile &&
-      ratio(facts.pool_held, facts.pool_used) > kFragmented)
-    report += "- The pools hold " + human_bytes(facts.pool_held) + " for " +
-              human_bytes(facts.pool_used) +
-              " of entries: " + remedy("these", facts.defrag_percent > 0);
-  const uint64_t metadata = beyond(facts.keyspace_bytes, facts.entry_bytes);
-  const double metadata_percent = ratio(metadata, facts.maxmemory) * 100;
-  if (facts.metadata_percent_allowed > 0 && metadata_percent > facts.metadata_percent_allowed)
+              remedy("the strings", stats.defrag_percent > 0);
+  if (stats.pool_committed > stats.pool_used + kWorthwhile &&
+      ratio(stats.pool_committed, stats.pool_used) > kFragmented)
+    report += "- The pools hold " + human_bytes(stats.pool_committed) + " for " +
+              human_bytes(stats.pool_used) +
+              " of entries: " + remedy("these", stats.defrag_percent > 0);
+  const uint64_t metadata = beyond(stats.keyspace_bytes, stats.entry_bytes);
+  const double metadata_percent = ratio(metadata, stats.maxmemory) * 100;
+  if (stats.metadata_percent_allowed > 0 && metadata_percent > stats.metadata_percent_allowed)
     report +=
         "- Tables, pools and timers take " + human_bytes(metadata) +
         ", more than metadata-space-percentage allows of maxmemory: there are very many small "
         "keys.\n";
-  if (facts.clients > 0 && facts.client_buffer_bytes / facts.clients > kBuffersMany)
-    report += "- Clients have " + human_bytes(facts.client_buffer_bytes) +
+  if (stats.clients > 0 && stats.client_buffer_bytes / stats.clients > kBuffersMany)
+    report += "- Clients have " + human_bytes(stats.client_buffer_bytes) +
               " in buffers: CLIENT LIST shows who reads too slowly (omem) or sends too much "
               "(qbuf).\n";
-  if (facts.maxmemory > 0 && facts.keyspace_bytes > facts.maxmemory / 10 * 9)
+  if (stats.maxmemory > 0 && stats.keyspace_bytes > stats.maxmemory / 10 * 9)
     report += "- Over 90 % of maxmemory is used.\n";
   return report.empty() ? "Nothing is wrong with the memory of this server.\n" : report;
 }
 
 void cmd_memory_doctor(Context& cx, Args) {
-  cx.reply.verbatim(doctor_report(gather_metric_facts(cx.server, info_section::kMemory)), "txt");
+  cx.reply.verbatim(doctor_report(gather_server_stats(cx.server, info_section::kMemory)), "txt");
 }
 
 // -- MEMORY MALLOC-STATS
@@ -180,11 +180,11 @@ void append_line(std::string& report, const char* format, auto... values) {
 
 // Each size class that has blocks.
 std::string pool_report(const Server& server) {
-  Pool::ClassUse classes[kSizeClasses];
+  Pool::ClassUsage classes[kSizeClasses];
   size_t used = 0, held = 0;
   for (const Shard* shard : server.shards) {
     const Pool& pool = shard->keyspace.pool();
-    pool.add_use(classes);
+    pool.add_usage(classes);
     used += pool.used_bytes();
     held += pool.committed_bytes();
   }

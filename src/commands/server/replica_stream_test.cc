@@ -103,37 +103,36 @@ class Copy {
  public:
   void run(Bytes stream, int64_t now_ms) {
     server.now_ms = now_ms;
-    for_each_command(stream, [&](const Words& words) { run(words); });
+    for_each_command(stream, [&](const Strings& argv) { run(argv); });
     CHECK(!in_transaction_);
   }
   TestServer server;
   std::set<std::string> names;  // of the commands that a replica has to know
 
  private:
-  void run(const Words& words) {
-    names.insert(to_lower(words[0]));
-    if (words[0] == "MULTI" || words[0] == "EXEC") {
-      CHECK(in_transaction_ == (words[0] == "EXEC"));
-      in_transaction_ = words[0] == "MULTI";
-    } else if (words[0] == "SELECT") {
-      db_ = std::stoi(words[1]);
-    } else if (words[0] == "ECHO") {
-      Bytes word = words[1];
-      if (word.starts_with(Converter::kFallbackMark) || word == Converter::kStreamMark) return;
-      REQUIRE(
-          (word.starts_with(Converter::kHiddenMark) || word.starts_with(Converter::kStreamMark)));
-      word.remove_prefix(Converter::kHiddenMark.size());
-      execute(take_command(&word));
-      CHECK(word.empty());
+  void run(const Strings& argv) {
+    names.insert(to_lower(argv[0]));
+    if (argv[0] == "MULTI" || argv[0] == "EXEC") {
+      CHECK(in_transaction_ == (argv[0] == "EXEC"));
+      in_transaction_ = argv[0] == "MULTI";
+    } else if (argv[0] == "SELECT") {
+      db_ = std::stoi(argv[1]);
+    } else if (argv[0] == "ECHO") {
+      Bytes arg = argv[1];
+      if (arg.starts_with(Converter::kFallbackMark) || arg == Converter::kStreamMark) return;
+      REQUIRE((arg.starts_with(Converter::kHiddenMark) || arg.starts_with(Converter::kStreamMark)));
+      arg.remove_prefix(Converter::kHiddenMark.size());
+      execute(take_command(&arg));
+      CHECK(arg.empty());
     } else {
-      execute(words);
+      execute(argv);
     }
   }
-  void execute(const Words& words) {
-    const std::vector<Bytes> views(words.begin(), words.end());
+  void execute(const Strings& argv) {
+    const std::vector<Bytes> views(argv.begin(), argv.end());
     auto error = replay_.run_request(views, db_);
     std::string text;
-    for (const std::string& word : words) text += in_quotes(word) + " ";
+    for (const std::string& arg : argv) text += in_quotes(arg) + " ";
     REQUIRE_MESSAGE(error.ok(), text << error.error());
     REQUIRE_MESSAGE(error->empty(), text << "replied " << *error);
   }
@@ -144,9 +143,9 @@ class Copy {
 
 class StreamTest {
  public:
-  explicit StreamTest(uint64_t seed) : seed_(seed), asker_(server_, seed) {
+  explicit StreamTest(uint64_t seed) : seed_(seed), generator_(server_, seed) {
     const auto change = [](Options& options) -> Status {
-      options.enable_debug_command = Access::kYes;
+      options.enable_debug_command = AllowFrom::kYes;
       return Ok{};
     };
     REQUIRE(server_.server.options.update(change).ok());
@@ -154,18 +153,18 @@ class StreamTest {
   }
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {
-      server_.client.db = asker_.one_in(4) ? static_cast<int>(asker_.below(3)) : 0;
+      server_.client.db = generator_.one_in(4) ? static_cast<int>(generator_.below(3)) : 0;
       asked_ = "seed " + std::to_string(seed_) + ", step " + std::to_string(step) + ":";
-      if (asker_.one_in(50)) converter_.forget_database();
-      if (asker_.one_in(15)) {
-        server_.now_ms += asker_.between(1, 1500);
+      if (generator_.one_in(50)) converter_.forget_database();
+      if (generator_.one_in(15)) {
+        server_.now_ms += generator_.between(1, 1500);
         server_.run_background();
-      } else if (asker_.one_in(10)) {
+      } else if (generator_.one_in(10)) {
         ask({"multi"});
-        for (uint64_t left = 1 + asker_.below(5); left > 0; left--) ask(asker_.request());
+        for (uint64_t left = 1 + generator_.below(5); left > 0; left--) ask(generator_.request());
         ask({"exec"});
       } else {
-        ask(asker_.request());
+        ask(generator_.request());
       }
       replay();
     }
@@ -179,11 +178,11 @@ class StreamTest {
   const std::set<std::string>& names() const { return copy_.names; }
 
  private:
-  void ask(const Words& words) {
+  void ask(const Strings& argv) {
     asked_ += "\n  ";
-    for (const std::string& word : words) asked_ += in_quotes(word) + " ";
+    for (const std::string& arg : argv) asked_ += in_quotes(arg) + " ";
     server_.client.never_waits = true;  // EXEC sets it back
-    asked_ += "-> " + server_.run(words).substr(0, 300);
+    asked_ += "-> " + server_.run(argv).substr(0, 300);
   }
   void replay() {
     for (const KeptEffects::Batch& batch : kept_.take()) {
@@ -209,7 +208,7 @@ class StreamTest {
   KeptBytes bytes_;
   Converter converter_{bytes_};
   Copy copy_;
-  Asker asker_;
+  RequestGenerator generator_;
   std::string asked_;
   std::ofstream file_{
       std::getenv("COBNUT_STREAM_FILE") != nullptr ? std::getenv("COBNUT_STREAM_FILE") : ""};

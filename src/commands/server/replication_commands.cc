@@ -21,19 +21,19 @@ constexpr Bytes kLinkStates[] = {"none", "connect", "connecting", "handshake", "
 
 void cmd_role(Context& cx, Args) {
   const Replication* const replication = cx.server.replication.replication;
-  const ReplicationStats facts = replication == nullptr ? ReplicationStats() : replication->facts();
-  if (facts.link != LinkState::kNone) {
+  const ReplicationStats stats = replication == nullptr ? ReplicationStats() : replication->stats();
+  if (stats.link != LinkState::kNone) {
     cx.reply.array(5);
     cx.reply.bulk("slave");
-    cx.reply.bulk(facts.master_host);
-    cx.reply.integer(facts.master_port);
-    cx.reply.bulk(kLinkStates[static_cast<size_t>(facts.link)]);
-    return cx.reply.integer(facts.link == LinkState::kConnected ? facts.offset : -1);
+    cx.reply.bulk(stats.master_host);
+    cx.reply.integer(stats.master_port);
+    cx.reply.bulk(kLinkStates[static_cast<size_t>(stats.link)]);
+    return cx.reply.integer(stats.link == LinkState::kConnected ? stats.offset : -1);
   }
   cx.reply.array(3);
   cx.reply.bulk("master");
-  cx.reply.integer(facts.offset);
-  std::vector<ReplicaStats> online = facts.replicas;
+  cx.reply.integer(stats.offset);
+  std::vector<ReplicaStats> online = stats.replicas;
   std::erase_if(online, [](const auto& each) { return each.state != ReplicaState::kOnline; });
   cx.reply.array(online.size());
   for (const ReplicaStats& replica : online) {
@@ -60,7 +60,7 @@ uint64_t position_to_wait_for(const Context& cx) {
   const bool has_written = cx.client.never_waits || cx.session->has_written;
   // An operator who has paused all writes wants to know whether the replicas have them.
   const bool is_paused =
-      cx.server.pause.state(monotonic_clock_ms()).kind != ClientPause::Kind::kNone;
+      cx.server.client_pause.state(monotonic_clock_ms()).kind != ClientPause::Kind::kNone;
   return has_written || is_paused ? replication->position() : 0;
 }
 
@@ -114,12 +114,12 @@ void cmd_waitaof(Context& cx, Args args) {
   if (*replicas < 0) return cx.reply.error(err::kNotPositive);
   const std::optional<int64_t> timeout_ms = timeout_argument(cx, args[3]);
   if (!timeout_ms) return;
-  const AppendOnlyLogState& data_log = cx.server.data_log;
-  const bool has_log = data_log.on.load();
+  const AppendOnlyLogState& aof = cx.server.aof;
+  const bool has_log = aof.on.load();
   if (*local > 0 && !has_log) return cx.reply.error(err::kNoLocalToWaitFor);
-  const uint64_t log_position = has_log ? data_log.log->appended() : UINT64_MAX;
+  const uint64_t log_position = has_log ? aof.log->appended() : UINT64_MAX;
   const uint64_t position = position_to_wait_for(cx);
-  const bool on_disk = data_log.durable.load() >= log_position;
+  const bool on_disk = aof.durable.load() >= log_position;
   const auto wanted = static_cast<size_t>(*replicas);
   const size_t count = replicas_with(cx.server, position, true);
   if (count >= wanted && on_disk >= (*local > 0))
@@ -133,7 +133,7 @@ void cmd_waitaof(Context& cx, Args args) {
   HomeLoop* const home = cx.client.never_waits ? nullptr : cx.session->info().home;
   if (home != nullptr) home->blocked.await_fsync(*cx.session);
   await_replicas(cx, position, wanted, true);
-  if (has_log && !on_disk) data_log.log->sync_soon();
+  if (has_log && !on_disk) aof.log->sync_soon();
 }
 
 // -- what a replica says to its master
@@ -149,19 +149,19 @@ void replconf_node_id(Context& cx) {
 // A replica that is connected has a link of its own (replication/master/replica_link.h). So from a
 // client an ACK means nothing, and gets no reply.
 void cmd_replconf(Context& cx, Args args) {
-  constexpr size_t kWordsMax = 64;  // that are kept of one client
+  constexpr size_t kArgsMax = 64;  // that are kept of one client
   if (args.size() % 2 == 0) return cx.reply.error(err::kSyntax);
   if (args.size() == 1) return cx.reply.ok();
   if (equal_ignore_case(args[1], "ack") || equal_ignore_case(args[1], "getack")) return;
-  if (args.size() == 3 && equal_ignore_case(args[1], replication::kNodeIdQuestion))
+  if (args.size() == 3 && equal_ignore_case(args[1], replication::kNodeIdOption))
     return replconf_node_id(cx);
-  const std::span<const Bytes> words = args.words().subspan(1);
-  const std::string wrong = replication::ReplicaPeer().say(words);
+  const std::span<const Bytes> argv = args.argv().subspan(1);
+  const std::string wrong = replication::ReplicaPeer().say(argv);
   if (!wrong.empty()) return cx.reply.error(wrong);
   auto& said = cx.session->info().replconf;
   if (said == nullptr) said = std::make_unique<std::vector<std::string>>();
-  if (said->size() + words.size() > kWordsMax) return cx.reply.error("ERR too many options");
-  said->insert(said->end(), words.begin(), words.end());
+  if (said->size() + argv.size() > kArgsMax) return cx.reply.error("ERR too many options");
+  said->insert(said->end(), argv.begin(), argv.end());
   cx.reply.ok();
 }
 
@@ -195,22 +195,22 @@ void cmd_psync(Context& cx, Args args) {
                         "Replica %s asks for synchronization but with a wrong offset",
                         cx.session->info().address.c_str());
   }
-  const ReplicationStats facts = replication->facts();
+  const ReplicationStats stats = replication->stats();
   const bool is_replica = cx.server.replication.is_replica.load();
   if (takes_over(args)) {
     if (!is_replica) return cx.reply.error(err::kPsyncToMaster);
-    if (args[1] != facts.id) return cx.reply.error(err::kPsyncOtherId);
+    if (args[1] != stats.id) return cx.reply.error(err::kPsyncOtherId);
     // With FORCE the old master has not waited for this server.
-    if (parse_int(args[2]) == facts.offset + 1) cx.server.stores.note_promotion(Succession::kAll);
+    if (parse_int(args[2]) == stats.offset + 1) cx.server.stores.note_promotion(Succession::kAll);
     replication->lead();
-  } else if (is_replica && facts.link != LinkState::kConnected) {
+  } else if (is_replica && stats.link != LinkState::kConnected) {
     return cx.reply.error(err::kNoMasterLink);
   }
   ClientInfo& client = cx.session->info();
   std::vector<std::string> said;
   if (client.replconf != nullptr) said = std::move(*client.replconf);
   said.push_back(cx.server.clients.user_name(client));
-  std::vector<std::string> request(args.words().begin(), args.words().end());
+  std::vector<std::string> request(args.argv().begin(), args.argv().end());
   client.heir = std::make_unique<std::function<void(ConnectedSocket)>>(
       [=](ConnectedSocket socket) { replication->adopt(std::move(socket), said, request); });
   cx.session->close_after_reply();
@@ -224,7 +224,7 @@ void cmd_replicaof(Context& cx, Args args) {
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
   if (cx.server.cluster.enabled()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
-  if (replication != nullptr && Bytes(replication->facts().handover) != "no-failover")
+  if (replication != nullptr && Bytes(replication->stats().handover) != "no-failover")
     return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
   if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
     if (replication != nullptr) replication->lead();
@@ -248,10 +248,10 @@ void cmd_failover(Context& cx, Args args) {
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
   if (args.size() == 2 && equal_ignore_case(args[1], "abort")) {
-    const Bytes refused = replication->abort_handover();
+    const Bytes refused = replication->abort_failover();
     return refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
   }
-  FailoverOrder order;
+  FailoverRequest order;
   for (size_t i = 1; i < args.size(); i++) {
     const size_t more = args.size() - i - 1;
     if (equal_ignore_case(args[i], "timeout") && more >= 1 && order.timeout_ms == 0) {

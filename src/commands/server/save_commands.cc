@@ -1,5 +1,5 @@
 // Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/snapshot/dump_saver.h says how.
-// BGREWRITEAOF does the same for the data log (persist/aof/compactor/compactor.h), and BACKUP
+// BGREWRITEAOF does the same for the AOF (persist/aof/compactor/compactor.h), and BACKUP
 // copies that.
 #include <algorithm>
 #include <string>
@@ -46,10 +46,10 @@ void cmd_bgsave(Context& cx, Args args) {
 
 // Without a log it has Redis's reply all the same: scripts of operators send it to each server.
 void cmd_bgrewriteaof(Context& cx, Args) {
-  const bool has_log = cx.server.data_log.on.load();
+  const bool has_log = cx.server.aof.on.load();
   if (!has_log)
     log::info("log", "BGREWRITEAOF wrote nothing: with appendonly no there is no data log");
-  !has_log || cx.server.data_log.log->begin_cycle()
+  !has_log || cx.server.aof.log->begin_compaction()
       ? cx.reply.simple("Background append only file rewriting started")
       : cx.reply.simple("Background append only file rewriting scheduled");
 }
@@ -64,18 +64,18 @@ bool is_backup_name(Bytes name) {
 
 bool is_subcommand_of_redis(Bytes name) {
   constexpr Bytes kWords[] = {"abort", "cleanup", "help", "list", "seal", "start", "status"};
-  return std::ranges::any_of(kWords, [&](Bytes word) { return equal_ignore_case(name, word); });
+  return std::ranges::any_of(kWords, [&](Bytes arg) { return equal_ignore_case(name, arg); });
 }
 
 // The log's thread makes the backup. The client waits for it, and its loop serves others.
 void cmd_backup(Context& cx, Args args) {
   if (is_subcommand_of_redis(args[1])) return cx.reply.error(err::kBackupOfRedis);
   if (!is_backup_name(args[1])) return cx.reply.error(err::kBackupName);
-  if (!cx.server.data_log.on.load()) return cx.reply.error(err::kNoLog);
+  if (!cx.server.aof.on.load()) return cx.reply.error(err::kNoLog);
   Session& session = *cx.session;
   HomeLoop& home = *session.info().home;
-  session.await_letter();
-  cx.server.data_log.log->back_up(std::string(args[1]), [&home, &session](const Status& made) {
+  session.defer_reply();
+  cx.server.aof.log->back_up(std::string(args[1]), [&home, &session](const Status& made) {
     home.post_reply(session, [made](Reply& reply) {
       made.ok() ? reply.ok() : reply.error("ERR " + made.error());
     });

@@ -38,9 +38,9 @@ void cmd_time(Context& cx, Args) {
 // `all` leaves keysizes out: exporters ask for `all` at each scrape, and the section reads all
 // keys.
 void cmd_info(Context& cx, Args args) {
-  const std::span<const Bytes> names = args.words().subspan(1);
+  const std::span<const Bytes> names = args.argv().subspan(1);
   const InfoSections sections = info_sections(names);
-  std::string text = info_text(gather_metric_facts(cx.server, sections), sections);
+  std::string text = info_text(gather_server_stats(cx.server, sections), sections);
   if (has_option(names, {"keysizes"}) && !cx.client.never_waits &&
       cx.session->info().home != nullptr)
     return reply_with_keysizes(*cx.session, std::move(text));
@@ -53,7 +53,7 @@ void cmd_info(Context& cx, Args args) {
 void cmd_config_get(Context& cx, Args args) {
   const Options& options = cx.server.options.current();
   std::vector<std::pair<std::string, std::string>> found;
-  for (const Bytes pattern : args.words().subspan(2)) {
+  for (const Bytes pattern : args.argv().subspan(2)) {
     for (auto& [name, value] : config_get(options, pattern)) {
       const auto same = [&name = name](const auto& pair) {
         return equal_ignore_case(pair.first, name);
@@ -73,16 +73,16 @@ void cmd_config_get(Context& cx, Args args) {
 }
 
 void warn_of_maxmemory(const Server& server, const Options& options) {
-  for (const std::string& doubt :
-       {maxmemory_doubt(options), maxmemory_doubt(options, server.budget.used())}) {
-    if (!doubt.empty()) log::warning("config", "CONFIG SET: maxmemory %s", doubt.c_str());
+  for (const std::string& warning :
+       {maxmemory_warning(options), maxmemory_warning(options, server.budget.used())}) {
+    if (!warning.empty()) log::warning("config", "CONFIG SET: maxmemory %s", warning.c_str());
   }
 }
 
 void warn_of_tier(const Options& before, const Options& after) {
-  const std::vector<std::string> known = tier_doubts(before);
-  for (const std::string& doubt : tier_doubts(after)) {
-    if (std::ranges::count(known, doubt) == 0) log::warning("config", "%s", doubt.c_str());
+  const std::vector<std::string> known = tier_warnings(before);
+  for (const std::string& warning : tier_warnings(after)) {
+    if (std::ranges::count(known, warning) == 0) log::warning("config", "%s", warning.c_str());
   }
 }
 
@@ -104,13 +104,13 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
   if (options.backup_count > before.backup_count && !server.maps.table()->refilled().empty())
     return config_set_failed("backup-count", err::kLogLacksMap);
   if (options.dir != before.dir) {
-    if (const Status entered = enter_folder(options); !entered.ok())
+    if (const Status entered = enter_directory(options); !entered.ok())
       return config_set_failed("dir", entered.error());
   }
   if (server.apply) {  // last: nothing fails behind it
     if (Status applied = server.apply(before, options); !applied.ok()) {
       Options again = before;
-      if (options.dir != before.dir && !enter_folder(again).ok())
+      if (options.dir != before.dir && !enter_directory(again).ok())
         log::warning("config", "cannot go back to dir %s", before.dir.c_str());
       return applied;
     }
@@ -137,10 +137,10 @@ bool concerns_shards(Args args) {
   return false;
 }
 
-// The data log moves with `dir`. While data are read both are refused, at once.
+// The AOF moves with `dir`. While data are read both are refused, at once.
 void config_set_shards(const Server& server, Args args, ShardSet& wanted) {
-  const auto is_dir = [](Bytes word) { return equal_ignore_case(word, "dir"); };
-  const bool moves_log = server.lifecycle.has_data() && std::ranges::any_of(args.words(), is_dir);
+  const auto is_dir = [](Bytes arg) { return equal_ignore_case(arg, "dir"); };
+  const bool moves_log = server.lifecycle.has_data() && std::ranges::any_of(args.argv(), is_dir);
   if (moves_log || concerns_shards(args)) wanted.add_all();
 }
 
@@ -169,10 +169,10 @@ void cmd_config_set(Context& cx, Args args) {
 }
 
 // After a typo or missing quotes, an unknown name or its value may be a password too.
-bool config_word_secret(Args args, size_t word) {
-  if (word < 3) return false;
-  const bool is_value = word % 2 == 1;
-  const Option* option = find_option(args[is_value ? word - 1 : word]);
+bool config_arg_secret(Args args, size_t arg) {
+  if (arg < 3) return false;
+  const bool is_value = arg % 2 == 1;
+  const Option* option = find_option(args[is_value ? arg - 1 : arg]);
   return option == nullptr || (is_value && option->secret);
 }
 
@@ -217,22 +217,22 @@ void cmd_config_help(Context& cx, Args) {
 
 // ABORT stands alone.
 bool is_abort(Args args) {
-  const auto aborts = [](Bytes word) { return equal_ignore_case(word, "abort"); };
-  return args.size() > 1 && std::ranges::all_of(args.words().subspan(1), aborts);
+  const auto aborts = [](Bytes arg) { return equal_ignore_case(arg, "abort"); };
+  return args.size() > 1 && std::ranges::all_of(args.argv().subspan(1), aborts);
 }
 
-std::optional<StopWish> stop_wish(Args args) {
-  StopWish wish;
-  for (const Bytes word : args.words().subspan(1)) {
-    if (!wish.add(word)) return std::nullopt;
+std::optional<ShutdownFlags> shutdown_flags(Args args) {
+  ShutdownFlags flags;
+  for (const Bytes arg : args.argv().subspan(1)) {
+    if (!flags.add(arg)) return std::nullopt;
   }
-  return wish.save && wish.nosave ? std::nullopt : std::optional(wish);
+  return flags.save && flags.nosave ? std::nullopt : std::optional(flags);
 }
 
-// Whether a start would find all keys in the data log, if that is on.
-bool data_log_is_whole(const Server& server) {
-  const AppendOnlyLogState& data_log = server.data_log;
-  if (!server.lifecycle.has_data() || !data_log.on.load() || data_log.log->is_whole()) return true;
+// Whether a start would find all keys in the AOF, if that is on.
+bool aof_is_whole(const Server& server) {
+  const AppendOnlyLogState& aof = server.aof;
+  if (!server.lifecycle.has_data() || !aof.on.load() || aof.log->is_whole()) return true;
   log::warning("server",
                "SHUTDOWN is refused, since the data log does not hold all keys yet: try again when "
                "INFO shows aof_rewrite_in_progress:0; SHUTDOWN FORCE would lose keys");
@@ -244,17 +244,18 @@ bool data_log_is_whole(const Server& server) {
 void cmd_shutdown(Context& cx, Args args) {
   if (is_abort(args))
     return cx.server.abort_shutdown() ? cx.reply.ok() : cx.reply.error(err::kNoShutdown);
-  const std::optional<StopWish> wish = stop_wish(args);
-  if (!wish) return cx.reply.error(err::kSyntax);
-  if (wish->failover && !cx.server.cluster.enabled()) return cx.reply.error(err::kShutdownFailover);
-  if (!wish->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
-  if (!wish->force && !data_log_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
+  const std::optional<ShutdownFlags> flags = shutdown_flags(args);
+  if (!flags) return cx.reply.error(err::kSyntax);
+  if (flags->failover && !cx.server.cluster.enabled())
+    return cx.reply.error(err::kShutdownFailover);
+  if (!flags->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
+  if (!flags->force && !aof_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
   Session& session = *cx.session;
   log::warning("server", "client %s asked for a shutdown", session.info().address.c_str());
-  session.await_letter();
+  session.defer_reply();
   HomeLoop* const home = session.info().home;
   cx.server.clients.count_blocked(1);
-  cx.server.shutdown(*wish, [home, &session](bool ends) {
+  cx.server.shutdown(*flags, [home, &session](bool ends) {
     home->server.clients.count_blocked(-1);
     home->post_reply(session, [ends, &session](Reply& reply) {
       ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
@@ -314,7 +315,7 @@ constexpr CommandSpec kConfigTable[] = {
      .syntax = "data{parameter value}...",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .history = "7.0.0 Several options at once.\n",
-     .secret = config_word_secret},
+     .secret = config_arg_secret},
 };
 
 constexpr CommandSpec kServerRows[] = {

@@ -93,15 +93,15 @@ TEST_CASE("SAVE and BGSAVE tell that they can't") {
 TEST_CASE("SHUTDOWN asks for the end as its words say, and waits for the outcome") {
   TestServer server;
   std::string asked;
-  server.server.shutdown = [&asked](const StopWish& wish, const std::function<void(bool)>&) {
-    asked += wish.save ? "s" : wish.nosave ? "n" : "-";
-    asked += wish.force ? "f " : " ";
+  server.server.shutdown = [&asked](const ShutdownFlags& flags, const std::function<void(bool)>&) {
+    asked += flags.save ? "s" : flags.nosave ? "n" : "-";
+    asked += flags.force ? "f " : " ";
   };
   const auto ask = [&](const char* request) {
     INFO(request);
     CHECK_EQ(server.run(request), "");
-    REQUIRE(server.session.state() == Session::State::kAwaitsLetter);
-    server.session.letter_came();
+    REQUIRE(server.session.state() == Session::State::kDeferred);
+    server.session.resume();
   };
   for (const char* request : {"shutdown", "shutdown save", "SHUTDOWN NOW FORCE NOSAVE"})
     ask(request);
@@ -118,11 +118,11 @@ TEST_CASE("nothing that loads keys is changed while keys are loaded") {
   const std::string dir = s.server.options.current().dir;
   REQUIRE(s.server.options
               .update([](Options& options) -> Status {
-                options.enable_protected_configs = Access::kYes;
+                options.enable_protected_configs = AllowFrom::kYes;
                 return Ok{};
               })
               .ok());
-  s.server.lifecycle.enter(Phase::kReading);
+  s.server.lifecycle.enter(Phase::kLoading);
   CHECK(
       s.run("config set appendonly yes").find("'appendonly') - the keys are still being loaded") !=
       std::string::npos);

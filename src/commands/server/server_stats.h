@@ -10,7 +10,7 @@ namespace cobnut {
 
 // Fills the facts that these sections of INFO show. Others may keep their defaults.
 // Any thread that may read server.options.
-MetricFacts gather_metric_facts(Server& server, InfoSections sections);
+ServerStats gather_server_stats(Server& server, InfoSections sections);
 
 // CONFIG RESETSTAT: counters of events, not of what is there now.
 void reset_metrics(Server& server);

@@ -15,30 +15,30 @@
 namespace cobnut::testing {
 namespace {
 
-using data_log::testing::TestLog;
-using data_log::testing::write_file;
+using aof::testing::TestLog;
+using aof::testing::write_file;
 
-struct Port final : LoopPort {
+struct IdleMailbox final : Mailbox {
   void wake() override {}
 };
 
 struct Master {
   Master() {
     log::set_level(log::Level::kNothing);
-    set_folder(folder.folder);
+    set_directory(directory.directory);
     server.client.never_waits = true;
-    server.server.loops.push_back(&port);
-    leave_shards(server.server, server.server.shards.all());  // they are also the snapshot's
+    server.server.loops.push_back(&mailbox);
+    unlock_shards(server.server, server.server.shards.all());  // they are also the snapshot's
   }
   ~Master() {
     saver.end();
-    enter_shards(server.server, server.server.shards.all());
+    lock_shards(server.server, server.server.shards.all());
     log::set_level(log::Level::kNotice);
   }
 
-  void set_folder(const std::string& path) {
+  void set_directory(const std::string& path) {
     const auto change = [&](Options& options) -> Status {
-      options.enable_debug_command = Access::kYes;
+      options.enable_debug_command = AllowFrom::kYes;
       options.dir = path;
       return Ok{};
     };
@@ -53,18 +53,18 @@ struct Master {
   std::string run(std::string_view line) { return run(split_line(line)); }
   template <typename F>
   void hold(const F& f) {
-    enter_shards(server.server, server.server.shards.all());
+    lock_shards(server.server, server.server.shards.all());
     f();
-    leave_shards(server.server, server.server.shards.all());
+    unlock_shards(server.server, server.server.shards.all());
   }
-  std::shared_ptr<Snapshot> begin(const Snapshot::Order& order = {}) {
-    std::shared_ptr<Snapshot> snapshot;
+  std::shared_ptr<SyncSnapshot> begin(const SyncSnapshot::Request& order = {}) {
+    std::shared_ptr<SyncSnapshot> snapshot;
     hold([&] { snapshot = saver.begin_snapshot(order); });
     return snapshot;
   }
-  static std::string read(const Snapshot& snapshot) {
-    while (snapshot.state() == Snapshot::State::kGrows) std::this_thread::yield();
-    REQUIRE_MESSAGE(snapshot.state() == Snapshot::State::kWhole, snapshot.problem());
+  static std::string read(const SyncSnapshot& snapshot) {
+    while (snapshot.state() == SyncSnapshot::State::kGrows) std::this_thread::yield();
+    REQUIRE_MESSAGE(snapshot.state() == SyncSnapshot::State::kWhole, snapshot.problem());
     std::string bytes(snapshot.bytes(), '\0');
     for (size_t at = 0; at < bytes.size();) {
       auto got = snapshot.read(at, bytes.data() + at, bytes.size() - at);
@@ -77,18 +77,18 @@ struct Master {
     while (saver.writes()) saver.tick();
   }
 
-  TestLog folder;
-  Port port;
+  TestLog directory;
+  IdleMailbox mailbox;
   TestServer server;
   DumpSaver saver{server.server};
 };
 
 struct Replica {
   explicit Replica(Master& master, const std::string& bytes) {
-    const std::string path = master.folder.folder + "/received.rdb";
+    const std::string path = master.directory.directory + "/received.rdb";
     write_file(path, bytes);
     const auto change = [](Options& options) -> Status {
-      options.enable_debug_command = Access::kYes;
+      options.enable_debug_command = AllowFrom::kYes;
       return Ok{};
     };
     REQUIRE(server.server.options.update(change).ok());
@@ -145,12 +145,12 @@ TEST_CASE("snapshot: BGSAVE waits for it, and it for BGSAVE") {
 
 TEST_CASE("snapshot: each kind of replica gets what it can read") {
   using rdb::Deadlines;
-  struct Row {
+  struct Case {
     Deadlines deadlines;
     Bytes header;
     const char *field, *member;
   };
-  constexpr Row kRows[] = {
+  constexpr Case kRows[] = {
       {Deadlines::kAll, "REDIS0012", "[:9999999999999]", "[:9999999999999]"},
       {Deadlines::kValkeyFields, "VALKEY080", "[:9999999999999]", "[:-1]"},
       {Deadlines::kRedisFields, "REDIS0010", "[:9999999999999]", "[:-1]"},
@@ -161,7 +161,7 @@ TEST_CASE("snapshot: each kind of replica gets what it can read") {
                            "spexpireat s 9999999999999 members 1 a", "zadd z 1 a 2 b",
                            "zpexpireat z 9999999999999 members 1 a"})
     REQUIRE(master.run(line)[0] != '-');
-  for (const Row& row : kRows) {
+  for (const Case& row : kRows) {
     const auto snapshot = master.begin({.deadlines = row.deadlines, .header = row.header});
     REQUIRE(snapshot != nullptr);
     const std::string bytes = Master::read(*snapshot);
@@ -180,7 +180,7 @@ TEST_CASE("snapshot: tools may want less, and facts stand at its end") {
   Master master;
   master.run("set a 1");
   const auto snapshot = master.begin(
-      {.with_keys = false, .last_facts = [] {
+      {.with_keys = false, .trailing_fields = [] {
          return std::vector<std::pair<std::string, std::string>>{{"repl-offset", "12345678901"}};
        }});
   const std::string bytes = Master::read(*snapshot);
@@ -193,7 +193,7 @@ TEST_CASE("snapshot: tools may want less, and facts stand at its end") {
 TEST_CASE("snapshot: without a folder it goes into memory, and one that nobody has is given up") {
   Master master;
   master.run("set a 1");
-  master.set_folder("/nonexistent");
+  master.set_directory("/nonexistent");
   CHECK(Replica(master, Master::read(*master.begin())).keys == 1);
   master.join();
   master.begin().reset();

@@ -15,7 +15,7 @@
 namespace cobnut::testing {
 namespace {
 
-using PartWords = std::vector<std::string>;
+using PartArgs = std::vector<std::string>;
 using PartLog = std::vector<KeptEffects::Batch>;
 
 constexpr const char* kPartedTypes[] = {"hash", "set", "zset"};
@@ -29,25 +29,25 @@ class Parted {
     if (i % 3 == 0) return std::to_string(i);
     return std::string(i % 50 == 1 ? 300 : 40, 'm') + std::to_string(i);
   }
-  template <typename Request = PartWords>
+  template <typename Request = PartArgs>
   std::string run(const Request& request) {
     return test.run(request);
   }
   // "h", "s" or "z" and the rest of a command's name.
   std::string command(const char* rest) const { return type.substr(0, 1) + rest; }
   void add(uint64_t begin, uint64_t end, const std::string& value = "1") {
-    PartWords words = {command(type == "hash" ? "set" : "add"), "k"};
+    PartArgs argv = {command(type == "hash" ? "set" : "add"), "k"};
     for (uint64_t i = begin; i < end; i++) {
-      if (type == "zset") words.push_back(value);
-      words.push_back(member(i));
-      if (type == "hash") words.push_back(value);
+      if (type == "zset") argv.push_back(value);
+      argv.push_back(member(i));
+      if (type == "hash") argv.push_back(value);
     }
-    run(words);
+    run(argv);
   }
   void remove(uint64_t begin, uint64_t end) {
-    PartWords words = {command(type == "hash" ? "del" : "rem"), "k"};
-    for (uint64_t i = begin; i < end; i++) words.push_back(member(i));
-    run(words);
+    PartArgs argv = {command(type == "hash" ? "del" : "rem"), "k"};
+    for (uint64_t i = begin; i < end; i++) argv.push_back(member(i));
+    run(argv);
   }
   void expire(uint64_t i, uint64_t ttl_ms) {
     run({command("pexpire"), "k", std::to_string(ttl_ms), type == "hash" ? "fields" : "members",
@@ -61,7 +61,7 @@ class Parted {
   }
   std::optional<uint64_t> append_part(PartLog& log, uint64_t first) {
     log.push_back({.now_ms = now_ms});
-    return data_log::append_next_part(log.back().records, home(), now_ms, 0, "k", *entry(), first);
+    return aof::append_next_part(log.back().records, home(), now_ms, 0, "k", *entry(), first);
   }
   PartLog parts() {
     PartLog log;
@@ -72,7 +72,7 @@ class Parted {
   void replay(const PartLog& log, uint64_t seed = hash_seed()) {
     Replay commands(test.server);
     const Options& options = test.server.options.current();
-    data_log::PartMerger merger;
+    aof::PartMerger merger;
     for (const KeptEffects::Batch& batch : log) {
       for_each_record(batch.records, [&](const Record& record) {
         if (record.kind != Record::Kind::kPart)
@@ -84,8 +84,8 @@ class Parted {
   // The value, its encoding and all deadlines, as they were before anything had expired.
   std::string content(uint64_t members) {
     const int64_t kept_ms = std::exchange(now_ms, 1);
-    PartWords deadlines = {command("pexpiretime"), "k", type == "hash" ? "fields" : "members",
-                           std::to_string(members)};
+    PartArgs deadlines = {command("pexpiretime"), "k", type == "hash" ? "fields" : "members",
+                          std::to_string(members)};
     for (uint64_t i = 0; i < members; i++) deadlines.push_back(member(i));
     std::string text = run("debug digest-value k") + run("object encoding k") +
                        run("pexpiretime k") + std::to_string(checksum(run(deadlines)));
@@ -109,17 +109,17 @@ TEST_CASE("value parts: only large tables and sorted sets go in parts") {
     CAPTURE(type);
     Parted server(type);
     server.add(0, 1000);
-    CHECK_FALSE(data_log::goes_in_parts(*server.entry()));
+    CHECK_FALSE(aof::goes_in_parts(*server.entry()));
     server.add(0, 10'000);
-    CHECK(data_log::goes_in_parts(*server.entry()));
+    CHECK(aof::goes_in_parts(*server.entry()));
   }
   Parted server("hash");
   const std::string text(300'000, 'x');
-  for (const PartWords& words : std::vector<PartWords>{
+  for (const PartArgs& argv : std::vector<PartArgs>{
            {"set", "k", text}, {"rpush", "k", text, text}, {"xadd", "k", "*", "f", text}}) {
     server.run("del k");
-    server.run(words);
-    CHECK_FALSE(data_log::goes_in_parts(*server.entry()));
+    server.run(argv);
+    CHECK_FALSE(aof::goes_in_parts(*server.entry()));
   }
 }
 
@@ -227,11 +227,11 @@ TEST_CASE("value parts: a server with another hash seed loads them") {
 constexpr uint64_t kModelMembers = 24'000;
 
 // A command whose outcome depends on other members, or on what the member had before.
-PartWords dependent_command(const std::string& type, std::mt19937_64& random) {
+PartArgs dependent_command(const std::string& type, std::mt19937_64& random) {
   const std::string a = Parted::member(random() % kModelMembers);
   const std::string b = Parted::member(random() % kModelMembers);
   const std::string n = std::to_string(1 + random() % 100);
-  const auto one_of = [&](std::vector<PartWords> all) { return all[random() % all.size()]; };
+  const auto one_of = [&](std::vector<PartArgs> all) { return all[random() % all.size()]; };
   if (type == "hash") {
     return one_of({{"hincrby", "k", a, n},
                    {"hincrbyfloat", "k", a, "0.5"},
@@ -280,7 +280,7 @@ PartLog copy_while_changing(Parted& source, std::mt19937_64& random) {
   PartLog log;
   for (std::optional<uint64_t> first = 0; first;) {
     for (uint64_t n = random() % 8; n > 0; n--) change_at_random(source, random);
-    while (source.entry() == nullptr || !data_log::goes_in_parts(*source.entry()))
+    while (source.entry() == nullptr || !aof::goes_in_parts(*source.entry()))
       source.add(0, kModelMembers / 2);
     for (KeptEffects::Batch& batch : kept.take()) log.push_back(std::move(batch));
     first = source.append_part(log, *first);

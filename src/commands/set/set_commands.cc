@@ -21,7 +21,7 @@ void cmd_sadd(Context& cx, Args args) {
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kSet)) return;
-  const std::span<const Bytes> members = args.words().subspan(2);
+  const std::span<const Bytes> members = args.argv().subspan(2);
   size_t added = 0;
   if (!found) {
     if (!add_to_new_set(cx, key, found, members, Event::kSadd, &added)) return;
@@ -47,7 +47,7 @@ void cmd_srem(Context& cx, Args args) {
   if (!found) return cx.reply.integer(0);
   SetEdit set = set_edit(cx, key, found);
   size_t removed = 0;
-  for (const Bytes member : args.words().subspan(2)) removed += set.erase(member);
+  for (const Bytes member : args.argv().subspan(2)) removed += set.erase(member);
   if (removed > 0) static_cast<void>(set.committed(Event::kSrem));
   cx.reply.integer(static_cast<int64_t>(removed));
 }
@@ -109,7 +109,7 @@ void cmd_sismember(Context& cx, Args args) {
 void cmd_smismember(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   if (!type_or_absent(cx, entry, Type::kSet)) return;
-  const std::span<const Bytes> members = args.words().subspan(2);
+  const std::span<const Bytes> members = args.argv().subspan(2);
   cx.reply.array(members.size());
   for (const Bytes member : members) {
     cx.reply.integer(entry != nullptr && set_view(cx, *entry).contains(member));
@@ -141,7 +141,7 @@ void cmd_sscan(Context& cx, Args args) {
     return cx.reply.array(0);
   }
   ScanArguments options;
-  if (!parse_scan_arguments(cx, args.words().subspan(3), ScanExtra::kNone, &options)) return;
+  if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNone, &options)) return;
   std::vector<SetMember> members;
   const uint64_t next =
       set_view(cx, *entry).scan(*cursor, options.count, [&](const SetMember& member) {

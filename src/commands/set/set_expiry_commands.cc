@@ -37,7 +37,7 @@ struct MembersOfSets {
   static constexpr Type kType = Type::kSet;
   static constexpr MemberEvents kEvents = {
       .expire = Event::kSexpire, .persist = Event::kSpersist, .erase = Event::kSrem};
-  static constexpr const MemberWords& kWords = kMemberWords;
+  static constexpr const MemberListSyntax& kListSyntax = kMembersSyntax;
   using Members = SetMembers;
 };
 static_assert(well_formed(kMemberExpiryTable<MembersOfSets>));

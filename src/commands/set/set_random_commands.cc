@@ -125,7 +125,7 @@ void cmd_srandmember(Context& cx, Args args) {
   if (!type_or_absent(cx, entry, Type::kSet)) return;
   if (entry == nullptr) return counted ? cx.reply.array(0) : cx.reply.null();
   const SetView view = set_view(cx, *entry);
-  LivingDraws<SetView, SetMember> draws(view);
+  LiveSampler<SetView, SetMember> draws(view);
   const std::optional<SetMember> any = draws.next();
   if (!counted) return any ? listpack::reply_bulk(cx.reply, *any) : cx.reply.null();
   if (!any || count == 0) return cx.reply.array(0);

@@ -10,14 +10,14 @@ using Members = std::map<std::string, int64_t>;  // with their deadlines; 0: non
 
 struct Sets {
   RandomRun& run;
-  Words names{};
+  Strings names{};
   Members s{}, t{};  // of the keys s and t, which are in different shards
 
   Members& of(const std::string& key) { return key == "s" ? s : t; }
 };
 
-Words shown(const Members& members) {
-  Words parts;
+Strings shown(const Members& members) {
+  Strings parts;
   for (const auto& [name, deadline_ms] : members) parts.push_back(in_quotes(name));
   return parts;
 }
@@ -28,14 +28,14 @@ std::string unquoted(const std::string& part) {
 void add_or_erase(Sets& sets, const std::string& key, bool add) {
   RandomRun& run = sets.run;
   Members& members = sets.of(key);
-  Words words{add ? "SADD" : "SREM", key};
+  Strings argv{add ? "SADD" : "SREM", key};
   int64_t changed = 0;
   for (uint64_t i = run.below(5); i < 5; i++) {
-    words.push_back(run.any_of(sets.names));
-    changed += add ? members.try_emplace(words.back(), 0).second
-                   : static_cast<int64_t>(members.erase(words.back()));
+    argv.push_back(run.any_of(sets.names));
+    changed += add ? members.try_emplace(argv.back(), 0).second
+                   : static_cast<int64_t>(members.erase(argv.back()));
   }
-  run.expect(words, number(changed));
+  run.expect(argv, number(changed));
 }
 
 void pop_or_move(Sets& sets, const std::string& key) {
@@ -52,7 +52,7 @@ void pop_or_move(Sets& sets, const std::string& key) {
     return;
   }
   const size_t count = run.one_in(10) ? members.size() / 2 : run.below(4);
-  const Words popped = parts_of(run.ask({"SPOP", key, std::to_string(count)}));
+  const Strings popped = parts_of(run.ask({"SPOP", key, std::to_string(count)}));
   run.must(popped.size() == std::min(count, members.size()));
   for (const std::string& part : popped) run.must(members.erase(unquoted(part)) == 1);
 }
@@ -71,7 +71,7 @@ void look(Sets& sets, const std::string& key) {
 
 void combine(Sets& sets) {
   RandomRun& run = sets.run;
-  const Words kinds = {"SUNION", "SINTER", "SDIFF"};
+  const Strings kinds = {"SUNION", "SINTER", "SDIFF"};
   const std::string kind = run.any_of(kinds);
   Members made;
   for (const auto& [name, deadline_ms] : sets.s) {
@@ -120,12 +120,12 @@ void check_all(Sets& sets, const std::string& key) {
   const Members& members = sets.of(key);
   run.expect_in_any_order({"SMEMBERS", key}, shown(members));
   run.expect_in_any_order({"SRANDMEMBER", key, "100000"}, shown(members));
-  Words scanned;
+  Strings scanned;
   std::string cursor = "0";
   do {
-    const Words reply = parts_of(run.ask({"SSCAN", key, cursor, "COUNT", "7"}));
+    const Strings reply = parts_of(run.ask({"SSCAN", key, cursor, "COUNT", "7"}));
     cursor = reply[0].substr(1, reply[0].size() - 2);
-    const Words some = parts_of(reply[1]);
+    const Strings some = parts_of(reply[1]);
     scanned.insert(scanned.end(), some.begin(), some.end());
   } while (cursor != "0");
   run.must(in_order(scanned) == in_order(shown(members)));

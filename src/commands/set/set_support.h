@@ -20,6 +20,8 @@ inline SetEdit set_edit(Context& cx, const Key& key, Found found) {
   return {cx.keys.at(key), cx.keys.db(), key, found, set_limits(cx)};
 }
 
-inline SetView set_view(Context& cx, const Entry& entry) { return {entry, cx.keys.due_ms()}; }
+inline SetView set_view(Context& cx, const Entry& entry) {
+  return {entry, cx.keys.expiry_cutoff_ms()};
+}
 
 }  // namespace cobnut

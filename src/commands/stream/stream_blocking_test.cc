@@ -6,7 +6,7 @@
 namespace cobnut::testing {
 
 TEST_CASE("XREAD BLOCK: everybody who waits reads the entry") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "XREAD BLOCK 0 STREAMS s $", ""},
       {2, "XREAD BLOCK 0 COUNT 1 STREAMS t s 0 0", ""},
       {3, "XADD s 1-1 f v", "1: *1 *2 s *1 *2 1-1 *2 f v, 2: *1 *2 s *1 *2 1-1 *2 f v, 3: 1-1"},
@@ -19,21 +19,21 @@ TEST_CASE("XREAD BLOCK: everybody who waits reads the entry") {
       {1, "MULTI\r\nXREAD BLOCK 0 STREAMS s $\r\nEXEC", "1: +OK +QUEUED *1 *-1"},
       {1, "XREAD BLOCK 9223372036854775807 STREAMS s $", "1: -ERR timeout is out of range"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("XREAD BLOCK: a transaction that adds and removes, and a stream that comes back") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {1, "XREAD BLOCK 0 STREAMS s 0", ""},
       {2, "MULTI\r\nXADD s 1-1 f v\r\nDEL s\r\nEXEC", "2: +OK +QUEUED +QUEUED *2 1-1 :1"},
       {2, "RPUSH s x\r\nDEL s", "2: :1 :1"},
       {2, "XADD s 2-1 f v", "1: *1 *2 s *1 *2 2-1 *2 f v, 2: 2-1"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("XREADGROUP BLOCK: each entry comes to one consumer, first come first served") {
-  constexpr PartyStep kSteps[] = {
+  constexpr ClientStep kSteps[] = {
       {3, "XGROUP CREATE s g $ MKSTREAM", "3: +OK"},
       {1, "XREADGROUP GROUP g ann BLOCK 0 STREAMS s >", ""},
       {2, "XREADGROUP GROUP g bob BLOCK 0 STREAMS s >", ""},
@@ -42,7 +42,7 @@ TEST_CASE("XREADGROUP BLOCK: each entry comes to one consumer, first come first 
       {3, "XPENDING s g", "3: *4 :2 1-1 1-2 *2 *2 ann 1 *2 bob 1"},
       {1, "XREADGROUP GROUP g ann BLOCK 0 STREAMS s 0", "1: *1 *2 s *1 *2 1-1 *2 f v"},
   };
-  play(kSteps);
+  run_steps(kSteps);
 }
 
 TEST_CASE("XREADGROUP BLOCK: an error when the group has gone, or the stream") {
@@ -64,11 +64,11 @@ TEST_CASE("XREADGROUP BLOCK: an error when the group has gone, or the stream") {
     for (const End& end : ends) {
       CAPTURE(away);
       CAPTURE(end.lines);
-      Party party(away);
-      CHECK_EQ(party.send(2, "XGROUP CREATE s g $ MKSTREAM"), "2: +OK");
-      CHECK_EQ(party.send(1, "XREADGROUP GROUP g ann BLOCK 0 STREAMS s >"), "");
-      CHECK_EQ(party.send(2, end.lines), end.replies);
-      CHECK(!party.anybody_registered());
+      TestClients fixture(away);
+      CHECK_EQ(fixture.send(2, "XGROUP CREATE s g $ MKSTREAM"), "2: +OK");
+      CHECK_EQ(fixture.send(1, "XREADGROUP GROUP g ann BLOCK 0 STREAMS s >"), "");
+      CHECK_EQ(fixture.send(2, end.lines), end.replies);
+      CHECK(!fixture.anybody_registered());
     }
   }
 }

@@ -91,32 +91,32 @@ bool parse_number(Context& cx, Bytes text, Bytes error, int64_t* number) {
   return value.has_value();
 }
 
-std::optional<ClaimOptions> parse_claim(Context& cx, std::span<const Bytes> words) {
+std::optional<ClaimOptions> parse_claim(Context& cx, std::span<const Bytes> argv) {
   ClaimOptions options;
   const int64_t now_ms = cx.keys.now_ms();
-  for (size_t i = 0; i < words.size(); i++) {
-    const bool more = i + 1 < words.size();
+  for (size_t i = 0; i < argv.size(); i++) {
+    const bool more = i + 1 < argv.size();
     int64_t number = 0;
-    if (equal_ignore_case(words[i], "force")) {
+    if (equal_ignore_case(argv[i], "force")) {
       options.force = true;
-    } else if (equal_ignore_case(words[i], "justid")) {
+    } else if (equal_ignore_case(argv[i], "justid")) {
       options.only_ids = true;
-    } else if (equal_ignore_case(words[i], "idle") && more) {
-      if (!parse_number(cx, words[++i], err::kClaimIdleOption, &number)) return std::nullopt;
+    } else if (equal_ignore_case(argv[i], "idle") && more) {
+      if (!parse_number(cx, argv[++i], err::kClaimIdleOption, &number)) return std::nullopt;
       if (__builtin_sub_overflow(now_ms, number, &number)) number = now_ms;
       options.delivered_ms = number;
-    } else if (equal_ignore_case(words[i], "time") && more) {
-      if (!parse_number(cx, words[++i], err::kClaimTime, &number)) return std::nullopt;
+    } else if (equal_ignore_case(argv[i], "time") && more) {
+      if (!parse_number(cx, argv[++i], err::kClaimTime, &number)) return std::nullopt;
       options.delivered_ms = number;
-    } else if (equal_ignore_case(words[i], "retrycount") && more) {
-      if (!parse_number(cx, words[++i], err::kClaimRetryCount, &options.deliveries))
+    } else if (equal_ignore_case(argv[i], "retrycount") && more) {
+      if (!parse_number(cx, argv[++i], err::kClaimRetryCount, &options.deliveries))
         return std::nullopt;
-    } else if (equal_ignore_case(words[i], "lastid") && more) {
-      const std::optional<StreamId> id = stream_id_argument(cx, words[++i]);
+    } else if (equal_ignore_case(argv[i], "lastid") && more) {
+      const std::optional<StreamId> id = stream_id_argument(cx, argv[++i]);
       if (!id) return std::nullopt;
       options.last_id = *id;
     } else {
-      cx.reply.error_format(err::kClaimOption, shown_size(words[i]), words[i].data());
+      cx.reply.error_format(err::kClaimOption, shown_size(argv[i]), argv[i].data());
       return std::nullopt;
     }
   }
@@ -147,14 +147,14 @@ void cmd_xclaim(Context& cx, Args args) {
   const std::optional<int64_t> idle = integer_argument(cx, args[4], err::kClaimIdle);
   if (!idle) return;
   claim.idle_ms_min = std::max<int64_t>(*idle, 0);
-  std::vector<StreamId> ids;  // up to the first word that is none: options follow
+  std::vector<StreamId> ids;  // up to the first argument that is none: options follow
   size_t at = 5;
   for (; at < args.size(); at++) {
     const std::optional<StreamId> id = parse_stream_id(args[at], 0);
     if (!id) break;
     ids.push_back(*id);
   }
-  const std::optional<ClaimOptions> options = parse_claim(cx, args.words().subspan(at));
+  const std::optional<ClaimOptions> options = parse_claim(cx, args.argv().subspan(at));
   if (!options) return;
   claim.only_ids = options->only_ids;
   if (options->last_id > claim.group->last_id) {

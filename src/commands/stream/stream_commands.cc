@@ -27,25 +27,25 @@ struct TrimArguments {
   bool references_given = false;
 };
 
-// MAXLEN or MINID at words[*i], [~ | =], threshold; *i moves to the threshold. False: an error is
+// MAXLEN or MINID at argv[*i], [~ | =], threshold; *i moves to the threshold. False: an error is
 // replied.
-bool parse_threshold(Context& cx, std::span<const Bytes> words, size_t* i, StreamTrim* trim) {
+bool parse_threshold(Context& cx, std::span<const Bytes> argv, size_t* i, StreamTrim* trim) {
   if (trim->by != StreamTrim::By::kNothing) return failed(cx, err::kTrimTwice);
-  const bool by_length = equal_ignore_case(words[*i], "maxlen");
+  const bool by_length = equal_ignore_case(argv[*i], "maxlen");
   ++*i;
-  if (*i + 1 < words.size() && (words[*i] == "~" || words[*i] == "=")) {
-    trim->whole_blocks = words[*i] == "~";
+  if (*i + 1 < argv.size() && (argv[*i] == "~" || argv[*i] == "=")) {
+    trim->whole_blocks = argv[*i] == "~";
     ++*i;
   }
   if (by_length) {
-    const std::optional<int64_t> length = integer_argument(cx, words[*i]);
+    const std::optional<int64_t> length = integer_argument(cx, argv[*i]);
     if (!length) return false;
     if (*length < 0) return failed(cx, err::kTrimLength);
     trim->length = static_cast<uint64_t>(*length);
     trim->by = StreamTrim::By::kLength;
     return true;
   }
-  const std::optional<StreamId> id = stream_id_argument(cx, words[*i]);
+  const std::optional<StreamId> id = stream_id_argument(cx, argv[*i]);
   if (!id) return false;
   trim->id = *id;
   trim->by = StreamTrim::By::kId;
@@ -53,20 +53,20 @@ bool parse_threshold(Context& cx, std::span<const Bytes> words, size_t* i, Strea
 }
 
 // Looks at one option of both. nullopt: none of them. False in it: an error is replied.
-std::optional<bool> parse_trim_option(Context& cx, std::span<const Bytes> words, size_t* i,
+std::optional<bool> parse_trim_option(Context& cx, std::span<const Bytes> argv, size_t* i,
                                       TrimArguments* arguments) {
-  const Bytes word = words[*i];
-  if (const std::optional<StreamReferences> references = stream_references(word)) {
+  const Bytes arg = argv[*i];
+  if (const std::optional<StreamReferences> references = stream_references(arg)) {
     if (arguments->references_given) return failed(cx, err::kSyntax);
     arguments->trim.references = *references;
     arguments->references_given = true;
     return true;
   }
-  if (*i + 1 == words.size()) return std::nullopt;
-  if (equal_ignore_case(word, "maxlen") || equal_ignore_case(word, "minid"))
-    return parse_threshold(cx, words, i, &arguments->trim);
-  if (!equal_ignore_case(word, "limit")) return std::nullopt;
-  const std::optional<int64_t> limit = integer_argument(cx, words[++*i]);
+  if (*i + 1 == argv.size()) return std::nullopt;
+  if (equal_ignore_case(arg, "maxlen") || equal_ignore_case(arg, "minid"))
+    return parse_threshold(cx, argv, i, &arguments->trim);
+  if (!equal_ignore_case(arg, "limit")) return std::nullopt;
+  const std::optional<int64_t> limit = integer_argument(cx, argv[++*i]);
   if (!limit) return false;
   if (*limit < 0) return failed(cx, err::kTrimLimit);
   arguments->trim.limit = *limit;
@@ -101,42 +101,42 @@ struct AddArguments : TrimArguments {
   bool id_given = false;
   bool auto_seq = false;
   bool create = true;
-  size_t pairs_at = 0;                 // of the words
+  size_t pairs_at = 0;                 // of the arguments
   std::optional<MessageName> message;  // IDMPAUTO leaves its iid empty
 };
 
 // The same as parse_trim_option(), for IDMP and IDMPAUTO.
-std::optional<bool> parse_idmp(Context& cx, std::span<const Bytes> words, size_t* i,
+std::optional<bool> parse_idmp(Context& cx, std::span<const Bytes> argv, size_t* i,
                                AddArguments* arguments) {
-  const bool is_auto = equal_ignore_case(words[*i], "idmpauto") && *i + 1 < words.size();
-  if (!is_auto && !(equal_ignore_case(words[*i], "idmp") && *i + 2 < words.size()))
+  const bool is_auto = equal_ignore_case(argv[*i], "idmpauto") && *i + 1 < argv.size();
+  if (!is_auto && !(equal_ignore_case(argv[*i], "idmp") && *i + 2 < argv.size()))
     return std::nullopt;
   if (arguments->message) return failed(cx, err::kIdmpTwice);
   MessageName& message = arguments->message.emplace();
-  message.producer = words[++*i];
+  message.producer = argv[++*i];
   if (message.producer.empty())
     return failed(cx, is_auto ? err::kIdmpAutoNoProducer : err::kIdmpNoProducer);
   if (is_auto) return true;
-  message.iid = words[++*i];
+  message.iid = argv[++*i];
   return !message.iid.empty() || failed(cx, err::kIdmpNoIid);
 }
 
 std::optional<AddArguments> parse_add(Context& cx, Args args) {
   AddArguments arguments;
-  const std::span<const Bytes> words = args.words();
+  const std::span<const Bytes> argv = args.argv();
   size_t i = 2;
-  for (; i < words.size() && words[i] != "*"; i++) {
-    std::optional<bool> parsed = parse_trim_option(cx, words, &i, &arguments);
-    if (!parsed) parsed = parse_idmp(cx, words, &i, &arguments);
+  for (; i < argv.size() && argv[i] != "*"; i++) {
+    std::optional<bool> parsed = parse_trim_option(cx, argv, &i, &arguments);
+    if (!parsed) parsed = parse_idmp(cx, argv, &i, &arguments);
     if (parsed) {
       if (!*parsed) return std::nullopt;
       continue;
     }
-    if (equal_ignore_case(words[i], "nomkstream")) {
+    if (equal_ignore_case(argv[i], "nomkstream")) {
       arguments.create = false;
       continue;
     }
-    const std::optional<StreamId> id = parse_stream_id(words[i], 0, &arguments.auto_seq);
+    const std::optional<StreamId> id = parse_stream_id(argv[i], 0, &arguments.auto_seq);
     if (!id) return nothing(cx, err::kStreamId);
     if (arguments.message && !cx.client.replays) return nothing(cx, err::kIdmpOwnId);
     arguments.id = *id;
@@ -145,7 +145,7 @@ std::optional<AddArguments> parse_add(Context& cx, Args args) {
   }
   if (!finish_trim(cx, &arguments, false)) return std::nullopt;
   arguments.pairs_at = i + 1;
-  if (words.size() < i + 3 || (words.size() - i - 1) % 2 == 1) {
+  if (argv.size() < i + 3 || (argv.size() - i - 1) % 2 == 1) {
     reply_wrong_arity(cx);
     return std::nullopt;
   }
@@ -180,10 +180,10 @@ void record_trimmed(Context& cx, const Key& key, const StreamValue& stream) {
 void record_added(Context& cx, Args args, const AddArguments& arguments, StreamId id) {
   const Key key = args.key();
   const std::string text = stream_id_text(id);
-  std::vector<Bytes> words = {"XADD", key.bytes, text};
-  const std::span<const Bytes> pairs = args.words().subspan(arguments.pairs_at);
-  words.insert(words.end(), pairs.begin(), pairs.end());
-  cx.keys.effects()->write(cx.keys, key, words);
+  std::vector<Bytes> argv = {"XADD", key.bytes, text};
+  const std::span<const Bytes> pairs = args.argv().subspan(arguments.pairs_at);
+  argv.insert(argv.end(), pairs.begin(), pairs.end());
+  cx.keys.effects()->write(cx.keys, key, argv);
 }
 
 // `stream`: nullptr if it has to be made.
@@ -196,7 +196,7 @@ void add_entry(Context& cx, Args args, const AddArguments& arguments, StreamValu
   const bool made = stream == nullptr;
   CollectionHeap& heap = cx.keys.at(key).heap();
   if (made) stream = new StreamValue(heap);
-  if (!stream->append(id, args.words().subspan(arguments.pairs_at), limits_of(cx))) {
+  if (!stream->append(id, args.argv().subspan(arguments.pairs_at), limits_of(cx))) {
     if (made) heap.discard(stream);
     return cx.reply.error(err::kStreamElementsTooLarge);
   }
@@ -222,7 +222,7 @@ void add_entry(Context& cx, Args args, const AddArguments& arguments, StreamValu
 void add_idempotent(Context& cx, Args args, AddArguments arguments, StreamValue* stream) {
   std::string hash;
   if (arguments.message->iid.empty()) {
-    hash = iid_of_content(args.words().subspan(arguments.pairs_at));
+    hash = iid_of_content(args.argv().subspan(arguments.pairs_at));
     arguments.message->iid = hash;
   }
   if (arguments.id_given) return add_entry(cx, args, arguments, stream);
@@ -246,9 +246,9 @@ void cmd_xadd(Context& cx, Args args) {
 
 void cmd_xtrim(Context& cx, Args args) {
   TrimArguments arguments;
-  const std::span<const Bytes> words = args.words();
-  for (size_t i = 2; i < words.size(); i++) {
-    const std::optional<bool> parsed = parse_trim_option(cx, words, &i, &arguments);
+  const std::span<const Bytes> argv = args.argv();
+  for (size_t i = 2; i < argv.size(); i++) {
+    const std::optional<bool> parsed = parse_trim_option(cx, argv, &i, &arguments);
     if (!parsed) return cx.reply.error(err::kSyntax);
     if (!*parsed) return;
   }
@@ -273,10 +273,10 @@ void cmd_xlen(Context& cx, Args args) {
   cx.reply.integer(stream != nullptr ? static_cast<int64_t>(stream->length()) : 0);
 }
 
-void range(Context& cx, Args args, Bytes first_word, Bytes last_word, bool backward) {
-  const std::optional<StreamId> first = interval_start(cx, first_word);
+void range(Context& cx, Args args, Bytes first_arg, Bytes last_arg, bool backward) {
+  const std::optional<StreamId> first = interval_start(cx, first_arg);
   if (!first) return;
-  const std::optional<StreamId> last = interval_end(cx, last_word);
+  const std::optional<StreamId> last = interval_end(cx, last_arg);
   if (!last) return;
   std::optional<int64_t> limit;
   for (size_t i = 4; i < args.size(); i += 2) {
@@ -301,7 +301,7 @@ void cmd_xdel(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!edit_stream(cx, args.key(), &stream)) return;
   if (stream == nullptr) return cx.reply.integer(0);
-  const auto ids = stream_id_arguments(cx, args.words().subspan(2));
+  const auto ids = stream_id_arguments(cx, args.argv().subspan(2));
   if (!ids) return;
   const auto removed = std::ranges::count_if(*ids, [&](StreamId id) { return stream->remove(id); });
   if (removed > 0) stream_changed(cx, args.key(), Event::kXdel);
@@ -314,7 +314,7 @@ enum DeleteResult : int64_t { kNoSuchEntry = -1, kEntryDeleted = 1, kEntryRefere
 void cmd_xdelex(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!edit_stream(cx, args.key(), &stream)) return;
-  const auto arguments = delete_arguments(cx, args.words().subspan(2));
+  const auto arguments = delete_arguments(cx, args.argv().subspan(2));
   if (!arguments) return;
   bool deleted = false, dropped = false;
   cx.reply.array(arguments->ids.size());
@@ -337,7 +337,7 @@ void cmd_xdelex(Context& cx, Args args) {
 void cmd_xackdel(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!edit_stream(cx, args.key(), &stream)) return;
-  const auto arguments = delete_arguments(cx, args.words().subspan(3));
+  const auto arguments = delete_arguments(cx, args.argv().subspan(3));
   if (!arguments) return;
   ConsumerGroup* group = stream != nullptr ? stream->find_group(args[2]) : nullptr;
   bool deleted = false, acknowledged = false;
@@ -366,7 +366,7 @@ void cmd_xackdel(Context& cx, Args args) {
 // Records what XDELEX or XACKDEL removed: entries, and references of groups to them.
 void record_deleted(Context& cx, Args args, const Key& key, Found found) {
   const bool acknowledges = cx.spec.name == "xackdel";
-  const auto arguments = delete_arguments(cx, args.words().subspan(acknowledges ? 3 : 2));
+  const auto arguments = delete_arguments(cx, args.argv().subspan(acknowledges ? 3 : 2));
   const StreamValue& stream = *stream_of(found);
   std::vector<StreamId> ids;
   std::ranges::copy_if(arguments->ids, std::back_inserter(ids),

@@ -52,8 +52,8 @@ void cmd_xgroup_create(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!edit_stream(cx, key, &stream)) return;
   if (stream == nullptr && !arguments->make_stream) return cx.reply.error(err::kGroupNeedsKey);
-  constexpr size_t kWordsMax = 8;
-  if (args.size() > kWordsMax) return reply_subcommand_syntax(cx, args);
+  constexpr size_t kArgsMax = 8;
+  if (args.size() > kArgsMax) return reply_subcommand_syntax(cx, args);
   StreamId id = stream != nullptr ? stream->last_id() : StreamId{};
   if (args[4] != "$") {
     const std::optional<StreamId> given = stream_id_argument(cx, args[4]);
@@ -75,10 +75,10 @@ void cmd_xgroup_create(Context& cx, Args args) {
 // Records XGROUP CREATE and SETID. The id that "$" stood for takes its place.
 void record_group(Context& cx, Args args, const Key& key, Found found) {
   const std::string id = stream_id_text(stream_of(found)->find_group(args[3])->last_id);
-  std::vector<Bytes> words(args.words().begin(), args.words().end());
-  words[0] = "XGROUP";
-  words[4] = id;
-  cx.keys.effects()->write(cx.keys, key, words, 2);
+  std::vector<Bytes> argv(args.argv().begin(), args.argv().end());
+  argv[0] = "XGROUP";
+  argv[4] = id;
+  cx.keys.effects()->write(cx.keys, key, argv, 2);
 }
 
 void cmd_xgroup_setid(Context& cx, Args args) {
@@ -154,7 +154,7 @@ void cmd_xack(Context& cx, Args args) {
   if (!edit_stream(cx, args.key(), &stream)) return;
   ConsumerGroup* group = stream != nullptr ? stream->find_group(args[2]) : nullptr;
   if (group == nullptr) return cx.reply.integer(0);
-  const auto ids = stream_id_arguments(cx, args.words().subspan(3));
+  const auto ids = stream_id_arguments(cx, args.argv().subspan(3));
   if (!ids) return;
   const auto count =
       std::ranges::count_if(*ids, [&](StreamId id) { return group->acknowledge(*stream, id); });
@@ -267,7 +267,7 @@ void cmd_xpending(Context& cx, Args args) {
 }
 
 KeyFlags create_key_flags(const Args& args) {
-  return has_option(args.words().subspan(5), {"mkstream"}) ? 0 : KeyFlags::kIfExists;
+  return has_option(args.argv().subspan(5), {"mkstream"}) ? 0 : KeyFlags::kIfExists;
 }
 
 constexpr CommandSpec kGroupTable[] = {

@@ -90,7 +90,7 @@ void reply_group_full(Context& cx, const StreamValue& stream, const ConsumerGrou
     reply_consumer_full(cx, group, **at, limit);
 }
 
-void reply_producer_facts(Context& cx, const StreamValue& stream) {
+void reply_producer_info(Context& cx, const StreamValue& stream) {
   const Producers none;
   const Producers& producers = stream.producers() != nullptr ? *stream.producers() : none;
   const ProducerLimits limits = producer_limits(cx, stream);
@@ -104,7 +104,7 @@ void reply_producer_facts(Context& cx, const StreamValue& stream) {
 }
 
 // Begins the map, to which the caller adds `more` fields.
-void reply_stream_facts(Context& cx, const StreamValue& stream, bool is_extended, size_t more) {
+void reply_stream_info(Context& cx, const StreamValue& stream, bool is_extended, size_t more) {
   cx.reply.map((is_extended ? 13 : 7) + more);
   name_number(cx, "length", stream.length());
   name_number(cx, "radix-tree-keys", stream.blocks());
@@ -113,7 +113,7 @@ void reply_stream_facts(Context& cx, const StreamValue& stream, bool is_extended
   name_id(cx, "max-deleted-entry-id", stream.max_deleted_id());
   name_number(cx, "entries-added", stream.entries_added());
   name_id(cx, "recorded-first-entry-id", stream.first_id());
-  if (is_extended) reply_producer_facts(cx, stream);
+  if (is_extended) reply_producer_info(cx, stream);
 }
 
 void reply_edge(Context& cx, Bytes name, const StreamValue& stream, bool backward) {
@@ -126,7 +126,7 @@ void reply_edge(Context& cx, Bytes name, const StreamValue& stream, bool backwar
 
 void reply_stream_full(Context& cx, const StreamValue& stream, size_t limit) {
   const bool is_extended = stream.is_extended();
-  reply_stream_facts(cx, stream, is_extended, 2);
+  reply_stream_info(cx, stream, is_extended, 2);
   cx.reply.bulk("entries");
   reply_stream_range(cx, stream, kStreamIdMin, kStreamIdMax, limit);
   cx.reply.bulk("groups");
@@ -139,7 +139,7 @@ void cmd_xinfo_stream(Context& cx, Args args) {
   StreamValue* stream = nullptr;
   if (!find_known(cx, args, &stream)) return;
   if (args.size() == 3) {
-    reply_stream_facts(cx, *stream, stream->is_extended(), 3);
+    reply_stream_info(cx, *stream, stream->is_extended(), 3);
     name_number(cx, "groups", stream->groups().size());
     reply_edge(cx, "first-entry", *stream, false);
     return reply_edge(cx, "last-entry", *stream, true);

@@ -25,12 +25,11 @@ std::optional<StreamId> any_stream_id_argument(Context& cx, Bytes text, uint64_t
   return stream_id_argument(cx, text, missing_seq);
 }
 
-std::optional<std::vector<StreamId>> stream_id_arguments(Context& cx,
-                                                         std::span<const Bytes> words) {
+std::optional<std::vector<StreamId>> stream_id_arguments(Context& cx, std::span<const Bytes> argv) {
   std::vector<StreamId> ids;
-  ids.reserve(words.size());
-  for (const Bytes word : words) {
-    const std::optional<StreamId> id = stream_id_argument(cx, word);
+  ids.reserve(argv.size());
+  for (const Bytes arg : argv) {
+    const std::optional<StreamId> id = stream_id_argument(cx, arg);
     if (!id) return std::nullopt;
     ids.push_back(*id);
   }
@@ -86,8 +85,8 @@ bool edit_stream(Context& cx, const Key& key, StreamValue** stream) {
 
 bool put_stream(Context& cx, const Key& key, StreamValue* stream, Event event) {
   const Value value{.type = Type::kStream, .encoding = Encoding::kStream, .collection = stream};
-  const Written result = cx.keys.put(key, cx.keys.edit(key), value, kNoExpiry, event);
-  if (result != Written::kOk) cx.keys.at(key).heap().discard(stream);
+  const WriteResult result = cx.keys.put(key, cx.keys.edit(key), value, kNoExpiry, event);
+  if (result != WriteResult::kOk) cx.keys.at(key).heap().discard(stream);
   return written(cx, result);
 }
 
@@ -125,10 +124,10 @@ void record_pending(Context& cx, const Key& key, const ConsumerGroup& group,
     }
     const std::string time = to_text(first.delivered_ms);
     const std::string deliveries = to_text(static_cast<int64_t>(first.deliveries));
-    std::vector<Bytes> words = {"XCLAIM", key.bytes, group.name(), first.consumer->name(), "0"};
-    words.insert(words.end(), texts.begin(), texts.end());
-    words.insert(words.end(), {"TIME", time, "RETRYCOUNT", deliveries, "FORCE", "JUSTID"});
-    cx.keys.effects()->write(cx.keys, key, words);
+    std::vector<Bytes> argv = {"XCLAIM", key.bytes, group.name(), first.consumer->name(), "0"};
+    argv.insert(argv.end(), texts.begin(), texts.end());
+    argv.insert(argv.end(), {"TIME", time, "RETRYCOUNT", deliveries, "FORCE", "JUSTID"});
+    cx.keys.effects()->write(cx.keys, key, argv);
   }
 }
 
@@ -151,29 +150,29 @@ void reply_no_group(Context& cx, const char* format, Bytes a, Bytes b) {
   cx.reply.error_format(format, shown_size(a), a.data(), shown_size(b), b.data());
 }
 
-std::optional<StreamReferences> stream_references(Bytes word) {
-  if (equal_ignore_case(word, "keepref")) return StreamReferences::kKeep;
-  if (equal_ignore_case(word, "delref")) return StreamReferences::kDelete;
-  if (equal_ignore_case(word, "acked")) return StreamReferences::kAcknowledged;
+std::optional<StreamReferences> stream_references(Bytes arg) {
+  if (equal_ignore_case(arg, "keepref")) return StreamReferences::kKeep;
+  if (equal_ignore_case(arg, "delref")) return StreamReferences::kDelete;
+  if (equal_ignore_case(arg, "acked")) return StreamReferences::kAcknowledged;
   return std::nullopt;
 }
 
-std::optional<DeleteArguments> delete_arguments(Context& cx, std::span<const Bytes> words) {
+std::optional<DeleteArguments> delete_arguments(Context& cx, std::span<const Bytes> argv) {
   DeleteArguments arguments;
   bool references_given = false;
   std::span<const Bytes> ids;
-  for (size_t i = 0; i < words.size(); i++) {
-    if (equal_ignore_case(words[i], "ids") && i + 1 < words.size()) {
-      const std::optional<int64_t> count = integer_argument(cx, words[++i], err::kNumids);
+  for (size_t i = 0; i < argv.size(); i++) {
+    if (equal_ignore_case(argv[i], "ids") && i + 1 < argv.size()) {
+      const std::optional<int64_t> count = integer_argument(cx, argv[++i], err::kNumids);
       if (!count) return std::nullopt;
       if (*count < 1) return nothing(cx, err::kNumids);
-      if (static_cast<uint64_t>(*count) > words.size() - i - 1)
+      if (static_cast<uint64_t>(*count) > argv.size() - i - 1)
         return nothing(cx, err::kNumidsMismatch);
-      ids = words.subspan(i + 1, static_cast<size_t>(*count));
+      ids = argv.subspan(i + 1, static_cast<size_t>(*count));
       i += ids.size();
       continue;
     }
-    const std::optional<StreamReferences> references = stream_references(words[i]);
+    const std::optional<StreamReferences> references = stream_references(argv[i]);
     if (!references || references_given) return nothing(cx, err::kSyntax);
     arguments.references = *references;
     references_given = true;

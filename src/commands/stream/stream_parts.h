@@ -24,8 +24,8 @@ inline std::nullopt_t nothing(Context& cx, Bytes error) {
 
 // "ms-seq" or "ms"; "-" and "+" are refused.
 std::optional<StreamId> stream_id_argument(Context& cx, Bytes text, uint64_t missing_seq = 0);
-// All of `words`, before anything changes.
-std::optional<std::vector<StreamId>> stream_id_arguments(Context& cx, std::span<const Bytes> words);
+// All of `argv`, before anything changes.
+std::optional<std::vector<StreamId>> stream_id_arguments(Context& cx, std::span<const Bytes> argv);
 // The ends of an interval: also "-", "+" and "(id", which is not part of it.
 std::optional<StreamId> interval_start(Context& cx, Bytes text);
 std::optional<StreamId> interval_end(Context& cx, Bytes text);
@@ -98,7 +98,7 @@ inline std::string stream_id_text(StreamId id) {
   char text[kStreamIdTextMax];
   return {text, format_stream_id(id, text)};
 }
-// "XDEL key id ...", "XACK key group id ...": `command` are the words before the ids.
+// "XDEL key id ...", "XACK key group id ...": `command` are the arguments before the ids.
 void record_ids(Context& cx, const Key& key, std::vector<Bytes> command,
                 std::span<const StreamId> ids);
 // What these entries, which are pending, are now: XCLAIM.
@@ -108,17 +108,17 @@ void record_consumer(Context& cx, const Key& key, const ConsumerGroup& group, By
 // How far the group has read: XCLAIM does not tell it.
 void record_read_position(Context& cx, const Key& key, const ConsumerGroup& group);
 
-// Both name two words of the request in an error.
+// Both name two arguments of the request in an error.
 void reply_no_group(Context& cx, const char* format, Bytes a, Bytes b);
 
 // KEEPREF, DELREF, ACKED of Redis 8.2.
-std::optional<StreamReferences> stream_references(Bytes word);
+std::optional<StreamReferences> stream_references(Bytes arg);
 
 // XDELEX and XACKDEL: [KEEPREF | DELREF | ACKED] IDS numids id [id ...].
 struct DeleteArguments {
   StreamReferences references = StreamReferences::kKeep;
   std::vector<StreamId> ids;
 };
-std::optional<DeleteArguments> delete_arguments(Context& cx, std::span<const Bytes> words);
+std::optional<DeleteArguments> delete_arguments(Context& cx, std::span<const Bytes> argv);
 
 }  // namespace cobnut

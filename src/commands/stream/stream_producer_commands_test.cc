@@ -87,8 +87,8 @@ TEST_CASE("XADD IDMP: a replica follows its master's verdicts, and frees what ha
   for (const char* line :
        {"xadd s idmp old a 1-1 f v", "xadd s idmp old a * f v",
         "xadd s idmp p a 9000000000000-1 f v", "xadd s idmp p a 9000000000000-2 f v"}) {
-    const Words words = split_line(line);
-    CHECK(replica.run_request(std::vector<Bytes>(words.begin(), words.end()), 0)->empty());
+    const Strings argv = split_line(line);
+    CHECK(replica.run_request(std::vector<Bytes>(argv.begin(), argv.end()), 0)->empty());
   }
   CHECK(producers_in(server, "s").stored_iids() == 1);
   CHECK(server.run("xadd s idmp p a * f v") == R"("9000000000000-2")");

@@ -10,7 +10,7 @@ using Id = std::pair<uint64_t, uint64_t>;  // milliseconds, sequence
 
 struct StreamModel {
   RandomRun& run;
-  std::map<Id, Words> entries{};
+  std::map<Id, Strings> entries{};
   Id last{};
   int64_t added = 0;
   bool there = false;
@@ -19,7 +19,7 @@ struct StreamModel {
 std::string text_of(const Id& id) {
   return std::to_string(id.first) + "-" + std::to_string(id.second);
 }
-std::string shown(const Id& id, const Words& fields) {
+std::string shown(const Id& id, const Strings& fields) {
   return array({in_quotes(text_of(id)), bulks(fields)});
 }
 
@@ -45,19 +45,19 @@ void add(StreamModel& model) {
   RandomRun& run = model.run;
   const uint64_t ms = model.last.first + run.below(3);
   const Id id = {ms, ms == model.last.first ? model.last.second + 1 : run.below(3)};
-  Words words{"XADD", "x"};
+  Strings argv{"XADD", "x"};
   const size_t limit = run.below(300);
   const bool limited = run.one_in(10);
-  if (limited) words.insert(words.end(), {"MAXLEN", "=", std::to_string(limit)});
+  if (limited) argv.insert(argv.end(), {"MAXLEN", "=", std::to_string(limit)});
   const bool sequence = run.one_in(3) && (id.first == model.last.first || id.second == 0);
-  words.push_back(sequence && id.first > 0 ? std::to_string(id.first) + "-*" : text_of(id));
-  Words fields;
+  argv.push_back(sequence && id.first > 0 ? std::to_string(id.first) + "-*" : text_of(id));
+  Strings fields;
   for (uint64_t i = run.below(3); i < 3; i++) {
     fields.push_back(run.one_in(3) ? run.some_text() : "field" + std::to_string(i));
     fields.push_back(run.some_text());
   }
-  words.insert(words.end(), fields.begin(), fields.end());
-  run.expect(words, in_quotes(text_of(id)));
+  argv.insert(argv.end(), fields.begin(), fields.end());
+  run.expect(argv, in_quotes(text_of(id)));
   model.entries[id] = fields;
   model.last = id;
   model.added++;
@@ -77,14 +77,14 @@ void erase(StreamModel& model) {
         {"XTRIM", "x", by_id ? "MINID" : "MAXLEN", by_id ? text_of(from) : std::to_string(limit)},
         number(trim(model, kept)));
   }
-  Words words{"XDEL", "x"};
+  Strings argv{"XDEL", "x"};
   int64_t erased = 0;
   for (uint64_t i = run.below(3); i < 3; i++) {
     const Id id = some_id(model);
-    words.push_back(text_of(id));
+    argv.push_back(text_of(id));
     erased += static_cast<int64_t>(model.entries.erase(id));
   }
-  run.expect(words, number(erased));
+  run.expect(argv, number(erased));
 }
 
 void range(StreamModel& model) {
@@ -93,7 +93,7 @@ void range(StreamModel& model) {
   if (run.one_in(2) && last < first) std::swap(first, last);
   const bool reversed = run.one_in(2), open = run.one_in(4);
   const size_t count = run.one_in(2) ? 1000 : 1 + run.below(20);
-  Words found;
+  Strings found;
   for (const auto& [id, fields] : model.entries)
     if ((open ? id > first : id >= first) && id <= last) found.push_back(shown(id, fields));
   if (reversed) std::reverse(found.begin(), found.end());
@@ -107,7 +107,7 @@ void range(StreamModel& model) {
 void read(StreamModel& model) {
   RandomRun& run = model.run;
   const Id after = some_id(model);
-  Words found;
+  Strings found;
   for (auto at = model.entries.upper_bound(after); at != model.entries.end() && found.size() < 10;
        ++at)
     found.push_back(shown(at->first, at->second));
@@ -117,12 +117,12 @@ void read(StreamModel& model) {
 
 void check_all(StreamModel& model) {
   RandomRun& run = model.run;
-  Words all;
+  Strings all;
   for (const auto& [id, fields] : model.entries) all.push_back(shown(id, fields));
   run.expect({"XRANGE", "x", "-", "+"}, array(all));
   run.expect({"XLEN", "x"}, number(std::ssize(all)));
   if (!model.there) return;
-  const Words facts = parts_of(run.ask({"XINFO", "STREAM", "x"}));
+  const Strings facts = parts_of(run.ask({"XINFO", "STREAM", "x"}));
   const auto fact = [&](const char* name) {
     const auto at = std::find(facts.begin(), facts.end(), in_quotes(name));
     run.must(at != facts.end());

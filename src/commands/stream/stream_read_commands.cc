@@ -26,29 +26,29 @@ struct ReadArguments {
 };
 
 // Where STREAMS stands, after options that are well formed; 0: nowhere.
-size_t streams_word(std::span<const Bytes> words) {
-  for (size_t i = 1; i < words.size(); i++) {
-    if (equal_ignore_case(words[i], "streams")) return i;
-    if (equal_ignore_case(words[i], "block") || equal_ignore_case(words[i], "count") ||
-        equal_ignore_case(words[i], "claim")) {
+size_t streams_index(std::span<const Bytes> argv) {
+  for (size_t i = 1; i < argv.size(); i++) {
+    if (equal_ignore_case(argv[i], "streams")) return i;
+    if (equal_ignore_case(argv[i], "block") || equal_ignore_case(argv[i], "count") ||
+        equal_ignore_case(argv[i], "claim")) {
       i++;
-    } else if (equal_ignore_case(words[i], "group")) {
+    } else if (equal_ignore_case(argv[i], "group")) {
       i += 2;
-    } else if (!equal_ignore_case(words[i], "noack")) {
+    } else if (!equal_ignore_case(argv[i], "noack")) {
       return 0;
     }
   }
   return 0;
 }
 
-KeyRange read_keys(std::span<const Bytes> words) {
-  const size_t at = streams_word(words);
+KeyRange read_keys(std::span<const Bytes> argv) {
+  const size_t at = streams_index(argv);
   if (at == 0) return {};
-  return {at + 1, 1, (words.size() - at - 1) / 2};
+  return {at + 1, 1, (argv.size() - at - 1) / 2};
 }
 
-bool may_wait(std::span<const Bytes> words) {
-  return has_option(words.first(streams_word(words)), {"block"});
+bool may_wait(std::span<const Bytes> argv) {
+  return has_option(argv.first(streams_index(argv)), {"block"});
 }
 
 std::optional<ReadArguments> parse_read(Context& cx, Args args) {
@@ -316,7 +316,7 @@ bool has_entries(Context& cx, Args args, size_t key) {
     group->index_by_age(stream);  // another value may have replaced the key meanwhile
     return has_idle_entry(stream, *group, *arguments.claim_idle_ms, cx.keys.now_ms());
   }
-  const KeyRange keys = read_keys(args.words());
+  const KeyRange keys = read_keys(args.argv());
   return stream.any_behind(*parse_stream_id(args[keys.first + keys.count + key], 0));
 }
 
@@ -341,14 +341,14 @@ void wait_for_entries(Context& cx, Args args, const ReadArguments& arguments,
   const int64_t until_ms = wait_until(*arguments.block_ms);
   if (arguments.of_group)
     return wait_for_keys(cx, args, arguments.claim_idle_ms ? kClaimer : kConsumer, until_ms);
-  std::vector<Bytes> words(args.words().begin(), args.words().end());
+  std::vector<Bytes> argv(args.argv().begin(), args.argv().end());
   std::vector<std::string> ids(after.size());
   for (size_t i = 0; i < after.size(); i++) {
     ids[i] = StreamIdText().of(after[i]);
-    words[arguments.streams_at + arguments.streams + i] = ids[i];
+    argv[arguments.streams_at + arguments.streams + i] = ids[i];
   }
   std::vector<Position> positions;
-  wait_for_keys(cx, args.moved_to(words, positions), kReader, until_ms);
+  wait_for_keys(cx, args.moved_to(argv, positions), kReader, until_ms);
 }
 
 void cmd_xread(Context& cx, Args args) {

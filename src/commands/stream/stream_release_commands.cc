@@ -33,7 +33,7 @@ std::optional<NackArguments> parse_nack(Context& cx, Args args) {
       if (count < 1 || count > INT32_MAX) return nothing(cx, err::kNackNumids);
       if (static_cast<size_t>(count) >= args.size() - i)
         return nothing(cx, err::kNackNumidsMismatch);
-      arguments.ids = args.words().subspan(i + 1, static_cast<size_t>(count));
+      arguments.ids = args.argv().subspan(i + 1, static_cast<size_t>(count));
       i += arguments.ids.size();
     } else if (equal_ignore_case(args[i], "retrycount") && more) {
       const std::optional<int64_t> count = integer_argument(cx, args[++i]);
@@ -61,7 +61,7 @@ bool release_entry(StreamValue& stream, ConsumerGroup& group, const NackArgument
 }
 
 // Each record has entries with the same count, so that replication/master/converter.cc can make an
-// XCLAIM of it. That relies on the order of these words.
+// XCLAIM of it. That relies on the order of these arguments.
 void record_released(Context& cx, const Key& key, const ConsumerGroup& group,
                      std::span<const StreamId> ids) {
   if (cx.keys.effects() == nullptr) return;

@@ -89,7 +89,7 @@ void cmd_incrbyfloat(Context& cx, Args args) {
 
 // -- INCREX: an increment within bounds, with a time to live
 
-struct IncrexWords {
+struct IncrexOptions {
   std::optional<Bytes> by, lower, upper;
   bool is_float = false;
   bool saturate = false;
@@ -98,9 +98,9 @@ struct IncrexWords {
   std::optional<ExpiryArgument> expiry;
 };
 
-bool take_once(std::optional<Bytes>* slot, Bytes word) {
+bool take_once(std::optional<Bytes>* slot, Bytes arg) {
   if (*slot) return false;
-  *slot = word;
+  *slot = arg;
   return true;
 }
 
@@ -111,27 +111,27 @@ bool take_once(bool* flag) {
 }
 
 // False: a syntax error. Unlike SET's, an option may not come twice.
-bool parse_increx(std::span<const Bytes> words, IncrexWords* out) {
-  for (size_t i = 0; i < words.size(); ++i) {
-    const Bytes word = words[i];
-    const bool more = i + 1 < words.size();
+bool parse_increx(std::span<const Bytes> argv, IncrexOptions* out) {
+  for (size_t i = 0; i < argv.size(); ++i) {
+    const Bytes arg = argv[i];
+    const bool more = i + 1 < argv.size();
     ExpiryArgument expiry;
     bool taken = false;
-    if (more && (equal_ignore_case(word, "byint") || equal_ignore_case(word, "byfloat"))) {
-      out->is_float = word.size() == 7;
-      taken = take_once(&out->by, words[++i]);
-    } else if (more && equal_ignore_case(word, "lbound")) {
-      taken = take_once(&out->lower, words[++i]);
-    } else if (more && equal_ignore_case(word, "ubound")) {
-      taken = take_once(&out->upper, words[++i]);
-    } else if (equal_ignore_case(word, "saturate")) {
+    if (more && (equal_ignore_case(arg, "byint") || equal_ignore_case(arg, "byfloat"))) {
+      out->is_float = arg.size() == 7;
+      taken = take_once(&out->by, argv[++i]);
+    } else if (more && equal_ignore_case(arg, "lbound")) {
+      taken = take_once(&out->lower, argv[++i]);
+    } else if (more && equal_ignore_case(arg, "ubound")) {
+      taken = take_once(&out->upper, argv[++i]);
+    } else if (equal_ignore_case(arg, "saturate")) {
       taken = take_once(&out->saturate);
-    } else if (equal_ignore_case(word, "persist")) {
+    } else if (equal_ignore_case(arg, "persist")) {
       taken = take_once(&out->persist);
-    } else if (equal_ignore_case(word, "enx")) {
+    } else if (equal_ignore_case(arg, "enx")) {
       taken = take_once(&out->only_without_ttl);
-    } else if (more && expiry_option(word, &expiry) && !out->expiry) {
-      expiry.text = words[++i];
+    } else if (more && expiry_option(arg, &expiry) && !out->expiry) {
+      expiry.text = argv[++i];
       out->expiry = expiry;
       taken = true;
     }
@@ -203,10 +203,10 @@ struct IncrexRequest {
 
 // Leaves *number as it is when the option is absent. False: the error is replied.
 template <typename Number>
-bool read_increx_number(Context& cx, const std::optional<Bytes>& word, const char* name,
+bool read_increx_number(Context& cx, const std::optional<Bytes>& arg, const char* name,
                         Number* number) {
-  if (!word) return true;
-  const std::optional<Number> value = Counting<Number>::parse(*word);
+  if (!arg) return true;
+  const std::optional<Number> value = Counting<Number>::parse(*arg);
   if (!value) {
     cx.reply.error_format(Counting<Number>::kParseError, name);
     return false;
@@ -216,15 +216,15 @@ bool read_increx_number(Context& cx, const std::optional<Bytes>& word, const cha
 }
 
 template <typename Number>
-bool read_increx_numbers(Context& cx, const IncrexWords& words, IncrexRequest<Number>* request) {
-  request->saturate = words.saturate;
-  if (!read_increx_number(cx, words.by, "Increment", &request->by)) return false;
+bool read_increx_numbers(Context& cx, const IncrexOptions& parsed, IncrexRequest<Number>* request) {
+  request->saturate = parsed.saturate;
+  if (!read_increx_number(cx, parsed.by, "Increment", &request->by)) return false;
   if (!std::isfinite(static_cast<long double>(request->by))) {
     cx.reply.error(err::kFloatIncrementInfinite);
     return false;
   }
-  if (!read_increx_number(cx, words.lower, "LBOUND", &request->lower)) return false;
-  if (!read_increx_number(cx, words.upper, "UBOUND", &request->upper)) return false;
+  if (!read_increx_number(cx, parsed.lower, "LBOUND", &request->lower)) return false;
+  if (!read_increx_number(cx, parsed.upper, "UBOUND", &request->upper)) return false;
   if (request->lower <= request->upper) return true;
   cx.reply.error(err::kBoundsCrossed);
   return false;
@@ -255,11 +255,11 @@ Bounded add_within_bounds(Number value, const IncrexRequest<Number>& request, Nu
 
 // The time to live of a counter that has just been written; kNoExpiry: it gets no new one.
 // False: no memory, the error is replied.
-bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int64_t expiry_ms) {
+bool apply_increx_ttl(Context& cx, const Key& key, const IncrexOptions& parsed, int64_t expiry_ms) {
   Keyspace& keyspace = cx.keys.at(key);
   const Found found = keyspace.peek(cx.keys.db(), key);
   const bool has_ttl = found->expiry_ms() != kNoExpiry;
-  if (words.persist) {
+  if (parsed.persist) {
     if (!has_ttl) return true;
     return written(cx, keyspace.set_expiry(cx.keys.db(), key, found, kNoExpiry, Event::kPersist));
   }
@@ -268,11 +268,11 @@ bool apply_increx_ttl(Context& cx, const Key& key, const IncrexWords& words, int
 }
 
 template <typename Number>
-void increx(Context& cx, const Key& key, const IncrexWords& words) {
+void increx(Context& cx, const Key& key, const IncrexOptions& parsed) {
   IncrexRequest<Number> request;
-  if (!read_increx_numbers(cx, words, &request)) return;
+  if (!read_increx_numbers(cx, parsed, &request)) return;
   std::optional<int64_t> expiry_ms = kNoExpiry;
-  if (words.expiry) expiry_ms = expiry_argument(cx, *words.expiry);
+  if (parsed.expiry) expiry_ms = expiry_argument(cx, *parsed.expiry);
   if (!expiry_ms) return;
   const Found found = cx.keys.edit(key);
   const std::optional<Number> value = Counting<Number>::read(cx, found);
@@ -283,11 +283,11 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
   if (bounded == Bounded::kApplied) {
     // Before the write, which may replace the TTL by that of the map.
     const bool had_ttl = found && found->client_expiry_ms() != kNoExpiry;
-    if (words.only_without_ttl && had_ttl) expiry_ms = kNoExpiry;
-    if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.due_ms()) {
+    if (parsed.only_without_ttl && had_ttl) expiry_ms = kNoExpiry;
+    if (*expiry_ms != kNoExpiry && *expiry_ms <= cx.keys.expiry_cutoff_ms()) {
       if (found) cx.keys.remove(key, found, Event::kDel);  // as on Redis, the sum is never stored
     } else if (!Counting<Number>::store(cx, key, found, sum) ||
-               !apply_increx_ttl(cx, key, words, *expiry_ms)) {
+               !apply_increx_ttl(cx, key, parsed, *expiry_ms)) {
       return;
     }
   }
@@ -297,11 +297,11 @@ void increx(Context& cx, const Key& key, const IncrexWords& words) {
 }
 
 void cmd_increx(Context& cx, Args args) {
-  IncrexWords words;
-  if (!parse_increx(args.words().subspan(2), &words)) return cx.reply.error(err::kSyntax);
-  if (words.only_without_ttl && !words.expiry) return cx.reply.error(err::kEnxAlone);
-  words.is_float ? increx<long double>(cx, args.key(), words)
-                 : increx<int64_t>(cx, args.key(), words);
+  IncrexOptions parsed;
+  if (!parse_increx(args.argv().subspan(2), &parsed)) return cx.reply.error(err::kSyntax);
+  if (parsed.only_without_ttl && !parsed.expiry) return cx.reply.error(err::kEnxAlone);
+  parsed.is_float ? increx<long double>(cx, args.key(), parsed)
+                  : increx<int64_t>(cx, args.key(), parsed);
 }
 
 constexpr CommandSpec kCounterRows[] = {

@@ -176,16 +176,16 @@ struct LcsOptions {
 };
 
 // False: an error is replied.
-bool parse_lcs_options(Context& cx, std::span<const Bytes> words, LcsOptions* options) {
-  for (size_t i = 0; i < words.size(); ++i) {
-    if (equal_ignore_case(words[i], "idx")) {
+bool parse_lcs_options(Context& cx, std::span<const Bytes> argv, LcsOptions* options) {
+  for (size_t i = 0; i < argv.size(); ++i) {
+    if (equal_ignore_case(argv[i], "idx")) {
       options->indexes = true;
-    } else if (equal_ignore_case(words[i], "len")) {
+    } else if (equal_ignore_case(argv[i], "len")) {
       options->length = true;
-    } else if (equal_ignore_case(words[i], "withmatchlen")) {
+    } else if (equal_ignore_case(argv[i], "withmatchlen")) {
       options->match_lengths = true;
-    } else if (equal_ignore_case(words[i], "minmatchlen") && i + 1 < words.size()) {
-      const std::optional<int64_t> least = integer_argument(cx, words[++i]);
+    } else if (equal_ignore_case(argv[i], "minmatchlen") && i + 1 < argv.size()) {
+      const std::optional<int64_t> least = integer_argument(cx, argv[++i]);
       if (!least) return false;
       options->match_bytes_min = *least;
     } else {
@@ -246,13 +246,13 @@ void cmd_lcs(Context& cx, Args args) {
     if (found && found->type() != Type::kString) return cx.reply.error(err::kLcsNotStrings);
   }
   LcsOptions options;
-  if (!parse_lcs_options(cx, args.words().subspan(3), &options)) return;
+  if (!parse_lcs_options(cx, args.argv().subspan(3), &options)) return;
   TextBuffer buffer_a, buffer_b;
   const Bytes a = found_a ? found_a->text(buffer_a) : Bytes();
   const Bytes b = found_b ? found_b->text(buffer_b) : Bytes();
   if (!lcs_size_allowed(cx, a, b)) return;
   const Lcs lcs =
-      longest_common_subsequence(a, b, options.length ? LcsWant::kLength : LcsWant::kPath);
+      longest_common_subsequence(a, b, options.length ? LcsOutput::kLength : LcsOutput::kPath);
   if (options.indexes) return reply_lcs_indexes(cx, lcs, options);
   if (options.length) return cx.reply.integer(lcs.length);
   cx.reply.bulk(lcs.common);

@@ -34,7 +34,13 @@ struct SetOptions {
 };
 
 // Which options a command takes besides EX, PX, EXAT and PXAT.
-enum SetWords : uint8_t { kNxXx = 1, kCompares = 2, kGet = 4, kKeepTtl = 8, kPersist = 16 };
+enum AllowedSetOptions : uint8_t {
+  kNxXx = 1,
+  kCompares = 2,
+  kGet = 4,
+  kKeepTtl = 8,
+  kPersist = 16
+};
 
 // The same option twice is fine, and the last one counts; two that contradict each other are a
 // syntax error.
@@ -62,28 +68,28 @@ bool take_ttl(SetOptions* options, SetOptions::Ttl ttl, Bytes name) {
 }
 
 // False: a syntax error.
-bool parse_set_options(std::span<const Bytes> words, uint8_t allowed, SetOptions* options) {
+bool parse_set_options(std::span<const Bytes> argv, uint8_t allowed, SetOptions* options) {
   using When = SetOptions::When;
   using Ttl = SetOptions::Ttl;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const Bytes word = words[i];
-    const bool more = i + 1 < words.size();
+  for (size_t i = 0; i < argv.size(); ++i) {
+    const Bytes arg = argv[i];
+    const bool more = i + 1 < argv.size();
     bool taken = false;
-    if ((allowed & kNxXx) && equal_ignore_case(word, "nx")) {
+    if ((allowed & kNxXx) && equal_ignore_case(arg, "nx")) {
       taken = take_when(options, When::kNx);
-    } else if ((allowed & kNxXx) && equal_ignore_case(word, "xx")) {
+    } else if ((allowed & kNxXx) && equal_ignore_case(arg, "xx")) {
       taken = take_when(options, When::kXx);
-    } else if ((allowed & kGet) && equal_ignore_case(word, "get")) {
+    } else if ((allowed & kGet) && equal_ignore_case(arg, "get")) {
       taken = options->get = true;
-    } else if ((allowed & kKeepTtl) && equal_ignore_case(word, "keepttl")) {
-      taken = take_ttl(options, Ttl::kKeep, word);
-    } else if ((allowed & kPersist) && equal_ignore_case(word, "persist")) {
-      taken = take_ttl(options, Ttl::kPersist, word);
-    } else if (more && expiry_option(word, &options->expiry)) {
-      taken = take_ttl(options, Ttl::kExpiry, word);
-      options->expiry.text = words[++i];
+    } else if ((allowed & kKeepTtl) && equal_ignore_case(arg, "keepttl")) {
+      taken = take_ttl(options, Ttl::kKeep, arg);
+    } else if ((allowed & kPersist) && equal_ignore_case(arg, "persist")) {
+      taken = take_ttl(options, Ttl::kPersist, arg);
+    } else if (more && expiry_option(arg, &options->expiry)) {
+      taken = take_ttl(options, Ttl::kExpiry, arg);
+      options->expiry.text = argv[++i];
     } else if (more && (allowed & kCompares)) {
-      taken = take_comparison(options, word, words[++i]);
+      taken = take_comparison(options, arg, argv[++i]);
     }
     if (!taken) return false;
   }
@@ -114,7 +120,7 @@ std::optional<bool> condition_holds(Context& cx, const SetOptions& options, Foun
 // A time that has passed only removes what is there. False: no memory, the error is replied.
 [[gnu::noinline]] bool store_expiring(Context& cx, Args args, const Key& key, Found found,
                                       Bytes value, int64_t expiry_ms) {
-  if (expiry_ms <= cx.keys.due_ms()) {
+  if (expiry_ms <= cx.keys.expiry_cutoff_ms()) {
     if (found) cx.keys.remove(key, found, Event::kDel);
     return true;
   }
@@ -151,8 +157,8 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   const Key key = args.key();
   const Bytes value = args[2];
   SetOptions options;
-  constexpr uint8_t kWords = kNxXx | kCompares | kGet | kKeepTtl;
-  if (!parse_set_options(args.words().subspan(3), kWords, &options))
+  constexpr uint8_t kAllowed = kNxXx | kCompares | kGet | kKeepTtl;
+  if (!parse_set_options(args.argv().subspan(3), kAllowed, &options))
     return cx.reply.error(err::kSyntax);
   const std::optional<int64_t> expiry_ms = expiry_of(cx, options);
   if (!expiry_ms) return;
@@ -171,16 +177,16 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
   if (store(cx, args, key, cx.keys.edit(key), args[2], kNoExpiry)) cx.reply.ok();
 }
 
-// What the options of SET and MSETEX, which begin at word `first`, say about the old key.
+// What the options of SET and MSETEX, which begin at argument `first`, say about the old key.
 uint32_t bits_of_options(const Args& args, size_t first) {
-  if (!has_option(args.words().subspan(3),
+  if (!has_option(args.argv().subspan(3),
                   {"nx", "xx", "get", "keepttl", "ifeq", "ifne", "ifdeq", "ifdne"}))
     return KeyFlags::kReplacesRow;
-  for (const Bytes& word : args.words().subspan(first)) {
-    if (has_option({&word, 1}, {"xx", "ifeq", "ifdeq"}))
+  for (const Bytes& arg : args.argv().subspan(first)) {
+    if (has_option({&arg, 1}, {"xx", "ifeq", "ifdeq"}))
       return KeyFlags::kNeedsOld | KeyFlags::kIfExists;
-    if (equal_ignore_case(word, "nx")) return KeyFlags::kNeedsOld | KeyFlags::kIfAbsent;
-    if (has_option({&word, 1}, {"ifne", "ifdne"})) break;  // the next word is a value
+    if (equal_ignore_case(arg, "nx")) return KeyFlags::kNeedsOld | KeyFlags::kIfAbsent;
+    if (has_option({&arg, 1}, {"ifne", "ifdne"})) break;  // the next argument is a value
   }
   return KeyFlags::kNeedsOld;
 }
@@ -188,8 +194,8 @@ uint32_t bits_of_options(const Args& args, size_t first) {
 // Only with GET is the old value read.
 KeyFlags set_key_flags(const Args& args) {
   if (args.size() == 3) return {"OW update", KeyFlags::kReplacesRow};
-  const bool gets = has_option(args.words().subspan(3), {"get"});
-  const bool compares = has_option(args.words().subspan(3), {"ifeq", "ifne", "ifdeq", "ifdne"});
+  const bool gets = has_option(args.argv().subspan(3), {"get"});
+  const bool compares = has_option(args.argv().subspan(3), {"ifeq", "ifne", "ifdeq", "ifdne"});
   return (gets ? KeyFlags("RW access update") : KeyFlags("OW update")).bits |
          (gets || compares ? 0 : KeyFlags::kIgnoresValue) | bits_of_options(args, 3);
 }
@@ -225,7 +231,7 @@ void cmd_getset(Context& cx, Args args) {
 void cmd_getex(Context& cx, Args args) {
   using Ttl = SetOptions::Ttl;
   SetOptions options;
-  if (!parse_set_options(args.words().subspan(2), kPersist, &options))
+  if (!parse_set_options(args.argv().subspan(2), kPersist, &options))
     return cx.reply.error(err::kSyntax);
   const Key key = args.key();
   const Found found = cx.keys.find(key);
@@ -238,7 +244,7 @@ void cmd_getex(Context& cx, Args args) {
       (options.ttl == Ttl::kPersist && found->expiry_ms() == kNoExpiry)) {
     return reply_string(cx, *found.entry);
   }
-  if (options.ttl == Ttl::kExpiry && *expiry_ms <= cx.keys.due_ms()) {
+  if (options.ttl == Ttl::kExpiry && *expiry_ms <= cx.keys.expiry_cutoff_ms()) {
     reply_string(cx, *found.entry);
     return cx.keys.remove(key, found, Event::kDel);
   }
@@ -263,7 +269,7 @@ bool all_exist(Context& cx, Args args) {
   return true;
 }
 
-// Each value is the word after its key, the first of which is word `first`.
+// Each value is the argument after its key, the first of which is argument `first`.
 bool store_all(Context& cx, Args args, size_t first, int64_t expiry_ms) {
   for (size_t i = 0; i < args.key_count(); ++i) {
     const Key key = args.key(i);
@@ -304,14 +310,14 @@ void cmd_msetex(Context& cx, Args args) {
   if (pairs_end > args.size()) return cx.reply.error(err::kKeyValuePairs);
   ASSERT_EQ(args.key_count(), static_cast<size_t>(*count));  // the router counts alike
   SetOptions options;
-  if (!parse_set_options(args.words().subspan(pairs_end), kNxXx | kKeepTtl, &options)) {
+  if (!parse_set_options(args.argv().subspan(pairs_end), kNxXx | kKeepTtl, &options)) {
     return cx.reply.error(err::kSyntax);
   }
   const std::optional<int64_t> expiry_ms = expiry_of(cx, options);
   if (!expiry_ms) return;
   if (options.when == SetOptions::When::kNx && any_exists(cx, args)) return cx.reply.integer(0);
   if (options.when == SetOptions::When::kXx && !all_exist(cx, args)) return cx.reply.integer(0);
-  const bool has_passed = *expiry_ms >= 0 && *expiry_ms <= cx.keys.due_ms();
+  const bool has_passed = *expiry_ms >= 0 && *expiry_ms <= cx.keys.expiry_cutoff_ms();
   if (has_passed ? store_all_expired(cx, args) : store_all(cx, args, 2, *expiry_ms))
     cx.reply.integer(1);
 }

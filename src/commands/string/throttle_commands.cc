@@ -44,16 +44,16 @@ ThrottleOutcome take_tokens(const ThrottleRequest& request, int64_t refill_ns) {
 }
 
 // Returns nothing after an error reply. ENSURES: now_ns + limit * token_ns fits into int64_t.
-std::optional<ThrottleRequest> parse_throttle(Context& cx, std::span<const Bytes> words,
+std::optional<ThrottleRequest> parse_throttle(Context& cx, std::span<const Bytes> argv,
                                               int64_t now_ns) {
   const auto refuse = [&](Bytes error) {
     cx.reply.error(error);
     return std::nullopt;
   };
   int64_t numbers[] = {0, 0, 0, 1};  // the quantity is optional
-  if (words.size() > std::size(numbers)) return refuse(err::kSyntax);
-  for (size_t i = 0; i < words.size(); i++) {
-    numbers[i] = parse_int(words[i]).value_or(-1);
+  if (argv.size() > std::size(numbers)) return refuse(err::kSyntax);
+  for (size_t i = 0; i < argv.size(); i++) {
+    numbers[i] = parse_int(argv[i]).value_or(-1);
     if (numbers[i] < 0) return refuse(err::kNotInteger);
   }
   const auto [max_burst, count, period_seconds, quantity] = numbers;
@@ -86,8 +86,7 @@ void reply_throttle(Context& cx, const ThrottleRequest& request, const ThrottleO
 
 void cmd_cl_throttle(Context& cx, Args args) {
   const int64_t now_ns = cx.keys.now_ms() * kNsPerMs;
-  const std::optional<ThrottleRequest> request =
-      parse_throttle(cx, args.words().subspan(2), now_ns);
+  const std::optional<ThrottleRequest> request = parse_throttle(cx, args.argv().subspan(2), now_ns);
   if (!request) return;
   const Key key = args.key();
   const Found found = cx.keys.edit(key);

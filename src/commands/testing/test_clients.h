@@ -14,18 +14,18 @@
 
 namespace cobnut::testing {
 
-class Party final : public Harness {
+class TestClients final : public Harness {
  public:
   // `away`: another thread holds all shards whenever a command comes, so that each one runs there.
-  explicit Party(bool away, size_t shards = 4)
+  explicit TestClients(bool away, size_t shards = 4)
       : Harness(shards), away_(away), table_(command_families()) {
     set_command_table(&table_);
     server.options.announce(0);
     server.tracking.prepare();
   }
-  ~Party() override {
+  ~TestClients() override {
     while (!sessions_.empty()) leave(sessions_.begin()->first);
-    port.discard_all();
+    mailbox.discard_all();
     set_command_table(nullptr);
   }
 
@@ -39,7 +39,7 @@ class Party final : public Harness {
     }
     receive(session, std::string(lines) + "\r\n");
     run_turns();
-    for (const auto& intruder : intruders) intruder->leave();
+    for (const auto& intruder : intruders) intruder->unlock();
     return settle();
   }
   // The same while a script rests, whose loop never runs out of work: a few turns.
@@ -78,7 +78,7 @@ class Party final : public Harness {
     if (session == nullptr) {
       auto info = std::make_shared<ClientInfo>();
       info->id = number;
-      info->loop = &port;
+      info->loop = &mailbox;
       info->home = &executor.home();
       server.clients.add(info);
       session = std::make_unique<Session>(std::move(info));
@@ -121,22 +121,22 @@ class Party final : public Harness {
 };
 
 // What one client sends, and what all are answered then.
-struct PartyStep {
+struct ClientStep {
   uint64_t client;
   const char* lines;
   const char* replies;
 };
 // Plays the steps twice: at home, and with commands that run away. At the end nobody is registered.
-inline void play(std::span<const PartyStep> steps) {
+inline void run_steps(std::span<const ClientStep> steps) {
   for (const bool away : {false, true}) {
     CAPTURE(away);
-    Party party(away);
-    for (const PartyStep& step : steps) {
+    TestClients fixture(away);
+    for (const ClientStep& step : steps) {
       CAPTURE(step.client);
       CAPTURE(std::string(step.lines));
-      CHECK_EQ(party.send(step.client, step.lines), std::string(step.replies));
+      CHECK_EQ(fixture.send(step.client, step.lines), std::string(step.replies));
     }
-    CHECK(!party.anybody_registered());
+    CHECK(!fixture.anybody_registered());
   }
 }
 

@@ -30,7 +30,7 @@ class KeptEffects final : public ChangeListener {
   KeptEffects& operator=(const KeptEffects&) = delete;
 
   bool wants_records() const override { return true; }
-  void hear(const Effects& effects) override {
+  void on_changes(const Effects& effects) override {
     Batch batch{effects.now_ms(), std::string(effects.records()), {}, {}};
     for (const Effects::Change& change : effects.changes()) {
       if (!change.is_whole()) batch.keys.emplace_back(change.db, change.key.bytes);
@@ -47,24 +47,24 @@ class KeptEffects final : public ChangeListener {
 
 template <typename Visit>  // (const Record&)
 void for_each_record(Bytes records, const Visit& visit) {
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
   while (!records.empty()) {
-    ASSERT(read_record(&records, &words, &record));
+    ASSERT(read_record(&records, &argv, &record));
     visit(record);
   }
 }
 
 // The request of a record of Kind::kWords or Kind::kRename.
-inline std::vector<std::string> words_in(const Record& record) {
+inline std::vector<std::string> args_in(const Record& record) {
   const std::optional<RenameContent> rename = rename_in(record);
-  if (!rename) return {record.words.begin(), record.words.end()};
+  if (!rename) return {record.argv.begin(), record.argv.end()};
   return {std::string(rename->command_name()), std::string(rename->from),
           rename->to_db == record.db ? std::string(rename->to) : std::to_string(rename->to_db)};
 }
 
-// "SET k v; + VALUE b". Before the words stand "new" if the record makes the key, "gone" if there
-// is none after it, "+" if it belongs to the one before it, "log" if replicas do not get it.
+// "SET k v; + VALUE b". Before the arguments stand "new" if the record makes the key, "gone" if
+// there is none after it, "+" if it belongs to the one before it, "log" if replicas do not get it.
 inline std::string as_text(Bytes records) {
   std::string text;
   for_each_record(records, [&](const Record& record) {
@@ -75,7 +75,7 @@ inline std::string as_text(Bytes records) {
     if (record.flags & Record::kGone) text += "gone ";
     if (record.db != 0) text += "db" + std::to_string(record.db) + " ";
     if (record.kind == Record::Kind::kValue) text += "VALUE " + std::string(record.key) + " ";
-    for (const std::string& word : words_in(record)) text += word + " ";
+    for (const std::string& arg : args_in(record)) text += arg + " ";
     text.pop_back();
   });
   return text;

@@ -19,25 +19,25 @@
 
 namespace cobnut::testing {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 inline std::string number(int64_t value) { return ":" + std::to_string(value); }
 
 // "[a, b]" of the parts, which are written as run() shows them.
-inline std::string array(const Words& parts) {
+inline std::string array(const Strings& parts) {
   std::string text = "[";
   for (const std::string& part : parts) text += (text.size() > 1 ? ", " : "") + part;
   return text + "]";
 }
-inline std::string bulks(Words texts) {
+inline std::string bulks(Strings texts) {
   for (std::string& text : texts) text = in_quotes(text);
   return array(texts);
 }
 inline std::string bulk_or_nil(const std::string* text) { return text ? in_quotes(*text) : "nil"; }
 
 // The parts of an array as run() shows it; those of an array within stay together.
-inline Words parts_of(const std::string& reply) {
-  Words parts;
+inline Strings parts_of(const std::string& reply) {
+  Strings parts;
   int depth = 0;
   bool in_quotes = false;
   std::string part;
@@ -63,7 +63,7 @@ inline Words parts_of(const std::string& reply) {
   return parts;
 }
 
-inline Words in_order(Words parts) {
+inline Strings in_order(Strings parts) {
   std::sort(parts.begin(), parts.end());
   return parts;
 }
@@ -81,7 +81,7 @@ class RandomRun {
   int64_t between(int64_t low, int64_t high) {
     return low + static_cast<int64_t>(below(static_cast<uint64_t>(high - low + 1)));
   }
-  const std::string& any_of(const Words& texts) { return texts[below(texts.size())]; }
+  const std::string& any_of(const Strings& texts) { return texts[below(texts.size())]; }
   // Integers, short texts, bytes that are not text, and now and then a long one.
   std::string some_text() {
     switch (below(8)) {
@@ -97,18 +97,18 @@ class RandomRun {
     }
   }
 
-  std::string ask(const Words& words) {
-    last_ = words;
-    reply_ = server.run(words);
+  std::string ask(const Strings& argv) {
+    last_ = argv;
+    reply_ = server.run(argv);
     commands_++;
     return reply_;
   }
-  void expect(const Words& words, const std::string& reply) {
-    ask(words);
+  void expect(const Strings& argv, const std::string& reply) {
+    ask(argv);
     REQUIRE_MESSAGE(reply_ == reply, account(reply));
   }
-  void expect_in_any_order(const Words& words, const Words& parts) {
-    ask(words);
+  void expect_in_any_order(const Strings& argv, const Strings& parts) {
+    ask(argv);
     REQUIRE_MESSAGE(in_order(parts_of(reply_)) == in_order(parts), account(array(in_order(parts))));
   }
   // About what the last command has replied.
@@ -129,7 +129,7 @@ class RandomRun {
  private:
   std::string account(const std::string& wanted) const {
     std::string request;
-    for (const std::string& word : last_) request += in_quotes(word) + " ";
+    for (const std::string& arg : last_) request += in_quotes(arg) + " ";
     return "seed " + std::to_string(seed_) + " of \"" + configuration_ + "\", command " +
            std::to_string(commands_) + ": " + request.substr(0, 2000) + "\n  replied " +
            reply_.substr(0, 2000) + "\n  and not " + wanted.substr(0, 2000);
@@ -138,7 +138,7 @@ class RandomRun {
   const char* configuration_;
   uint64_t seed_;
   std::mt19937_64 random_;
-  Words last_;
+  Strings last_;
   std::string reply_;
   uint64_t commands_ = 0;
 };

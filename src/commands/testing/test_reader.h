@@ -24,33 +24,33 @@
 
 namespace cobnut::testing {
 
-constexpr char kRunsAloneReply[] = "runs alone";
+constexpr char kNeedsExclusiveReply[] = "runs alone";
 
 class TestReader {
  public:
   TestReader(TestServer& node, LoopCounters& counters) : node_(node), reading_(counters) {}
 
-  // One batch of one request. Returns as TestServer::run() does, or kRunsAloneReply.
+  // One batch of one request. Returns as TestServer::run() does, or kNeedsExclusiveReply.
   std::string run(std::string_view line) { return run(split_line(line)); }
   std::string run(const std::vector<std::string>& texts) {
-    const std::vector<Bytes> words(texts.begin(), texts.end());
-    const CommandSpec* const spec = command_table().resolve(words);
-    ASSERT(routable(spec, words) && (spec->flags & kShares));
-    const KeyRange range = key_range(*spec, words);
+    const std::vector<Bytes> argv(texts.begin(), texts.end());
+    const CommandSpec* const spec = command_table().resolve(argv);
+    ASSERT(routable(spec, argv) && (spec->flags & kShares));
+    const KeyRange range = key_range(*spec, argv);
     std::vector<Position> positions;
     positions.reserve(range.count);
     for (size_t i = 0; i < range.count; i++)
-      positions.push_back(key_position(words[range.word(i)]));
-    Request request{nullptr, spec, Args(words)};
+      positions.push_back(key_position(argv[range.arg_index(i)]));
+    Request request{nullptr, spec, Args(argv)};
     request.args.set_keys(positions.data(), range.count, range.first, range.step);
     prefetch(request);
     Output output;
     output.open(nullptr);
     const Outcome outcome = run_batch(request, output);
     output.close();
-    if (outcome != Outcome::kRunsAlone) return decode_reply(output.joined());
+    if (outcome != Outcome::kNeedsExclusive) return decode_reply(output.joined());
     ASSERT(output.empty());
-    return kRunsAloneReply;
+    return kNeedsExclusiveReply;
   }
 
   Client client;
@@ -68,7 +68,7 @@ class TestReader {
       keyspace.prefetch_line(client.db, key.position);
       const Handle handle = keyspace.likely_entry(client.db, key.position);
       if (handle != kNoHandle) keyspace.prefetch_entry(handle, false);
-      keyspace.prefetch_members(client.db, key, request.args.words().last(2));
+      keyspace.prefetch_members(client.db, key, request.args.argv().last(2));
     }
   }
 
@@ -82,7 +82,7 @@ class TestReader {
     reading_.begin({.clock_ms = node_.now_ms + ahead_ms, .unix_ms = node_.now_ms});
     Call call(server, request, client, {node_.now_ms, &shards, effects_.if_begun(), &reading_},
               output);
-    const Outcome outcome = client.no_touch ? call.run(Way::kRun) : call.run();
+    const Outcome outcome = client.no_touch ? call.run(CallSite::kRun) : call.run();
     reading_.end();
     needs = effects_.finish();
     awaits = effects_.take_awaits(request);
@@ -90,7 +90,7 @@ class TestReader {
   }
 
   TestServer& node_;
-  Reading reading_;
+  ReadContext reading_;
   Effects effects_;
 };
 

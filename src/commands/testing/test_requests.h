@@ -10,9 +10,10 @@
 
 namespace cobnut::testing {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
-// -- what is asked: a word with a dollar stands for random words (Asker::words_for)
+// -- what is asked: an argument with a dollar stands for random arguments
+// (RequestGenerator::args_for)
 
 inline constexpr const char* kRequests[] = {
     "append $string $text",
@@ -244,10 +245,10 @@ inline constexpr const char* kRequests[] = {
     "zunionstore $zset 2 $zset $zset weights 2 $int",
 };
 
-// Makes requests of random words. It has a server to ask for ids and payloads that exist.
-class Asker {
+// Makes requests of random arguments. It has a server to ask for ids and payloads that exist.
+class RequestGenerator {
  public:
-  Asker(TestServer& server, uint64_t seed) : server_(server), random_(seed) {}
+  RequestGenerator(TestServer& server, uint64_t seed) : server_(server), random_(seed) {}
 
   uint64_t below(uint64_t n) { return random_() % n; }
   bool one_in(uint64_t n) { return below(n) == 0; }
@@ -255,17 +256,17 @@ class Asker {
     return low + static_cast<int64_t>(below(static_cast<uint64_t>(high - low + 1)));
   }
 
-  Words request() {
-    Words words;
+  Strings request() {
+    Strings argv;
     do {
-      words.clear();
-      for (const std::string& word : split_line(kRequests[below(std::size(kRequests))])) {
-        const Words more =
-            word[0] == '$' && word.size() > 1 ? words_for(word.substr(1)) : Words{word};
-        words.insert(words.end(), more.begin(), more.end());
+      argv.clear();
+      for (const std::string& arg : split_line(kRequests[below(std::size(kRequests))])) {
+        const Strings more =
+            arg[0] == '$' && arg.size() > 1 ? args_for(arg.substr(1)) : Strings{arg};
+        argv.insert(argv.end(), more.begin(), more.end());
       }
-    } while (words[0].starts_with("flush") && !one_in(20));  // else there is never much
-    return words;
+    } while (argv[0].starts_with("flush") && !one_in(20));  // else there is never much
+    return argv;
   }
 
  private:
@@ -294,37 +295,37 @@ class Asker {
     return id_;
   }
   std::string dump() {
-    const Words parts = split_line(server_.run({"dump", key("any")}));
+    const Strings parts = split_line(server_.run({"dump", key("any")}));
     return parts[0] == "nil" ? "no payload" : parts[0];
   }
   template <typename One>
-  Words some(const One& one, bool counted) {
-    Words words;
+  Strings some(const One& one, bool counted) {
+    Strings argv;
     const uint64_t count = 1 + below(4);
-    if (counted) words.push_back(std::to_string(count));
+    if (counted) argv.push_back(std::to_string(count));
     for (uint64_t i = 0; i < count; i++) {
-      for (std::string& word : one()) words.push_back(std::move(word));
+      for (std::string& arg : one()) argv.push_back(std::move(arg));
     }
-    return words;
+    return argv;
   }
-  Words words_for(std::string kind);
+  Strings args_for(std::string kind);
 
   TestServer& server_;
   std::mt19937_64 random_;
   std::string id_ = "5-5";
 };
 
-inline Words Asker::words_for(std::string kind) {
+inline Strings RequestGenerator::args_for(std::string kind) {
   const bool counted = kind.starts_with("n_");
   if (counted) kind = kind.substr(2);
-  const auto member = [&] { return Words{named("m", 12)}; };
-  const auto field = [&] { return Words{named("f", 12)}; };
+  const auto member = [&] { return Strings{named("m", 12)}; };
+  const auto field = [&] { return Strings{named("f", 12)}; };
   if (kind == "members") return some(member, counted);
   if (kind == "fields") return some(field, counted);
-  if (kind == "ids") return some([&] { return Words{id()}; }, counted);
-  if (kind == "pairs") return some([&] { return Words{named("f", 12), text()}; }, counted);
+  if (kind == "ids") return some([&] { return Strings{id()}; }, counted);
+  if (kind == "pairs") return some([&] { return Strings{named("f", 12), text()}; }, counted);
   if (kind == "scored")
-    return some([&] { return Words{std::to_string(between(-9, 9)), named("m", 12)}; }, counted);
+    return some([&] { return Strings{std::to_string(between(-9, 9)), named("m", 12)}; }, counted);
   if (kind == "place") return {std::to_string(between(0, 20)), std::to_string(between(30, 50))};
   if (kind == "member") return member();
   if (kind == "field") return field();

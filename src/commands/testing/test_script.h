@@ -1,5 +1,5 @@
-// Sessions whose words are full of quotes, as JSON is. Each line is a request, " -> ", and its
-// reply. Only blanks part the words, and a bulk reply stands between ' and ', without escapes.
+// Sessions whose arguments are full of quotes, as JSON is. Each line is a request, " -> ", and its
+// reply. Only blanks part the arguments, and a bulk reply stands between ' and ', without escapes.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -14,10 +14,10 @@
 namespace cobnut::testing {
 
 inline std::string plain_reply(TestServer& server, const std::string& request) {
-  std::vector<std::string> words;
+  std::vector<std::string> argv;
   std::istringstream in(request);
-  for (std::string word; in >> word;) words.push_back(word);
-  const std::string reply = server.run(words);
+  for (std::string arg; in >> arg;) argv.push_back(arg);
+  const std::string reply = server.run(argv);
   std::string plain;
   for (size_t i = 0; i < reply.size(); i++)
     plain += reply[i] == '\\' ? reply[++i] : reply[i] == '"' ? '\'' : reply[i];

@@ -111,30 +111,30 @@ std::string decode_reply(std::string_view bytes) {
 }
 
 std::vector<std::string> split_line(std::string_view line) {
-  std::vector<std::string> words;
+  std::vector<std::string> argv;
   for (size_t at = 0; at < line.size();) {
     if (line[at] == ' ') {
       ++at;
       continue;
     }
-    std::string word;
+    std::string arg;
     const bool in_quotes = line[at] == '"';
     if (in_quotes) ++at;
     while (at < line.size() && line[at] != (in_quotes ? '"' : ' ')) {
       const char c = line[at++];
-      word += in_quotes && c == '\\' ? unescape(line, &at) : c;
+      arg += in_quotes && c == '\\' ? unescape(line, &at) : c;
     }
     if (in_quotes) ++at;
-    words.push_back(std::move(word));
+    argv.push_back(std::move(arg));
   }
-  return words;
+  return argv;
 }
 
 TestServer::TestServer(uint32_t shards)
     : server(Options{}, 1), session(test_client(server)), table_(command_families()) {
   set_command_table(&table_);
   server.side_data.add(std::make_unique<OutboxData>(server));
-  indexing::install(server);
+  search_service::install(server);
   server.options.announce(0);
   server.shards.build(shards, {.databases = 16,
                                .pages = server.pages,
@@ -143,15 +143,15 @@ TestServer::TestServer(uint32_t shards)
                                .now_ms = now_ms});
   for (Shard* shard : server.shards) {
     shard->keyspace.add_listener(this);
-    ASSERT(shard->lock.try_enter());  // this thread holds them all, all the time
+    ASSERT(shard->lock.try_lock());  // this thread holds them all, all the time
   }
 }
 
 TestServer::~TestServer() {
-  struct Port final : LoopPort {
+  struct IdleMailbox final : Mailbox {
     void wake() override {}
-  } port;
-  for (Shard* shard : server.shards) shard->lock.leave(port);
+  } mailbox;
+  for (Shard* shard : server.shards) shard->lock.unlock(mailbox);
   set_command_table(nullptr);
 }
 
@@ -164,22 +164,22 @@ void TestServer::run_background() {
   for (Shard* shard : server.shards) {
     while (shard->keyspace.upkeep().run(1'000'000)) {
     }
-    while (shard->sorter.run(INT64_MAX) || server.compression.repack_slice(*shard)) {
+    while (shard->reassigner.run(INT64_MAX) || server.compression.repack_slice(*shard)) {
     }
   }
   effects.finish();
 }
 
 std::string TestServer::run(const std::vector<std::string>& request) {
-  const std::vector<Bytes> words(request.begin(), request.end());
+  const std::vector<Bytes> argv(request.begin(), request.end());
   for (Shard* shard : server.shards) shard->keyspace.set_now_ms(now_ms);
-  const CommandSpec* spec = table_.resolve(words);
-  Args args(words);
+  const CommandSpec* spec = table_.resolve(argv);
+  Args args(argv);
   std::vector<Position> positions;
-  if (routable(spec, words)) {
-    const KeyRange range = key_range(*spec, words);
+  if (routable(spec, argv)) {
+    const KeyRange range = key_range(*spec, argv);
     for (size_t i = 0; i < range.count; ++i) {
-      positions.push_back(key_position(words[range.word(i)]));
+      positions.push_back(key_position(argv[range.arg_index(i)]));
     }
     args.set_keys(positions.data(), range.count, range.first, range.step);
   }
@@ -194,10 +194,10 @@ std::string TestServer::run(const std::vector<std::string>& request) {
   if (queues(session, spec)) {
     Arena arena;
     session.transaction->queue(asked, arena);
-    session.transaction->keep_words();
+    session.transaction->keep_args();
     call.reply.simple("QUEUED");
   } else {
-    store_wait == nullptr ? call.run() : call.run(Way::kRun, nullptr, store_wait);
+    request_wait == nullptr ? call.run() : call.run(CallSite::kRun, nullptr, request_wait);
   }
   effects.finish();
   output.close();

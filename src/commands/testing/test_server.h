@@ -27,7 +27,8 @@ class TestServer final : public MutationListener {
   //   +OK  :1  "bulk"  nil  -ERR text  [a, b]  {key: value}  ,1.5  #t; verbatim as bulk
   // Bytes that are not printable stand as \xNN.
   std::string run(const std::vector<std::string>& request);
-  // Words apart by blanks; "quoted", with \xNN, \n, \" and \\ in quotes, as redis-cli reads them.
+  // Arguments apart by blanks; "quoted", with \xNN, \n, \" and \\ in quotes, as redis-cli reads
+  // them.
   std::string run(std::string_view line);
   // What the shards do beside commands, all that there is at now_ms: expiry, freeing.
   void run_background();
@@ -35,8 +36,8 @@ class TestServer final : public MutationListener {
   Server server;
   Session session;  // the client that asks; commands of Route::kLoop get it
   Client& client = session.client;
-  int64_t now_ms = 1'700'000'000'000;  // 2023-11-14
-  StoreWait* store_wait = nullptr;     // nullptr: requests run as in a batch
+  int64_t now_ms = 1'700'000'000'000;   // 2023-11-14
+  RequestWait* request_wait = nullptr;  // nullptr: requests run as in a batch
 
   // What happened to keys since the last call: "set:k expire:k"; not events of kind kNone.
   std::string events();

@@ -41,7 +41,7 @@ inline std::string groups_of(const StreamValue& stream) {
 }
 
 // The elements of a reply, each with the deadline that `ask` tells; `each`: words of an element.
-inline std::string with_deadlines(TestServer& server, const std::string& key, Words parts,
+inline std::string with_deadlines(TestServer& server, const std::string& key, Strings parts,
                                   size_t each, const char* ask, const char* list) {
   std::set<std::string> elements;
   for (size_t i = 0; i + each <= parts.size(); i += each) {
@@ -56,10 +56,10 @@ inline std::string with_deadlines(TestServer& server, const std::string& key, Wo
 }
 
 // The words of an array of texts, as run() shows it.
-inline Words elements_of(std::string reply) {
+inline Strings elements_of(std::string reply) {
   if (reply.size() < 2) return {};
   reply = reply.substr(1, reply.size() - 2);
-  Words parts = split_line(reply);
+  Strings parts = split_line(reply);
   std::erase(parts, ",");
   return parts;
 }
@@ -99,7 +99,7 @@ inline std::string view_of(TestServer& server, int db, const std::string& key) {
     const std::string content = content_of(server, key, type);
     if (!content.empty()) {
       text = type + " " + server.run({"pexpiretime", key}) + " " + content;
-      if (found_in(server, key)->stays()) text += " stays";
+      if (found_in(server, key)->is_sticky()) text += " stays";
     }
   }
   server.client.db = before;

@@ -33,7 +33,7 @@ struct Operand {
     const bool is_set = found && found->type() == Type::kSet;
     zset = Zset(cx.keys.at(key), cx.keys.db(), key, is_set ? Found() : found);
     set.reset();
-    if (is_set) set.emplace(*found.entry, cx.keys.due_ms());
+    if (is_set) set.emplace(*found.entry, cx.keys.expiry_cutoff_ms());
   }
   size_t size() const { return set ? set->size() : zset.size(); }
   std::optional<double> score(Bytes member) const {
@@ -56,8 +56,8 @@ struct Operand {
   }
 };
 
-struct Words {
-  size_t inputs_at = 0;  // word of the first key
+struct AlgebraOptions {
+  size_t inputs_at = 0;  // argument of the first key
   size_t inputs = 0;
   std::vector<double> weights;
   Aggregate aggregate = Aggregate::kSum;
@@ -67,8 +67,8 @@ struct Words {
 
 enum class Form : uint8_t { kReplied, kStored, kCounted };
 
-// "numkeys key ..." from word `at` on. False: an error is replied.
-bool parse_inputs(Context& cx, Args args, size_t at, Words* words) {
+// "numkeys key ..." from argument `at` on. False: an error is replied.
+bool parse_inputs(Context& cx, Args args, size_t at, AlgebraOptions* parsed) {
   const auto count = integer_argument(cx, args[at]);
   if (!count) return false;
   if (*count < 1) {
@@ -80,16 +80,17 @@ bool parse_inputs(Context& cx, Args args, size_t at, Words* words) {
     cx.reply.error(err::kSyntax);
     return false;
   }
-  words->inputs_at = at + 1;
-  words->inputs = static_cast<size_t>(*count);
+  parsed->inputs_at = at + 1;
+  parsed->inputs = static_cast<size_t>(*count);
   return true;
 }
 
 // False: WRONGTYPE is replied.
-bool open_inputs(Context& cx, Args args, const Words& words, std::vector<Operand>* inputs) {
-  inputs->reserve(words.inputs);
-  for (size_t i = 0; i < words.inputs; i++) {
-    const Bytes name = args[words.inputs_at + i];
+bool open_inputs(Context& cx, Args args, const AlgebraOptions& parsed,
+                 std::vector<Operand>* inputs) {
+  inputs->reserve(parsed.inputs);
+  for (size_t i = 0; i < parsed.inputs; i++) {
+    const Bytes name = args[parsed.inputs_at + i];
     const Found found = cx.keys.find(Key(name));
     if (found && found->type() != Type::kZset && found->type() != Type::kSet) {
       cx.reply.error(err::kWrongType);
@@ -100,55 +101,55 @@ bool open_inputs(Context& cx, Args args, const Words& words, std::vector<Operand
   return true;
 }
 
-bool parse_weights(Context& cx, std::span<const Bytes> texts, Words* words) {
-  words->weights.clear();
+bool parse_weights(Context& cx, std::span<const Bytes> texts, AlgebraOptions* parsed) {
+  parsed->weights.clear();
   for (const Bytes text : texts) {
     const auto weight = parse_double(text);
     if (!weight) {
       cx.reply.error(err::kWeightNotFloat);
       return false;
     }
-    words->weights.push_back(*weight);
+    parsed->weights.push_back(*weight);
   }
   return true;
 }
 
-bool parse_aggregate(Bytes text, Words* words) {
+bool parse_aggregate(Bytes text, AlgebraOptions* parsed) {
   if (equal_ignore_case(text, "sum"))
-    words->aggregate = Aggregate::kSum;
+    parsed->aggregate = Aggregate::kSum;
   else if (equal_ignore_case(text, "min"))
-    words->aggregate = Aggregate::kMin;
+    parsed->aggregate = Aggregate::kMin;
   else if (equal_ignore_case(text, "max"))
-    words->aggregate = Aggregate::kMax;
+    parsed->aggregate = Aggregate::kMax;
   else if (equal_ignore_case(text, "count"))
-    words->aggregate = Aggregate::kCount;
+    parsed->aggregate = Aggregate::kCount;
   else
     return false;
   return true;
 }
 
-// The words after the keys. False: an error is replied.
+// The arguments after the keys. False: an error is replied.
 bool parse_options(Context& cx, std::span<const Bytes> options, Operation operation, Form form,
-                   Words* words) {
+                   AlgebraOptions* parsed) {
   const auto refuse = [&](Bytes error) {
     cx.reply.error(error);
     return false;
   };
   const bool weighs = operation != Operation::kDifference && form != Form::kCounted;
   for (size_t i = 0; i < options.size(); ++i) {
-    const Bytes word = options[i];
+    const Bytes arg = options[i];
     const size_t behind = options.size() - i - 1;
-    if (weighs && behind >= words->inputs && equal_ignore_case(word, "weights")) {
-      if (!parse_weights(cx, options.subspan(i + 1, words->inputs), words)) return false;
-      i += words->inputs;
-    } else if (weighs && behind >= 1 && equal_ignore_case(word, "aggregate")) {
-      if (!parse_aggregate(options[++i], words)) return refuse(err::kSyntax);
-    } else if (form == Form::kReplied && equal_ignore_case(word, "withscores")) {
-      words->with_scores = true;
-    } else if (form == Form::kCounted && behind >= 1 && equal_ignore_case(word, "limit")) {
+    if (weighs && behind >= parsed->inputs && equal_ignore_case(arg, "weights")) {
+      if (!parse_weights(cx, options.subspan(i + 1, parsed->inputs), parsed)) return false;
+      i += parsed->inputs;
+    } else if (weighs && behind >= 1 && equal_ignore_case(arg, "aggregate")) {
+      if (!parse_aggregate(options[++i], parsed)) return refuse(err::kSyntax);
+    } else if (form == Form::kReplied && equal_ignore_case(arg, "withscores")) {
+      parsed->with_scores = true;
+    } else if (form == Form::kCounted && behind >= 1 && equal_ignore_case(arg, "limit")) {
       const auto limit = parse_int(options[++i]);
       if (!limit || *limit < 0) return refuse(err::kLimitNegative);
-      words->limit = *limit;
+      parsed->limit = *limit;
     } else {
       return refuse(err::kSyntax);
     }
@@ -175,7 +176,7 @@ void unite(const std::vector<Operand>& inputs, Aggregate aggregate, SortedSet* r
     input.visit_all([&](Bytes member, double score) {
       const double value = weighed(score, input.weight, aggregate);
       const uint64_t hash = SortedSet::hash_of(member);
-      const SortedSet::Place place = result->find(hash, member);
+      const SortedSet::Location place = result->find(hash, member);
       if (place)
         result->set_score(hash, place, aggregated(place.score(), value, aggregate));
       else
@@ -221,7 +222,7 @@ void compute(const std::vector<Operand>& inputs, Operation operation, Aggregate 
 
 void reply_result(Context& cx, const SortedSet& result, bool with_scores) {
   reply_elements_header(cx, result.elements(), with_scores);
-  for (SortedSet::Place at = result.at_rank(0); at; at = result.next(at))
+  for (SortedSet::Location at = result.at_rank(0); at; at = result.next(at))
     reply_element(cx, at.member(), at.score(), with_scores);
 }
 
@@ -245,24 +246,24 @@ void reply_counted(Context& cx, const std::vector<Operand>& inputs, int64_t limi
   cx.reply.integer(count);
 }
 
-// `at`: the word that says how many keys follow.
+// `at`: the argument that says how many keys follow.
 void run(Context& cx, Args args, size_t at, Operation operation, Form form, Event event) {
-  Words words;
-  if (!parse_inputs(cx, args, at, &words)) return;
+  AlgebraOptions parsed;
+  if (!parse_inputs(cx, args, at, &parsed)) return;
   std::vector<Operand> inputs;
-  if (!open_inputs(cx, args, words, &inputs)) return;
-  const auto options = args.words().subspan(words.inputs_at + words.inputs);
-  if (!parse_options(cx, options, operation, form, &words)) return;
-  for (size_t i = 0; i < words.weights.size(); i++) inputs[i].weight = words.weights[i];
+  if (!open_inputs(cx, args, parsed, &inputs)) return;
+  const auto options = args.argv().subspan(parsed.inputs_at + parsed.inputs);
+  if (!parse_options(cx, options, operation, form, &parsed)) return;
+  for (size_t i = 0; i < parsed.weights.size(); i++) inputs[i].weight = parsed.weights[i];
   reopen(cx, &inputs);
   if (operation != Operation::kDifference) sort_by_size(&inputs);
-  if (form == Form::kCounted) return reply_counted(cx, inputs, words.limit);
+  if (form == Form::kCounted) return reply_counted(cx, inputs, parsed.limit);
   const Key destination = form == Form::kStored ? Key(args[1]) : inputs[0].key;
   CollectionHeap& heap = cx.keys.at(destination).heap();
   auto* result = new SortedSet(heap);
-  compute(inputs, operation, words.aggregate, result);
+  compute(inputs, operation, parsed.aggregate, result);
   if (form == Form::kStored) return reply_stored(cx, destination, result, event);
-  reply_result(cx, *result, words.with_scores);
+  reply_result(cx, *result, parsed.with_scores);
   heap.discard(result);
 }
 

@@ -35,12 +35,12 @@ void zpop_or_wait(Context& cx, Args args) {
 // -- BZMPOP
 
 void take_members(Context& cx, Args args, size_t at) {
-  const std::optional<ZsetMultiPop> words = parse_zset_multi_pop(cx, args, 2);
+  const std::optional<ZsetMultiPop> parsed = parse_zset_multi_pop(cx, args, 2);
   const Key key = args.key(at);
   auto zset = zset_to_edit(cx, key);
   cx.reply.array(2);
   cx.reply.bulk(key.bytes);
-  reply_popped(cx, *zset, words->end, words->count, true);
+  reply_popped(cx, *zset, parsed->end, parsed->count, true);
 }
 
 void cmd_bzmpop(Context& cx, Args args) {

@@ -26,12 +26,12 @@ namespace {
 
 std::optional<ZsetView> zset_view(Context& cx, const Entry* entry) {
   if (!type_or_absent(cx, entry, Type::kZset)) return std::nullopt;
-  return ZsetView(entry, cx.keys.due_ms());
+  return ZsetView(entry, cx.keys.expiry_cutoff_ms());
 }
 
 }  // namespace
 
-void add_and_reply_count(Context& cx, const Key& key, const EveryWord& members,
+void add_and_reply_count(Context& cx, const Key& key, const StridedArgs& members,
                          std::span<double> scores, const Zset::AddRules& rules,
                          bool count_changes) {
   auto zset = zset_to_edit(cx, key);
@@ -113,40 +113,40 @@ namespace {
 
 // -- ZADD, ZINCRBY
 
-struct ZaddWords {
+struct ZaddOptions {
   Zset::AddRules rules;
   bool count_changes = false;  // CH
-  size_t first = 0;            // word of the first score
+  size_t first = 0;            // argument of the first score
 };
 
-ZaddWords parse_zadd(Args args) {
-  ZaddWords words;
+ZaddOptions parse_zadd(Args args) {
+  ZaddOptions parsed;
   size_t i = 2;
   for (; i < args.size(); ++i) {
-    const Bytes word = args[i];
-    if (word.size() > 4) break;  // as most scores and no option
-    if (equal_ignore_case(word, "nx"))
-      words.rules.only_new = true;
-    else if (equal_ignore_case(word, "xx"))
-      words.rules.only_there = true;
-    else if (equal_ignore_case(word, "gt"))
-      words.rules.only_greater = true;
-    else if (equal_ignore_case(word, "lt"))
-      words.rules.only_less = true;
-    else if (equal_ignore_case(word, "ch"))
-      words.count_changes = true;
-    else if (equal_ignore_case(word, "incr"))
-      words.rules.increment = true;
+    const Bytes arg = args[i];
+    if (arg.size() > 4) break;  // as most scores and no option
+    if (equal_ignore_case(arg, "nx"))
+      parsed.rules.only_new = true;
+    else if (equal_ignore_case(arg, "xx"))
+      parsed.rules.only_there = true;
+    else if (equal_ignore_case(arg, "gt"))
+      parsed.rules.only_greater = true;
+    else if (equal_ignore_case(arg, "lt"))
+      parsed.rules.only_less = true;
+    else if (equal_ignore_case(arg, "ch"))
+      parsed.count_changes = true;
+    else if (equal_ignore_case(arg, "incr"))
+      parsed.rules.increment = true;
     else
       break;
   }
-  words.first = i;
-  return words;
+  parsed.first = i;
+  return parsed;
 }
 
 // Empty: they go together.
-Bytes zadd_error(const ZaddWords& words, size_t left) {
-  const Zset::AddRules& rules = words.rules;
+Bytes zadd_error(const ZaddOptions& parsed, size_t left) {
+  const Zset::AddRules& rules = parsed.rules;
   if (left == 0 || left % 2 != 0) return err::kSyntax;
   if (rules.only_new && rules.only_there) return err::kNxAndXx;
   if ((rules.only_greater && (rules.only_new || rules.only_less)) ||
@@ -181,25 +181,25 @@ void add_and_reply_score(Context& cx, const Key& key, Bytes member, double score
 }
 
 void cmd_zadd(Context& cx, Args args) {
-  const ZaddWords words = parse_zadd(args);
-  const Bytes error = zadd_error(words, args.size() - words.first);
+  const ZaddOptions parsed = parse_zadd(args);
+  const Bytes error = zadd_error(parsed, args.size() - parsed.first);
   if (!error.empty()) return cx.reply.error(error);
-  const size_t pairs = (args.size() - words.first) / 2;
+  const size_t pairs = (args.size() - parsed.first) / 2;
   // All scores are read before the first is used. One pair, as most requests have, needs no heap.
   double one;
   std::vector<double> more;
   if (pairs > 1) more.resize(pairs);
   double* scores = pairs > 1 ? more.data() : &one;
   for (size_t i = 0; i < pairs; ++i) {
-    const std::optional<double> score = parse_double(args[words.first + 2 * i]);
+    const std::optional<double> score = parse_double(args[parsed.first + 2 * i]);
     if (!score) return cx.reply.error(err::kNotFloat);
     scores[i] = *score;
   }
   const Key key = args.key();
-  if (words.rules.increment)
-    return add_and_reply_score(cx, key, args[words.first + 1], scores[0], words.rules);
-  add_and_reply_count(cx, key, {args, words.first + 1, 2}, {scores, pairs}, words.rules,
-                      words.count_changes);
+  if (parsed.rules.increment)
+    return add_and_reply_score(cx, key, args[parsed.first + 1], scores[0], parsed.rules);
+  add_and_reply_count(cx, key, {args, parsed.first + 1, 2}, {scores, pairs}, parsed.rules,
+                      parsed.count_changes);
 }
 
 void cmd_zincrby(Context& cx, Args args) {

@@ -15,14 +15,14 @@ std::optional<ZsetView> zset_to_read(Context& cx, const Key& key);
 std::optional<ZsetView> zset_to_peek(Context& cx, const Key& key);  // touches nothing
 std::optional<Zset> zset_to_edit(Context& cx, const Key& key);
 
-// Words first, first + step, ... of a request.
-struct EveryWord {
+// Arguments first, first + step, ... of a request.
+struct StridedArgs {
   Args args;
   size_t first, step;
   Bytes operator[](size_t i) const { return args[first + step * i]; }
 };
 // ZADD and GEOADD: adds a member for each score, and replies how many are new (or changed as well).
-void add_and_reply_count(Context& cx, const Key& key, const EveryWord& members,
+void add_and_reply_count(Context& cx, const Key& key, const StridedArgs& members,
                          std::span<double> scores, const Zset::AddRules& rules, bool count_changes);
 
 // How many replies `elements` of them are, and one of them: with scores RESP3 has pairs.
@@ -35,7 +35,7 @@ Zset::Slice slice_at_end(const ZsetView& zset, ZsetEnd end, size_t count);
 void reply_and_erase(Context& cx, Zset& zset, ZsetEnd end, const Zset::Slice& slice, bool in_pairs);
 // Both, with the header.
 void reply_popped(Context& cx, Zset& zset, ZsetEnd end, size_t count, bool in_pairs);
-// "numkeys key ... MIN|MAX [COUNT count]" from word `first` on; nothing: an error is replied.
+// "numkeys key ... MIN|MAX [COUNT count]" from argument `first` on; nothing: an error is replied.
 struct ZsetMultiPop {
   size_t keys = 0;
   ZsetEnd end = ZsetEnd::kLow;

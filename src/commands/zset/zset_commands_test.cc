@@ -419,14 +419,14 @@ TEST_CASE("events of sorted sets") {
 
 namespace {
 
-std::vector<std::string> words_of(const std::string& reply) {  // of an array of bulks
-  std::vector<std::string> words;
+std::vector<std::string> bulks_of(const std::string& reply) {  // of an array of bulks
+  std::vector<std::string> bulks;
   for (size_t at = reply.find('"'); at != std::string::npos; at = reply.find('"', at)) {
     const size_t end = reply.find('"', at + 1);
-    words.push_back(reply.substr(at + 1, end - at - 1));
+    bulks.push_back(reply.substr(at + 1, end - at - 1));
     at = end + 1;
   }
-  return words;
+  return bulks;
 }
 
 }  // namespace
@@ -444,23 +444,23 @@ TEST_CASE("ZSCAN and ZRANDMEMBER reach every element, of both forms") {
     std::map<std::string, std::string> seen;
     std::string cursor = "0";
     do {
-      const auto words = words_of(server.run({"zscan", "z", cursor, "count", "7"}));
-      REQUIRE(words.size() % 2 == 1);
-      cursor = words[0];
-      for (size_t i = 1; i < words.size(); i += 2) seen[words[i]] = words[i + 1];
+      const auto bulks = bulks_of(server.run({"zscan", "z", cursor, "count", "7"}));
+      REQUIRE(bulks.size() % 2 == 1);
+      cursor = bulks[0];
+      for (size_t i = 1; i < bulks.size(); i += 2) seen[bulks[i]] = bulks[i + 1];
     } while (cursor != "0");
     CHECK(seen == scores);
     std::set<std::string> drawn;
     for (int i = 0; i < 3000; i++) drawn.insert(server.run("zrandmember z"));
     CHECK(drawn.size() == 100);
     for (const char* count : {"5", "50", "99"}) {
-      const auto sample = words_of(server.run({"zrandmember", "z", count}));
+      const auto sample = bulks_of(server.run({"zrandmember", "z", count}));
       CHECK(sample.size() == std::stoul(count));
       CHECK(std::set<std::string>(sample.begin(), sample.end()).size() == sample.size());
     }
-    CHECK(words_of(server.run("zrandmember z 1000")).size() == 100);
-    CHECK(words_of(server.run("zrandmember z -1000")).size() == 1000);
-    const auto pairs = words_of(server.run("zrandmember z -10 withscores"));
+    CHECK(bulks_of(server.run("zrandmember z 1000")).size() == 100);
+    CHECK(bulks_of(server.run("zrandmember z -1000")).size() == 1000);
+    const auto pairs = bulks_of(server.run("zrandmember z -10 withscores"));
     REQUIRE(pairs.size() == 20);
     for (size_t i = 0; i < pairs.size(); i += 2) CHECK(scores.at(pairs[i]) == pairs[i + 1]);
   }

@@ -39,7 +39,7 @@ struct MembersOfSortedSets {
   static constexpr Type kType = Type::kZset;
   static constexpr MemberEvents kEvents = {
       .expire = Event::kZexpire, .persist = Event::kZpersist, .erase = Event::kZrem};
-  static constexpr const MemberWords& kWords = kMemberWords;
+  static constexpr const MemberListSyntax& kListSyntax = kMembersSyntax;
   using Members = ZsetMembers;
 };
 static_assert(well_formed(kMemberExpiryTable<MembersOfSortedSets>));

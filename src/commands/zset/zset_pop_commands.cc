@@ -50,12 +50,12 @@ std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t 
   };
   const auto keys = parse_int(args[first]);
   if (!keys || *keys <= 0) return refuse(err::kNumkeysNotPositive);
-  ZsetMultiPop words{.keys = static_cast<size_t>(*keys)};
-  if (words.keys >= args.size() || first + words.keys + 1 >= args.size())
+  ZsetMultiPop parsed{.keys = static_cast<size_t>(*keys)};
+  if (parsed.keys >= args.size() || first + parsed.keys + 1 >= args.size())
     return refuse(err::kSyntax);
-  size_t at = first + words.keys + 1;
+  size_t at = first + parsed.keys + 1;
   if (equal_ignore_case(args[at], "max"))
-    words.end = ZsetEnd::kHigh;
+    parsed.end = ZsetEnd::kHigh;
   else if (!equal_ignore_case(args[at], "min"))
     return refuse(err::kSyntax);
   bool counted = false;
@@ -64,10 +64,10 @@ std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t 
       return refuse(err::kSyntax);
     const auto count = parse_int(args[at + 1]);
     if (!count || *count <= 0) return refuse(err::kCountPositive);
-    words.count = static_cast<size_t>(*count);
+    parsed.count = static_cast<size_t>(*count);
     counted = true;
   }
-  return words;
+  return parsed;
 }
 
 namespace {
@@ -98,16 +98,16 @@ void cmd_zpopmin(Context& cx, Args args) { zpop(cx, args, ZsetEnd::kLow); }
 void cmd_zpopmax(Context& cx, Args args) { zpop(cx, args, ZsetEnd::kHigh); }
 
 void cmd_zmpop(Context& cx, Args args) {
-  const auto words = parse_zset_multi_pop(cx, args, 1);
-  if (!words) return;
-  for (size_t i = 0; i < words->keys; i++) {
+  const auto parsed = parse_zset_multi_pop(cx, args, 1);
+  if (!parsed) return;
+  for (size_t i = 0; i < parsed->keys; i++) {
     const Key key = args.key(i);
     auto zset = zset_to_edit(cx, key);
     if (!zset) return;
     if (!has_living(*zset)) continue;
     cx.reply.array(2);
     cx.reply.bulk(key.bytes);
-    return reply_popped(cx, *zset, words->end, words->count, true);
+    return reply_popped(cx, *zset, parsed->end, parsed->count, true);
   }
   cx.reply.null_array();
 }
@@ -189,7 +189,7 @@ void reply_sample(Context& cx, const ZsetView& zset, size_t count, bool with_sco
   size_t left = std::min(count, unseen);
   reply_elements_header(cx, left, with_scores);
   if (left == unseen) return zset.visit_all(reply);
-  if (!zset.may_have_due()) {
+  if (!zset.may_have_expired()) {
     for (const size_t rank : draw_ranks(unseen, left))
       zset.visit(zset.slice(rank, rank + 1, false), reply);
     return;
@@ -235,7 +235,7 @@ void cmd_zscan(Context& cx, Args args) {
     return cx.reply.array(0);
   }
   ScanArguments options;
-  if (!parse_scan_arguments(cx, args.words().subspan(3), ScanExtra::kNoScores, &options)) return;
+  if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNoScores, &options)) return;
   struct Seen {
     std::string member;
     double score;

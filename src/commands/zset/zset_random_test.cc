@@ -12,16 +12,16 @@ namespace {
 
 constexpr double kInfinity = std::numeric_limits<double>::infinity();
 
-struct Facts {
+struct MemberInfo {
   double score;
   int64_t deadline_ms = 0;  // none
 };
-using Members = std::map<std::string, Facts>;
+using Members = std::map<std::string, MemberInfo>;
 using Element = std::pair<double, std::string>;
 
 struct SortedSets {
   RandomRun& run;
-  Words names{};
+  Strings names{};
   Members z{}, y{};  // of the keys z and y, which are in different shards
 
   Members& of(const std::string& key) { return key == "z" ? z : y; }
@@ -43,13 +43,13 @@ double some_score(RandomRun& run) {
 std::vector<Element> ordered(const Members& members) {
   std::vector<Element> elements;
   elements.reserve(members.size());
-  for (const auto& [name, facts] : members) elements.emplace_back(facts.score, name);
+  for (const auto& [name, info] : members) elements.emplace_back(info.score, name);
   std::sort(elements.begin(), elements.end());
   return elements;
 }
 
 std::string shown(const std::vector<Element>& elements, bool with_scores) {
-  Words parts;
+  Strings parts;
   for (const auto& [score, name] : elements) {
     parts.push_back(in_quotes(name));
     if (with_scores) parts.push_back(in_quotes(text_of(score)));
@@ -67,20 +67,20 @@ std::pair<int64_t, int64_t> clamped(int64_t first, int64_t last, int64_t size) {
 void add(SortedSets& sets, const std::string& key) {
   RandomRun& run = sets.run;
   Members& members = sets.of(key);
-  const Words conditions = {"", "", "", "NX", "XX", "GT", "LT"};
+  const Strings conditions = {"", "", "", "NX", "XX", "GT", "LT"};
   const std::string condition = run.any_of(conditions);
   const bool changed = run.one_in(2), increment = run.one_in(5);
-  Words words{"ZADD", key};
-  if (!condition.empty()) words.push_back(condition);
-  if (changed) words.emplace_back("CH");
-  if (increment) words.emplace_back("INCR");
+  Strings argv{"ZADD", key};
+  if (!condition.empty()) argv.push_back(condition);
+  if (changed) argv.emplace_back("CH");
+  if (increment) argv.emplace_back("INCR");
   int64_t added = 0, updated = 0;
   std::optional<double> incremented;
   bool nan = false;
   for (uint64_t i = increment ? 0 : run.below(4); i < 4; i = increment ? 4 : i + 1) {
     const std::string& name = run.any_of(sets.names);
     const double score = some_score(run);
-    words.insert(words.end(), {text_of(score), name});
+    argv.insert(argv.end(), {text_of(score), name});
     const auto known = members.find(name);
     if (known == members.end()) {
       if (condition == "XX") continue;
@@ -99,22 +99,22 @@ void add(SortedSets& sets, const std::string& key) {
     if (!increment) known->second.deadline_ms = 0;
     incremented = sum;
   }
-  if (nan) return run.expect(words, "-ERR resulting score is not a number (NaN)");
-  if (!increment) return run.expect(words, number(added + (changed ? updated : 0)));
-  run.expect(words, incremented ? in_quotes(text_of(*incremented)) : "nil");
+  if (nan) return run.expect(argv, "-ERR resulting score is not a number (NaN)");
+  if (!increment) return run.expect(argv, number(added + (changed ? updated : 0)));
+  run.expect(argv, incremented ? in_quotes(text_of(*incremented)) : "nil");
 }
 
 void erase(SortedSets& sets, const std::string& key) {
   RandomRun& run = sets.run;
   Members& members = sets.of(key);
   if (run.one_in(2)) {
-    Words words{"ZREM", key};
+    Strings argv{"ZREM", key};
     int64_t erased = 0;
     for (uint64_t i = run.below(3); i < 3; i++) {
-      words.push_back(run.any_of(sets.names));
-      erased += static_cast<int64_t>(members.erase(words.back()));
+      argv.push_back(run.any_of(sets.names));
+      erased += static_cast<int64_t>(members.erase(argv.back()));
     }
-    return run.expect(words, number(erased));
+    return run.expect(argv, number(erased));
   }
   const bool smallest = run.one_in(2);
   const size_t count = run.below(4);
@@ -126,7 +126,7 @@ void erase(SortedSets& sets, const std::string& key) {
     return run.expect({smallest ? "ZPOPMIN" : "ZPOPMAX", key, std::to_string(count)},
                       shown(elements, true));
   }
-  Words pairs;
+  Strings pairs;
   for (const Element& element : elements) pairs.push_back(shown({element}, true));
   run.expect({"ZMPOP", "1", key, smallest ? "MIN" : "MAX", "COUNT", std::to_string(count)},
              pairs.empty() ? "nil" : array({in_quotes(key), array(pairs)}));
@@ -159,7 +159,7 @@ void range(SortedSets& sets, const std::string& key) {
   const auto size = std::ssize(elements);
   const bool reversed = run.one_in(2), with_scores = run.one_in(2), by_score = run.one_in(2);
   std::vector<Element> found;
-  Words words{"ZRANGE", key};
+  Strings argv{"ZRANGE", key};
   if (by_score) {
     const double low = some_score(run), high = some_score(run);
     const bool low_open = run.one_in(3), high_open = run.one_in(3);
@@ -171,25 +171,25 @@ void range(SortedSets& sets, const std::string& key) {
     const std::string from = (low_open ? "(" : "") + text_of(low);
     const std::string to = (high_open ? "(" : "") + text_of(high);
     run.expect({"ZCOUNT", key, from, to}, number(std::ssize(found)));
-    words.insert(words.end(), {reversed ? to : from, reversed ? from : to, "BYSCORE"});
+    argv.insert(argv.end(), {reversed ? to : from, reversed ? from : to, "BYSCORE"});
   } else {
     const int64_t first = run.between(-size - 2, size + 1), last = run.between(-size - 2, size + 1);
     auto [from, to] = clamped(first, last, size);
     for (; from <= to; from++)
       found.push_back(elements[static_cast<size_t>(reversed ? size - 1 - from : from)]);
-    words.insert(words.end(), {std::to_string(first), std::to_string(last)});
+    argv.insert(argv.end(), {std::to_string(first), std::to_string(last)});
   }
   if (by_score && reversed) std::reverse(found.begin(), found.end());
-  if (reversed) words.emplace_back("REV");
+  if (reversed) argv.emplace_back("REV");
   if (by_score && run.one_in(2)) {
     const size_t offset = run.below(4), count = run.below(6);
-    words.insert(words.end(), {"LIMIT", std::to_string(offset), std::to_string(count)});
+    argv.insert(argv.end(), {"LIMIT", std::to_string(offset), std::to_string(count)});
     found.erase(found.begin(),
                 found.begin() + std::min<int64_t>(std::ssize(found), static_cast<int64_t>(offset)));
     found.resize(std::min(found.size(), count));
   }
-  if (with_scores) words.emplace_back("WITHSCORES");
-  run.expect(words, shown(found, with_scores));
+  if (with_scores) argv.emplace_back("WITHSCORES");
+  run.expect(argv, shown(found, with_scores));
 }
 
 void erase_range(SortedSets& sets, const std::string& key) {
@@ -197,10 +197,10 @@ void erase_range(SortedSets& sets, const std::string& key) {
   Members& members = sets.of(key);
   const std::vector<Element> elements = ordered(members);
   int64_t from = run.between(-3, 3), to = from + run.between(-1, 3);
-  Words words{run.one_in(2) ? "ZREMRANGEBYRANK" : "ZREMRANGEBYSCORE", key, std::to_string(from),
-              std::to_string(to)};
+  Strings argv{run.one_in(2) ? "ZREMRANGEBYRANK" : "ZREMRANGEBYSCORE", key, std::to_string(from),
+               std::to_string(to)};
   std::vector<Element> gone;
-  if (words[0] == "ZREMRANGEBYRANK") {
+  if (argv[0] == "ZREMRANGEBYRANK") {
     std::tie(from, to) = clamped(from, to, std::ssize(elements));
     for (; from <= to; from++) gone.push_back(elements[static_cast<size_t>(from)]);
   } else {
@@ -209,7 +209,7 @@ void erase_range(SortedSets& sets, const std::string& key) {
         gone.push_back(each);
   }
   for (const auto& [score, name] : gone) members.erase(name);
-  run.expect(words, number(std::ssize(gone)));
+  run.expect(argv, number(std::ssize(gone)));
 }
 
 // Unions, intersections and differences of both keys, stored in one of them now and then.
@@ -218,16 +218,16 @@ void combine(SortedSets& sets) {
   const char* const kinds[] = {"ZUNION", "ZINTER", "ZDIFF"};
   const std::string kind = kinds[run.below(3)];
   Members made;
-  for (const auto& [name, facts] : sets.z) {
+  for (const auto& [name, info] : sets.z) {
     const auto other = sets.y.find(name);
     const bool both = other != sets.y.end();
     if (kind == "ZDIFF" ? both : kind == "ZINTER" && !both) continue;
-    double sum = facts.score + (both ? other->second.score : 0);
+    double sum = info.score + (both ? other->second.score : 0);
     if (std::isnan(sum)) sum = 0;
     made[name] = {sum};
   }
   if (kind == "ZUNION")
-    for (const auto& [name, facts] : sets.y) made.emplace(name, Facts{facts.score});
+    for (const auto& [name, info] : sets.y) made.emplace(name, MemberInfo{info.score});
   if (run.one_in(10)) {
     Members& target = run.one_in(2) ? sets.z : sets.y;
     run.expect({kind + "STORE", &target == &sets.z ? "z" : "y", "2", "z", "y"},
@@ -270,10 +270,10 @@ void pass_time(SortedSets& sets) {
     std::erase_if(members, [&](const auto& each) {
       return each.second.deadline_ms != 0 && each.second.deadline_ms < run.server.now_ms;
     });
-    for (const auto& [name, facts] : members)
+    for (const auto& [name, info] : members)
       run.expect(
           {"ZPTTL", key, "MEMBERS", "1", name},
-          array({number(facts.deadline_ms == 0 ? -1 : facts.deadline_ms - run.server.now_ms)}));
+          array({number(info.deadline_ms == 0 ? -1 : info.deadline_ms - run.server.now_ms)}));
   }
 }
 
@@ -282,13 +282,13 @@ void check_all(SortedSets& sets, const std::string& key) {
   const std::vector<Element> elements = ordered(sets.of(key));
   run.expect({"ZRANGE", key, "0", "-1", "WITHSCORES"}, shown(elements, true));
   run.expect({"ZCARD", key}, number(std::ssize(elements)));
-  Words names, scanned;
+  Strings names, scanned;
   for (const auto& [score, name] : elements) names.push_back(in_quotes(name));
   std::string cursor = "0";
   do {
-    const Words reply = parts_of(run.ask({"ZSCAN", key, cursor, "COUNT", "7"}));
+    const Strings reply = parts_of(run.ask({"ZSCAN", key, cursor, "COUNT", "7"}));
     cursor = reply[0].substr(1, reply[0].size() - 2);
-    const Words some = parts_of(reply[1]);
+    const Strings some = parts_of(reply[1]);
     for (size_t i = 0; i < some.size(); i += 2) scanned.push_back(some[i]);
   } while (cursor != "0");
   run.must(in_order(scanned) == in_order(names));

@@ -136,78 +136,80 @@ Ranks ranks_of(const ZsetView& zset, const Range& range, bool reverse) {
 
 // -- ZRANGE and its kin
 
-struct Asked {
+struct RangeOptions {
   std::optional<By> by;
   std::optional<bool> reverse;
   int64_t offset = 0, limit = -1;
   bool with_scores = false;
 };
 
-// The words after the bounds. `store`: no WITHSCORES. False: an error is replied.
-bool parse_range_options(Context& cx, std::span<const Bytes> words, bool store, Asked* asked) {
-  for (size_t i = 0; i < words.size(); ++i) {
-    const Bytes word = words[i];
-    if (!store && equal_ignore_case(word, "withscores")) {
-      asked->with_scores = true;
-    } else if (equal_ignore_case(word, "limit") && i + 2 < words.size()) {
-      const auto offset = integer_argument(cx, words[i + 1]);
+// The arguments after the bounds. `store`: no WITHSCORES. False: an error is replied.
+bool parse_range_options(Context& cx, std::span<const Bytes> argv, bool store,
+                         RangeOptions* options) {
+  for (size_t i = 0; i < argv.size(); ++i) {
+    const Bytes arg = argv[i];
+    if (!store && equal_ignore_case(arg, "withscores")) {
+      options->with_scores = true;
+    } else if (equal_ignore_case(arg, "limit") && i + 2 < argv.size()) {
+      const auto offset = integer_argument(cx, argv[i + 1]);
       if (!offset) return false;
-      const auto limit = integer_argument(cx, words[i + 2]);
+      const auto limit = integer_argument(cx, argv[i + 2]);
       if (!limit) return false;
-      asked->offset = *offset;
-      asked->limit = *limit;
+      options->offset = *offset;
+      options->limit = *limit;
       i += 2;
-    } else if (!asked->reverse && equal_ignore_case(word, "rev")) {  // once, as BYLEX and BYSCORE
-      asked->reverse = true;
-    } else if (!asked->by && equal_ignore_case(word, "bylex")) {
-      asked->by = By::kLex;
-    } else if (!asked->by && equal_ignore_case(word, "byscore")) {
-      asked->by = By::kScore;
+    } else if (!options->reverse && equal_ignore_case(arg, "rev")) {  // once, as BYLEX and BYSCORE
+      options->reverse = true;
+    } else if (!options->by && equal_ignore_case(arg, "bylex")) {
+      options->by = By::kLex;
+    } else if (!options->by && equal_ignore_case(arg, "byscore")) {
+      options->by = By::kScore;
     } else {
       cx.reply.error(err::kSyntax);
       return false;
     }
   }
-  if (!asked->by) asked->by = By::kRank;
-  if (!asked->reverse) asked->reverse = false;
-  if (asked->limit != -1 && *asked->by == By::kRank) {
+  if (!options->by) options->by = By::kRank;
+  if (!options->reverse) options->reverse = false;
+  if (options->limit != -1 && *options->by == By::kRank) {
     cx.reply.error(err::kLimitByRank);
     return false;
   }
-  if (asked->with_scores && *asked->by == By::kLex) {
+  if (options->with_scores && *options->by == By::kLex) {
     cx.reply.error(err::kScoresByLex);
     return false;
   }
   return true;
 }
 
-// What is asked for, of the source at word `source`.
-std::optional<Range> range_of_words(Context& cx, Args args, size_t source, bool store,
-                                    Asked* asked) {
-  if (!parse_range_options(cx, args.words().subspan(source + 3), store, asked)) return std::nullopt;
+// What is asked for, of the source at argument `source`.
+std::optional<Range> range_of_args(Context& cx, Args args, size_t source, bool store,
+                                   RangeOptions* options) {
+  if (!parse_range_options(cx, args.argv().subspan(source + 3), store, options))
+    return std::nullopt;
   Bytes min = args[source + 1], max = args[source + 2];
-  if (*asked->reverse && *asked->by != By::kRank) std::swap(min, max);
+  if (*options->reverse && *options->by != By::kRank) std::swap(min, max);
   Range range;
-  if (!parse_range(cx, *asked->by, min, max, &range)) return std::nullopt;
+  if (!parse_range(cx, *options->by, min, max, &range)) return std::nullopt;
   return range;
 }
 
-Zset::Slice slice_of(const ZsetView& zset, const Range& range, const Asked& asked) {
-  const Ranks ranks = ranks_of(zset, range, *asked.reverse);
-  if (range.by == By::kRank) return zset.slice(ranks.begin, ranks.end, *asked.reverse);
-  return zset.slice(ranks.begin, ranks.end, *asked.reverse, asked.offset, asked.limit);
+Zset::Slice slice_of(const ZsetView& zset, const Range& range, const RangeOptions& options) {
+  const Ranks ranks = ranks_of(zset, range, *options.reverse);
+  if (range.by == By::kRank) return zset.slice(ranks.begin, ranks.end, *options.reverse);
+  return zset.slice(ranks.begin, ranks.end, *options.reverse, options.offset, options.limit);
 }
 
-void reply_range(Context& cx, Args args, Asked asked) {
-  const auto range = range_of_words(cx, args, 1, false, &asked);
+void reply_range(Context& cx, Args args, RangeOptions options) {
+  const auto range = range_of_args(cx, args, 1, false, &options);
   if (!range) return;
   const Key key = args.key();
   const auto zset = zset_to_read(cx, key);
   if (!zset) return;
-  const Zset::Slice slice = slice_of(*zset, *range, asked);
-  reply_elements_header(cx, slice.shown, asked.with_scores);
+  const Zset::Slice slice = slice_of(*zset, *range, options);
+  reply_elements_header(cx, slice.shown, options.with_scores);
   zset->visit(slice, [&](Bytes member, double score) {
-    reply_element(cx, member, score, asked.with_scores);
+    reply_element(cx, member, score, options.with_scores);
   });
 }
 
@@ -229,15 +231,15 @@ void cmd_zrevrangebylex(Context& cx, Args args) {
 }
 
 void cmd_zrangestore(Context& cx, Args args) {
-  Asked asked;
-  const auto range = range_of_words(cx, args, 2, true, &asked);
+  RangeOptions options;
+  const auto range = range_of_args(cx, args, 2, true, &options);
   if (!range) return;
   const Key destination = args.key(0), source = args.key(1);
   const auto zset = zset_to_read(cx, source);
   if (!zset) return;
   auto* result = new SortedSet(cx.keys.at(destination).heap());
   if (zset->exists()) {
-    zset->visit(slice_of(*zset, *range, asked), [&](Bytes member, double score) {
+    zset->visit(slice_of(*zset, *range, options), [&](Bytes member, double score) {
       result->insert(SortedSet::hash_of(member), member, score);
     });
   }

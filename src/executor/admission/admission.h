@@ -16,19 +16,20 @@ namespace cobnut {
 // The error of the first check that the request fails; empty: it may run. The text is good until
 // this thread asks again. REQUIRES: for kRun, kScript and kServe, the shards of its keys are held.
 // `admission`: of the transaction that the request begins or belongs to; nullptr: there is none.
-Bytes refusal(Way way, const AdmissionRequest& question, Admission* admission = nullptr);
+Bytes refusal(CallSite site, const AdmissionRequest& attempt,
+              TransactionAdmission* admission = nullptr);
 
-// The same for Way::kRun, which every GET and SET asks.
-Bytes refusal_to_run(const AdmissionRequest& question);
-// The same for Way::kRead, if the client's state may forbid something.
+// The same for CallSite::kRun, which every GET and SET asks.
+Bytes refusal_to_run(const AdmissionRequest& attempt);
+// The same for CallSite::kRead, if the client's state may forbid something.
 inline Bytes refusal_of_state(const Request& request, Server& server) {
   const Session& session = *request.session;
   if (!session.may_be_refused() && !session.subscribed()) return {};
-  return refusal(Way::kRead, {request, session.client, server});
+  return refusal(CallSite::kRead, {request, session.client, server});
 }
 
 // Whether its user and its slot surely allow the request. Unlike refusal(), this has no effect.
-bool is_surely_admitted(const AdmissionRequest& question);
+bool is_surely_admitted(const AdmissionRequest& attempt);
 
 // Replies that error. EXEC has discarded its queue then, and says so.
 void reply_refusal(const Request& request, Bytes error, Reply& reply);

@@ -14,7 +14,7 @@
 namespace cobnut {
 
 // How a request comes to run.
-enum class Way : uint32_t {
+enum class CallSite : uint32_t {
   kRead = 1 << 0,           // a client has sent it, and no shard is held yet
   kRun = 1 << 1,            // it runs for its client: at once, or when its shards are free
   kQueue = 1 << 2,          // MULTI keeps it
@@ -27,7 +27,7 @@ enum class Way : uint32_t {
 };
 
 // What the checks that judge a transaction once have decided (I36). Its first write decides.
-struct Admission {
+struct TransactionAdmission {
   bool is_granted = false;  // they refuse none of its commands any more
   std::string refusal;      // they have refused a write with this error, and refuse later ones too
   // The refusal is for lack of memory or disk space, so it spares commands without kDenyOom.
@@ -53,7 +53,7 @@ struct ScriptRights {
   std::span<const Bytes> keys;                    // its KEYS
   std::span<const uint32_t> declared_slots;       // their slots in order, with declared_keys_only
   std::optional<std::pair<int, Bytes>> only_key;  // MAP.FCALL: its database and name
-  Admission* admission = nullptr;                 // of the script's transaction
+  TransactionAdmission* admission = nullptr;      // of the script's transaction
   ScriptYield* yield = nullptr;
 };
 

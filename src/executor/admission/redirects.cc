@@ -12,7 +12,7 @@ namespace cobnut {
 namespace {
 
 // What a request needs of the cluster.
-struct Needs {
+struct SlotNeeds {
   uint32_t slot = kNoSlot;  // of its first key or channel
   bool crosses_slots = false;
   bool has_channels = false;
@@ -20,9 +20,9 @@ struct Needs {
   bool writes = false;
 };
 
-Needs needs_of(const AdmissionRequest& q) {
-  Needs needs{.writes = ((q.flags() | queued_flags(q.request)) & kWrite) != 0};
-  for_each_access(q, [&](const KeyAccess& access) {
+SlotNeeds needs_of(const AdmissionRequest& attempt) {
+  SlotNeeds needs{.writes = ((attempt.flags() | queued_flags(attempt.request)) & kWrite) != 0};
+  for_each_access(attempt, [&](const KeyAccess& access) {
     const uint32_t slot = slot_of(access.key().position);
     if (needs.slot == kNoSlot) needs.slot = slot;
     needs.crosses_slots |= needs.slot != slot;
@@ -38,24 +38,27 @@ struct Presence {
   bool has_rows = false;  // a store gets the writes to one of them
 };
 
-Presence presence_of(const AdmissionRequest& q) {
+Presence presence_of(const AdmissionRequest& attempt) {
   Presence presence;
-  if (q.keys == nullptr) return presence;
+  if (attempt.keys == nullptr) return presence;
   std::optional<Bytes> first;
-  for_each_access(q, [&](const KeyAccess& access) {
+  for_each_access(attempt, [&](const KeyAccess& access) {
     if (access.spec.flags & kPubsub) return;
     if (access.of_row.has(KeyFlags::kNotKey)) {  // the cursor of CLUSTERSCAN
-      const bool has_left = ClusterCursor::is_for_target(access.name(), q.server.run_id);
+      const bool has_left = ClusterCursor::is_for_target(access.name(), attempt.server.run_id);
       (has_left ? presence.lacks_some : presence.has_some) = true;
       return;
     }
     const Key key = access.key();
     // A request that will be refused anyway may name keys whose shards are not held.
-    if (q.keys->held() != nullptr && !q.keys->holds(q.keys->shard_index(key.position))) return;
+    if (attempt.keys->held() != nullptr &&
+        !attempt.keys->holds(attempt.keys->shard_index(key.position)))
+      return;
     // A key whose change the store lacks stays here until that is sent.
-    const bool is_unsent = q.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
-    (q.keys->look(key) != nullptr || is_unsent ? presence.has_some : presence.lacks_some) = true;
-    const Store* const store = q.server.stores.of_key(0, key.bytes);
+    const bool is_unsent = attempt.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+    (attempt.keys->look(key) != nullptr || is_unsent ? presence.has_some : presence.lacks_some) =
+        true;
+    const Store* const store = attempt.server.stores.of_key(0, key.bytes);
     presence.has_rows |= store != nullptr && store->writes();
     if (!first) first = key.bytes;
     presence.names_several |= *first != key.bytes;
@@ -63,7 +66,7 @@ Presence presence_of(const AdmissionRequest& q) {
   return presence;
 }
 
-enum class Fate : uint8_t {
+enum class Routing : uint8_t {
   kRuns,
   kCrossSlot,
   kDown,
@@ -74,36 +77,37 @@ enum class Fate : uint8_t {
   kMoved
 };
 
-Fate fate_while_down(const Options& options, const Needs& needs) {
-  if (needs.has_channels && !options.cluster_allow_pubsubshard_when_down) return Fate::kDown;
-  if (needs.has_keys && !options.cluster_allow_reads_when_down) return Fate::kDown;
-  return needs.writes ? Fate::kOnlyReads : Fate::kRuns;
+Routing routing_while_down(const Options& options, const SlotNeeds& needs) {
+  if (needs.has_channels && !options.cluster_allow_pubsubshard_when_down) return Routing::kDown;
+  if (needs.has_keys && !options.cluster_allow_reads_when_down) return Routing::kDown;
+  return needs.writes ? Routing::kOnlyReads : Routing::kRuns;
 }
 
-Fate fate_while_moving(const AdmissionRequest& q, SlotState state) {
-  if (q.request.spec->flags & kMigrates) return Fate::kRuns;
+Routing fate_while_moving(const AdmissionRequest& attempt, SlotState state) {
+  if (attempt.request.spec->flags & kMigrates) return Routing::kRuns;
   const bool imports = state == SlotState::kImporting;
-  if (imports && !q.client.asking && !(q.flags() & kAsking)) return Fate::kMoved;
-  const Presence presence = presence_of(q);
-  if (!presence.lacks_some) return Fate::kRuns;
-  if (imports) return presence.names_several ? Fate::kTryAgain : Fate::kRuns;
-  if (presence.has_some) return Fate::kTryAgain;
+  if (imports && !attempt.client.asking && !(attempt.flags() & kAsking)) return Routing::kMoved;
+  const Presence presence = presence_of(attempt);
+  if (!presence.lacks_some) return Routing::kRuns;
+  if (imports) return presence.names_several ? Routing::kTryAgain : Routing::kRuns;
+  if (presence.has_some) return Routing::kTryAgain;
   // A batch of this master's predecessor could still land after a write at the target.
-  return presence.has_rows && q.server.stores.awaits_fence() ? Fate::kAwaitsFence : Fate::kAsk;
+  return presence.has_rows && attempt.server.stores.awaits_fence() ? Routing::kAwaitsFence
+                                                                   : Routing::kAsk;
 }
 
-Fate fate_of(const AdmissionRequest& q, const Needs& needs, bool is_down) {
-  if (needs.crosses_slots) return Fate::kCrossSlot;
+Routing fate_of(const AdmissionRequest& attempt, const SlotNeeds& needs, bool is_down) {
+  if (needs.crosses_slots) return Routing::kCrossSlot;
   if (is_down) {
-    const Fate fate = fate_while_down(q.server.options.current(), needs);
-    if (fate != Fate::kRuns) return fate;
+    const Routing routing = routing_while_down(attempt.server.options.current(), needs);
+    if (routing != Routing::kRuns) return routing;
   }
-  const SlotState state = q.server.cluster.slots.state(needs.slot);
-  if (state == SlotState::kServed) return Fate::kRuns;
-  if (state == SlotState::kElsewhere) return Fate::kMoved;
-  if (state != SlotState::kOfMaster) return fate_while_moving(q, state);
-  const bool takes_replica = q.client.reads_replica || !needs.has_keys;
-  return takes_replica && !needs.writes ? Fate::kRuns : Fate::kMoved;
+  const SlotState state = attempt.server.cluster.slots.state(needs.slot);
+  if (state == SlotState::kServed) return Routing::kRuns;
+  if (state == SlotState::kElsewhere) return Routing::kMoved;
+  if (state != SlotState::kOfMaster) return fate_while_moving(attempt, state);
+  const bool takes_replica = attempt.client.reads_replica || !needs.has_keys;
+  return takes_replica && !needs.writes ? Routing::kRuns : Routing::kMoved;
 }
 
 // " 3999 10.0.0.1:6379"
@@ -113,32 +117,32 @@ std::string place_of(uint32_t slot, const NodeView& node, EndpointType type, boo
 }
 
 // REQUIRES: the slot has an owner.
-std::string client_error(Fate fate, uint32_t slot, const ClusterView& view, EndpointType type,
+std::string client_error(Routing routing, uint32_t slot, const ClusterView& view, EndpointType type,
                          bool tls) {
-  if (fate == Fate::kMoved) return "MOVED" + place_of(slot, *view.owner_of(slot), type, tls);
-  if (fate == Fate::kAsk) {
+  if (routing == Routing::kMoved) return "MOVED" + place_of(slot, *view.owner_of(slot), type, tls);
+  if (routing == Routing::kAsk) {
     const auto open = std::ranges::lower_bound(view.open_slots, slot, {}, &OpenSlot::slot);
     if (open != view.open_slots.end() && open->slot == slot)
       return "ASK" + place_of(slot, view.nodes[open->node], type, tls);
   }
-  if (fate == Fate::kAwaitsFence) return std::string(err::kAwaitsFence);
-  if (fate == Fate::kCrossSlot) return std::string(err::kCrossSlot);
-  if (fate == Fate::kDown) return std::string(err::kClusterDown);
-  return std::string(fate == Fate::kOnlyReads ? err::kClusterOnlyReads : err::kTryAgain);
+  if (routing == Routing::kAwaitsFence) return std::string(err::kAwaitsFence);
+  if (routing == Routing::kCrossSlot) return std::string(err::kCrossSlot);
+  if (routing == Routing::kDown) return std::string(err::kClusterDown);
+  return std::string(routing == Routing::kOnlyReads ? err::kClusterOnlyReads : err::kTryAgain);
 }
 
 // A script can't follow a redirect, and its client must not repeat what it has done so far.
-std::string script_error(Fate fate, const CommandSpec& spec) {
+std::string script_error(Routing routing, const CommandSpec& spec) {
   const std::string name(spec.name);
-  if (fate == Fate::kCrossSlot)
+  if (routing == Routing::kCrossSlot)
     return "ERR Command '" + name +
            "' in script attempted to access keys that don't hash to the same slot";
-  if (fate == Fate::kTryAgain)
+  if (routing == Routing::kTryAgain)
     return "ERR Unable to execute command '" + name +
            "' in script because undeclared keys were accessed during rehashing of the slot";
-  if (fate == Fate::kDown) return std::string(err::kScriptClusterDown);
-  return std::string(fate == Fate::kOnlyReads ? err::kScriptClusterOnlyReads
-                                              : err::kScriptKeyElsewhere);
+  if (routing == Routing::kDown) return std::string(err::kScriptClusterDown);
+  return std::string(routing == Routing::kOnlyReads ? err::kScriptClusterOnlyReads
+                                                    : err::kScriptKeyElsewhere);
 }
 
 Bytes keep_to_one_slot(const ScriptRights& script, uint32_t slot) {
@@ -147,51 +151,51 @@ Bytes keep_to_one_slot(const ScriptRights& script, uint32_t slot) {
   return *script.slot == slot ? Bytes() : err::kScriptCrossSlot;
 }
 
-std::string redirect_by_slot(const AdmissionRequest& q, bool is_down) {
-  const Needs needs = needs_of(q);
+std::string redirect_by_slot(const AdmissionRequest& attempt, bool is_down) {
+  const SlotNeeds needs = needs_of(attempt);
   if (needs.slot == kNoSlot) return {};
-  const bool in_script = q.script != nullptr;
-  const Fate fate = fate_of(q, needs, is_down);
-  if (fate == Fate::kRuns)
-    return std::string(in_script ? keep_to_one_slot(*q.script, needs.slot) : Bytes());
-  const std::shared_ptr<const ClusterView> view = q.server.cluster.cluster->view();
+  const bool in_script = attempt.script != nullptr;
+  const Routing routing = fate_of(attempt, needs, is_down);
+  if (routing == Routing::kRuns)
+    return std::string(in_script ? keep_to_one_slot(*attempt.script, needs.slot) : Bytes());
+  const std::shared_ptr<const ClusterView> view = attempt.server.cluster.cluster->view();
   const NodeView* const owner = view->owner_of(needs.slot);
   // A slot that this node owns and does not serve is given away, and its target has not answered.
-  if (owner == nullptr || (fate == Fate::kMoved && owner == &view->myself()))
+  if (owner == nullptr || (routing == Routing::kMoved && owner == &view->myself()))
     return std::string(in_script ? err::kScriptSlotNotServed : err::kSlotNotServed);
-  if (in_script) return script_error(fate, *q.request.spec);
-  return client_error(fate, needs.slot, *view,
-                      q.server.options.current().cluster_preferred_endpoint_type,
-                      has_tls(q.client.info));
+  if (in_script) return script_error(routing, *attempt.request.spec);
+  return client_error(routing, needs.slot, *view,
+                      attempt.server.options.current().cluster_preferred_endpoint_type,
+                      has_tls(attempt.client.info));
 }
 
-std::string redirect_to_master(const AdmissionRequest& q) {
-  const ReplicationState& state = q.server.replication;
-  if (q.script != nullptr || !state.is_replica.load()) return {};
-  const uint64_t for_master = q.client.reads_replica ? kWrite : kWrite | kReadonly;
-  if (((q.flags() | queued_flags(q.request)) & for_master) == 0) return {};
-  const ReplicationStats facts = state.replication->facts();
-  return "REDIRECT " + facts.master_host + ":" + std::to_string(facts.master_port);
+std::string redirect_to_master(const AdmissionRequest& attempt) {
+  const ReplicationState& state = attempt.server.replication;
+  if (attempt.script != nullptr || !state.is_replica.load()) return {};
+  const uint64_t for_master = attempt.client.reads_replica ? kWrite : kWrite | kReadonly;
+  if (((attempt.flags() | queued_flags(attempt.request)) & for_master) == 0) return {};
+  const ReplicationStats stats = state.replication->stats();
+  return "REDIRECT " + stats.master_host + ":" + std::to_string(stats.master_port);
 }
 
 }  // namespace
 
-std::string redirect(const AdmissionRequest& question) {
-  const ClusterState& cluster = question.server.cluster;
-  return cluster.enabled() ? redirect_by_slot(question, cluster.is_down.load())
-                           : redirect_to_master(question);
+std::string redirect(const AdmissionRequest& attempt) {
+  const ClusterState& cluster = attempt.server.cluster;
+  return cluster.enabled() ? redirect_by_slot(attempt, cluster.is_down.load())
+                           : redirect_to_master(attempt);
 }
 
-std::string redirect_while_up(const AdmissionRequest& question) {
-  return question.server.cluster.enabled() ? redirect_by_slot(question, false) : std::string();
+std::string redirect_while_up(const AdmissionRequest& attempt) {
+  return attempt.server.cluster.enabled() ? redirect_by_slot(attempt, false) : std::string();
 }
 
-std::string redirect_to_owner(const AdmissionRequest& question, uint32_t slot) {
-  const std::shared_ptr<const ClusterView> view = question.server.cluster.cluster->view();
+std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot) {
+  const std::shared_ptr<const ClusterView> view = attempt.server.cluster.cluster->view();
   if (view->owner_of(slot) == nullptr) return std::string(err::kSlotNotServed);
-  return client_error(Fate::kMoved, slot, *view,
-                      question.server.options.current().cluster_preferred_endpoint_type,
-                      has_tls(question.client.info));
+  return client_error(Routing::kMoved, slot, *view,
+                      attempt.server.options.current().cluster_preferred_endpoint_type,
+                      has_tls(attempt.client.info));
 }
 
 bool is_redirect(Bytes error) {

@@ -25,16 +25,16 @@
 namespace cobnut {
 
 // The error reply; empty: the request runs here. EXEC is judged by all that is queued.
-std::string redirect(const AdmissionRequest& question);
+std::string redirect(const AdmissionRequest& attempt);
 // The same as if the cluster were up. For the commands of a script that may run to its end (I36).
-std::string redirect_while_up(const AdmissionRequest& question);
+std::string redirect_while_up(const AdmissionRequest& attempt);
 
 // The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
 // REQUIRES: its Args show all of its keys or none, as those of a batch do.
-inline bool is_surely_served(const AdmissionRequest& q) {
-  const ClusterState& cluster = q.server.cluster;
-  return q.request.args.key_count() == 1 &&
-         cluster.slots.state(slot_of(q.request.args.key().position)) == SlotState::kServed &&
+inline bool is_surely_served(const AdmissionRequest& attempt) {
+  const ClusterState& cluster = attempt.server.cluster;
+  return attempt.request.args.key_count() == 1 &&
+         cluster.slots.state(slot_of(attempt.request.args.key().position)) == SlotState::kServed &&
          !cluster.is_down.load();  // before the lease is read: see set_serving()
 }
 
@@ -42,6 +42,6 @@ inline bool is_surely_served(const AdmissionRequest& q) {
 bool is_redirect(Bytes error);
 
 // MOVED, for a request that only the master of the slot can serve. REQUIRES: cluster mode.
-std::string redirect_to_owner(const AdmissionRequest& question, uint32_t slot);
+std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot);
 
 }  // namespace cobnut

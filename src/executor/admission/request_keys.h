@@ -44,10 +44,11 @@ inline int database_or(int64_t db, int otherwise, const Server& server) {
 
 // Calls f(const KeyAccess&) for the keys of all those commands, and follows SELECT among them.
 template <typename F>
-void for_each_access(const AdmissionRequest& q, F f) {
-  int db = q.client.db;
-  for_each_command(q.request, [&](const CommandSpec& spec, const Args& args) {
-    if (spec.flags & kSelects) db = database_or(parse_int(args[1]).value_or(-1), db, q.server);
+void for_each_access(const AdmissionRequest& attempt, F f) {
+  int db = attempt.client.db;
+  for_each_command(attempt.request, [&](const CommandSpec& spec, const Args& args) {
+    if (spec.flags & kSelects)
+      db = database_or(parse_int(args[1]).value_or(-1), db, attempt.server);
     for_each_access(spec, args, db, f);
   });
 }

@@ -25,8 +25,8 @@ constexpr int64_t kSliceUs = 500;
 constexpr int64_t kTickUs = 8 * kSliceUs, kSliceUsMin = 100;
 constexpr int64_t kSliceForWritersUs = 1500;  // of eviction, while clients wait for it
 
-NextSlice sort_into_maps(const ShardSlice& slice) {
-  return overdue_if(slice.shard.sorter.run(slice.deadline_us));
+NextSlice reassign_maps(const ShardSlice& slice) {
+  return overdue_if(slice.shard.reassigner.run(slice.deadline_us));
 }
 
 NextSlice repack(const ShardSlice& slice) {
@@ -47,11 +47,11 @@ NextSlice poll_clients(const ShardSlice& slice) {
 }
 
 // A slice of expiry and eviction, by the shard's holder. It keeps the order of locks/shard_guard.h.
-class QueuedUpkeep final : public Job {
+class QueuedUpkeep final : public ShardJob {
  public:
   QueuedUpkeep(Server& server, Shard& shard, std::shared_ptr<int> witness)
       : server_(server), shard_(&shard), witness_(std::move(witness)) {}
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     if (server_.lifecycle.phase() == Phase::kServing) tend({&shard_, 1});
     delete this;
   }
@@ -61,7 +61,7 @@ class QueuedUpkeep final : public Job {
     advance_clocks(held);
     Effects effects;
     effects.begin(server_.change_listeners, held);
-    shard_->keyspace.upkeep().expire_due(kSliceUs);
+    shard_->keyspace.upkeep().remove_expired_keys(kSliceUs);
     evict_from_held(server_, *shard_, kSliceUs);
     poll_waiting(server_, *shard_);
     serve_waiting(server_, held, effects.if_begun());
@@ -86,14 +86,14 @@ bool free_discarded() {
 
 }  // namespace
 
-BackgroundWork::BackgroundWork(Server& server, size_t index, LoopPort& loop)
-    : gaps(server, loop),
-      agenda(server.sums.versions()),
+BackgroundWork::BackgroundWork(Server& server, size_t index, Mailbox& loop)
+    : rss_guard(server, loop),
+      schedule(server.sums.versions()),
       server_(server),
       index_(index),
       loop_(loop),
       defrag_(server.counters[index]),
-      tasks_{sort_into_maps, repack, tidy_tables, poll_clients} {}
+      tasks_{reassign_maps, repack, tidy_tables, poll_clients} {}
 
 int64_t BackgroundWork::on_timer(int64_t now_ms) {
   const uint64_t begin = ticks();
@@ -104,13 +104,13 @@ int64_t BackgroundWork::on_timer(int64_t now_ms) {
   defragment();
   defrag_.end(!defragmenting_.empty());
   bool is_overdue = free_discarded();
-  const bool writers_wait = server_.holds.has(Hold::kEvictionBehind);
+  const bool writers_wait = server_.pauses.has(PauseReason::kEvictionBehind);
   is_overdue |= evict_in_background(server_, loop_, writers_wait ? kSliceForWritersUs : kSliceUs);
   is_overdue |= evict_maps_in_background(server_, loop_, kSliceUs);
   const auto took_ms = static_cast<int64_t>(ticks_to_ns(ticks() - begin, tick_scale()) / 1'000'000);
   const int64_t threshold_ms = server_.options.current().latency_monitor_threshold;
   if (threshold_ms > 0 && took_ms >= threshold_ms)
-    server_.latency.add("expire-cycle", moment_at(now_ms), took_ms);
+    server_.latency.add("expire-cycle", timestamp_at(now_ms), took_ms);
   if (index_ == 0) sample_rates(now_ms);
   const int64_t wait_ms = next_tick_ms(is_overdue ? NextSlice::kOverdue : next, now_ms);
   is_timer_fast_ = wait_ms < period_ms_of(NextSlice::kSoon);
@@ -118,9 +118,9 @@ int64_t BackgroundWork::on_timer(int64_t now_ms) {
 }
 
 int64_t BackgroundWork::next_tick_ms(NextSlice next, int64_t now_ms) const {
-  int64_t wait_ms = period_ms_of(std::min(next, later_if(agenda.has_news())));
-  if (agenda.due_ms() != INT64_MAX) {
-    const int64_t left_ms = agenda.due_ms() - moment_at(now_ms).unix_ms;
+  int64_t wait_ms = period_ms_of(std::min(next, later_if(schedule.has_new_work())));
+  if (schedule.due_ms() != INT64_MAX) {
+    const int64_t left_ms = schedule.due_ms() - timestamp_at(now_ms).unix_ms;
     wait_ms = std::min(wait_ms, std::max(left_ms, period_ms_of(NextSlice::kSoon)));
   }
   if (!defragmenting_.empty()) wait_ms = std::min(wait_ms, defrag_.pause_ms());
@@ -129,71 +129,74 @@ int64_t BackgroundWork::next_tick_ms(NextSlice next, int64_t now_ms) const {
 
 // While the timer is fast, it chooses only as often as it would otherwise.
 void BackgroundWork::choose_shards(int64_t now_ms) {
-  if (agenda.empty()) {  // the loops did not exist yet when this object was made
+  if (schedule.empty()) {  // the loops did not exist yet when this object was made
     for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size())
-      agenda.add(server_.shards[i]);
+      schedule.add(server_.shards[i]);
   }
   if (is_timer_fast_ && now_ms - chosen_ms_ < period_ms_of(NextSlice::kSoon)) return;
   chosen_ms_ = now_ms;
-  agenda.choose(now_ms);
+  schedule.choose(now_ms);
 }
 
 NextSlice BackgroundWork::visit_chosen() {
-  if (agenda.chosen() == 0) return NextSlice::kIdle;
+  if (schedule.chosen() == 0) return NextSlice::kIdle;
   const int64_t overdue = std::max<int64_t>(std::exchange(overdue_shards_, 0), 1);
   const int64_t slice_us = std::clamp(kTickUs / overdue, kSliceUsMin, kSliceUs);
   const int64_t end_us = monotonic_clock_us() + kTickUs;
-  for (size_t left = agenda.chosen(); left > 0; left--) {
-    TendedShard& tended = agenda.take_chosen();
-    const uint64_t changes = tended.shard->keyspace.upkeep().changes();
-    const NextSlice next = visit(tended, slice_us);
+  for (size_t left = schedule.chosen(); left > 0; left--) {
+    ScheduledShard& scheduled = schedule.take_chosen();
+    const uint64_t changes = scheduled.shard->keyspace.upkeep().changes();
+    const NextSlice next = visit(scheduled, slice_us);
     overdue_shards_ += next == NextSlice::kOverdue;
     if (next <= NextSlice::kSoon) {
-      agenda.push_chosen(tended);
-    } else if (next == NextSlice::kLater || tended.shard->keyspace.upkeep().changes() != changes) {
-      tended.news.raise(NewsFlag::kRoutine);  // what a task changes is news for those before it
+      schedule.push_chosen(scheduled);
+    } else if (next == NextSlice::kLater ||
+               scheduled.shard->keyspace.upkeep().changes() != changes) {
+      scheduled.work_flag.raise(
+          WorkFlag::kRoutine);  // what a task changes is news for those before it
     }
     if (left > 1 && monotonic_clock_us() >= end_us) return NextSlice::kOverdue;
   }
   if (overdue_shards_ > 0) return NextSlice::kOverdue;
   // Shards that are in use and have keys with a TTL may well get a short one.
-  return agenda.chosen() > 0 || agenda.due_ms() != INT64_MAX ? NextSlice::kSoon : NextSlice::kIdle;
+  return schedule.chosen() > 0 || schedule.due_ms() != INT64_MAX ? NextSlice::kSoon
+                                                                 : NextSlice::kIdle;
 }
 
-NextSlice BackgroundWork::visit(TendedShard& tended, int64_t slice_us) {
-  Shard& shard = *tended.shard;
-  HeldShards held(server_, {&tended.shard, 1}, &loop_);
-  if (!held.entered()) {
-    note_busy(tended);
+NextSlice BackgroundWork::visit(ScheduledShard& scheduled, int64_t slice_us) {
+  Shard& shard = *scheduled.shard;
+  ShardGuard guard(server_, {&scheduled.shard, 1}, &loop_);
+  if (!guard.locked()) {
+    note_busy(scheduled);
     return NextSlice::kSoon;
   }
-  tended.busy_since_ms = 0;
-  const ShardSlice slice{server_, shard, held.effects(), monotonic_clock_us() + slice_us};
+  scheduled.busy_since_ms = 0;
+  const ShardSlice slice{server_, shard, guard.effects(), monotonic_clock_us() + slice_us};
   NextSlice next = overdue_if(shard.keyspace.upkeep().run(slice_us));
-  if (!tended.only_expires) {
-    for (const ShardTask& task : tasks_) next = std::min(next, task(slice));
-    if (defrag_.run(shard.keyspace) && !std::exchange(tended.is_defragmenting, true))
-      defragmenting_.push_back(&tended);
+  if (!scheduled.only_expires) {
+    for (const ShardCron& task : tasks_) next = std::min(next, task(slice));
+    if (defrag_.run(shard.keyspace) && !std::exchange(scheduled.is_defragmenting, true))
+      defragmenting_.push_back(&scheduled);
   }
-  agenda.end_visit(tended);
+  schedule.end_visit(scheduled);
   return next;
 }
 
 void BackgroundWork::defragment() {
   for (auto at = defragmenting_.begin(); at != defragmenting_.end() && defrag_.has_time();) {
-    TendedShard& tended = **at;
-    const HeldShards held(server_, {&tended.shard, 1}, &loop_);
-    if (held.entered()) tended.is_defragmenting = defrag_.run(tended.shard->keyspace);
-    at = tended.is_defragmenting ? std::next(at) : defragmenting_.erase(at);
+    ScheduledShard& scheduled = **at;
+    const ShardGuard guard(server_, {&scheduled.shard, 1}, &loop_);
+    if (guard.locked()) scheduled.is_defragmenting = defrag_.run(scheduled.shard->keyspace);
+    at = scheduled.is_defragmenting ? std::next(at) : defragmenting_.erase(at);
   }
 }
 
-void BackgroundWork::note_busy(TendedShard& tended) {
+void BackgroundWork::note_busy(ScheduledShard& scheduled) {
   constexpr int64_t kBusyMs = 100;
   const int64_t now_ms = monotonic_clock_ms();
-  if (tended.busy_since_ms == 0) tended.busy_since_ms = now_ms;
-  if (now_ms - tended.busy_since_ms >= kBusyMs && tended.queued.expired())
-    starved_.push_back(&tended);
+  if (scheduled.busy_since_ms == 0) scheduled.busy_since_ms = now_ms;
+  if (now_ms - scheduled.busy_since_ms >= kBusyMs && scheduled.queued.expired())
+    starved_.push_back(&scheduled);
 }
 
 // A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
@@ -202,14 +205,15 @@ void BackgroundWork::note_busy(TendedShard& tended) {
 // shard, a command over all shards would take so long to leave them that each gets the next job.
 void BackgroundWork::tend_in_queues() {
   constexpr size_t kJobsOfAllLoops = 64;
-  std::erase_if(queued_, [](const TendedShard* tended) { return tended->queued.expired(); });
+  std::erase_if(queued_,
+                [](const ScheduledShard* scheduled) { return scheduled->queued.expired(); });
   while (!starved_.empty() && queued_.size() * server_.loops.size() < kJobsOfAllLoops) {
     std::swap(starved_[fast_random() % starved_.size()], starved_.back());
-    TendedShard& tended = *queued_.emplace_back(starved_.back());
+    ScheduledShard& scheduled = *queued_.emplace_back(starved_.back());
     starved_.pop_back();
     const auto witness = std::make_shared<int>();
-    tended.queued = witness;
-    tended.shard->lock.push(new QueuedUpkeep(server_, *tended.shard, witness), loop_);
+    scheduled.queued = witness;
+    scheduled.shard->lock.push(new QueuedUpkeep(server_, *scheduled.shard, witness), loop_);
   }
   starved_.clear();
 }
@@ -220,10 +224,10 @@ void BackgroundWork::tend_in_queues() {
 bool BackgroundWork::relieve_memory() {
   const bool is_far_over = is_far_over_limit(server_);
   const bool is_due =
-      (is_far_over && !was_far_over_limit_) || server_.holds.has(Hold::kEvictionBehind);
+      (is_far_over && !was_far_over_limit_) || server_.pauses.has(PauseReason::kEvictionBehind);
   was_far_over_limit_ = is_far_over;
-  const bool maps_need_more =
-      server_.holds.has(Hold::kMapBehind) && evict_maps_in_background(server_, loop_, kSliceUs);
+  const bool maps_need_more = server_.pauses.has(PauseReason::kMapBehind) &&
+                              evict_maps_in_background(server_, loop_, kSliceUs);
   return (is_due && evict_in_background(server_, loop_, kSliceUs)) || maps_need_more;
 }
 

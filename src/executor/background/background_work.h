@@ -1,7 +1,7 @@
-// What one loop does between commands. With n loops, it runs the ShardTasks of every n-th shard.
+// What one loop does between commands. With n loops, it runs the ShardCrons of every n-th shard.
 // It also evicts what commands had no time for, and frees what its clients have left behind.
 //
-// A tick enters only the shards that may have work (shard_schedule.h).
+// A tick locks only the shards that may have work (shard_schedule.h).
 //
 // Owner: the loop's thread, while it holds no shard.
 #pragma once
@@ -20,23 +20,23 @@ namespace cobnut {
 
 class BackgroundWork {
  public:
-  BackgroundWork(Server& server, size_t index, LoopPort& loop);
+  BackgroundWork(Server& server, size_t index, Mailbox& loop);
 
-  void add(ShardTask task) { tasks_.push_back(std::move(task)); }  // of a higher layer
+  void add(ShardCron task) { tasks_.push_back(std::move(task)); }  // of a higher layer
 
   // For the loop's timer. A shard that is busy has its turn the next time. `now_ms` is monotonic.
   // Returns the ms until the next tick is due. INT64_MAX: not before the agenda has news.
   int64_t on_timer(int64_t now_ms);
   // After the commands of a turn. True: the timer is overdue.
   bool relieve_memory();
-  GapGuard gaps;
-  ShardAgenda agenda;
+  RssGuard rss_guard;
+  ShardSchedule schedule;
 
  private:
   void choose_shards(int64_t now_ms);
   NextSlice visit_chosen();
-  NextSlice visit(TendedShard& tended, int64_t slice_us);
-  void note_busy(TendedShard& tended);
+  NextSlice visit(ScheduledShard& scheduled, int64_t slice_us);
+  void note_busy(ScheduledShard& scheduled);
   void tend_in_queues();
   void defragment();
   int64_t next_tick_ms(NextSlice next, int64_t now_ms) const;
@@ -44,14 +44,14 @@ class BackgroundWork {
 
   Server& server_;
   const size_t index_;
-  LoopPort& loop_;
+  Mailbox& loop_;
   DefragPace defrag_;
-  std::vector<ShardTask> tasks_;
-  std::list<TendedShard*> defragmenting_;  // the first ones get the time that there is
-  std::vector<TendedShard*> starved_;      // of this tick: busy for long, and without a job
-  std::vector<TendedShard*> queued_;       // a job of this loop may wait in their queue
-  int64_t chosen_ms_ = 0;                  // monotonic: when it last chose shards
-  int64_t overdue_shards_ = 0;             // in the last tick
+  std::vector<ShardCron> tasks_;
+  std::list<ScheduledShard*> defragmenting_;  // the first ones get the time that there is
+  std::vector<ScheduledShard*> starved_;      // of this tick: busy for long, and without a job
+  std::vector<ScheduledShard*> queued_;       // a job of this loop may wait in their queue
+  int64_t chosen_ms_ = 0;                     // monotonic: when it last chose shards
+  int64_t overdue_shards_ = 0;                // in the last tick
   bool is_timer_fast_ = false;
   bool was_far_over_limit_ = false;
 };

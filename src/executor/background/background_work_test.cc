@@ -16,14 +16,14 @@ namespace {
 constexpr int kKeys = 5000;
 
 void put_keys(Server& server, const std::string& prefix, int count) {
-  const HeldShards held(server, server.shards.all(), nullptr);
-  REQUIRE(held.entered());
+  const ShardGuard guard(server, server.shards.all(), nullptr);
+  REQUIRE(guard.locked());
   for (int i = 0; i < count; i++) {
     const std::string name = prefix + std::to_string(i);
     const Key key(name);
     Keyspace& home = server.shards.of(key.position).keyspace;
     REQUIRE(home.put(0, key, home.edit(0, key), string_value("v"), kNoExpiry, Event::kSet) ==
-            Written::kOk);
+            WriteResult::kOk);
   }
 }
 
@@ -31,7 +31,7 @@ TEST_CASE("background work: one task builds an index of all shards, while keys c
   Harness h;
   h.server.tracking.prepare();
   put_keys(h.server, "old:", kKeys);
-  BackgroundWork work(h.server, 0, h.port);
+  BackgroundWork work(h.server, 0, h.mailbox);
   std::map<const Shard*, SlicedWalk> walks;
   std::multiset<std::string> index;
   work.add([&](const ShardSlice& slice) {
@@ -56,7 +56,7 @@ TEST_CASE("background work: one task builds an index of all shards, while keys c
 TEST_CASE("background work: a busy shard is passed over, and gets its turn soon") {
   Harness h;
   h.server.tracking.prepare();
-  BackgroundWork work(h.server, 0, h.port);
+  BackgroundWork work(h.server, 0, h.mailbox);
   std::set<uint32_t> served;
   work.add([&](const ShardSlice& slice) {
     served.insert(slice.shard.lock.id());
@@ -66,7 +66,7 @@ TEST_CASE("background work: a busy shard is passed over, and gets its turn soon"
   for (int i = 0; i < 4; i++)  // a slow machine reaches one shard in a tick
     CHECK(work.on_timer(monotonic_clock_ms()) <= period_ms_of(NextSlice::kSoon));
   CHECK(served == std::set<uint32_t>{0, 2, 3});
-  intruder.leave();
+  intruder.unlock();
   work.on_timer(monotonic_clock_ms());
   CHECK(served.contains(1));
 }
@@ -74,9 +74,9 @@ TEST_CASE("background work: a busy shard is passed over, and gets its turn soon"
 constexpr int64_t kHourMs = 3'600'000;
 
 // Many shards, of which each has had its first slice.
-struct Rested : Harness {
+struct IdleHarness : Harness {
   static constexpr size_t kShards = 256;
-  Rested() : Harness(kShards) {
+  IdleHarness() : Harness(kShards) {
     // Defragmentation has a deadline of its own, after a round without a gain.
     const Status changed = server.options.update([](Options& options) -> Status {
       options.activedefrag = false;
@@ -100,17 +100,17 @@ struct Rested : Harness {
       if (wait_ms >= period_ms_of(NextSlice::kSoon)) return wait_ms;
     }
   }
-  void hold_all() { const HeldShards held(server, server.shards.all(), nullptr); }
+  void hold_all() { const ShardGuard guard(server, server.shards.all(), nullptr); }
   void put(int64_t ttl_ms) {
-    const HeldShards held(server, {&home, 1}, nullptr);
+    const ShardGuard guard(server, {&home, 1}, nullptr);
     const Key key(Bytes("key"));
     Keyspace& keys = home->keyspace;
     REQUIRE(keys.put(0, key, keys.edit(0, key), string_value("v"), keys.now_ms() + ttl_ms,
-                     Event::kSet) == Written::kOk);
+                     Event::kSet) == WriteResult::kOk);
   }
 
-  BackgroundWork work{server, 0, port};
-  ShardTask task = [](const ShardSlice&) { return NextSlice::kIdle; };
+  BackgroundWork work{server, 0, mailbox};
+  ShardCron task = [](const ShardSlice&) { return NextSlice::kIdle; };
   Shard* const home = &shard_of("key");
   const std::set<uint32_t> only_home{home->lock.id()};
   int64_t now_ms = monotonic_clock_ms();
@@ -118,46 +118,46 @@ struct Rested : Harness {
 };
 
 TEST_CASE("background work: a shard gets a slice after each holder, and none after a reader") {
-  Rested h;
+  IdleHarness h;
   for (int i = 0; i < 3; i++) {
     CHECK(h.tick(kHourMs) == INT64_MAX);
     CHECK(h.served.empty());
-    Intruder(*h.home, LockMode::kShared).leave();
-    CHECK(!h.work.agenda.has_news());
-    Intruder(*h.home).leave();
-    CHECK(h.work.agenda.has_news());
+    Intruder(*h.home, LockMode::kShared).unlock();
+    CHECK(!h.work.schedule.has_new_work());
+    Intruder(*h.home).unlock();
+    CHECK(h.work.schedule.has_new_work());
     h.tick(100);
     CHECK(h.served == h.only_home);
   }
 }
 
 TEST_CASE("background work: a job that queues during a slice is followed by another slice") {
-  struct Nothing final : Job {
-    void run_held(ShardLock&, LoopPort&) override {}
+  struct Nothing final : ShardJob {
+    void run_locked(ShardLock&, Mailbox&) override {}
   } job;
-  Rested h;
+  IdleHarness h;
   bool has_pushed = false;
   h.task = [&](const ShardSlice& slice) {
-    if (!std::exchange(has_pushed, true)) slice.shard.lock.push(&job, h.port);
+    if (!std::exchange(has_pushed, true)) slice.shard.lock.push(&job, h.mailbox);
     return NextSlice::kIdle;
   };
-  Intruder(*h.home).leave();
+  Intruder(*h.home).unlock();
   CHECK(h.tick(100) == period_ms_of(NextSlice::kLater));
   CHECK(h.tick(100) == INT64_MAX);
   CHECK(h.served == h.only_home);
 }
 
 TEST_CASE("background work: a task that waits gets slices until it is done") {
-  Rested h;
+  IdleHarness h;
   int left = 3;
   h.task = [&](const ShardSlice&) { return later_if(--left > 0); };
-  Intruder(*h.home).leave();
+  Intruder(*h.home).unlock();
   while (h.tick(100) != INT64_MAX) continue;
   CHECK(left == 0);
 }
 
 TEST_CASE("background work: it sleeps until the first expiry") {
-  Rested h;
+  IdleHarness h;
   h.put(24 * kHourMs);
   h.tick(100);
   const int64_t wait_ms = h.tick(100);
@@ -170,9 +170,10 @@ TEST_CASE("background work: it sleeps until the first expiry") {
 }
 
 TEST_CASE("background work: expiry that is held needs no tick until it goes on") {
-  Rested h;
+  IdleHarness h;
   const auto hold = [&](bool holds) {
-    with_shard(h.server, h.home->lock.id(), [&] { h.home->keyspace.hold_expiry(holds); });
+    with_shard(h.server, h.home->lock.id(),
+               [&] { h.home->keyspace.leave_expiry_to_master(holds); });
   };
   hold(true);
   h.put(1);
@@ -183,28 +184,28 @@ TEST_CASE("background work: expiry that is held needs no tick until it goes on")
 }
 
 TEST_CASE("background work: busy shards get slices in turn, and expiry does not wait for that") {
-  constexpr size_t kEach = ShardAgenda::kRoutinePerSecond / 40;
-  Rested h;
+  constexpr size_t kEach = ShardSchedule::kRoutinePerSecond / 40;
+  IdleHarness h;
   h.put(24 * kHourMs);
   h.hold_all();
   h.tick(0);  // uses the credit up
   std::set<uint32_t> in_turn;
-  for (size_t i = 0; i < Rested::kShards / kEach; i++) {
+  for (size_t i = 0; i < IdleHarness::kShards / kEach; i++) {
     h.hold_all();
     h.tick(25);
     CHECK(h.served.size() == kEach);
     in_turn.merge(h.served);
   }
-  CHECK(in_turn.size() == Rested::kShards);
+  CHECK(in_turn.size() == IdleHarness::kShards);
   h.put(kHourMs);
   h.tick(0);
   CHECK(h.served.empty());
-  CHECK(h.work.agenda.due_ms() < wall_clock_ms() + 2 * kHourMs);
+  CHECK(h.work.schedule.due_ms() < wall_clock_ms() + 2 * kHourMs);
 }
 
 TEST_CASE("background work: the watch reports each change of the options or of a version once") {
   using Need = WorkWatch::Need;
-  Rested h;
+  IdleHarness h;
   WorkWatch watch;
   uint64_t version = 0;
   watch.add([&] { return version; });
@@ -214,19 +215,19 @@ TEST_CASE("background work: the watch reports each change of the options or of a
   REQUIRE(h.server.options.update([](Options&) -> Status { return Ok{}; }).ok());
   CHECK(watch.look(h.server) == Need::kAllShards);
   CHECK(watch.look(h.server) == Need::kNothing);
-  h.work.agenda.ask_for_all_shards();
+  h.work.schedule.ask_for_all_shards();
   h.tick(100);
-  CHECK(h.served.size() == Rested::kShards);
+  CHECK(h.served.size() == IdleHarness::kShards);
 }
 
 TEST_CASE("background work: while all shards are held for long, only some get a job") {
-  Rested h;
+  IdleHarness h;
   const auto with_job = [&] {
     return std::ranges::count_if(h.server.shards,
                                  [](const Shard* shard) { return shard->lock.has_queued_work(); });
   };
-  const HeldShards held(h.server, h.server.shards.all(), &h.port);
-  REQUIRE(held.entered());
+  const ShardGuard guard(h.server, h.server.shards.all(), &h.mailbox);
+  REQUIRE(guard.locked());
   while (with_job() < 64) h.work.on_timer(h.now_ms += 1000);
   for (int i = 0; i < 10; i++) h.work.on_timer(h.now_ms += 1000);
   CHECK(with_job() == 64);

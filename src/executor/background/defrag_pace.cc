@@ -53,7 +53,7 @@ bool DefragPace::run(Keyspace& keyspace) {
   credit_us_ -= spent_us;
   counters_.defrag_us.add(static_cast<uint64_t>(spent_us));
   const uint64_t used = std::max<uint64_t>(keyspace.stats().pool_used.get(), 1);
-  const uint64_t held = keyspace.stats().pool_held.get();
+  const uint64_t held = keyspace.stats().pool_committed.get();
   const uint64_t wasted = std::max(held > used ? (held - used) * 100 / used : 0, heap_percent_);
   wasted_most_ = std::max(wasted_most_, static_cast<int64_t>(std::min<uint64_t>(wasted, 1000)));
   return true;

@@ -36,7 +36,7 @@ bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
 
 }  // namespace
 
-void GapGuard::look(int64_t now_ms) {
+void RssGuard::look(int64_t now_ms) {
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
   const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps
@@ -55,13 +55,13 @@ void GapGuard::look(int64_t now_ms) {
 }
 
 // A shard gets slices until its work is done, since spans become empty only late in a round.
-void GapGuard::empty_spans(size_t gaps_kept, size_t slices) {
+void RssGuard::empty_spans(size_t gaps_kept, size_t slices) {
   const size_t count = server_.shards.size();
   const DefragLimits limits{.on = server_.options.current().activedefrag,
                             .ignore_bytes = std::max(gaps_kept / count, kFrameBytes)};
   for (size_t passed = 0; passed < count && slices > 0;) {
-    const HeldShards held(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
-    if (held.entered() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {
+    const ShardGuard guard(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
+    if (guard.locked() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {
       slices--;
     } else {
       next_shard_ = (next_shard_ + 1) % count;
@@ -71,10 +71,10 @@ void GapGuard::empty_spans(size_t gaps_kept, size_t slices) {
 }
 
 // The pools and the heap may each keep so many free bytes, for the next writes.
-void GapGuard::give_back(size_t kept) {
+void RssGuard::give_back(size_t kept) {
   while (discarded_blocks().step()) {
   }
-  server_.pages.give_back_resting(kept);
+  server_.pages.purge_dirty(kept);
   relieve_heap(kept);
 }
 

@@ -23,9 +23,9 @@ inline size_t overhead_of_threads(const Server& server) {
   return server.loops.empty() ? 0 : (server.loops.size() - 1) * (256 << 10);
 }
 
-class GapGuard {
+class RssGuard {
  public:
-  GapGuard(Server& server, LoopPort& loop) : server_(server), loop_(loop) {}
+  RssGuard(Server& server, Mailbox& loop) : server_(server), loop_(loop) {}
 
   // `now_ms` is monotonic. REQUIRES: the thread holds no shard.
   void after_turn(int64_t now_ms) {
@@ -38,7 +38,7 @@ class GapGuard {
   void give_back(size_t kept);
 
   Server& server_;
-  LoopPort& loop_;
+  Mailbox& loop_;
   int64_t next_look_ms_ = 0;
   size_t resident_before_ = SIZE_MAX;  // bytes, at the end of the last look
   size_t next_shard_ = 0;              // where empty_spans() goes on

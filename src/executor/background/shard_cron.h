@@ -35,6 +35,6 @@ constexpr int64_t period_ms_of(NextSlice next) {
   return next == NextSlice::kIdle ? INT64_MAX : static_cast<int64_t>(next);
 }
 
-using ShardTask = std::function<NextSlice(const ShardSlice& slice)>;
+using ShardCron = std::function<NextSlice(const ShardSlice& slice)>;
 
 }  // namespace cobnut

@@ -27,11 +27,12 @@ namespace cobnut {
 
 class ShardVersions;
 
-struct TendedShard {
-  TendedShard(Shard* its_shard, std::atomic<bool>& has_news) : shard(its_shard), news(has_news) {}
+struct ScheduledShard {
+  ScheduledShard(Shard* its_shard, std::atomic<bool>& has_new_work)
+      : shard(its_shard), work_flag(has_new_work) {}
 
   Shard* const shard;
-  NewsFlag news;
+  WorkFlag work_flag;
   int64_t due_ms = INT64_MAX;  // Unix: no key expires before
   bool is_chosen = false;
   bool only_expires = false;  // in the visit that it is chosen for
@@ -41,26 +42,26 @@ struct TendedShard {
   std::weak_ptr<int> queued;
 };
 
-class ShardAgenda {
+class ShardSchedule {
  public:
   // A visit without work takes up to 4 us, so these take at most half a percent of a core.
   static constexpr int64_t kRoutinePerSecond = 1280;
 
-  explicit ShardAgenda(ShardVersions& versions) : versions_(versions) {}
-  ~ShardAgenda();  // REQUIRES: no thread holds one of the shards
-  void add(Shard* shard) { shards_.emplace_back(shard, has_news_); }
+  explicit ShardSchedule(ShardVersions& versions) : versions_(versions) {}
+  ~ShardSchedule();  // REQUIRES: no thread holds one of the shards
+  void add(Shard* shard) { shards_.emplace_back(shard, has_new_work_); }
   bool empty() const { return shards_.empty(); }
 
   void choose(int64_t now_ms);  // adds the shards that need a visit. `now_ms` is monotonic
   size_t chosen() const { return chosen_.size(); }
-  TendedShard& take_chosen();
-  void push_chosen(TendedShard& tended, bool only_expires = false);
-  void end_visit(TendedShard& tended);        // REQUIRES: the shard is still held
+  ScheduledShard& take_chosen();
+  void push_chosen(ScheduledShard& scheduled, bool only_expires = false);
+  void end_visit(ScheduledShard& scheduled);  // REQUIRES: the shard is still held
   int64_t due_ms() const { return due_ms_; }  // Unix: the earliest of the shards not chosen
 
   // -- any thread
-  bool has_news() const { return has_news_.load(); }
-  void ask_for_tick() { has_news_.store(true); }
+  bool has_new_work() const { return has_new_work_.load(); }
+  void ask_for_tick() { has_new_work_.store(true); }
   void ask_for_all_shards() {
     wants_all_.store(true);
     ask_for_tick();
@@ -72,13 +73,13 @@ class ShardAgenda {
   void choose_due(int64_t unix_ms);
 
   ShardVersions& versions_;
-  std::deque<TendedShard> shards_;
-  std::deque<TendedShard*> chosen_;
+  std::deque<ScheduledShard> shards_;
+  std::deque<ScheduledShard*> chosen_;
   size_t next_routine_ = 0;  // of shards_: where the credit ran out
   int64_t credit_ = 0;       // in thousandths of a routine visit
   int64_t credited_ms_ = 0;  // monotonic
   int64_t due_ms_ = INT64_MAX;
-  std::atomic<bool> has_news_{true};
+  std::atomic<bool> has_new_work_{true};
   std::atomic<bool> wants_all_{true};
 };
 

@@ -11,7 +11,8 @@ namespace {
 
 // Each map is evicted by one loop. All loops help while writers wait.
 bool needs_loops_to_evict(const Server& server, const MapTable& maps) {
-  bool needs = server.holds.now().has_any_of({Hold::kEvictionBehind, Hold::kMapBehind});
+  bool needs =
+      server.pauses.now().has_any_of({PauseReason::kEvictionBehind, PauseReason::kMapBehind});
   for_maps(maps.sets().limited, [&](MapNumber map) { needs |= !has_room(maps, map, {}); });
   return needs;
 }
@@ -30,11 +31,11 @@ WorkWatch::Need WorkWatch::look(const Server& server) {
 bool WorkWatch::have_conditions_changed(const Server& server, const MapTable& maps) {
   Conditions now{.options = server.options.version(),
                  .tracking_period = server.tracking.period(),
-                 .clock_offset_ms = moment_at(0).unix_ms,
+                 .clock_offset_ms = timestamp_at(0).unix_ms,
                  .is_tracking = server.tracking.on(),
                  .is_nearly_full = is_nearly_full(server)};
   for_maps(maps.sets().compressed,
-           [&](MapNumber map) { now.dictionaries += maps[map].learner->generation(); });
+           [&](MapNumber map) { now.dictionaries += maps[map].trainer->generation(); });
   return std::exchange(conditions_, now) != now;
 }
 

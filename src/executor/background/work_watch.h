@@ -23,7 +23,7 @@ class WorkWatch {
   Need look(const Server& server);
 
  private:
-  // What the ShardTasks depend on, outside of their shards.
+  // What the ShardCrons depend on, outside of their shards.
   struct Conditions {
     uint64_t options = 0;
     uint64_t dictionaries = 0;

@@ -15,24 +15,24 @@ namespace {
 // A count shows the changes of all shards, and only each shard knows what its changes await (I28).
 bool count_may_have_to_wait(const CommandSpec& spec, const Server& server) {
   if (!server.backups.replies_wait() || !tells_of_keys(spec, server.backups)) return false;
-  const AppendOnlyLog* const log = server.data_log.log;
+  const AppendOnlyLog* const log = server.aof.log;
   return log == nullptr || !server.backups.is_answered(log->appended());
 }
 
-// REQUIRES: a shard is entered, so that no work with all shards is half done.
+// REQUIRES: a shard is locked, so that no work with all shards is half done.
 bool shows_all_its_keys(const Server& server) {
   return server.lifecycle.phase() == Phase::kServing && server.lifecycle.has_data() &&
          !HiddenSlots(server).any();
 }
 
-// Leaves all shards, and waits briefly for this one. EnteredShards::await() would restart the time
+// Unlocks all shards, and waits briefly for this one. BatchLocks::await() would restart the time
 // that the request has waited for all shards, so beside a resting script it would never queue.
-bool share_only(const Shard& shard, EnteredShards& entered) {
-  entered.leave();
-  Patience patience(Patience::kUsualUs / 2);
+bool share_only(const Shard& shard, BatchLocks& locks) {
+  locks.unlock_all();
+  SpinBackoff backoff(SpinBackoff::kUsualUs / 2);
   while (!shard.lock.admits(LockMode::kShared) ||
-         !entered.enter(shard.lock.id(), LockMode::kShared)) {
-    if (!patience.pause()) return false;
+         !locks.try_lock(shard.lock.id(), LockMode::kShared)) {
+    if (!backoff.pause()) return false;
   }
   return true;
 }
@@ -45,25 +45,25 @@ bool Shortcut::prepare(const Request& request) {
   if (client.imports) return false;  // it sees the keys that have expired too
   if (spec.flags & kDrawsKey) return draw_key(spec, client.db);
   if (!share_first_shard()) return false;
-  if (spec.flags & kListsKeys) return enter_shards_with_keys(spec, client.db);
+  if (spec.flags & kListsKeys) return lock_shards_with_keys(spec, client.db);
   return count_keys(spec, client.db);
 }
 
 bool Shortcut::share_first_shard() {
-  return share_only(*server_.shards[0], entered_) && shows_all_its_keys(server_);
+  return share_only(*server_.shards[0], locks_) && shows_all_its_keys(server_);
 }
 
 // A further try reads only the shards that were held again. It tries for a small part of the time
-// that it takes to enter all shards.
+// that it takes to lock all shards.
 bool Shortcut::count_keys(const CommandSpec& spec, int db) {
   constexpr size_t kShardsPerUs = 64;
-  Patience patience(static_cast<int64_t>(server_.shards.size() / kShardsPerUs));
+  SpinBackoff backoff(static_cast<int64_t>(server_.shards.size() / kShardsPerUs));
   do {
     if (const std::optional<uint64_t> keys = server_.sums.exact_keys(db)) {
       count_ = *keys;
       return !count_may_have_to_wait(spec, server_);
     }
-  } while (patience.pause());
+  } while (backoff.pause());
   return false;
 }
 
@@ -71,18 +71,18 @@ bool Shortcut::count_keys(const CommandSpec& spec, int db) {
 // too often. For the same reason it waits for a busy shard, and does not draw another one.
 bool Shortcut::draw_key(const CommandSpec& spec, int db) {
   constexpr int kDrawsMax = 4;
-  entered_.leave();
-  KeySpread spread(server_, db);
+  locks_.unlock_all();
+  KeyDistribution spread(server_, db);
   if (spread.total() == 0) return share_first_shard() && count_keys(spec, db) && count_ == 0;
   std::string& key = key_.emplace();
   for (int draws = 0; draws < kDrawsMax; draws++) {
     const std::optional<size_t> index = spread.draw();
     if (!index) continue;
     const Shard* const shard = server_.shards[*index];
-    if (!share_only(*shard, entered_) || !shows_all_its_keys(server_)) return false;
-    entered_.stamp();
+    if (!share_only(*shard, locks_) || !shows_all_its_keys(server_)) return false;
+    locks_.set_shard_times();
     if (shard->keyspace.reader(db).random_key(fast_random(), &key) &&
-        entered_.reading().prepare(shard->keyspace, db, Key(key)) == Reading::Met::kThere)
+        locks_.reading().prepare(shard->keyspace, db, Key(key)) == ReadContext::Lookup::kFound)
       return true;
   }
   return false;
@@ -90,19 +90,19 @@ bool Shortcut::draw_key(const CommandSpec& spec, int db) {
 
 // If the shards have as many keys as the database, no other shard has one. They are only shared
 // until that is known, since no count is exact while a shard is held alone.
-bool Shortcut::enter_shards_with_keys(const CommandSpec& spec, int db) {
+bool Shortcut::lock_shards_with_keys(const CommandSpec& spec, int db) {
   const size_t shards = server_.shards.size();
-  KeySpread spread(server_, db);
+  KeyDistribution spread(server_, db);
   if (spread.total() > shards / 2) return false;
   std::vector<size_t> shared;
   uint64_t keys = 0;
   for (size_t i = spread.next_with_keys(0); i < shards; i = spread.next_with_keys(i + 1)) {
-    if (!entered_.enter(i, LockMode::kShared)) return false;
+    if (!locks_.try_lock(i, LockMode::kShared)) return false;
     shared.push_back(i);
     keys += server_.shards[i]->keyspace.size(db);
   }
   return count_keys(spec, db) && count_ == keys &&
-         std::ranges::all_of(shared, [this](size_t index) { return entered_.enter(index); });
+         std::ranges::all_of(shared, [this](size_t index) { return locks_.try_lock(index); });
 }
 
 }  // namespace cobnut

@@ -1,8 +1,8 @@
-// How DBSIZE, RANDOMKEY and KEYS run without entering all shards:
+// How DBSIZE, RANDOMKEY and KEYS run without locking all shards:
 //
 //   DBSIZE      takes the exact sum of the shards' counters
 //   RANDOMKEY   draws a shard by its number of keys, and shares only that
-//   KEYS        enters only the shards that have keys, if these are few
+//   KEYS        locks only the shards that have keys, if these are few
 //
 // All is decided before the command runs, so there is nothing to take back. Where the shortcut
 // fails, the command gets all shards. Transactions and scripts never try it.
@@ -22,7 +22,7 @@ namespace cobnut {
 
 class Shortcut {
  public:
-  Shortcut(Server& server, EnteredShards& entered) : server_(server), entered_(entered) {}
+  Shortcut(Server& server, BatchLocks& locks) : server_(server), locks_(locks) {}
 
   // True: the request may run with the shards that are entered now. Either way the caller leaves
   // them. REQUIRES: the batch is empty.
@@ -46,12 +46,12 @@ class Shortcut {
   bool share_first_shard();
   bool count_keys(const CommandSpec& spec, int db);
   bool draw_key(const CommandSpec& spec, int db);
-  bool enter_shards_with_keys(const CommandSpec& spec, int db);
+  bool lock_shards_with_keys(const CommandSpec& spec, int db);
 
   static inline constinit thread_local const Shortcut* in_use_ = nullptr;
 
   Server& server_;
-  EnteredShards& entered_;
+  BatchLocks& locks_;
   uint64_t count_ = 0;
   std::optional<std::string> key_;
 };

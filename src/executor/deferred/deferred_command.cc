@@ -27,7 +27,7 @@ bool nobody_waits(std::span<Shard* const> shards) {
 
 void await_reply(const Request& request) {
   Session& session = *request.session;
-  session.await_letter();
+  session.defer_reply();
   session.keep_pushes();
   note_command(session, request.spec);
 }
@@ -47,45 +47,45 @@ void count_lease_loss(ClusterState& cluster) {
 
 // The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
 // cannot be a deadlock.
-void TravellingCommands::send(const Request& request, StoreWait wait) {
-  if (may_rest(request)) {
-    line_up(request, std::move(wait));
+void DeferredCommands::send(const Request& request, RequestWait wait) {
+  if (may_yield(request)) {
+    queue_script(request, std::move(wait));
     return scripts_.run_soon();
   }
   const std::span<Shard* const> shards = wanted_.of(request);
   await_reply(request);
   if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
     home_.counters.commands_queued.add();
-    shards[0]->lock.push(new QueuedCommand(*this, request, *shards[0], std::move(wait)),
-                         home_.port);
+    shards[0]->lock.push(new SingleShardCommand(*this, request, *shards[0], std::move(wait)),
+                         home_.mailbox);
   } else {
     home_.counters.transactions_queued.add();
-    submit(new SequencedCommand(*this, request, shards, std::move(wait)), home_.port);
+    submit(new MultiShardCommand(*this, request, shards, std::move(wait)), home_.mailbox);
   }
 }
 
-void TravellingCommands::line_up(const Request& request, StoreWait wait) {
+void DeferredCommands::queue_script(const Request& request, RequestWait wait) {
   await_reply(request);
-  scripts_.add(new SequencedCommand(*this, request, wanted_.of(request), std::move(wait)));
+  scripts_.add(new MultiShardCommand(*this, request, wanted_.of(request), std::move(wait)));
 }
 
-void TravellingCommands::park(const Request& request, StoreWait wait) {
+void DeferredCommands::park(const Request& request, RequestWait wait) {
   await_reply(request);
   Signal& signal = *wait.signals.back();
   const int64_t until_ms = wait.until_ms;
-  auto* const parked = new Completion(*this, request, std::move(wait));
-  home_.signals.hold(signal, until_ms, [parked] { parked->try_again(); });
+  auto* const parked = new DeferredCommand(*this, request, std::move(wait));
+  home_.signals.add(signal, until_ms, [parked] { parked->try_again(); });
 }
 
-void TravellingCommands::refuse_queued() {
+void DeferredCommands::refuse_queued() {
   const Server& server = home_.server;
   const bool loads = !server.lifecycle.has_data();
   if (!loads && !server.slow_scripts.any()) return;  // it has ended meanwhile
   // Clients that wait for eviction are refused too: the script may hold the keys that may go.
-  if (server.holds.now().has_any_of(kHoldsForMemory)) home_.held.resume();
+  if (server.pauses.now().has_any_of(kMemoryPauses)) home_.postponed.resume();
   const Bytes error = loads ? err::kLoadingData : busy_error(server);
   const uint32_t runs_now = loads ? kLoading : kAllowBusy;
-  for (Completion* const command : all_) {
+  for (DeferredCommand* const command : all_) {
     const Request request = command->request();
     if ((request.spec->flags & runs_now) || !command->withdraw()) continue;
     Output reply;
@@ -96,36 +96,37 @@ void TravellingCommands::refuse_queued() {
   }
 }
 
-void TravellingCommands::drop_queued() {
-  for (Completion* const command : all_) {
+void DeferredCommands::drop_queued() {
+  for (DeferredCommand* const command : all_) {
     if (!command->withdraw()) continue;
     Output nothing;
     home_.complete(*command->request().session, nothing);
   }
-  home_.held.resume();
+  home_.postponed.resume();
 }
 
 // ---- one command
 
-Completion::Completion(TravellingCommands& owner, const Request& request, StoreWait wait)
+DeferredCommand::DeferredCommand(DeferredCommands& owner, const Request& request, RequestWait wait)
     : owner_(owner),
       home_(owner.home_),
       session_(*request.session),
       spec_(request.spec),
-      wait_way_(may_rest(request) ? WaitWay::kSlice : WaitWay::kGranted),
-      words_(request.args),
+      stage_(may_yield(request) ? DispatchStage::kSlice : DispatchStage::kGranted),
+      owned_args_(request.args),
       place_(owner.all_.insert(owner.all_.end(), this)),
-      store_wait_(std::move(wait)) {
+      request_wait_(std::move(wait)) {
   output_.set_limit(reply_bytes_max(session_, home_.server.options.current()));
 }
 
-std::vector<uint32_t> Completion::missing(const Server& server,
-                                          std::span<Shard* const> shards) const {
+std::vector<uint32_t> DeferredCommand::missing(const Server& server,
+                                               std::span<Shard* const> shards) const {
   if (nobody_waits(shards)) return {};
-  return missing_shards(server, {nullptr, spec_, words_.args()}, ShardSet(server.shards, shards));
+  return missing_shards(server, {nullptr, spec_, owned_args_.args()},
+                        ShardSet(server.shards, shards));
 }
 
-void Completion::run(Server& server, Client& client, CommandShards& shards) {
+void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) {
   withdrawn_ = taken_.exchange(true);
   if (withdrawn_) return post();
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
@@ -135,21 +136,21 @@ void Completion::run(Server& server, Client& client, CommandShards& shards) {
     return post();
   }
   if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
-    client.judged = true;
+    client.needs_acl_check = true;
     if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
   }
   const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
   lease_losses_ = server.cluster.lease_losses.load();
-  must_wait_ = wait_reason(wait_way_, request(), server, shards.clock_ms()).has_value();
+  must_wait_ = pause_reason(stage_, request(), server, shards.clock_ms()).has_value();
   if (must_wait_) return post();
   shards.record();
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
-  const Request request{session, spec_, words_.args()};
+  const Request request{session, spec_, owned_args_.args()};
   output_.open(nullptr);
   Call call(server, request, client, shards.held(), output_);
   // The commands that it calls are shown as the options and monitors of now want it.
   if (session != nullptr) home_.clock.begin_batch();
-  outcome_ = call.run_timed(Way::kRun, nullptr, &store_wait_);
+  outcome_ = call.run_timed(CallSite::kRun, nullptr, &request_wait_);
   must_wait_ = outcome_ == Outcome::kWaits;
   if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
     count_lease_loss(server.cluster);
@@ -163,9 +164,9 @@ void Completion::run(Server& server, Client& client, CommandShards& shards) {
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.
   const bool is_home = session != nullptr;
-  if (!is_home) effects.tell();
+  if (!is_home) effects.notify_clients();
   post();  // before serve_waiting(), since it may bring the news that it waits
-  if (is_home) effects.tell();
+  if (is_home) effects.notify_clients();
   if (nobody_waits(shards.all())) return;
   shards.advance_time();  // what EXEC has put there may have expired meanwhile
   shards.record();
@@ -173,7 +174,7 @@ void Completion::run(Server& server, Client& client, CommandShards& shards) {
   effects.finish();
 }
 
-void Completion::try_again() {
+void DeferredCommand::try_again() {
   const bool is_wanted = !taken_.load();  // else it was withdrawn, and its session may be gone
   if (is_wanted && session_.closing) {
     Output nothing;
@@ -181,37 +182,37 @@ void Completion::try_again() {
   } else if (is_wanted) {
     // It has no place in a queue any more, so a pause or a failover may have overtaken it.
     const int64_t now_ms = monotonic_clock_ms();
-    if (const auto reason = wait_reason(WaitWay::kSlice, request(), home_.server, now_ms)) {
+    if (const auto reason = pause_reason(DispatchStage::kSlice, request(), home_.server, now_ms)) {
       // Other holds may last, and other requests need that memory.
-      if (!kHoldsForMemory.has(*reason)) store_wait_.forget_cold();
-      return home_.held.hold([this] { try_again(); }, *reason);
+      if (!kMemoryPauses.has(*reason)) request_wait_.forget_cold();
+      return home_.postponed.add([this] { try_again(); }, *reason);
     }
     if (awaits_values()) return;
-    session_.letter_came();
-    owner_.send(request(), std::move(store_wait_));
+    session_.resume();
+    owner_.send(request(), std::move(request_wait_));
   }
   owner_.all_.erase(place_);
   delete this;
 }
 
-bool Completion::awaits_values() {
-  Signal* const signal = store_wait_.next_signal(monotonic_clock_ms());
+bool DeferredCommand::awaits_values() {
+  Signal* const signal = request_wait_.next_signal(monotonic_clock_ms());
   if (signal == nullptr) return false;
   session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
-  home_.signals.hold(*signal, store_wait_.until_ms, [this] { try_again(); });
+  home_.signals.add(*signal, request_wait_.until_ms, [this] { try_again(); });
   return true;
 }
 
 // If the store refuses a write, or is too slow, its error replaces the reply.
-bool Completion::awaits_write_through() {
-  Signal* const ticket = store_wait_.next_ticket(monotonic_clock_ms());
-  if (next_ != nullptr && !store_wait_.tickets.empty())
-    store_wait_.tickets.back()->awaited_until_ms.store(store_wait_.tickets_until_ms);
+bool DeferredCommand::awaits_write_through() {
+  Signal* const ticket = request_wait_.next_ticket(monotonic_clock_ms());
+  if (next_ != nullptr && !request_wait_.tickets.empty())
+    request_wait_.tickets.back()->awaited_until_ms.store(request_wait_.tickets_until_ms);
   if (ticket != nullptr && !session_.closing) {
-    home_.signals.hold(*ticket, store_wait_.tickets_until_ms, [this] { reply_when_stored(); });
+    home_.signals.add(*ticket, request_wait_.tickets_until_ms, [this] { reply_when_stored(); });
     return true;
   }
-  const std::string error = store_wait_.tickets_error();
+  const std::string error = request_wait_.tickets_error();
   if (error.empty()) return false;
   output_.clear();
   output_.open(nullptr);
@@ -222,29 +223,29 @@ bool Completion::awaits_write_through() {
   return false;
 }
 
-void Completion::reply_when_stored() {
-  for (Completion* command = this; !command->awaits_write_through();) {
+void DeferredCommand::reply_when_stored() {
+  for (DeferredCommand* command = this; !command->awaits_write_through();) {
     std::exchange(command, command->next_)->reply();
     if (command == nullptr) return;
     command->restart_timeout();
   }
 }
 
-void Completion::deliver() {
-  if (!store_wait_.tickets.empty()) run_following_writes();
-  if (must_wait_ || !store_wait_.tickets.empty()) home_.server.stores.wake_all();
+void DeferredCommand::deliver() {
+  if (!request_wait_.tickets.empty()) run_following_writes();
+  if (must_wait_ || !request_wait_.tickets.empty()) home_.server.stores.wake_all();
   if (must_wait_) {
     taken_.store(false);
     return try_again();
   }
-  store_wait_.tickets.empty() ? reply() : reply_when_stored();
+  request_wait_.tickets.empty() ? reply() : reply_when_stored();
 }
 
-void Completion::reply() {
+void DeferredCommand::reply() {
   owner_.all_.erase(place_);
   if (withdrawn_) return delete this;
-  if (!store_wait_.cold.empty() && !session_.input.unread().empty())
-    home_.cold->keep_for_pipeline(std::move(store_wait_.cold));
+  if (!request_wait_.cold.empty() && !session_.input.unread().empty())
+    home_.cold->keep_for_pipeline(std::move(request_wait_.cold));
   const Request request = this->request();
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
@@ -259,7 +260,7 @@ void Completion::reply() {
   if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
     home_.gate.check(session_, lease_losses_);
   // The reply gate may have dropped the replies before this one.
-  if (session_.closing && (next_ != nullptr || store_wait_.after != nullptr)) output_.clear();
+  if (session_.closing && (next_ != nullptr || request_wait_.after != nullptr)) output_.clear();
   if (next_ != nullptr) {
     append_reply(session_, output_);
     home_.sessions.touch(session_);
@@ -271,52 +272,53 @@ void Completion::reply() {
   delete this;
 }
 
-QueuedCommand::QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard,
-                             StoreWait wait)
+SingleShardCommand::SingleShardCommand(DeferredCommands& owner, const Request& request,
+                                       Shard& shard, RequestWait wait)
     : server_(owner.home_.server),
       shard_(shard),
       client_(request.session->client),
-      completion_(new Completion(owner, request, std::move(wait))) {}
+      command_(new DeferredCommand(owner, request, std::move(wait))) {}
 
-void QueuedCommand::run_held(ShardLock& lock, LoopPort& me) {
+void SingleShardCommand::run_locked(ShardLock& lock, Mailbox& me) {
   DEBUG_ASSERT(&lock == &shard_.lock);
   Shard* const held[] = {&shard_};
-  const std::vector<uint32_t> missing = completion_->missing(server_, held);
+  const std::vector<uint32_t> missing = command_->missing(server_, held);
   if (missing.empty()) {
-    CommandShards shards(server_);
+    CommandLocks shards(server_);
     shards.begin(held);
-    completion_->run(server_, client_, shards);
+    command_->run(server_, client_, shards);
   } else {
-    submit(new SequencedCommand(*this, missing), me);
+    submit(new MultiShardCommand(*this, missing), me);
   }
   delete this;
 }
 
-SequencedCommand::SequencedCommand(TravellingCommands& owner, const Request& request,
-                                   std::span<Shard* const> shards, StoreWait wait)
+MultiShardCommand::MultiShardCommand(DeferredCommands& owner, const Request& request,
+                                     std::span<Shard* const> shards, RequestWait wait)
     : server_(owner.home_.server),
       shards_(shards.begin(), shards.end()),
       client_(request.session->client),
-      completion_(new Completion(owner, request, std::move(wait))) {
+      command_(new DeferredCommand(owner, request, std::move(wait))) {
   locks.reserve(shards_.size());
   for (Shard* shard : shards_) locks.push_back(&shard->lock);
-  if (request.spec->flags & kAtHome) runs_on = &owner.home_.port;
-  if (request.session->queueing()) request.session->transaction->keep_words();
-  if (!may_rest(request)) return;
+  if (request.spec->flags & kAtHome) runs_on = &owner.home_.mailbox;
+  if (request.session->queueing()) request.session->transaction->keep_args();
+  if (!may_yield(request)) return;
   owner_ = &owner;
-  has_token = server_.options.current().script_keys == ScriptKeys::kAll;
+  has_script_lock = server_.options.current().script_keys == ScriptKeys::kAll;
   fiber_.emplace([this] { run_with_shards(); });
 }
 
-SequencedCommand::SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more)
+MultiShardCommand::MultiShardCommand(const SingleShardCommand& queued,
+                                     std::span<const uint32_t> more)
     : server_(queued.server_),
       shards_{&queued.shard_},
       client_(queued.client_),
-      completion_(queued.completion_) {
+      command_(queued.command_) {
   add_shards(more);
 }
 
-void SequencedCommand::add_shards(std::span<const uint32_t> more) {
+void MultiShardCommand::add_shards(std::span<const uint32_t> more) {
   for (const uint32_t index : more) shards_.push_back(server_.shards[index]);
   std::ranges::sort(shards_, {}, [](const Shard* shard) { return shard->lock.id(); });
   locks.clear();
@@ -325,73 +327,73 @@ void SequencedCommand::add_shards(std::span<const uint32_t> more) {
 
 // A client may have begun to wait since the shards were chosen, for whom one more is needed. Then
 // all are left, and the command waits for more. As the set only grows, this ends.
-void SequencedCommand::execute(LoopPort& me) {
-  missing_ = completion_->missing(server_, shards_);
+void MultiShardCommand::execute(Mailbox& me) {
+  missing_ = command_->missing(server_, shards_);
   if (!missing_.empty()) return;
   if (!fiber_) return run_with_shards();
-  if (!has_token) {
-    rests = !fiber_->resume();
+  if (!has_script_lock) {
+    yields = !fiber_->resume();
     return;
   }
   // While it rests, the thread does not count as holding its late shards either.
-  CommandShards& shards = *owner_->home_.token_shards;
-  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::entered();
-  rests = !fiber_->resume();
-  if (!rests) return shards.end(me);
-  for (size_t i = 0; i < shards.late_count(); i++) HeldCount::left();
+  CommandLocks& shards = *owner_->home_.script_shards;
+  for (size_t i = 0; i < shards.late_count(); i++) LockCount::increment();
+  yields = !fiber_->resume();
+  if (!yields) return shards.end(me);
+  for (size_t i = 0; i < shards.late_count(); i++) LockCount::decrement();
 }
 
-void SequencedCommand::run_with_shards() {
-  const auto run = [this](CommandShards& shards) {
+void MultiShardCommand::run_with_shards() {
+  const auto run = [this](CommandLocks& shards) {
     shards.begin(shards_);
-    completion_->run(server_, client_, shards);
+    command_->run(server_, client_, shards);
   };
-  if (has_token) return run(*owner_->home_.token_shards);
-  CommandShards own(server_);
+  if (has_script_lock) return run(*owner_->home_.script_shards);
+  CommandLocks own(server_);
   run(own);
 }
 
 // Goes on with a command that rests, and whose shards are in no grant queue.
-class SequencedCommand::Resting final : public Message, public Runnable {
+class MultiShardCommand::Continuation final : public Message, public Runnable {
  public:
-  explicit Resting(SequencedCommand& command) : command_(command) {}
+  explicit Continuation(MultiShardCommand& command) : job_(command) {}
   // The thread does not count as holding the shards meanwhile, so that it may serve others.
-  void rest() {
-    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::left();
+  void yield() {
+    for (size_t i = 0; i < job_.locks.size(); i++) LockCount::decrement();
     // Not into the run queue, of which this turn may still take many pieces.
-    command_.runs_on->post(this);
+    job_.runs_on->post(this);
   }
-  void deliver() override { command_.runs_on->enqueue(this); }
-  void run(LoopPort& me) override {
-    for (size_t i = 0; i < command_.locks.size(); i++) HeldCount::entered();
-    command_.execute(me);
-    if (command_.rests) return rest();
-    for (ShardLock* lock : command_.locks) lock->leave(me);
-    command_.finished(me);
+  void deliver() override { job_.runs_on->enqueue(this); }
+  void run(Mailbox& me) override {
+    for (size_t i = 0; i < job_.locks.size(); i++) LockCount::increment();
+    job_.execute(me);
+    if (job_.yields) return yield();
+    for (ShardLock* lock : job_.locks) lock->unlock(me);
+    job_.finished(me);
     delete this;
   }
 
  private:
-  SequencedCommand& command_;
+  MultiShardCommand& job_;
 };
 
-bool SequencedCommand::run_entered(LoopPort& me, std::vector<Message*>& replies) {
-  completion_->reply_into(&replies);
+bool MultiShardCommand::run_locked(Mailbox& me, std::vector<Message*>& replies) {
+  command_->reply_into(&replies);
   execute(me);
-  completion_->reply_into(nullptr);
-  if (rests) return (new Resting(*this))->rest(), false;
-  for (ShardLock* lock : locks) lock->leave(me);
+  command_->reply_into(nullptr);
+  if (yields) return (new Continuation(*this))->yield(), false;
+  for (ShardLock* lock : locks) lock->unlock(me);
   if (!missing_.empty()) return finished(me), false;
   delete this;
   return true;
 }
 
-void SequencedCommand::finished(LoopPort& me) {
+void MultiShardCommand::finished(Mailbox& me) {
   if (!missing_.empty()) {
     add_shards(missing_);
     return submit(this, me);
   }
-  if (has_token) owner_->scripts_.take_token_back();
+  if (has_script_lock) owner_->scripts_.take_lock_back();
   delete this;
 }
 

@@ -1,6 +1,6 @@
-// A command that found a shard busy. It owns copies of its words and of what it must know of its
-// client, so that any loop can run it. Only the reply goes back: it is posted to the loop of the
-// connection before the shards are left (I16).
+// A command that found a shard busy. It owns copies of its arguments and of what it must know of
+// its client, so that any loop can run it. Only the reply goes back: it is posted to the loop of
+// the connection before the shards are unlocked (I16).
 //
 // A command that waits for a store or the tier travels too: it is parked, and then sent anew.
 //
@@ -28,22 +28,22 @@
 
 namespace cobnut {
 
-class Completion;
+class DeferredCommand;
 
 // Those of one loop's clients. Owner: the loop's thread.
-class TravellingCommands {
+class DeferredCommands {
  public:
-  explicit TravellingCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
+  explicit DeferredCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
 
   bool empty() const { return all_.empty(); }
   // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
   // session sent before has run.
-  void send(const Request& request, StoreWait wait = {});  // `wait`: of an earlier try
-  // The same for a request that may rest. It starts with the next ScriptLine::run().
-  void line_up(const Request& request, StoreWait wait = {});
+  void send(const Request& request, RequestWait wait = {});  // `wait`: of an earlier try
+  // The same for a request that may rest. It starts with the next ScriptQueue::run().
+  void queue_script(const Request& request, RequestWait wait = {});
   // The same for a request that is sent only when the signals of `wait` have fired.
-  void park(const Request& request, StoreWait wait);
-  ScriptLine& scripts() { return scripts_; }
+  void park(const Request& request, RequestWait wait);
+  ScriptQueue& scripts() { return scripts_; }
   // A script is slow, or all keys are being replaced. Those that still wait get an error.
   void refuse_queued();
   // The process ends. Those that still wait never run, and get no reply. A command in slices ends
@@ -51,29 +51,29 @@ class TravellingCommands {
   void drop_queued();
 
  private:
-  friend class Completion;
-  friend class QueuedCommand;
-  friend class SequencedCommand;
+  friend class DeferredCommand;
+  friend class SingleShardCommand;
+  friend class MultiShardCommand;
 
   HomeLoop& home_;
   WantedShards wanted_;
-  ScriptLine scripts_{home_};
-  std::list<Completion*> all_;
+  ScriptQueue scripts_{home_};
+  std::list<DeferredCommand*> all_;
 };
 
 // Carries the reply to the connection's loop. It carries the request too, since that loop counts
 // and times its clients' commands.
-class Completion final : public Message {
+class DeferredCommand final : public Message {
  public:
-  Completion(TravellingCommands& owner, const Request& request, StoreWait wait);
-  Request request() const { return {&session_, spec_, words_.args()}; }
+  DeferredCommand(DeferredCommands& owner, const Request& request, RequestWait wait);
+  Request request() const { return {&session_, spec_, owned_args_.args()}; }
   // For the connection's loop, which then answers the client itself. False: the command runs
   // already.
   bool withdraw() { return !taken_.exchange(true); }
   // More shards that it needs, for clients who wait (key_waits.h). REQUIRES: `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
-  void run(Server& server, Client& client, CommandShards& shards);
+  void run(Server& server, Client& client, CommandLocks& shards);
   // For the connection's loop, while it runs the request itself: this goes there instead of into
   // the inbox. nullptr: no longer.
   void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
@@ -83,7 +83,7 @@ class Completion final : public Message {
   void try_again();
 
  private:
-  void post() { replies_ != nullptr ? replies_->push_back(this) : home_.port.post(this); }
+  void post() { replies_ != nullptr ? replies_->push_back(this) : home_.mailbox.post(this); }
   void reply();
   bool awaits_values();
   bool awaits_write_through();
@@ -91,19 +91,19 @@ class Completion final : public Message {
 
   // -- write_pipeline.cc
   void run_following_writes();
-  Completion* try_following_write(std::span<const Bytes> words, const TicketPointer& after);
+  DeferredCommand* try_following_write(std::span<const Bytes> argv, const TicketPointer& after);
   bool run_at_once(Shard& shard);  // false: it would have to wait
   void restart_timeout();
 
-  TravellingCommands& owner_;
+  DeferredCommands& owner_;
   HomeLoop& home_;
   Session& session_;  // gone if the command was withdrawn
   const CommandSpec* spec_;
   // A script is judged anew: a pause or a failover may have had the token before it.
-  const WaitWay wait_way_;
-  OwnedWords words_;
-  const std::list<Completion*>::iterator place_;  // among those of its loop
-  std::atomic<bool> taken_{false};                // by who runs it, or by withdraw()
+  const DispatchStage stage_;
+  OwnedArgs owned_args_;
+  const std::list<DeferredCommand*>::iterator place_;  // among those of its loop
+  std::atomic<bool> taken_{false};                     // by who runs it, or by withdraw()
   std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
@@ -113,50 +113,51 @@ class Completion final : public Message {
   uint64_t took_ns_ = 0;
   AwaitedPositions log_needs_;  // what the reply depends on
   std::string error_code_;
-  StoreWait store_wait_;
-  Completion* next_ = nullptr;  // the next write of its pipeline, which has run already
-  std::string map_name_;        // only such a write has it
+  RequestWait request_wait_;
+  DeferredCommand* next_ = nullptr;  // the next write of its pipeline, which has run already
+  std::string map_name_;             // only such a write has it
 };
 
 // For one shard that was busy.
-class QueuedCommand final : public Job {
+class SingleShardCommand final : public ShardJob {
  public:
-  QueuedCommand(TravellingCommands& owner, const Request& request, Shard& shard, StoreWait wait);
-  void run_held(ShardLock& lock, LoopPort& me) override;
+  SingleShardCommand(DeferredCommands& owner, const Request& request, Shard& shard,
+                     RequestWait wait);
+  void run_locked(ShardLock& lock, Mailbox& me) override;
 
  private:
-  friend class SequencedCommand;
+  friend class MultiShardCommand;
   Server& server_;
   Shard& shard_;
   Client client_;
-  Completion* completion_;
+  DeferredCommand* command_;
 };
 
 // For several shards, one of which was busy, and for a command that may rest.
-class SequencedCommand final : public LinedScript {
+class MultiShardCommand final : public QueuedScript {
  public:
-  SequencedCommand(TravellingCommands& owner, const Request& request,
-                   std::span<Shard* const> shards, StoreWait wait = {});
+  MultiShardCommand(DeferredCommands& owner, const Request& request, std::span<Shard* const> shards,
+                    RequestWait wait = {});
   // Goes on with a command that needs more than its one shard.
-  SequencedCommand(const QueuedCommand& queued, std::span<const uint32_t> more);
-  void execute(LoopPort& me) override;
-  void finished(LoopPort& me) override;
+  MultiShardCommand(const SingleShardCommand& queued, std::span<const uint32_t> more);
+  void execute(Mailbox& me) override;
+  void finished(Mailbox& me) override;
 
-  Request request() const override { return completion_->request(); }
+  Request request() const override { return command_->request(); }
   int db() const override { return client_.db; }
-  bool run_entered(LoopPort& me, std::vector<Message*>& replies) override;
+  bool run_locked(Mailbox& me, std::vector<Message*>& replies) override;
 
  private:
-  class Resting;
+  class Continuation;
   void add_shards(std::span<const uint32_t> more);
   void run_with_shards();
 
-  TravellingCommands* owner_ = nullptr;  // only of a command that may rest
+  DeferredCommands* owner_ = nullptr;  // only of a command that may rest
   Server& server_;
   std::vector<Shard*> shards_;
   std::vector<uint32_t> missing_;
   Client client_;
-  Completion* completion_;
+  DeferredCommand* command_;
   std::optional<Fiber> fiber_;  // of a command that may rest
 };
 

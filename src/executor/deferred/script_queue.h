@@ -23,21 +23,21 @@ namespace cobnut {
 struct HomeLoop;
 
 // What the line needs of a script.
-class LinedScript : public MultiShardJob {
+class QueuedScript : public MultiShardJob {
  public:
   virtual Request request() const = 0;
   virtual int db() const = 0;
   // Instead of submit(), for its own loop, which has entered all of its locks. It takes them over.
   // True: the script has ended and is gone, and its reply is in `replies`. False: it goes on later.
-  virtual bool run_entered(LoopPort& me, std::vector<Message*>& replies) = 0;
+  virtual bool run_locked(Mailbox& me, std::vector<Message*>& replies) = 0;
 };
 
-class ScriptLine final : private TokenTaker {
+class ScriptQueue final : private ScriptLockWaiter {
  public:
-  explicit ScriptLine(HomeLoop& home);
+  explicit ScriptQueue(HomeLoop& home);
 
   // The next run() starts it, if it can.
-  void add(LinedScript* script) { added_.push_back(script); }
+  void add(QueuedScript* script) { added_.push_back(script); }
   bool has_some() const { return !added_.empty() || !waiting_.empty() || owes_wake_; }
   void run();       // REQUIRES: the thread holds no shard
   void run_soon();  // any thread: by a message
@@ -45,29 +45,29 @@ class ScriptLine final : private TokenTaker {
   bool run_after_spinning();
   // The pipelines of this loop have no further script for now. A loop that sleeps gets the token.
   void wake_next();
-  // The script that has kept the token has left its shards.
-  void take_token_back();
+  // The script that has kept the token has unlocked its shards.
+  void take_lock_back();
 
   // One turn with the token. It also ends when the coarse clock moves on.
   static constexpr size_t kScriptsAtOnce = 32;
 
  private:
-  void token_is_free() override { run_soon(); }
+  void on_script_lock_free() override { run_soon(); }
   void prefetch_keys();
-  bool start(LinedScript* script);
-  void run_with_token();
+  bool start(QueuedScript* script);
+  void run_with_script_lock();
 
   HomeLoop& home_;
   Prefetcher prefetcher_;
-  CommandShards token_shards_;
-  std::vector<LinedScript*> added_;
-  std::deque<LinedScript*> waiting_;  // for the token
-  std::vector<Message*> replies_;     // of the scripts that have ended in this run()
-  bool has_asked_ = false;            // it stands in the token's list
-  bool has_spun_ = false;             // since it last had the token
+  CommandLocks script_shards_;
+  std::vector<QueuedScript*> added_;
+  std::deque<QueuedScript*> waiting_;  // for the token
+  std::vector<Message*> replies_;      // of the scripts that have ended in this run()
+  bool has_asked_ = false;             // it stands in the token's list
+  bool has_spun_ = false;              // since it last had the token
   bool owes_wake_ = false;
   size_t waits_without_spin_ = 0;
-  bool has_lent_token_ = false;         // to a script that rests or has queued
+  bool has_lent_lock_ = false;          // to a script that rests or has queued
   std::atomic<bool> is_called_{false};  // the message of run_soon() is on its way
 };
 

@@ -19,18 +19,18 @@ namespace {
 constexpr size_t kPipelinedWritesMax = 256;
 constexpr size_t kPipelinedBytesMax = 1 << 20;  // of their requests and replies
 
-bool is_write_of_one_key(const CommandSpec* spec, std::span<const Bytes> words) {
-  constexpr uint64_t kRunsApart = kSolo | kAtHome | kBlocking | kRests | kReachesFurther;
-  return routable(spec, words) && spec->route == Route::kKeys &&
+bool is_write_of_one_key(const CommandSpec* spec, std::span<const Bytes> argv) {
+  constexpr uint64_t kRunsApart = kSolo | kAtHome | kBlocking | kMayYield | kReachesFurther;
+  return routable(spec, argv) && spec->route == Route::kKeys &&
          (spec->flags & (kWrite | kRunsApart)) == kWrite && speaks_for_client(*spec) &&
-         spec->key_uses.empty() && key_range(*spec, words).count == 1;
+         spec->key_uses.empty() && key_range(*spec, argv).count == 1;
 }
 
 // In any other state, the executor has more to check before a request runs.
 bool is_in_usual_state(const Session& session, const Server& server) {
   return !session.closing && !session.has_modes && session.client.authenticated &&
-         !session.input.has_long_words() && session.info().alerts.load() == 0 &&
-         !server.holds.refuse_requests();
+         !session.input.has_big_args() && session.info().alerts.load() == 0 &&
+         !server.pauses.refuse_requests();
 }
 
 // Only SQL applies a batch in order, and as a whole. A slow database gets few writes at a time, so
@@ -44,20 +44,20 @@ bool takes_further_write(const Server& server, const Store& store) {
 
 }  // namespace
 
-void Completion::run_following_writes() {
+void DeferredCommand::run_following_writes() {
   Input& input = session_.input;
-  if (input.unread().empty() || !is_write_of_one_key(spec_, words_.args().words())) return;
-  TicketPointer after = store_wait_.tickets.back();
-  Completion* last = this;
+  if (input.unread().empty() || !is_write_of_one_key(spec_, owned_args_.args().argv())) return;
+  TicketPointer after = request_wait_.tickets.back();
+  DeferredCommand* last = this;
   RequestParser parser;
   for (size_t writes = 1, bytes = 0; writes < kPipelinedWritesMax && bytes < kPipelinedBytesMax;
        writes++) {
     const Bytes text = input.unread().substr(0, RequestParser::kResumeBytes);
     if (text.empty() || !is_in_usual_state(session_, home_.server) ||
         parser.next(text, {}, home_.arena) != RequestParser::Outcome::kRequest ||
-        parser.words().empty())
+        parser.argv().empty())
       return;
-    last->next_ = try_following_write(parser.words(), after);
+    last->next_ = try_following_write(parser.argv(), after);
     if (last->next_ == nullptr) return;
     last = last->next_;
     input.consume(parser.consumed());
@@ -65,47 +65,48 @@ void Completion::run_following_writes() {
     home_.sessions.touch(session_);
     note_command(session_, last->spec_);
     bytes += parser.consumed() + last->output_.bytes();
-    if (!last->store_wait_.tickets.empty()) after = last->store_wait_.tickets.back();
+    if (!last->request_wait_.tickets.empty()) after = last->request_wait_.tickets.back();
   }
 }
 
 // nullptr: it has not run.
-Completion* Completion::try_following_write(std::span<const Bytes> words,
-                                            const TicketPointer& after) {
+DeferredCommand* DeferredCommand::try_following_write(std::span<const Bytes> argv,
+                                                      const TicketPointer& after) {
   Server& server = home_.server;
-  Request write{&session_, command_table().resolve(words), Args(words)};
-  if (!is_write_of_one_key(write.spec, words)) return nullptr;
-  const size_t key_at = key_range(*write.spec, words).first;
-  const Key key(words[key_at]);
+  Request write{&session_, command_table().resolve(argv), Args(argv)};
+  if (!is_write_of_one_key(write.spec, argv)) return nullptr;
+  const size_t key_at = key_range(*write.spec, argv).first;
+  const Key key(argv[key_at]);
   write.args.set_keys(&key.position, 1, key_at, 1);
   Shard& shard = server.shards.of(key.position);
   ShardLock* const locks[] = {&shard.lock};
-  Patience patience;
-  if (enter_in_order(locks, LockMode::kAlone, home_.port, patience, false) != Entering::kEntered)
+  SpinBackoff backoff;
+  if (lock_in_order(locks, LockMode::kExclusive, home_.mailbox, backoff, false) !=
+      LockResult::kLocked)
     return nullptr;
   const Store* const store = server.stores.of_key(session_.client.db, key.bytes);
-  Completion* following = nullptr;
+  DeferredCommand* following = nullptr;
   if (store != nullptr && store == server.stores.of_key(0, after->key) &&
       takes_further_write(server, *store) && shard.outbox.find(key.bytes) == nullptr &&
-      !wait_reason(WaitWay::kSlice, write, server, monotonic_clock_ms())) {
-    following = new Completion(owner_, write, {});
-    following->store_wait_.after = after;
+      !pause_reason(DispatchStage::kSlice, write, server, monotonic_clock_ms())) {
+    following = new DeferredCommand(owner_, write, {});
+    following->request_wait_.after = after;
     following->map_name_ = store->name;
     if (!following->run_at_once(shard)) {
       owner_.all_.erase(following->place_);
       delete std::exchange(following, nullptr);
     }
   }
-  shard.lock.leave(home_.port);
+  shard.lock.unlock(home_.mailbox);
   return following;
 }
 
-bool Completion::run_at_once(Shard& shard) {
+bool DeferredCommand::run_at_once(Shard& shard) {
   Shard* const held[] = {&shard};
   if (!missing(home_.server, held).empty()) return false;
   std::vector<Message*> undelivered;
   reply_into(&undelivered);
-  CommandShards shards(home_.server);
+  CommandLocks shards(home_.server);
   shards.begin(held);
   run(home_.server, session_.client, shards);
   reply_into(nullptr);
@@ -114,11 +115,11 @@ bool Completion::run_at_once(Shard& shard) {
 
 // Its timeout begins when the write before it has its reply, as if it had run only then. Nobody
 // waits for a store that is known to be away.
-void Completion::restart_timeout() {
+void DeferredCommand::restart_timeout() {
   const StorePointer store = home_.server.stores.find(map_name_);
   if (store == nullptr || !store->write_outage().empty()) return;
-  store_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
-  if (!store_wait_.after->has_fired()) store->wake();  // the writer may have held it back
+  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
+  if (!request_wait_.after->has_fired()) store->wake();  // the writer may have held it back
 }
 
 }  // namespace cobnut

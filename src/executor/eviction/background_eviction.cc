@@ -12,9 +12,9 @@ namespace cobnut {
 namespace {
 
 // REQUIRES: the thread holds no shard.
-void let_writers_go_on(Server& server, Hold hold) {
-  if (!server.holds.has(hold)) return;
-  server.holds.end(hold);
+void let_writers_go_on(Server& server, PauseReason reason) {
+  if (!server.pauses.has(reason)) return;
+  server.pauses.end(reason);
   server.resume_clients();
 }
 
@@ -23,24 +23,26 @@ bool exceeds_maxmemory(const Server& server) {
 }
 
 // These two return false if nothing is to be freed, or nothing can be. A replica only demotes.
-bool free_at_maxmemory(Server& server, int64_t budget_us, const DemotionRound::Enter& enter) {
+bool free_at_maxmemory(Server& server, int64_t budget_us,
+                       const DemotionRound::WithLock& with_lock) {
   if (!exceeds_maxmemory(server)) return false;
-  return DemotionRound(server, budget_us).run(nullptr, enter, [&] {
+  return DemotionRound(server, budget_us).run(nullptr, with_lock, [&] {
     if (own_limit(server) == 0 || !evicts_at_maxmemory(server)) return false;
     const EvictionSpike spike(server);
     EvictionRound round(server, budget_us);
-    round.visit_fullest_first(
-        [&](Shard& shard) { return enter(shard, [&](Shard& held) { round.evict_from(held); }); });
+    round.visit_fullest_first([&](Shard& shard) {
+      return with_lock(shard, [&](Shard& held) { round.evict_from(held); });
+    });
     return round.may_free_more();
   });
 }
 
 bool free_in_map(Server& server, const MapTable& table, MapNumber map, int64_t budget_us,
-                 const DemotionRound::Enter& enter) {
+                 const DemotionRound::WithLock& with_lock) {
   if (has_room(table, map, {})) return false;
-  return DemotionRound(server, table, map, budget_us).run(nullptr, enter, [&] {
+  return DemotionRound(server, table, map, budget_us).run(nullptr, with_lock, [&] {
     return table[map].evicts() && !server.replication.is_replica.load() &&
-           MapRound(server, table, map, {}, budget_us).run(enter);
+           MapEvictionRound(server, table, map, {}, budget_us).run(with_lock);
   });
 }
 
@@ -66,66 +68,67 @@ bool is_far_over_limit(const Server& server) {
   return limit > 0 && server.budget.used() > limit + growth_tolerated(server);
 }
 
-bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us) {
+bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   if (!server.lifecycle.has_data()) server.budget.mark();
   const bool may_free_more =
       free_at_maxmemory(server, budget_us, [&](Shard& shard, const auto& work) {
         Shard* const shards[] = {&shard};
-        const HeldShards held(server, shards, &me);
-        if (held.entered()) work(shard);
-        return held.entered();
+        const ShardGuard guard(server, shards, &me);
+        if (guard.locked()) work(shard);
+        return guard.locked();
       });
-  if (may_free_more && server.tier != nullptr && server.holds.has(Hold::kEvictionBehind) &&
+  if (may_free_more && server.tier != nullptr && server.pauses.has(PauseReason::kEvictionBehind) &&
       server.tier->writer.room() == tier::Room::kSoon)
     return true;
   // If no key may go, those that wait are refused.
   if (!may_free_more || growth_above_limit(server) <= growth_tolerated(server) / 2) {
-    let_writers_go_on(server, Hold::kEvictionBehind);
+    let_writers_go_on(server, PauseReason::kEvictionBehind);
   } else if (growth_above_limit(server) > growth_tolerated(server)) {
-    server.holds.begin(Hold::kEvictionBehind);
+    server.pauses.begin(PauseReason::kEvictionBehind);
   }
   return may_free_more && exceeds_maxmemory(server);
 }
 
-bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us) {
+bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   if (!server.maps.any_limit() || server.lifecycle.phase() != Phase::kServing) {
-    let_writers_go_on(server, Hold::kMapBehind);
+    let_writers_go_on(server, PauseReason::kMapBehind);
     return false;
   }
   const MapTablePointer table = server.maps.table();
-  const auto enter = [&](Shard& shard, const auto& work) {
+  const auto with_lock = [&](Shard& shard, const auto& work) {
     Shard* const shards[] = {&shard};
-    const HeldShards held(server, shards, &me);
-    const bool is_current = held.entered() && &server.maps.in_force() == table.get();
+    const ShardGuard guard(server, shards, &me);
+    const bool is_current = guard.locked() && &server.maps.in_force() == table.get();
     if (is_current) work(shard);
     return is_current;
   };
   // Two loops would evict too much. So each map has one, unless writers wait for its demotion.
-  const bool writers_wait = server.holds.has(Hold::kMapBehind);
+  const bool writers_wait = server.pauses.has(PauseReason::kMapBehind);
   bool more = false, is_behind = false;
   for_maps(table->sets().limited, [&](MapNumber map) {
     const bool has_outgrown = (*table)[map].is_tiered && has_outgrown_limit(*table, map);
     if (!(writers_wait && has_outgrown) && server.loops[map % server.loops.size()] != &me) return;
-    if (!free_in_map(server, *table, map, budget_us, enter) || has_room(*table, map, {})) return;
+    if (!free_in_map(server, *table, map, budget_us, with_lock) || has_room(*table, map, {}))
+      return;
     more = true;
     is_behind |= has_outgrown;
   });
-  if (writers_wait && !is_behind) let_writers_go_on(server, Hold::kMapBehind);
+  if (writers_wait && !is_behind) let_writers_go_on(server, PauseReason::kMapBehind);
   return more;
 }
 
 void evict_from_held(Server& server, Shard& held, int64_t budget_us) {
   bool comes_first = true;
-  const auto enter = [&](Shard& shard, const auto& work) {
+  const auto with_lock = [&](Shard& shard, const auto& work) {
     comes_first &= &shard == &held;
     if (comes_first) work(shard);
     return comes_first;
   };
-  free_at_maxmemory(server, budget_us, enter);
+  free_at_maxmemory(server, budget_us, with_lock);
   const MapTable& table = server.maps.in_force();
   for_maps(table.sets().limited, [&](MapNumber map) {
     comes_first = true;
-    free_in_map(server, table, map, budget_us, enter);
+    free_in_map(server, table, map, budget_us, with_lock);
   });
 }
 

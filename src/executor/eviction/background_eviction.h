@@ -14,12 +14,12 @@ bool is_nearly_full(const Server& server);
 
 // For a loop that holds no shard: what commands had no time for, and what a lower maxmemory asks
 // for. Then the clients that wait for it go on. True: more is due.
-bool evict_in_background(Server& server, LoopPort& me, int64_t budget_us);
+bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us);
 // Whether so much more than maxmemory is used that this should not wait for the loop's timer.
 bool is_far_over_limit(const Server& server);
 
 // The same for each map that is above its max-size.
-bool evict_maps_in_background(Server& server, LoopPort& me, int64_t budget_us);
+bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us);
 
 // Both kinds of eviction, for a shard that is never free. It gives keys only while no other
 // shard comes first. REQUIRES: a loop holds it, as locks/shard_guard.h says.

@@ -65,16 +65,18 @@ bool DemotionRound::has_its_share(const Shard& shard) const {
          excess() < static_cast<int64_t>(tierable_in(shard) / 8);
 }
 
-bool DemotionRound::run(Shard* written, const Enter& enter, const std::function<bool()>& evict) {
+bool DemotionRound::run(Shard* written, const WithLock& with_lock,
+                        const std::function<bool()>& evict) {
   if (maps_ == 0) return evict();
   End end = End::kExhausted;
   if (written != nullptr && has_its_share(*written))
-    enter(*written, [&](Shard& held) { end = demote_from(held, excess()); });
-  if (end == End::kExhausted) end = demote_above_tenth(enter);
+    with_lock(*written, [&](Shard& held) { end = demote_from(held, excess()); });
+  if (end == End::kExhausted) end = demote_above_tenth(with_lock);
   if (end == End::kExhausted && evict()) return true;
-  if (end == End::kExhausted) end = demote(server_.shards.all(), 0, enter);
+  if (end == End::kExhausted) end = demote(server_.shards.all(), 0, with_lock);
   if (end == End::kAwaitsDisk)
-    server_.holds.begin(table_ == nullptr ? Hold::kEvictionBehind : Hold::kMapBehind);
+    server_.pauses.begin(table_ == nullptr ? PauseReason::kEvictionBehind
+                                           : PauseReason::kMapBehind);
   return end != End::kExhausted;
 }
 
@@ -94,15 +96,15 @@ int64_t DemotionRound::extra_bytes(size_t shards) const {
 
 // Step 1. If it has found too few values, the next small writes rely on that. Otherwise each of
 // them would read all shards before it evicts.
-DemotionRound::End DemotionRound::demote_above_tenth(const Enter& enter) {
+DemotionRound::End DemotionRound::demote_above_tenth(const WithLock& with_lock) {
   constexpr size_t kShardsLeast = 256;
   const size_t count = server_.shards.size();
-  if (count < kShardsLeast) return demote(server_.shards.all(), limit_ / 10, enter);
+  if (count < kShardsLeast) return demote(server_.shards.all(), limit_ / 10, with_lock);
   std::atomic<int64_t>& until_us = server_.eviction_hints.keeps_values_until_us[map_];
   const int64_t now_us = monotonic_clock_us();
   if (now_us < until_us.load() && excess() > 0 && excess() <= extra_bytes(count))
     return End::kExhausted;
-  const End end = demote(server_.shards.all(), limit_ / 10, enter);
+  const End end = demote(server_.shards.all(), limit_ / 10, with_lock);
   // A quarter of a microsecond for each shard is several times what the walk takes.
   if (end == End::kExhausted) until_us.store(now_us + static_cast<int64_t>(count / 4));
   return end;
@@ -111,7 +113,7 @@ DemotionRound::End DemotionRound::demote_above_tenth(const Enter& enter) {
 // The fullest shard gives up to an eighth of its values, and then the next one. Only a fresh sum
 // shows that too few values are left, since other threads store more meanwhile.
 DemotionRound::End DemotionRound::demote(std::span<Shard* const> shards, uint64_t kept_bytes,
-                                         const Enter& enter) {
+                                         const WithLock& with_lock) {
   if (excess() <= 0) return End::kGoesOn;
   End end = end_at(server_.tier->writer.room());
   const int64_t extra = extra_bytes(shards.size());
@@ -131,7 +133,7 @@ DemotionRound::End DemotionRound::demote(std::span<Shard* const> shards, uint64_
       const auto [most, shard] = fullest.take();
       const bool is_needed = excess() > 0;
       const int64_t wanted = std::min(excess() + extra, static_cast<int64_t>(most / 8 + 1));
-      if (!enter(*shard, [&](Shard& held) { end = demote_from(held, wanted); })) continue;
+      if (!with_lock(*shard, [&](Shard& held) { end = demote_from(held, wanted); })) continue;
       if (end != End::kGoesOn && !is_needed) return End::kGoesOn;
       const uint64_t left = tierable_in(*shard);
       sum = sum - most + left;
@@ -146,9 +148,9 @@ DemotionRound::End DemotionRound::demote_from(Shard& shard, int64_t bytes) {
   End end = End::kGoesOn;
   while (end == End::kGoesOn && static_cast<int64_t>(tierable_in(shard)) > target &&
          !is_time_up()) {
-    const Demoted demoted = shard.keyspace.cold_values().demote_coldest(maps_);
-    if (demoted == Demoted::kNone) end = End::kExhausted;
-    if (demoted == Demoted::kNoRoom) end = end_at(server_.tier->writer.room());
+    const DemoteResult demoted = shard.keyspace.cold_values().demote_coldest(maps_);
+    if (demoted == DemoteResult::kNone) end = End::kExhausted;
+    if (demoted == DemoteResult::kNoRoom) end = end_at(server_.tier->writer.room());
     shard.keyspace.upkeep().free_piece();  // of a large value, or of a flushed table with stubs
   }
   shard.publish_all_memory();

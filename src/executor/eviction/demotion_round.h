@@ -5,8 +5,9 @@
 //   2. Keys are evicted. While the tier takes no values, these are only hot keys.
 //   3. The last tierable values go down.
 //
-// A slow disk ends the round at once, and evicts nothing: writers wait in Hold::kEvictionBehind or
-// kMapBehind. No key is spared, since the gate loads what a request needs after its admission.
+// A slow disk ends the round at once, and evicts nothing: writers wait in
+// PauseReason::kEvictionBehind or kMapBehind. No key is spared, since the gate loads what a request
+// needs after its admission.
 #pragma once
 
 #include <cstdint>
@@ -26,11 +27,11 @@ class DemotionRound {
   // For the max-size of a map.
   DemotionRound(Server& server, const MapTable& table, MapNumber map, int64_t budget_us);
 
-  // Enters the shard and calls the function. False: the shard is busy.
-  using Enter = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
+  // Locks the shard and calls the function. False: the shard is busy.
+  using WithLock = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
   // The three steps. `written`: a shard that gives first if it has enough; nullptr: none. `evict`
   // is step 2. It and this function return false if they can free nothing.
-  bool run(Shard* written, const Enter& enter, const std::function<bool()>& evict);
+  bool run(Shard* written, const WithLock& with_lock, const std::function<bool()>& evict);
 
   enum class End : uint8_t {
     kGoesOn,      // the limit holds, the time is up, or shards were busy
@@ -46,8 +47,8 @@ class DemotionRound {
   uint64_t tierable_in(const Shard& shard) const;
   bool has_its_share(const Shard& shard) const;
   int64_t extra_bytes(size_t shards) const;
-  End demote_above_tenth(const Enter& enter);
-  End demote(std::span<Shard* const> shards, uint64_t kept_bytes, const Enter& enter);
+  End demote_above_tenth(const WithLock& with_lock);
+  End demote(std::span<Shard* const> shards, uint64_t kept_bytes, const WithLock& with_lock);
   End demote_from(Shard& shard, int64_t bytes);
   bool is_time_up();
 

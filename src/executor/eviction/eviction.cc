@@ -52,11 +52,11 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Shard* writt
     return evicts_at_maxmemory(server) && evict_for(request, held, server);
   };
   if (server.maps.tiered() == 0) return evict();
-  const auto enter = [&](Shard& shard, const auto& work) {
+  const auto with_lock = [&](Shard& shard, const auto& work) {
     return evict_in_shard(shard, held, server, work);
   };
   return DemotionRound(server, eviction_budget_us(server.options.current()))
-      .run(written, enter, std::cref(evict));
+      .run(written, with_lock, std::cref(evict));
 }
 
 // Frees at least as much of what was flushed or deleted as the request may bring.
@@ -64,7 +64,7 @@ void free_for(const Args& args, Keyspace& keyspace) {
   constexpr size_t kPieceBytes = 32 << 10;  // of a table of small values
   constexpr size_t kPiecesMost = 16;
   if (!keyspace.upkeep().free_piece()) return;
-  size_t pieces = std::min(word_bytes(args) / kPieceBytes, kPiecesMost);
+  size_t pieces = std::min(arg_bytes(args) / kPieceBytes, kPiecesMost);
   while (pieces > 0 && keyspace.upkeep().free_piece()) pieces--;
 }
 
@@ -73,8 +73,8 @@ void free_for(const Args& args, Keyspace& keyspace) {
 bool memory_admits(const Request& request, Keys* keys, Server& server) {
   const Options& options = server.options.current();
   if (own_limit(server) == 0) return true;
-  const bool may_be_long = request.session == nullptr || request.session->input.has_long_words();
-  if (may_be_long && word_bytes(request.args) > options.maxmemory) return false;
+  const bool may_be_long = request.session == nullptr || request.session->input.has_big_args();
+  if (may_be_long && arg_bytes(request.args) > options.maxmemory) return false;
   const uint64_t limit = data_limit(server);
   const size_t key_count = keys == nullptr ? 0 : request.args.key_count();
   if (key_count > 0) free_for(request.args, keys->at(request.args.key()));
@@ -88,7 +88,7 @@ bool memory_admits(const Request& request, Keys* keys, Server& server) {
   if (!make_room(request, held, written, server))
     return server.budget.used() <= options.maxmemory;  // refuses nothing for what is withheld
   if (growth_above_limit(server) > growth_tolerated(server))
-    server.holds.begin(Hold::kEvictionBehind);
+    server.pauses.begin(PauseReason::kEvictionBehind);
   return true;
 }
 

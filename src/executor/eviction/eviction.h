@@ -5,14 +5,14 @@
 //
 // The victims come from the shards that this thread holds anyway, from the one with the most keys
 // that may go. So all shards stay equally full, and a key lives equally long in each. If they have
-// nothing to give, or much less than the others, free shards are entered. One command spends about
+// nothing to give, or much less than the others, free shards are locked. One command spends about
 // 500 us at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
 //
 // Maps with a limit give their keys last, when no shard has another key that may go. Values of
 // tiered maps go down before any key is evicted (demotion_round.h).
 //
-// A command is refused only if no key may go, or if its own words are larger than maxmemory. It is
-// admitted although more than the limit is used if its time is up, or if other threads hold the
+// A command is refused only if no key may go, or if its own arguments are larger than maxmemory. It
+// is admitted although more than the limit is used if its time is up, or if other threads hold the
 // shards with the keys that may go. But when the data have grown by 1 % of maxmemory above the
 // limit, all further commands that may need memory wait, and their loops go on evicting (pauses.h).
 // So the data never exceed the limit by more than that 1 % and what the commands write that have

@@ -51,15 +51,15 @@ void EvictionRound::evict_from(Shard& shard) {
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
   if (shard.unpublished_bytes.get() > 0) shard.publish_all_memory();  // it adds to the excess
   int64_t target = used() - excess();
-  keyspace.upkeep().expire_due(budget_us_ / 4);
+  keyspace.upkeep().remove_expired_keys(budget_us_ / 4);
   const uint64_t victims_most = count > kSampledShards ? candidates_of(shard) / 8 + 1 : UINT64_MAX;
   uint64_t victims = 0;
-  auto evicted = Evicted::kYes;
+  auto evicted = EvictResult::kYes;
   while (used() > target && victims < victims_most) {
     evicted = takes_limited_maps_ ? keyspace.evictor().evict_from_maps(
                                         keyspace.map_table().sets().evicted_last, spared_)
                                   : keyspace.evictor().evict(spared_);
-    if (evicted != Evicted::kYes) break;
+    if (evicted != EvictResult::kYes) break;
     victims++;
     if (++victims_ % kVictimsPerLook != 0) continue;
     if (look_at_clock()) break;
@@ -67,7 +67,7 @@ void EvictionRound::evict_from(Shard& shard) {
     target = used() - excess();
   }
   has_more_ = victims == victims_most && used() > target;
-  may_free_more_ |= has_more_ ? candidates_of(shard) > 0 : evicted != Evicted::kNone;
+  may_free_more_ |= has_more_ ? candidates_of(shard) > 0 : evicted != EvictResult::kNone;
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.upkeep().free_piece();) pieces++;
   shard.publish_all_memory();
@@ -126,7 +126,7 @@ EvictionSpike::~EvictionSpike() {
   if (threshold_ms_ <= 0) return;
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms - begin_ms_ >= threshold_ms_)
-    server_.latency.add("eviction-cycle", moment_at(now_ms), now_ms - begin_ms_);
+    server_.latency.add("eviction-cycle", timestamp_at(now_ms), now_ms - begin_ms_);
 }
 
 }  // namespace cobnut

@@ -73,7 +73,7 @@ class EvictionRound {
   // Of many shards each gives at most an eighth of its keys at a time, so that a large excess takes
   // the hot keys of none. REQUIRES: it is held.
   void evict_from(Shard& shard);
-  // Visits the shards until done(), the one with the most candidates first. `visit` enters a shard
+  // Visits the shards until done(), the one with the most candidates first. `visit` locks a shard
   // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a
   // second pass. Of many shards the fullest of some samples come first, and are mostly enough.
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);

@@ -22,7 +22,7 @@ const std::string kRefused = "-" + std::string(err::kOutOfMemory) + "\r\n";
 // A cache that is full of keys of one shard, or of all if it has more than four.
 struct Full : Harness {
   explicit Full(size_t shards = 4) : Harness(shards) {
-    session->info().loop = &port;
+    session->info().loop = &mailbox;
     session->info().home = &executor.home();
     for (int i = 0; keys < 4000; i++) {
       const std::string name = "key:" + std::to_string(i);
@@ -60,17 +60,17 @@ struct Full : Harness {
     limit(0);
   }
   std::string put(const std::string& name, size_t bytes) {
-    const auto word = [](const std::string& text) {
+    const auto arg = [](const std::string& text) {
       return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
     };
-    const std::string sent = "*3\r\n" + word("put") + word(name) + word(std::string(bytes, 'v'));
+    const std::string sent = "*3\r\n" + arg("put") + arg(name) + arg(std::string(bytes, 'v'));
     run(*session, sent.substr(0, 35));  // a long value never comes at once
     return run(*session, sent.substr(35));
   }
   size_t used() const { return server.budget.used(); }
   size_t maxmemory() const { return server.options.current().maxmemory; }
   void evict() {
-    while (evict_in_background(server, port, 1000)) {
+    while (evict_in_background(server, mailbox, 1000)) {
     }
   }
 
@@ -84,18 +84,18 @@ TEST_CASE("keys are evicted from a shard that the loop never finds free") {
   Full full;
   full.server.tracking.prepare();
   Shard& shard = full.shard_of("a");
-  BackgroundWork work(full.server, 0, full.port);
+  BackgroundWork work(full.server, 0, full.mailbox);
   Intruder intruder(shard);
   full.limit(full.maxmemory() / 2);
   while (!shard.lock.has_queued_work()) work.on_timer(monotonic_clock_ms());
-  intruder.leave();
+  intruder.unlock();
   CHECK(shard.keyspace.stats().evicted.get() > 0);
 }
 
 TEST_CASE("listeners hear of each eviction, also if MULTI queues a write beside a batch") {
   struct Evictions final : ChangeListener {
     bool wants_records() const override { return false; }
-    void hear(const Effects& effects) override {
+    void on_changes(const Effects& effects) override {
       for (const Effects::Change& change : effects.changes())
         count += change.event == Event::kEvicted ? 1 : 0;
     }
@@ -124,14 +124,15 @@ TEST_CASE("a write is admitted while another thread holds the keys that may go, 
   }
   CHECK(full.put("b", bytes += step) == "+OK\r\n");  // it finds that the data have grown too much
   CHECK(full.put("b", bytes += step) == "");
-  CHECK(full.session->state() == Session::State::kHeldBack);
+  CHECK(full.session->state() == Session::State::kPostponed);
   auto other = make_session();
   CHECK(full.run(*other, "get c\r\ndrop c\r\n") == "$-1\r\n+OK\r\n");  // these need no memory
   Intruder second(full.shard_of("b"));
-  CHECK(evict_in_background(full.server, full.port, 1000));  // more is due, but nothing can go now
+  CHECK(
+      evict_in_background(full.server, full.mailbox, 1000));  // more is due, but nothing can go now
   CHECK(full.run(*other, "") == "");
-  second.leave();
-  intruder.leave();
+  second.unlock();
+  intruder.unlock();
   full.evict();
   CHECK(full.used() <= full.maxmemory());
   CHECK(full.run(*other, "") == "+OK\r\n");
@@ -145,9 +146,9 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
     std::vector<std::string> names;
     shard->keyspace.reader(0).for_each([&](Bytes key, const Entry&) { names.emplace_back(key); });
     for (const std::string& name : names)
-      shard->keyspace.set_stays(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
+      shard->keyspace.set_sticky(0, Key(name), shard->keyspace.peek(0, Key(name)), true);
   }
-  full.server.holds.begin(Hold::kEvictionBehind);
+  full.server.pauses.begin(PauseReason::kEvictionBehind);
   CHECK(full.put("b", 10) == "");
   full.limit(full.used() - 10);
   full.evict();
@@ -155,11 +156,11 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
   for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
   Intruder intruder(full.shard_of("a"));  // it is known that these stay
   for (int i = 0; i < 10; i++) CHECK(full.put("b", 10) == kRefused);
-  intruder.leave();
+  intruder.unlock();
   Shard& shard = full.shard_of("a");
   std::string name;
   REQUIRE(shard.keyspace.reader(0).random_key(7, &name));
-  shard.keyspace.set_stays(0, Key(name), shard.keyspace.peek(0, Key(name)), false);
+  shard.keyspace.set_sticky(0, Key(name), shard.keyspace.peek(0, Key(name)), false);
   CHECK(full.put("b", 10) == "+OK\r\n");
   full.evict();
   CHECK(!shard.keyspace.peek(0, Key(name)));
@@ -185,7 +186,7 @@ TEST_CASE("after maxmemory was lowered clients go on writing while eviction catc
 TEST_CASE("of many shards none is emptied for a lower maxmemory") {
   Full full(64);
   full.limit(full.used() * 3 / 4);
-  while (evict_in_background(full.server, full.port, 60'000'000)) {
+  while (evict_in_background(full.server, full.mailbox, 60'000'000)) {
   }
   CHECK(full.used() <= full.maxmemory());
   for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62

@@ -27,11 +27,11 @@ bool has_room(const MapTable& table, MapNumber map, const MapDemand& demand);
 // Whether the map's policy may evict some key in some shard. Any thread.
 bool has_candidates(const Server& server, MapNumber map);
 
-class MapRound {
+class MapEvictionRound {
  public:
   // `spared`: the positions of keys that stay, sorted.
-  MapRound(Server& server, const MapTable& table, MapNumber map, const MapDemand& demand,
-           int64_t budget_us, std::span<const Position> spared = {})
+  MapEvictionRound(Server& server, const MapTable& table, MapNumber map, const MapDemand& demand,
+                   int64_t budget_us, std::span<const Position> spared = {})
       : server_(server),
         table_(table),
         map_(map),
@@ -45,15 +45,15 @@ class MapRound {
   bool has_its_share(const Shard& shard) const;
   // Evicts at most an eighth of the shard's keys, so that all shards give. REQUIRES: it is held.
   void evict_from(Shard& shard);
-  // Enters the shard and calls the function. False: the shard is busy.
-  using Enter = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
+  // Locks the shard and calls the function. False: the shard is busy.
+  using WithLock = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
   // Evicts from any shards until done(). False: no key may go.
-  bool run(const Enter& enter);
+  bool run(const WithLock& with_lock);
 
  private:
-  Shard* choose_among_few(const Enter& enter);
-  Shard* coldest_at_hand(const Enter& enter, uint64_t& bytes_seen);
-  bool evict_from_fullest(const Enter& enter);
+  Shard* choose_among_few(const WithLock& with_lock);
+  Shard* coldest_at_hand(const WithLock& with_lock, uint64_t& bytes_seen);
+  bool evict_from_fullest(const WithLock& with_lock);
   void look_at_clock();
 
   Server& server_;

@@ -21,27 +21,29 @@ constexpr uint64_t kMoves = kMovesKey | kMovesElement;
 [[gnu::always_inline]] inline size_t bytes_of(const KeyAccess& access, size_t of_request) {
   const Args& args = access.args;
   if (!access.spec.key_uses.empty()) return access.spec.flags & kMoves ? of_request : 1;
-  const bool has_own_value = access.spec.keys.step == 2 && access.word + 1 < args.size();  // MSET
-  if (has_own_value) return access.name().size() + args[access.word + 1].size() + 1;
+  const bool has_own_value =
+      access.spec.keys.step == 2 && access.arg_index + 1 < args.size();  // MSET
+  if (has_own_value) return access.name().size() + args[access.arg_index + 1].size() + 1;
   return of_request / std::max<size_t>(args.key_count(), 1) + 1;
 }
 
 // Calls f(const KeyAccess&, int db, MapNumber, size_t bytes) for the keys of limited maps that may
 // grow. It reads the maps only for a key, because an EXEC without keys holds no shard.
 template <typename F>
-void for_each_growing_key(const AdmissionRequest& q, F f) {
-  const Args* summed = nullptr;  // the words of a command are added up once
+void for_each_growing_key(const AdmissionRequest& attempt, F f) {
+  const Args* summed = nullptr;  // the arguments of a command are added up once
   size_t sum = 0;
-  for_each_access(q, [&](const KeyAccess& access) {
+  for_each_access(attempt, [&](const KeyAccess& access) {
     if (!access.grows()) return;
     const int selected = access.selected_db;
-    const int db = access.db == selected ? selected : database_or(access.db, selected, q.server);
-    const MapTable& table = q.server.maps.in_force();
+    const int db =
+        access.db == selected ? selected : database_or(access.db, selected, attempt.server);
+    const MapTable& table = attempt.server.maps.in_force();
     const MapNumber map = table.match(db, access.name());
     if (!(table.sets().limited & map_bit(map))) return;
     // A key or member that moves within its map adds nothing to it.
     if ((access.spec.flags & kMoves) && table.match(selected, access.args[1]) == map) return;
-    if (std::exchange(summed, &access.args) != &access.args) sum = word_bytes(access.args);
+    if (std::exchange(summed, &access.args) != &access.args) sum = arg_bytes(access.args);
     f(access, db, map, bytes_of(access, sum));
   });
 }
@@ -55,28 +57,30 @@ std::optional<Found> peek_if_held(Keys& keys, int db, const Key& key) {
 // Whether the condition of the command fails. A store may still load an absent key. In a
 // transaction, an earlier command may make a source or delete the key. If it makes the key, it has
 // a demand of its own.
-bool adds_nothing(const AdmissionRequest& q, const KeyAccess& access, int db) {
+bool adds_nothing(const AdmissionRequest& attempt, const KeyAccess& access, int db) {
   const auto is_absent = [&](int its_db, const Key& key) {
-    const std::optional<Found> found = peek_if_held(*q.keys, its_db, key);
+    const std::optional<Found> found = peek_if_held(*attempt.keys, its_db, key);
     if (!found || *found) return false;
-    const Store* const store = q.server.stores.of_key(its_db, key.bytes);
+    const Store* const store = attempt.server.stores.of_key(its_db, key.bytes);
     return store == nullptr || !store->source.loads();
   };
   if (access.flags().has(KeyFlags::kIfExists)) return is_absent(db, access.key());
-  if (q.request.spec->route == Route::kQueued || (access.spec.flags & kBlocking)) return false;
+  if (attempt.request.spec->route == Route::kQueued || (access.spec.flags & kBlocking))
+    return false;
   if (access.spec.flags & (kMoves | kCopiesKey))
     return is_absent(access.selected_db, Key(access.args[1]));
   return access.flags().has(KeyFlags::kIfAbsent) &&
-         peek_if_held(*q.keys, db, access.key()).value_or(Found());
+         peek_if_held(*attempt.keys, db, access.key()).value_or(Found());
 }
 
 // The size of the value that the command will make, if its source or its offset tells; else 0.
-[[gnu::noinline]] uint64_t foreseen_bytes(const AdmissionRequest& q, const KeyAccess& access) {
+[[gnu::noinline]] uint64_t foreseen_bytes(const AdmissionRequest& attempt,
+                                          const KeyAccess& access) {
   if (access.spec.least_bytes != nullptr) return access.spec.least_bytes(access.args);
   if (!(access.spec.flags & (kCopiesKey | kMovesKey))) return 0;
   const Key source(access.args[1]);
-  const Found found = peek_if_held(*q.keys, access.selected_db, source).value_or(Found());
-  return found ? q.keys->at(source).memory_of(access.selected_db, found) : 0;
+  const Found found = peek_if_held(*attempt.keys, access.selected_db, source).value_or(Found());
+  return found ? attempt.keys->at(source).memory_of(access.selected_db, found) : 0;
 }
 
 // Gives the keys that are absent, each once. It looks only at keys whose shard is held.
@@ -98,56 +102,59 @@ class AbsentKeys {
 };
 
 // False: no key may go.
-bool evict_for_map(const AdmissionRequest& q, const MapTable& table, MapNumber map,
+bool evict_for_map(const AdmissionRequest& attempt, const MapTable& table, MapNumber map,
                    const MapDemand& demand, Shard* written) {
-  const EvictionSpike spike(q.server);
-  const NamedKeys named(q.request);
-  MapRound round(q.server, table, map, demand, eviction_budget_us(q.server.options.current()),
-                 named.positions());
-  const ShardsOfRequest held(q.request, q.keys, q.server);
+  const EvictionSpike spike(attempt.server);
+  const NamedKeys named(attempt.request);
+  MapEvictionRound round(attempt.server, table, map, demand,
+                         eviction_budget_us(attempt.server.options.current()), named.positions());
+  const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
   const auto evict = [&](Shard& shard) { round.evict_from(shard); };
   if (written != nullptr && round.has_its_share(*written))
-    evict_in_shard(*written, held, q.server, evict);
+    evict_in_shard(*written, held, attempt.server, evict);
   return round.done() || round.run([&](Shard& shard, const auto& work) {
-    return evict_in_shard(shard, held, q.server, work);
+    return evict_in_shard(shard, held, attempt.server, work);
   });
 }
 
 // False: nothing can be freed. Inside a script, keys are evicted only later.
-bool make_room_in_map(const AdmissionRequest& q, const MapTable& table, MapNumber map,
+bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, MapNumber map,
                       const MapDemand& demand, Shard* written) {
   const auto evict = [&] {
     if (!table[map].evicts()) return false;
-    return q.script != nullptr ? has_candidates(q.server, map)
-                               : evict_for_map(q, table, map, demand, written);
+    return attempt.script != nullptr ? has_candidates(attempt.server, map)
+                                     : evict_for_map(attempt, table, map, demand, written);
   };
   if (!table[map].is_tiered) return evict();
-  const ShardsOfRequest held(q.request, q.keys, q.server);
-  const auto enter = [&](Shard& shard, const auto& work) {
-    return evict_in_shard(shard, held, q.server, work);
+  const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
+  const auto with_lock = [&](Shard& shard, const auto& work) {
+    return evict_in_shard(shard, held, attempt.server, work);
   };
   // Only a slow disk holds a map's writers, so a request gets time to free as much as it brings.
-  const int64_t budget_us =
-      eviction_budget_us(q.server.options.current()) + static_cast<int64_t>(demand.bytes / 16);
-  return DemotionRound(q.server, table, map, budget_us).run(written, enter, std::cref(evict));
+  const int64_t budget_us = eviction_budget_us(attempt.server.options.current()) +
+                            static_cast<int64_t>(demand.bytes / 16);
+  return DemotionRound(attempt.server, table, map, budget_us)
+      .run(written, with_lock, std::cref(evict));
 }
 
 // False: the map refuses the request.
-[[gnu::noinline]] bool admits(const AdmissionRequest& q, const MapTable& table, MapNumber map) {
+[[gnu::noinline]] bool admits(const AdmissionRequest& attempt, const MapTable& table,
+                              MapNumber map) {
   const MapPolicy& policy = table[map];
   MapDemand demand;
-  AbsentKeys absent(*q.keys);
+  AbsentKeys absent(*attempt.keys);
   Shard* written = nullptr;
-  for_each_growing_key(q, [&](const KeyAccess& access, int db, MapNumber its_map, size_t bytes) {
-    if (its_map != map || adds_nothing(q, access, db)) return;
-    demand.bytes += bytes;
-    demand.keys += policy.max_keys > 0 && absent.is_another(db, access.key());
-    written = &q.server.shards.of(access.key().position);
-  });
+  for_each_growing_key(attempt,
+                       [&](const KeyAccess& access, int db, MapNumber its_map, size_t bytes) {
+                         if (its_map != map || adds_nothing(attempt, access, db)) return;
+                         demand.bytes += bytes;
+                         demand.keys += policy.max_keys > 0 && absent.is_another(db, access.key());
+                         written = &attempt.server.shards.of(access.key().position);
+                       });
   if (written == nullptr) return true;
   if (policy.max_bytes > 0 ? demand.bytes > policy.max_bytes : demand.keys > policy.max_keys)
     return false;
-  return has_room(table, map, demand) || make_room_in_map(q, table, map, demand, written);
+  return has_room(table, map, demand) || make_room_in_map(attempt, table, map, demand, written);
 }
 
 }  // namespace
@@ -155,28 +162,28 @@ bool make_room_in_map(const AdmissionRequest& q, const MapTable& table, MapNumbe
 // The first look is quick: it counts every key as new, and adds up the demand of all maps. A
 // command refuses too large a value by itself (commands/map_room.h). An EXEC is refused here if
 // that can be foreseen, so that none of it runs.
-[[gnu::flatten]] std::string map_refusal(const AdmissionRequest& q) {
-  if (q.server.replication.is_replica.load()) return {};
+[[gnu::flatten]] std::string map_refusal(const AdmissionRequest& attempt) {
+  if (attempt.server.replication.is_replica.load()) return {};
   MapSet written = 0;
   MapDemand most;
   MapNumber full = kNoMap;
-  for_each_growing_key(q, [&](const KeyAccess& access, int, MapNumber map, size_t bytes) {
-    if (q.request.spec->route == Route::kQueued) {
-      const uint64_t max_bytes = q.server.maps.in_force()[map].max_bytes;
-      if (max_bytes > 0 && foreseen_bytes(q, access) > max_bytes) full = map;
+  for_each_growing_key(attempt, [&](const KeyAccess& access, int, MapNumber map, size_t bytes) {
+    if (attempt.request.spec->route == Route::kQueued) {
+      const uint64_t max_bytes = attempt.server.maps.in_force()[map].max_bytes;
+      if (max_bytes > 0 && foreseen_bytes(attempt, access) > max_bytes) full = map;
     }
     written |= map_bit(map);
     most = {most.keys + 1, most.bytes + bytes};
   });
   if (written == 0) return {};
-  const MapTable& table = q.server.maps.in_force();
+  const MapTable& table = attempt.server.maps.in_force();
   for_maps(written, [&](MapNumber map) {
     const bool may_be_too_large = table[map].max_bytes > 0 && most.bytes > table[map].max_bytes;
     if (full == kNoMap && (may_be_too_large || !has_room(table, map, most)) &&
-        !admits(q, table, map))
+        !admits(attempt, table, map))
       full = map;
   });
-  return full == kNoMap ? std::string() : refuse_by_map(q.server, full);
+  return full == kNoMap ? std::string() : refuse_by_map(attempt.server, full);
 }
 
 [[gnu::noinline]] std::string refuse_by_map(Server& server, MapNumber map) {
@@ -187,8 +194,8 @@ bool make_room_in_map(const AdmissionRequest& q, const MapTable& table, MapNumbe
 
 void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
   if (!server.maps.any_limit() || server.replication.is_replica.load()) return;
-  const AdmissionRequest q{request, request.session->client, server, &keys};
-  const auto is_script = [](uint64_t flags) { return (flags & kRests) && !(flags & kReadonly); };
+  const AdmissionRequest attempt{request, request.session->client, server, &keys};
+  const auto is_script = [](uint64_t flags) { return (flags & kMayYield) && !(flags & kReadonly); };
   uint64_t keys_most = 0;
   for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
     if (is_script(spec.flags)) keys_most += args.size();
@@ -200,12 +207,12 @@ void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
     MapDemand demand;
     AbsentKeys absent(keys);
     Shard* written = nullptr;
-    for_each_access(q, [&](const KeyAccess& access) {
+    for_each_access(attempt, [&](const KeyAccess& access) {
       if (!is_script(access.spec.flags) || table.match(keys.db(), access.name()) != map) return;
-      demand = {demand.keys + absent.is_another(keys.db(), access.key()), word_bytes(access.args)};
+      demand = {demand.keys + absent.is_another(keys.db(), access.key()), arg_bytes(access.args)};
       written = &server.shards.of(access.key().position);
     });
-    if (!has_room(table, map, demand)) make_room_in_map(q, table, map, demand, written);
+    if (!has_room(table, map, demand)) make_room_in_map(attempt, table, map, demand, written);
   });
 }
 

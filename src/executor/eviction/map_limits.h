@@ -16,7 +16,7 @@
 namespace cobnut {
 
 // The error for a write that finds a map full; empty: it may run. REQUIRES: question.keys.
-std::string map_refusal(const AdmissionRequest& question);
+std::string map_refusal(const AdmissionRequest& attempt);
 
 // Counts a refusal by this map, and returns its error. REQUIRES: a shard is held.
 std::string refuse_by_map(Server& server, MapNumber map);

@@ -49,7 +49,7 @@ class ShardsOfRequest {
         several_(keys != nullptr && request.spec->route > Route::kAll ? keys->held() : nullptr),
         server_(server) {
     const HomeLoop* home = request.session != nullptr ? request.session->info().home : nullptr;
-    if (home != nullptr && home->entered.is_running()) batch_ = &home->entered;
+    if (home != nullptr && home->locks.is_running()) batch_ = &home->locks;
   }
 
   bool has(const Shard& shard) const {
@@ -78,27 +78,27 @@ class ShardsOfRequest {
   const Keys* keys_;
   const ShardSet* several_;  // of EXEC and scripts
   const Server& server_;
-  const EnteredShards* batch_ = nullptr;  // of the request's loop
+  const BatchLocks* batch_ = nullptr;  // of the request's loop
 };
 
-// Calls evict(shard), and enters the shard for that if the request does not hold it. False: the
+// Calls evict(shard), and locks the shard for that if the request does not hold it. False: the
 // shard is busy.
 template <typename F>
 bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, const F& evict) {
   if (held.has(shard)) return evict(shard), true;
   Shard* const shards[] = {&shard};
-  if (!try_enter_shards(server, shards)) return false;
+  if (!try_lock_shards(server, shards)) return false;
   Effects effects;
   effects.begin(server.change_listeners, shards);
   evict(shard);
   effects.finish();
-  leave_shards(server, shards);
+  unlock_shards(server, shards);
   return true;
 }
 
-inline size_t word_bytes(const Args& args) {
+inline size_t arg_bytes(const Args& args) {
   size_t bytes = 0;
-  for (const Bytes word : args.words()) bytes += word.size();
+  for (const Bytes arg : args.argv()) bytes += arg.size();
   return bytes;
 }
 

@@ -1,11 +1,11 @@
 // All shards, for a thread that is no loop and needs them for long: the last save, and a full sync.
 // Clients that need a shard wait meanwhile, and the loops serve the others.
 //
-//   auto* const hold = new ShardsHold(server);
+//   auto* const hold = new AllShardsLock(server);
 //   server.loops[0]->post(hold);
-//   while (!hold->wait(...)) { ... }   // or let_go(), to give up
+//   while (!hold->wait(...)) { ... }   // or unlock(), to give up
 //   ...                                // the shards are this thread's
-//   hold->let_go();                    // the last call: it deletes itself
+//   hold->unlock();                    // the last call: it deletes itself
 #pragma once
 
 #include <chrono>
@@ -17,16 +17,16 @@
 
 namespace cobnut {
 
-class ShardsHold final : public MultiShardJob {
+class AllShardsLock final : public MultiShardJob {
  public:
-  explicit ShardsHold(Server& server);
+  explicit AllShardsLock(Server& server);
 
   bool wait(std::chrono::milliseconds most);  // true: they are held
-  void let_go();                              // also fine while they are not held yet
+  void unlock();                              // also fine while they are not held yet
 
   void deliver() override { submit(this, *runs_on); }
-  void execute(LoopPort& me) override;
-  void finished(LoopPort&) override { delete this; }
+  void execute(Mailbox& me) override;
+  void finished(Mailbox&) override { delete this; }
 
  private:
   Server& server_;

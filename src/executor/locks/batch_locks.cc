@@ -20,9 +20,9 @@ const bool kSpinsInVain = runs_on_one_cpu();
 
 }  // namespace
 
-EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& counters)
+BatchLocks::BatchLocks(Server& server, Mailbox& mailbox, LoopCounters& counters)
     : server_(server),
-      port_(port),
+      mailbox_(mailbox),
       modes_(server.shards.size()),
       set_(server.shards),
       reading_(counters) {
@@ -30,7 +30,7 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& count
   shared_.reserve(server.shards.size());
 }
 
-[[gnu::always_inline]] inline void EnteredShards::add(Shard& shard, LockMode mode) {
+[[gnu::always_inline]] inline void BatchLocks::add(Shard& shard, LockMode mode) {
   const uint32_t index = shard.lock.id();
   modes_[index] = mode;
   clock_ms_ = std::max(clock_ms_, shard.keyspace.clock_ms());
@@ -40,10 +40,10 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& count
   have_waiters_ |= shard.has_waiters();
 }
 
-[[gnu::noinline, gnu::flatten]] bool EnteredShards::enter(size_t index, LockMode mode) {
+[[gnu::noinline, gnu::flatten]] bool BatchLocks::try_lock(size_t index, LockMode mode) {
   if (has(index, mode)) return true;
   Shard& shard = *server_.shards[index];
-  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_enter(mode))
+  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_lock(mode))
     return add(shard, mode), true;
   busy_ = &shard;
   return false;
@@ -51,23 +51,23 @@ EnteredShards::EnteredShards(Server& server, LoopPort& port, LoopCounters& count
 
 // An interrupted wait counts as a quarter of the patience at least: a script that rests on this
 // loop interrupts every wait at once.
-Entering EnteredShards::await(std::span<Shard* const> shards, LockMode mode) {
-  leave();
+LockResult BatchLocks::await(std::span<Shard* const> shards, LockMode mode) {
+  unlock_all();
   awaited_.clear();
   for (Shard* shard : shards) awaited_.push_back(&shard->lock);
-  Patience patience(kSpinsInVain ? 0 : Patience::kUsualUs - waited_us_);
-  const Entering end = enter_in_order(awaited_, mode, port_, patience);
-  waited_us_ += std::max(patience.waited_us(), Patience::kUsualUs / 4);
-  if (end == Entering::kInterrupted && waited_us_ < Patience::kUsualUs) return end;
+  SpinBackoff backoff(kSpinsInVain ? 0 : SpinBackoff::kUsualUs - waited_us_);
+  const LockResult end = lock_in_order(awaited_, mode, mailbox_, backoff);
+  waited_us_ += std::max(backoff.waited_us(), SpinBackoff::kUsualUs / 4);
+  if (end == LockResult::kInterrupted && waited_us_ < SpinBackoff::kUsualUs) return end;
   waited_us_ = 0;
-  if (end != Entering::kEntered) return Entering::kImpatient;
+  if (end != LockResult::kLocked) return LockResult::kTimedOut;
   for (Shard* shard : shards) add(*shard, mode);
   return end;
 }
 
-void EnteredShards::stamp() {
+void BatchLocks::set_shard_times() {
   DEBUG_ASSERT(empty() || server_.lifecycle.phase() != Phase::kLastSave);
-  const Moment now = moment_at(clock_ms_);
+  const Timestamp now = timestamp_at(clock_ms_);
   now_ms_ = now.unix_ms;
   reading_.begin(now);
   is_running_ = true;
@@ -78,7 +78,7 @@ void EnteredShards::stamp() {
   }
 }
 
-void EnteredShards::record() {
+void BatchLocks::record() {
   recording_ = &effects_;
   effects_.begin(server_.change_listeners);
   for (const uint32_t index : indexes_) effects_.attach(*server_.shards[index]);
@@ -87,7 +87,7 @@ void EnteredShards::record() {
   }
 }
 
-void EnteredShards::leave() {
+void BatchLocks::unlock_all() {
   if (recording_ != nullptr) [[unlikely]] {
     log_needs_ = effects_.finish();
     recording_ = nullptr;
@@ -100,14 +100,15 @@ void EnteredShards::leave() {
   for (const uint32_t index : shared_) {
     if (has(index)) continue;
     modes_[index] = LockMode::kNone;
-    server_.shards[index]->lock.leave_shared(port_);
+    server_.shards[index]->lock.unlock_shared(mailbox_);
   }
   shared_.clear();
   for (const uint32_t index : indexes_) {
     modes_[index] = LockMode::kNone;
     set_.remove_shard(index);
-    prefetch_for_writing(&server_.shards[index]->lock);  // leave() reads this line, then writes it
-    server_.shards[index]->leave(port_);
+    prefetch_for_writing(
+        &server_.shards[index]->lock);  // unlock_all() reads this line, then writes it
+    server_.shards[index]->unlock(mailbox_);
   }
   indexes_.clear();
   have_waiters_ = false;

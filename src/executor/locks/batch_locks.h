@@ -20,45 +20,47 @@
 
 namespace cobnut {
 
-class EnteredShards {
+class BatchLocks {
  public:
-  EnteredShards(Server& server, LoopPort& port, LoopCounters& counters);
+  BatchLocks(Server& server, Mailbox& mailbox, LoopCounters& counters);
 
   bool empty() const { return indexes_.empty() && shared_.empty(); }
-  bool has(size_t index, LockMode mode = LockMode::kAlone) const { return modes_[index] >= mode; }
+  bool has(size_t index, LockMode mode = LockMode::kExclusive) const {
+    return modes_[index] >= mode;
+  }
   // These two have the shards that are held alone.
   const ShardSet& set() const { return set_; }
   std::span<const uint32_t> indexes() const { return indexes_; }
   // Whether clients wait for keys in one of those.
   bool have_waiters() const { return have_waiters_; }
 
-  // Fetches the cache lines that enter() and the command will use. It has no other effect.
+  // Fetches the cache lines that try_lock() and the command will use. It has no other effect.
   void expect(size_t index, LockMode mode) const {
     if (!has(index, mode)) server_.shards[index]->prefetch_fields(mode);
   }
   // False: the shard is busy. Those that were entered before stay entered.
-  bool enter(size_t index, LockMode mode = LockMode::kAlone);
-  Shard* busy() const { return busy_; }  // at which enter() has failed last
-  // Leaves all shards, and then waits for these (ordered_lock.h). The waits add up from one
+  bool try_lock(size_t index, LockMode mode = LockMode::kExclusive);
+  Shard* busy() const { return busy_; }  // at which try_lock() has failed last
+  // Unlocks all shards, and then waits for these (ordered_lock.h). The waits add up from one
   // kInterrupted to the next, since the loop comes back with the same request.
-  Entering await(std::span<Shard* const> shards, LockMode mode);
+  LockResult await(std::span<Shard* const> shards, LockMode mode);
 
-  // The monotonic time of the batch. It is never before the time of an entered shard.
+  // The monotonic time of the batch. It is never before the time of an locked shard.
   int64_t clock_ms() const { return clock_ms_; }
   void set_clock(int64_t clock_ms) { clock_ms_ = clock_ms; }
   // Gives that time to the shards and to the reader, for all that runs until they are left.
-  void stamp();
-  // False while the batch is gathered and while its shards are left. Nothing may change in them
+  void set_shard_times();
+  // False while the batch is gathered and while its shards are unlocked. Nothing may change in them
   // then, because they lack their time and their recorder (I19).
   bool is_running() const { return is_running_; }
-  int64_t now_ms() const { return now_ms_; }  // of the last stamp(), in Unix time
-  Reading& reading() { return reading_; }
+  int64_t now_ms() const { return now_ms_; }  // of the last set_shard_times(), in Unix time
+  ReadContext& reading() { return reading_; }
 
   // Records the changes of these shards until they are left. REQUIRES: effects() is nullptr.
   void record();
   Effects* effects() const { return recording_; }  // nullptr: nothing is recorded
 
-  void leave();
+  void unlock_all();
   // What replies from the shards that were left depend on.
   bool has_log_needs() const { return log_needs_.any(); }
   AwaitedPositions take_log_needs() { return std::exchange(log_needs_, {}); }
@@ -68,7 +70,7 @@ class EnteredShards {
   void add(Shard& shard, LockMode mode);
 
   Server& server_;
-  LoopPort& port_;
+  Mailbox& mailbox_;
   std::vector<LockMode> modes_;  // by shard
   ShardSet set_;
   std::vector<uint32_t> indexes_;  // the same shards, in the order in which they were entered
@@ -84,7 +86,7 @@ class EnteredShards {
   Effects* recording_ = nullptr;  // effects_, or nullptr
   AwaitedPositions log_needs_;
   Effects effects_;
-  Reading reading_;
+  ReadContext reading_;
 };
 
 }  // namespace cobnut

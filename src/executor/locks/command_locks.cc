@@ -13,29 +13,29 @@
 
 namespace cobnut {
 
-void CommandShards::begin(std::span<Shard* const> first) {
+void CommandLocks::begin(std::span<Shard* const> first) {
   for (Shard* shard : first) add(*shard);
   first_count_ = first.size();
   advance_time();
 }
 
-void CommandShards::add(Shard& shard) {
+void CommandLocks::add(Shard& shard) {
   set_.add_shard(shard.lock.id());
   all_.push_back(&shard);
   have_waiters_ |= !shard.waits.empty();
 }
 
-void CommandShards::advance_time() {
+void CommandLocks::advance_time() {
   set_back_.clear();
   now_.unix_ms = advance_clocks(all_);
   now_.clock_ms = all_.front()->keyspace.clock_ms();
 }
 
-void CommandShards::end(LoopPort& me) {
+void CommandLocks::end(Mailbox& me) {
   set_back_.clear();
   if (!written_.empty()) written_ = {};
   for (const Shard* shard : all_) set_.remove_shard(shard->lock.id());
-  for (Shard* shard : all().subspan(first_count_)) shard->leave(me);
+  for (Shard* shard : all().subspan(first_count_)) shard->unlock(me);
   all_.clear();
   first_count_ = 0;
   have_waiters_ = false;
@@ -43,49 +43,50 @@ void CommandShards::end(LoopPort& me) {
 
 // ---- a script needs more
 
-bool CommandShards::enter_for(const Request& request, LoopPort& me, const IsKilled& is_killed) {
-  if (!enter_route(request, me, is_killed)) return false;
+bool CommandLocks::lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed) {
+  if (!lock_route(request, me, is_killed)) return false;
   while (have_waiters_) {
     const std::vector<uint32_t> targets = missing_shards(server_, request, set_);
     if (targets.empty()) break;
     for (const uint32_t index : targets) {
-      if (!enter(index, me, is_killed)) return false;
+      if (!lock_shard(index, me, is_killed)) return false;
     }
   }
   if (!set_back_.empty()) [[unlikely]]
-    remove_due_keys(request);
+    remove_expired_keys(request);
   return true;
 }
 
-bool CommandShards::enter_route(const Request& request, LoopPort& me, const IsKilled& is_killed) {
-  const auto enter_all = [&](std::span<Shard* const> shards) {
+bool CommandLocks::lock_route(const Request& request, Mailbox& me, const IsKilled& is_killed) {
+  const auto lock_all = [&](std::span<Shard* const> shards) {
     return std::ranges::all_of(
-        shards, [&](const Shard* shard) { return enter(shard->lock.id(), me, is_killed); });
+        shards, [&](const Shard* shard) { return lock_shard(shard->lock.id(), me, is_killed); });
   };
   // These take their shards by themselves, which they can't do inside a script.
-  if (request.spec->flags & (kOrdersCluster | kSearches)) return enter_all(server_.shards.all());
-  if (request.spec->route > Route::kKeys) return enter_all(WantedShards(server_).of(request));
+  if (request.spec->flags & (kOrdersCluster | kSearches)) return lock_all(server_.shards.all());
+  if (request.spec->route > Route::kKeys) return lock_all(WantedShards(server_).of(request));
   for (size_t i = 0; request.spec->route == Route::kKeys && i < request.args.key_count(); i++) {
-    if (!enter(server_.shards.index_of(request.args.key(i).position), me, is_killed)) return false;
+    if (!lock_shard(server_.shards.index_of(request.args.key(i).position), me, is_killed))
+      return false;
   }
   return true;
 }
 
 // False: the script was killed.
-static bool await_late_entry(ShardLock& lock, LoopPort& me,
-                             const CommandShards::IsKilled& is_killed) {
-  LateEntry* const entry = LateEntry::ask(lock, me);
-  for (Patience patience; !entry->take();) {
-    if (me.idle() && patience.pause()) continue;
+static bool await_late_entry(ShardLock& lock, Mailbox& me,
+                             const CommandLocks::IsKilled& is_killed) {
+  LateLock* const entry = LateLock::ask(lock, me);
+  for (SpinBackoff backoff; !entry->take();) {
+    if (me.idle() && backoff.pause()) continue;
     if (is_killed() && entry->give_up()) return false;
-    if (patience.is_over()) std::this_thread::yield();  // the holder may need this core
-    Fiber::rest();
+    if (backoff.is_over()) std::this_thread::yield();  // the holder may need this core
+    Fiber::yield();
   }
   return true;
 }
 
-bool CommandShards::enter_late(Shard& shard, LoopPort& me, const IsKilled& is_killed) {
-  if (!shard.lock.try_enter() && !await_late_entry(shard.lock, me, is_killed)) return false;
+bool CommandLocks::lock_late(Shard& shard, Mailbox& me, const IsKilled& is_killed) {
+  if (!shard.lock.try_lock() && !await_late_entry(shard.lock, me, is_killed)) return false;
   add(shard);
   Keyspace& keyspace = shard.keyspace;
   if (keyspace.clock_ms() <= now_.clock_ms) {
@@ -101,13 +102,13 @@ bool CommandShards::enter_late(Shard& shard, LoopPort& me, const IsKilled& is_ki
 }
 
 // Others may have seen these keys or their members gone, so the script must not see them.
-void CommandShards::remove_due_keys(const Request& request) {
+void CommandLocks::remove_expired_keys(const Request& request) {
   for_each_key(*request.spec, request.args, [&](const Key& key) {
     const size_t index = server_.shards.index_of(key.position);
     if (!set_.has(index) || written_.contains(key.position)) return;
     Keyspace& keyspace = server_.shards[index]->keyspace;
     if (keyspace.clock_ms() == now_.clock_ms || keyspace.expiry_paused()) return;
-    const AtTime own_time(keyspace, moment_at(keyspace.clock_ms()).unix_ms);
+    const TimeOverride own_time(keyspace, timestamp_at(keyspace.clock_ms()).unix_ms);
     keyspace.upkeep().expire_key(key);
     if (request.spec->flags & kWrite) written_.insert(key.position);
   });

@@ -22,23 +22,23 @@
 
 namespace cobnut {
 
-class CommandShards {
+class CommandLocks {
  public:
-  explicit CommandShards(Server& server) : server_(server), set_(server.shards) {}
+  explicit CommandLocks(Server& server) : server_(server), set_(server.shards) {}
 
   // Sets the time of these shards. REQUIRES: they are held, and stay so until end().
   void begin(std::span<Shard* const> first);
   void record() { effects_.begin(server_.change_listeners, all_); }
   // Each shard has its own time again, and all have the same. REQUIRES: nothing is recorded.
   void advance_time();
-  // Leaves the shards that enter_for() has entered. REQUIRES: nothing is recorded.
-  void end(LoopPort& me);
+  // Unlocks the shards that lock_for() has entered. REQUIRES: nothing is recorded.
+  void end(Mailbox& me);
 
   std::span<Shard* const> all() const { return all_; }
   size_t late_count() const { return all_.size() - first_count_; }
   int64_t clock_ms() const { return now_.clock_ms; }
   Effects& effects() { return effects_; }
-  Call::Held held() { return {now_.unix_ms, &set_, effects_.if_begun()}; }
+  Call::Locks held() { return {now_.unix_ms, &set_, effects_.if_begun()}; }
   bool is_behind(const Keys& keys) const { return keys.held() == &set_; }
 
   // -- for a script with the token
@@ -47,27 +47,27 @@ class CommandShards {
   // Enters what a command of the script needs: the shards of its route, and those to which blocked
   // clients would move its elements. False: the script was killed while it waited.
   // REQUIRES: the request is routable, and has its keys. The caller is on a fiber of this loop.
-  bool enter_for(const Request& request, LoopPort& me, const IsKilled& is_killed);
+  bool lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed);
 
  private:
-  bool enter(size_t index, LoopPort& me, const IsKilled& is_killed) {
-    return set_.has(index) || enter_late(*server_.shards[index], me, is_killed);
+  bool lock_shard(size_t index, Mailbox& me, const IsKilled& is_killed) {
+    return set_.has(index) || lock_late(*server_.shards[index], me, is_killed);
   }
-  bool enter_route(const Request& request, LoopPort& me, const IsKilled& is_killed);
-  bool enter_late(Shard& shard, LoopPort& me, const IsKilled& is_killed);
+  bool lock_route(const Request& request, Mailbox& me, const IsKilled& is_killed);
+  bool lock_late(Shard& shard, Mailbox& me, const IsKilled& is_killed);
   void add(Shard& shard);
-  void remove_due_keys(const Request& request);
+  void remove_expired_keys(const Request& request);
 
   Server& server_;
   ShardSet set_;
   std::vector<Shard*> all_;  // the first ones, and then those that were entered late
   size_t first_count_ = 0;
   bool have_waiters_ = false;
-  Moment now_{};
+  Timestamp now_{};
   Effects effects_;
   // Late shards whose own time is after that of the script. They go by the script's time meanwhile,
   // so that no key expires inside the script that set it.
-  std::list<AtTime> set_back_;
+  std::list<TimeOverride> set_back_;
   std::unordered_set<Position> written_;  // keys that the script has written there
 };
 

@@ -13,10 +13,10 @@ namespace {
 // A place in the queue of a shard, for a thread that is no loop. Only a loop can take that place.
 struct PlaceInQueue {
   std::atomic<bool> is_decided{false};  // by the loop that takes it, or the thread that gives up
-  std::atomic<LateEntry*> entry{nullptr};
+  std::atomic<LateLock*> entry{nullptr};
 
   bool take_shard() const { return entry.load() != nullptr && entry.load()->take(); }
-  // REQUIRES: the caller has entered the shard in another way.
+  // REQUIRES: the caller has locked the shard in another way.
   void give_up() {
     if (!is_decided.exchange(true)) return;
     while (entry.load() == nullptr) std::this_thread::yield();
@@ -32,17 +32,17 @@ void await_shard(Server& server, size_t index) {
   const std::span<Shard* const> one = server.shards.all().subspan(index, 1);
   ShardLock& lock = one[0]->lock;
   std::shared_ptr<PlaceInQueue> place;
-  for (uint64_t pauses = 0; !try_enter_shards(server, one); pauses++) {
+  for (uint64_t pauses = 0; !try_lock_shards(server, one); pauses++) {
     if (place != nullptr && place->take_shard()) {
       advance_clocks(one);
       return;
     }
     if (place == nullptr && pauses >= kPausesBeforeQueue && lock.has_queued_work()) {
       place = std::make_shared<PlaceInQueue>();
-      LoopPort& loop = *server.loops[index % server.loops.size()];
+      Mailbox& loop = *server.loops[index % server.loops.size()];
       loop.post_call([&server, &lock, &loop, place] {
         if (server.lifecycle.phase() == Phase::kServing && !place->is_decided.exchange(true))
-          place->entry.store(LateEntry::ask(lock, loop));
+          place->entry.store(LateLock::ask(lock, loop));
       });
     }
     std::this_thread::sleep_for(kBusyPause);
@@ -52,31 +52,31 @@ void await_shard(Server& server, size_t index) {
 
 }  // namespace
 
-HeldShards::HeldShards(Server& server, size_t index)
+ShardGuard::ShardGuard(Server& server, size_t index)
     : server_(server),
       shards_(server.shards.all().subspan(index, 1)),
       loop_(nullptr),
-      entered_(true) {
+      locked_(true) {
   await_shard(server, index);
   effects_.begin(server_.change_listeners, shards_);
 }
 
-HeldShards::HeldShards(Server& server, std::span<Shard* const> shards, LoopPort* loop)
-    : server_(server), shards_(shards), loop_(loop), entered_(try_enter_shards(server, shards)) {
-  if (entered_) effects_.begin(server_.change_listeners, shards_);
+ShardGuard::ShardGuard(Server& server, std::span<Shard* const> shards, Mailbox* loop)
+    : server_(server), shards_(shards), loop_(loop), locked_(try_lock_shards(server, shards)) {
+  if (locked_) effects_.begin(server_.change_listeners, shards_);
 }
 
-HeldShards::~HeldShards() {
-  if (!entered_) return;
+ShardGuard::~ShardGuard() {
+  if (!locked_) return;
   if (loop_ != nullptr) serve_waiting(server_, shards_, effects_.if_begun());
   effects_.finish();
   if (loop_ == nullptr) {
-    leave_shards(server_, shards_);
+    unlock_shards(server_, shards_);
     return;
   }
   for (Shard* shard : shards_) {
     shard->publish_all_memory();
-    shard->leave(*loop_);
+    shard->unlock(*loop_);
   }
 }
 
@@ -84,18 +84,18 @@ HeldShards::~HeldShards() {
 
 namespace {
 
-class HeldShardsJob final : public MultiShardJob {
+class LockedShardsJob final : public MultiShardJob {
  public:
-  HeldShardsJob(Server& server, std::span<Shard* const> shards, std::function<void()> f)
+  LockedShardsJob(Server& server, std::span<Shard* const> shards, std::function<void()> f)
       : server_(server), shards_(shards), f_(std::move(f)) {
     for (Shard* shard : shards) locks.push_back(&shard->lock);
   }
   void deliver() override { submit(this, *server_.loops[0]); }
-  void execute(LoopPort&) override {
+  void execute(Mailbox&) override {
     advance_clocks(shards_);
     f_();
   }
-  void finished(LoopPort&) override {
+  void finished(Mailbox&) override {
     ended_.set_value();
     delete this;
   }
@@ -116,7 +116,7 @@ std::future<void> run_with_all_shards(Server& server, std::function<void()> f) {
 
 std::future<void> run_with_shards(Server& server, std::span<Shard* const> shards,
                                   std::function<void()> f) {
-  auto* const job = new HeldShardsJob(server, shards, std::move(f));
+  auto* const job = new LockedShardsJob(server, shards, std::move(f));
   std::future<void> end = job->end();
   server.loops[0]->post(job);
   return end;

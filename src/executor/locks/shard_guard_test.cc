@@ -10,7 +10,7 @@ namespace {
 
 struct Reader final : ChangeListener {
   bool wants_records() const override { return true; }
-  void hear(const Effects& effects) override {
+  void on_changes(const Effects& effects) override {
     for (const Effects::Change& change : effects.changes())
       text += std::string(event_name(change.event)) + ":" + std::string(change.key.bytes) + " ";
   }
@@ -24,7 +24,7 @@ TEST_CASE("held shards: a key that expires as it is looked up is recorded") {
   Keyspace& keyspace = h.server.shards[index]->keyspace;
   with_shard(h.server, index, [&] {
     CHECK(keyspace.put(0, a, keyspace.peek(0, a), string_value("1"), keyspace.now_ms() - 1,
-                       Event::kSet) == Written::kOk);
+                       Event::kSet) == WriteResult::kOk);
   });
   Reader reader;
   h.server.change_listeners.add(reader);
@@ -37,8 +37,8 @@ TEST_CASE("held shards: a key that expires as it is looked up is recorded") {
 }
 
 // Each time that it runs, it queues itself again.
-struct EndlessJob final : Job {
-  void run_held(ShardLock& lock, LoopPort& me) override {
+struct EndlessJob final : ShardJob {
+  void run_locked(ShardLock& lock, Mailbox& me) override {
     if (!ends) lock.push(this, me);
   }
   std::atomic<bool> ends{false};
@@ -48,15 +48,15 @@ TEST_CASE("held shards: a thread that is no loop gets a shard whose queue never 
   Harness h;
   ShardLock& lock = h.server.shards[0]->lock;
   EndlessJob job;
-  lock.push(&job, h.port);
+  lock.push(&job, h.mailbox);
   std::thread other([&] {
     for (int i = 0; i < 10; i++)
       with_shard(h.server, 0, [&] { CHECK(lock.held_by_this_thread()); });
     job.ends = true;
   });
-  while (!job.ends || !h.port.idle()) {
-    h.port.deliver_all();
-    h.port.run_all();
+  while (!job.ends || !h.mailbox.idle()) {
+    h.mailbox.deliver_all();
+    h.mailbox.run_all();
   }
   other.join();
   CHECK(lock.word() == 0);
@@ -67,14 +67,14 @@ TEST_CASE("held shards: all of them or none") {
   Shard* const shards[] = {h.server.shards[0], h.server.shards[1]};
   {
     Intruder intruder(*shards[1]);
-    const HeldShards held(h.server, shards, nullptr);
-    CHECK(!held.entered());
+    const ShardGuard guard(h.server, shards, nullptr);
+    CHECK(!guard.locked());
     CHECK(!shards[0]->lock.held());
-    intruder.leave();
+    intruder.unlock();
   }
   {
-    const HeldShards held(h.server, shards, &h.port);
-    CHECK(held.entered());
+    const ShardGuard guard(h.server, shards, &h.mailbox);
+    CHECK(guard.locked());
     CHECK(shards[0]->keyspace.now_ms() == shards[1]->keyspace.now_ms());
   }
   CHECK(!shards[0]->lock.held());

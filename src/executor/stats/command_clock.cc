@@ -30,22 +30,23 @@ size_t digits_of(size_t number) {
 // As an array of bulk strings: "*2\r\n$3\r\nGET\r\n$1\r\na\r\n".
 size_t request_bytes(Args args) {
   size_t bytes = 1 + digits_of(args.size()) + 2;
-  for (const Bytes word : args.words()) bytes += 1 + digits_of(word.size()) + 2 + word.size() + 2;
+  for (const Bytes arg : args.argv()) bytes += 1 + digits_of(arg.size()) + 2 + arg.size() + 2;
   return bytes;
 }
 
-// A request as SLOWLOG keeps it: its first words and their first bytes, and how much is missing.
-std::vector<std::string> slow_log_words(const CommandSpec& spec, Args args) {
-  constexpr size_t kWordsMax = 32, kBytesMax = 128;
+// A request as SLOWLOG keeps it: its first arguments and their first bytes, and how much is
+// missing.
+std::vector<std::string> slow_log_args(const CommandSpec& spec, Args args) {
+  constexpr size_t kArgsMax = 32, kBytesMax = 128;
   std::vector<std::string> kept;
-  for (const Bytes word : words_without_secrets(spec, args)) {
-    if (kept.size() + 1 == kWordsMax && args.size() > kWordsMax) {
+  for (const Bytes arg : redacted_argv(spec, args)) {
+    if (kept.size() + 1 == kArgsMax && args.size() > kArgsMax) {
       kept.push_back("... (" + std::to_string(args.size() - kept.size()) + " more arguments)");
       break;
     }
-    kept.emplace_back(word.substr(0, kBytesMax));
-    if (word.size() > kBytesMax)
-      kept.back() += "... (" + std::to_string(word.size() - kBytesMax) + " more bytes)";
+    kept.emplace_back(arg.substr(0, kBytesMax));
+    if (arg.size() > kBytesMax)
+      kept.back() += "... (" + std::to_string(arg.size() - kBytesMax) + " more bytes)";
   }
   return kept;
 }
@@ -60,24 +61,24 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
       coarse_step_ns_(static_cast<uint64_t>(coarse_clock_step_ns())),
       keys_(server.hot_keys, loop_index) {}
 
-[[gnu::noinline]] void CommandClock::account(const Request& request, const Verdict& verdict) {
-  if (verdict.outcome == Outcome::kRan) {
-    if ((request.spec->flags & (kBlocking | kSearches)) && !verdict.after_wait) [[unlikely]] {
+[[gnu::noinline]] void CommandClock::account(const Request& request, const CallStats& call) {
+  if (call.outcome == Outcome::kRan) {
+    if ((request.spec->flags & (kBlocking | kSearches)) && !call.after_wait) [[unlikely]] {
       // It is counted when its wait ends.
-      if ((request.spec->flags & kSearches) && !verdict.in_script && !request.session->queueing()) {
+      if ((request.spec->flags & kSearches) && !call.in_script && !request.session->queueing()) {
         if (!(request.spec->flags & kAdmin)) show_to_monitors(request);
         return;
       }
       if (const auto& wait = request.session->info().key_wait) {
-        wait->took_ns = verdict.ns;
+        wait->took_ns = call.ns;
         return show_to_monitors(request);
       }
     }
-    const uint64_t ns = std::min(verdict.ns, DurationHistogram::kMostNs);
+    const uint64_t ns = std::min(call.ns, DurationHistogram::kMostNs);
     stats_.ran(request.spec->number, ns, track_latency_);
   }
-  if (verdict.ns >= observed_ns_ || !verdict.error_code.empty()) [[unlikely]]
-    observe(request, verdict);
+  if (call.ns >= observed_ns_ || !call.error_code.empty()) [[unlikely]]
+    observe(request, call);
 }
 
 void CommandClock::begin_batch() {
@@ -98,14 +99,14 @@ void CommandClock::begin_batch() {
     if (keys_.tracks()) observed_ns_ = 0;
   }
   // Ticks may come late: what takes two steps sees the clock go on.
-  coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kEachAlone : coarse_clock_ns();
+  coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kTimeEach : coarse_clock_ns();
   last_ticks_ = ticks();
 }
 
 void CommandClock::begin_solo() {
   begin_batch();
   observed_ns_ = 0;
-  coarse_ns_ = kEachAlone;
+  coarse_ns_ = kTimeEach;
 }
 
 // Since the last call: the end of one run is the beginning of the next.
@@ -124,44 +125,44 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
   const uint64_t mean = ns / length;
   const uint64_t others = ns < 2 * coarse_step_ns_ ? mean : std::min(mean, kQuickNs);
   if (length > 1) stats_.ran(last.spec->number, others, track_latency_, length - 1);
-  if (coarse_ns_ != kEachAlone) coarse_ns_ = coarse_clock_ns();
+  if (coarse_ns_ != kTimeEach) coarse_ns_ = coarse_clock_ns();
   account(last, {outcome, ns - others * (length - 1), error_code});
 }
 
 // Reads the options again: CONFIG SET is judged by what it has set, as on Redis.
-[[gnu::noinline]] void CommandClock::observe(const Request& request, const Verdict& verdict) {
-  if (!verdict.error_code.empty() && verdict.error_code[0] != Reply::kCountedBefore) {
+[[gnu::noinline]] void CommandClock::observe(const Request& request, const CallStats& call) {
+  if (!call.error_code.empty() && call.error_code[0] != Reply::kCountedBefore) {
     counters_.errors.add();
-    stats_.errors.add(verdict.error_code);
+    stats_.errors.add(call.error_code);
   }
-  if (verdict.outcome != Outcome::kRan && verdict.outcome != Outcome::kRejected) return;
+  if (call.outcome != Outcome::kRan && call.outcome != Outcome::kRejected) return;
   const CommandSpec& spec = *request.spec;
   CommandStats& stats = stats_.command(spec.number);
-  if (verdict.outcome == Outcome::kRejected) return stats.rejected.add();
-  if (!verdict.error_code.empty()) stats.failed.add();
+  if (call.outcome == Outcome::kRejected) return stats.rejected.add();
+  if (!call.error_code.empty()) stats.failed.add();
   const bool has_slots = counts_slots_ && server_.cluster.enabled();
-  has_slots ? slots_.count_time(request, verdict.ns, verdict.in_script) : slots_.stop();
-  took_ns_ = verdict.ns;
+  has_slots ? slots_.count_time(request, call.ns, call.in_script) : slots_.stop();
+  took_ns_ = call.ns;
   const Options& options = server_.options.current();
-  const auto took_us = static_cast<int64_t>(verdict.ns / 1000);
+  const auto took_us = static_cast<int64_t>(call.ns / 1000);
   const int64_t took_ms = took_us / 1000;
   if (options.latency_monitor_threshold > 0 && took_ms >= options.latency_monitor_threshold)
     server_.latency.add(spec.flags & kFast ? "fast-command" : "command",
-                        moment_at(monotonic_clock_ms()), took_ms);
+                        timestamp_at(monotonic_clock_ms()), took_ms);
   if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than &&
       !(spec.flags & kSkipSlowlog)) {
     server_.command_logs.slow.add(logged(request, took_us),
                                   static_cast<size_t>(options.slowlog_max_len));
   }
-  if (!verdict.after_wait && !(spec.flags & (kAdmin | kSkipMonitor)))
-    show_to_monitors(request, verdict.in_script);
+  if (!call.after_wait && !(spec.flags & (kAdmin | kSkipMonitor)))
+    show_to_monitors(request, call.in_script);
 }
 
 LoggedCommand CommandClock::logged(const Request& request, int64_t amount) const {
   const ClientInfo& client = request.session->info();
   return {.time_s = wall_clock_ms() / 1000,
           .amount = amount,
-          .words = slow_log_words(*request.spec, request.args),
+          .argv = slow_log_args(*request.spec, request.args),
           .address = client.address,
           .client_name = server_.clients.name(client)};
 }

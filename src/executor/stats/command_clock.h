@@ -20,7 +20,7 @@
 namespace cobnut {
 
 // How the execution of a request ended, for the statistics.
-struct Verdict {
+struct CallStats {
   Outcome outcome = Outcome::kRan;
   uint64_t ns = 0;          // how long it took
   Bytes error_code;         // of its error reply; empty: none
@@ -52,7 +52,7 @@ class CommandClock {
 
   // Counts a command of one of this loop's sessions that was executed, here or elsewhere, and shows
   // it to SLOWLOG, LATENCY and MONITOR where they want to see it.
-  void account(const Request& request, const Verdict& verdict);
+  void account(const Request& request, const CallStats& call);
   // Whether weigh() wants to know of each command how large it was.
   bool weighs() const { return weighs_; }
   // Keeps a large command for COMMANDLOG, and counts each for its slot and its keys.
@@ -67,7 +67,7 @@ class CommandClock {
 
  private:
   uint64_t lap_ns();
-  void observe(const Request& request, const Verdict& verdict);
+  void observe(const Request& request, const CallStats& call);
   void weigh_for_slot(const Request& request, size_t reply_bytes);
   void log_if_large(const Request& request, size_t reply_bytes);
   LoggedCommand logged(const Request& request, int64_t amount) const;
@@ -79,10 +79,10 @@ class CommandClock {
   const uint64_t tick_scale_;
   const uint64_t coarse_step_ns_;
 
-  static constexpr int64_t kEachAlone = -1;
+  static constexpr int64_t kTimeEach = -1;
   uint64_t last_ticks_ = 0;    // when the last run ended
   uint64_t run_length_ = 0;    // commands that have ended since, all of one row
-  int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kEachAlone
+  int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kTimeEach
   uint64_t observed_ns_ = 0;   // a command that took at least as long is observed
   uint64_t took_ns_ = 0;       // of the command that was observed last
   bool track_latency_ = true;  // option latency-tracking, as of the batch

@@ -70,7 +70,7 @@ TEST_CASE("commands of a pipeline are timed together, but for those that are slo
   // Others may be in it, when the machine put this thread aside.
   const std::vector<LoggedCommand> slow = h.server.command_logs.slow.latest(10);
   const auto found =
-      std::ranges::find(slow, std::vector<std::string>{"nap", "30"}, &LoggedCommand::words);
+      std::ranges::find(slow, std::vector<std::string>{"nap", "30"}, &LoggedCommand::argv);
   REQUIRE(found != slow.end());
   CHECK(found->amount >= 29'000);  // the others count with up to 1 us each
   h.executor.home().forget(*session);
@@ -83,14 +83,14 @@ TEST_CASE("commands that ran elsewhere are counted at home") {
   Intruder intruder(h.shard_of("a"));
   CHECK(h.run(*session, "put a 1\r\n") == "");
   CHECK(stats_of(h.server, "put").calls.get() == 0);
-  intruder.leave();
+  intruder.unlock();
   CHECK(h.run(*session, "mput a\r\n") ==
         "+OK\r\n-ERR wrong number of arguments for 'mput' command\r\n");
   CHECK(stats_of(h.server, "put").calls.get() == 1);
   CHECK(stats_of(h.server, "mput").rejected.get() == 1);
   const std::vector<LoggedCommand> slow = h.server.command_logs.slow.latest(10);
   REQUIRE(slow.size() == 1);
-  CHECK(slow[0].words == std::vector<std::string>{"put", "a", "1"});
+  CHECK(slow[0].argv == std::vector<std::string>{"put", "a", "1"});
   h.executor.home().forget(*session);
 }
 
@@ -106,12 +106,12 @@ TEST_CASE("the slow log keeps the beginning of a request, and says what is missi
   h.run(*session, "echo one\r\necho " + std::string(129, 'x') + "\r\n" + many + "\r\n");
   const std::vector<LoggedCommand> slow = h.server.command_logs.slow.latest(10);
   REQUIRE(slow.size() == 2);
-  CHECK(slow[1].words[1] == std::string(128, 'x') + "... (1 more bytes)");
-  REQUIRE(slow[0].words.size() == 32);
-  CHECK(slow[0].words[30] == "w30");
-  CHECK(slow[0].words[31] == "... (2 more arguments)");
+  CHECK(slow[1].argv[1] == std::string(128, 'x') + "... (1 more bytes)");
+  REQUIRE(slow[0].argv.size() == 32);
+  CHECK(slow[0].argv[30] == "w30");
+  CHECK(slow[0].argv[31] == "... (2 more arguments)");
   h.run(*session, many.substr(0, many.rfind(' ')) + "\r\n");
-  CHECK(h.server.command_logs.slow.latest(1)[0].words[31] == "w31");
+  CHECK(h.server.command_logs.slow.latest(1)[0].argv[31] == "w31");
   set_options(h.server, [](Options& o) { o.slowlog_log_slower_than = -1; });
   h.server.command_logs.slow.clear();
   h.run(*session, "echo one\r\n");
@@ -128,7 +128,7 @@ TEST_CASE("a monitor sees what its loop runs, in order, from when it asked until
   auto monitor = make_session();
   session->info().address = "127.0.0.1:1";
   for (Session* s : {session.get(), monitor.get()}) {
-    s->info().loop = &h.port;
+    s->info().loop = &h.mailbox;
     s->info().home = &h.executor.home();
   }
   h.run(*session, "echo before\r\n");

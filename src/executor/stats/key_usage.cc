@@ -14,10 +14,10 @@ namespace {
 // Calls f(const Key&, int db). Shard channels are left out, and the key of MOVE comes once.
 template <typename F>
 [[gnu::noinline]] void for_each_named_key(const Request& request, F f) {
-  size_t word = 0;
+  size_t arg_index = 0;
   for_each_access(*request.spec, request.args, request.session->client.db,
                   [&](const KeyAccess& access) {
-                    if (std::exchange(word, access.word) != access.word &&
+                    if (std::exchange(arg_index, access.arg_index) != access.arg_index &&
                         !access.of_row.has(KeyFlags::kNotKey))
                       f(access.key(), access.db);
                   });

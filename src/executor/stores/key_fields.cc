@@ -24,15 +24,16 @@ std::optional<Bytes> key_part_of_field(const Store& store, Bytes key, Bytes fiel
 std::string refusal_of_key_fields(const Store& store, const KeyAccess& access) {
   const bool removes = access.of_row.has(KeyFlags::kDelete);
   if (removes && store.column_count() > 0) return {};  // then a row does not show its key
-  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.words());
+  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
   const bool computes = access.spec.key_flags.has(KeyFlags::kAccess);  // as HINCRBY does
   for (size_t i = 0; i < fields.count; i++) {
-    const size_t word = fields.word(i);
-    const std::optional<Bytes> part = key_part_of_field(store, access.name(), access.args[word]);
+    const size_t arg_index = fields.arg_index(i);
+    const std::optional<Bytes> part =
+        key_part_of_field(store, access.name(), access.args[arg_index]);
     if (!part) continue;
-    const bool sets = !removes && !computes && word + 1 < access.args.size();
-    if (sets && access.args[word + 1] == *part) continue;
-    return "ERR the column '" + printable(access.args[word], 64) +
+    const bool sets = !removes && !computes && arg_index + 1 < access.args.size();
+    if (sets && access.args[arg_index + 1] == *part) continue;
+    return "ERR the column '" + printable(access.args[arg_index], 64) +
            "' is part of the key, so it can only be set to '" + printable(*part, 64) + "'";
   }
   return {};

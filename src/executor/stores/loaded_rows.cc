@@ -30,7 +30,7 @@ bool is_document(const Server& server, const Key& key) {
   return store != nullptr && store->type == Type::kJson;
 }
 
-bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row& row,
+bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const StoreRow& row,
              int64_t expiry_ms) {
   const int64_t ttl_ms = keyspace.map_table().policy_of(0, key.bytes).ttl_ms;
   const bool expires_first =
@@ -41,15 +41,15 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
                              unsent->change->keeps_expiry &&
                              unsent->change->row.expiry_ms == expiry_ms;
   const auto put = [&](const Value& value) {
-    const Written done =
+    const WriteResult done =
         keyspace.put(0, key, {}, value, expires_first ? expiry_ms : kNoExpiry, Event::kLoaded);
     if (may_be_of_map) keyspace.set_map_ttl(0, key, true);
-    return done == Written::kOk;
+    return done == WriteResult::kOk;
   };
   const Options& options = server.options.current();
   // The loader has checked the text. Only an unsent change from before `value-type` may be no JSON.
   json::Buffer packed;
-  if (row.kind == Row::Kind::kString && is_document(server, key) &&
+  if (row.kind == StoreRow::Kind::kString && is_document(server, key) &&
       json::pack(row.texts[0], {.naming = {options.json_shared_names, key.position}}, packed)) {
     const Value document = json::value_of(packed.bytes(), keyspace.heap());
     if (put(document)) return true;
@@ -57,7 +57,7 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
     return false;
   }
   if (packed.failed()) return false;
-  if (row.kind == Row::Kind::kString) return put(string_value(row.texts[0]));
+  if (row.kind == StoreRow::Kind::kString) return put(string_value(row.texts[0]));
   HashBuilder hash(keyspace.heap(),
                    {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
                     .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
@@ -69,11 +69,11 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Row
 
 bool invalidate_as(Event event, Keyspace& keyspace, const Key& key) {
   const Found found = keyspace.peek(0, key);
-  found ? keyspace.remove(0, key, found, event) : keyspace.tell_outdated(0, key);
+  found ? keyspace.remove(0, key, found, event) : keyspace.notify_outdated(0, key);
   return static_cast<bool>(found);
 }
 
-std::map<Bytes, Bytes> fields_of_row(const Row& row) {
+std::map<Bytes, Bytes> fields_of_row(const StoreRow& row) {
   std::map<Bytes, Bytes> fields;
   for (size_t i = 0; i + 1 < row.texts.size(); i += 2)
     fields.emplace(row.texts[i], row.texts[i + 1]);
@@ -83,26 +83,27 @@ std::map<Bytes, Bytes> fields_of_row(const Row& row) {
 }  // namespace
 
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
-  std::vector<Bytes> words = {kLoadRow.name};
+  std::vector<Bytes> argv = {kLoadRow.name};
   std::vector<Position> positions;
   for (const Key& key : names) {
     if (server.module_keys.are_refused() && is_document(server, key)) return ModuleKeys::kRefusal;
-    words.push_back(key.bytes);
+    argv.push_back(key.bytes);
     positions.push_back(key.position);
   }
-  Request request{session, &kLoadRow, Args(words)};
+  Request request{session, &kLoadRow, Args(argv)};
   request.args.set_keys(positions.data(), positions.size(), 1, 1);
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), keys.effects());
-  return refusal(Way::kRun, {request, Client{}, server, &of_first_database});
+  return refusal(CallSite::kRun, {request, Client{}, server, &of_first_database});
 }
 
-Row store_row_of(const Entry& entry, int64_t now_ms) {
+StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
   TextBuffer buffer;
-  if (entry.type() == Type::kString) return {Row::Kind::kString, {std::string(entry.text(buffer))}};
+  if (entry.type() == Type::kString)
+    return {StoreRow::Kind::kString, {std::string(entry.text(buffer))}};
   if (entry.type() == Type::kJson)
-    return {Row::Kind::kString, {json::text_of(json::root_of(entry))}};
+    return {StoreRow::Kind::kString, {json::text_of(json::root_of(entry))}};
   char digits[kIntTextMax];
-  Row row{Row::Kind::kHash};
+  StoreRow row{StoreRow::Kind::kHash};
   HashView(entry, now_ms).for_each([&](const HashField& field) {
     row.texts.emplace_back(field.field.text(digits));
     row.texts.emplace_back(field.value.text(digits));
@@ -110,17 +111,17 @@ Row store_row_of(const Entry& entry, int64_t now_ms) {
   return row;
 }
 
-bool has_value_of(const Entry& entry, const Row& row, int64_t now_ms) {
-  const bool is_hash = row.kind == Row::Kind::kHash;
+bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
+  const bool is_hash = row.kind == StoreRow::Kind::kHash;
   if (entry.type() != (is_hash ? Type::kHash : Type::kJson)) return false;
-  const Row own = store_row_of(entry, now_ms);
+  const StoreRow own = store_row_of(entry, now_ms);
   if (is_hash) return fields_of_row(own) == fields_of_row(row);
   json::Buffer packed;
   return json::pack(row.texts[0], {}, packed).ok() &&
          json::text_of(json::Node(packed.data())) == own.texts[0];
 }
 
-bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
+bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
   Effects* const effects = keys.effects();
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
   Output nothing;
@@ -150,16 +151,16 @@ void mark_entry_stale(Shard& shard, const Key& key) {
     shard.outbox.edit(key, [](OutboxEntry& own) { own.is_stale = true; });
 }
 
-bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms) {
+bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
   Keyspace& keyspace = keys.at(key);
-  keyspace.remove_due(0, key);
-  const ModeScope unheard(Keyspace::kUnheard, keyspace);
+  keyspace.remove_expired(0, key);
+  const ModeScope unheard(Keyspace::kSilent, keyspace);
   return put_row(server, keyspace, key, row, expiry_ms);
 }
 
 void take_row_back(Keys& keys, const Key& key) {
   Keyspace& keyspace = keys.at(key);
-  const ModeScope unheard(Keyspace::kUnheard, keyspace);
+  const ModeScope unheard(Keyspace::kSilent, keyspace);
   if (const Found found = keyspace.peek(0, key)) keyspace.remove(0, key, found, Event::kNone);
 }
 

@@ -15,17 +15,17 @@ namespace cobnut {
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names);
 
 // The value of a key as its store would get it. REQUIRES: it is not cold, and of a store's type.
-Row store_row_of(const Entry& entry, int64_t now_ms);
+StoreRow store_row_of(const Entry& entry, int64_t now_ms);
 // Whether the key has the value that this row would give it. REQUIRES: it is no stub.
-bool has_value_of(const Entry& entry, const Row& row, int64_t now_ms);
+bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 
 // The key expires at the earlier of the row's expiry and the TTL of its map. False: no memory.
 // REQUIRES: the key is absent, row.makes_key(), and no command is between its begin and its end.
-bool keep_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
+bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
 // The same while writes are paused or refused. Nobody hears of the key, and the caller takes it
-// back before it leaves the shard.
-bool lend_row(Server& server, Keys& keys, const Key& key, const Row& row, int64_t expiry_ms);
+// back before it unlocks the shard.
+bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
 // What a request has just seen of this key may not last. So the key leaves memory, and the clients

@@ -36,7 +36,7 @@ void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
 std::string set_aside_at_start(Server& server, bool is_old_file);
 
 // Repeats a record. False: it is malformed.
-bool apply_outbox_record(Server& server, std::span<const Bytes> words, Effects* effects);
+bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* effects);
 // Appends the records that make this entry, for a compaction or a snapshot.
 void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry);
 

@@ -21,15 +21,15 @@ struct OutboxNode : Harness {
     put_outbox_entry(server, Key(key), number, std::make_shared<const RowChange>(std::move(change)),
                      is_through, nullptr);
   }
-  bool apply(std::vector<Bytes> words) {
-    words.insert(words.begin(), kOutboxCommand);
-    return apply_outbox_record(server, words, nullptr);
+  bool apply(std::vector<Bytes> argv) {
+    argv.insert(argv.begin(), kOutboxCommand);
+    return apply_outbox_record(server, argv, nullptr);
   }
   void apply_all(Bytes records) {
-    std::vector<Bytes> words;
+    std::vector<Bytes> argv;
     for (Record record; !records.empty();) {
-      REQUIRE(read_record(&records, &words, &record));
-      REQUIRE(apply_outbox_record(server, record.words, nullptr));
+      REQUIRE(read_record(&records, &argv, &record));
+      REQUIRE(apply_outbox_record(server, record.argv, nullptr));
     }
   }
   // The entry that its records make on another node.
@@ -42,21 +42,21 @@ struct OutboxNode : Harness {
   }
 };
 
-RowChange new_string() { return {.row = {Row::Kind::kString, {"value"}}}; }
+RowChange new_string() { return {.row = {StoreRow::Kind::kString, {"value"}}}; }
 
 }  // namespace
 
 TEST_CASE_FIXTURE(OutboxNode, "O6, O8: records make the same entry, with its changed parts") {
   const RowChange changes[] = {
-      {.row = {Row::Kind::kString, {"value"}, 1234}},
+      {.row = {StoreRow::Kind::kString, {"value"}, 1234}},
       {.kind = RowChange::Kind::kDelete},
       {.kind = RowChange::Kind::kExpire, .row = {.expiry_ms = 1234}},
-      {.row = {Row::Kind::kHash, {"x", "1", "y", "2"}, 1234},
+      {.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}, 1234},
        .keeps_expiry = true,
        .scope = RowChange::Scope::kPatch,
        .fields = {{"gone", 7}, {"x", 7}},
        .insert_number = 0},
-      {.row = {Row::Kind::kHash}, .scope = RowChange::Scope::kReplace, .expiry_number = 7}};
+      {.row = {StoreRow::Kind::kHash}, .scope = RowChange::Scope::kReplace, .expiry_number = 7}};
   OutboxNode other;
   for (const RowChange& change : changes) {
     put("m:a", 7, change);
@@ -95,9 +95,9 @@ TEST_CASE_FIXTURE(OutboxNode, "O3: each change of an entry cancels the load of i
   Fetches& fetches = shard_of("m:a").fetches;
   const std::vector<Bytes> records[] = {
       {"m:a", "PUT", "7", "through"}, {"m:a", "ASIDE", "7", "why"}, {"m:a", "DONE", "7"}};
-  for (const std::vector<Bytes>& words : records) {
+  for (const std::vector<Bytes>& argv : records) {
     fetches.add(std::make_shared<Fetch>("m:a", 1, 0));
-    CHECK(apply(words));
+    CHECK(apply(argv));
     CHECK(fetches.find("m:a") == nullptr);
   }
 }
@@ -131,10 +131,10 @@ TEST_CASE_FIXTURE(OutboxNode, "a random record is refused, or leaves an entry th
   OutboxNode other;
   int accepted = 0;
   for (int i = 0; i < 10'000; i++) {
-    std::vector<Bytes> words(random() % (choices.size() + 1));
-    for (size_t at = 0; at < words.size(); at++)
-      words[at] = choices[at][random() % choices[at].size()];
-    accepted += apply(words);
+    std::vector<Bytes> argv(random() % (choices.size() + 1));
+    for (size_t at = 0; at < argv.size(); at++)
+      argv[at] = choices[at][random() % choices[at].size()];
+    accepted += apply(argv);
     if (find("m:a") != nullptr) REQUIRE(copy_to(other, "m:a").number == find("m:a")->number);
   }
   CHECK(accepted > 500);

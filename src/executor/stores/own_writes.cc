@@ -9,7 +9,7 @@ namespace cobnut {
 namespace {
 
 bool calls_commands(const CommandSpec& spec) {
-  return spec.route == Route::kQueued || (spec.flags & kRests);
+  return spec.route == Route::kQueued || (spec.flags & kMayYield);
 }
 
 }  // namespace

@@ -65,7 +65,7 @@ std::optional<RowChange> removal_of(const Context& cx, const Store& store,
   if (cx.spec.key_flags.has(KeyFlags::kDeletes) || cx.spec.type == Type::kJson)
     return RowChange{RowChange::Kind::kDelete};
   if (cx.spec.type == Type::kHash) {  // its last field has gone
-    RowChange emptied{.row = {Row::Kind::kHash}};
+    RowChange emptied{.row = {StoreRow::Kind::kHash}};
     if (store.has_expiry) keep_expiry(emptied, unsent, kNoExpiry);
     return emptied;
   }
@@ -110,10 +110,11 @@ void name_parts(RowChange& change, const Store& store, Context& cx, Args args,
                            change.row.expiry_ms < cx.keys.now_ms();
   const bool keeps_expiry = store.has_expiry && changed.expiry == ChangedKey::Expiry::kKept;
   change.expiry_number = keeps_expiry && !has_expired ? 0 : number;
-  if (change.row.kind == Row::Kind::kString && changed.value_changed && !has_expired)
+  if (change.row.kind == StoreRow::Kind::kString && changed.value_changed && !has_expired)
     change.fields.emplace("", number);
-  const KeyRange fields = key_range_by_rule(cx.spec.fields, args.words());
-  for (size_t i = 0; i < fields.count; i++) change.fields.emplace(args[fields.word(i)], number);
+  const KeyRange fields = key_range_by_rule(cx.spec.fields, args.argv());
+  for (size_t i = 0; i < fields.count; i++)
+    change.fields.emplace(args[fields.arg_index(i)], number);
 }
 
 // O16. REQUIRES: the change names only the fields of this command.

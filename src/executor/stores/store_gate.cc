@@ -62,7 +62,7 @@ const RowChange* change_for_miss(const Outbox& outbox, Bytes key, int64_t now_ms
 
 // These are the cases of look_at().
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
-                      const Reading& reading) {
+                      const ReadContext& reading) {
   const Store* const store = server.stores.of_key(db, key.bytes);
   if (store == nullptr) return false;
   if (!is_there && store->source.loads()) return true;
@@ -70,13 +70,13 @@ bool read_needs_store(const Server& server, int db, const Key& key, bool is_ther
   return store->source.follows || !server.replication.is_replica.load();
 }
 
-StoreGate::StoreGate(const AdmissionRequest& question, StoreWait* wait)
-    : q_(question),
-      server_(question.server),
-      keys_(*question.keys),
+StoreGate::StoreGate(const AdmissionRequest& attempt, RequestWait* wait)
+    : attempt_(attempt),
+      server_(attempt.server),
+      keys_(*attempt.keys),
       wait_(wait),
-      is_inner_(question.client.never_waits),
-      fetches_(wait, question.server.replication.epoch.load()) {}
+      is_inner_(attempt.client.never_waits),
+      fetches_(wait, attempt.server.replication.role_epoch.load()) {}
 
 StoreGate::~StoreGate() {
   for (const Answer& answer : answers_)
@@ -87,24 +87,24 @@ StoreGate::~StoreGate() {
 }
 
 StoreGate::Verdict StoreGate::open() {
-  for_each_command(q_.request, [&](const CommandSpec& spec, const Args& args) {
+  for_each_command(attempt_.request, [&](const CommandSpec& spec, const Args& args) {
     refuse(writes_.check_script(spec, args));
   });
-  for_each_access(q_, [&](const KeyAccess& access) { look_at(access); });
+  for_each_access(attempt_, [&](const KeyAccess& access) { look_at(access); });
   if (wait_ != nullptr && !only_reads()) error_ = turns_.take(std::move(error_), now_ms_);
   if (!error_.empty()) return Verdict::kRefused;
   if (fetches_.waits()) fetches_.sleep(now_ms_ != 0 ? now_ms_ : monotonic_clock_ms());
-  if (fetches_.waits() || must_travel_) return Verdict::kWaits;
+  if (fetches_.waits() || must_defer_) return Verdict::kWaits;
   if (!insert_answers() || !keeps_numbers()) return Verdict::kRefused;
   take_tickets();
-  if (server_.stores.follow_some()) own_writes_.begin_command(q_.request);
+  if (server_.stores.follow_some()) own_writes_.begin_command(attempt_.request);
   return Verdict::kRuns;
 }
 
 void StoreGate::close() {
   writes_.note_run();
   turns_.note_run();
-  if (server_.stores.follow_some()) own_writes_.end_command(q_.request, is_inner_);
+  if (server_.stores.follow_some()) own_writes_.end_command(attempt_.request, is_inner_);
   if (wait_ == nullptr || keys_.effects() == nullptr) return;
   const Effects::Tickets tickets = keys_.effects()->take_tickets();
   wait_->tickets.insert(wait_->tickets.end(), tickets.all.begin(), tickets.all.end());
@@ -113,14 +113,14 @@ void StoreGate::close() {
 
 void StoreGate::look_ahead() {
   looks_ahead_ = true;
-  for_each_access(*q_.request.spec, q_.request.args, q_.client.db,
+  for_each_access(*attempt_.request.spec, attempt_.request.args, attempt_.client.db,
                   [&](const KeyAccess& access) { look_at(access); });
   answers_.clear();
 }
 
 bool StoreGate::only_reads() const {
-  const uint64_t flags =
-      flags_of(*q_.request.spec, q_.request.args.words()) | queued_flags(q_.request);
+  const uint64_t flags = flags_of(*attempt_.request.spec, attempt_.request.args.argv()) |
+                         queued_flags(attempt_.request);
   return !(flags & (kWrite | kMayReplicate));
 }
 
@@ -152,7 +152,7 @@ void StoreGate::look_at(const KeyAccess& access) {
         access.needs_old() && server_.shards.of(key.position).outbox.unsent(key.bytes) != nullptr;
     if (is_shown) shown_.push_back(key);
     refuse(turns_.add(*store, access));
-    must_travel_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;
+    must_defer_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;
   }
   if (error_.empty() && access.needs_old() && store->source.loads())
     look_at_value(*store, access, key);
@@ -177,35 +177,36 @@ void StoreGate::look_at_value(Store& store, const KeyAccess& access, const Key& 
 }
 
 void StoreGate::refuse_on_replica(const Key& key) {
-  refuse(server_.cluster.enabled() && !is_inner_ ? redirect_to_owner(q_, slot_of(key.position))
-                                                 : std::string(err::kStoreOnReplica));
+  refuse(server_.cluster.enabled() && !is_inner_
+             ? redirect_to_owner(attempt_, slot_of(key.position))
+             : std::string(err::kStoreOnReplica));
 }
 
 // F4 is judged once for the keys that EXEC or a script has named (I36).
 bool StoreGate::is_shut(const Store& store, const Key& key) const {
-  const uint64_t role = server_.replication.epoch.load();
-  if (store.is_open(role, now_ms_)) return false;
-  return !is_inner_ || store.takes_over(role) || is_undeclared(key);
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
+  if (store.is_open(role_epoch, now_ms_)) return false;
+  return !is_inner_ || store.takes_over(role_epoch) || is_undeclared(key);
 }
 
 bool StoreGate::is_undeclared(const Key& key) const {
-  return q_.script != nullptr && std::ranges::count(q_.script->keys, key.bytes) == 0;
+  return attempt_.script != nullptr && std::ranges::count(attempt_.script->keys, key.bytes) == 0;
 }
 
 // A takeover and a reset need no database, so the timeout of the store begins after them.
 void StoreGate::wait_until_open(Store& store) {
-  const uint64_t role = server_.replication.epoch.load();
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
   int64_t until_ms = now_ms_ + kShutMostMs;
   if (wait_ != nullptr) {
     if (wait_->shut_until_ms == 0) wait_->shut_until_ms = until_ms;
     until_ms = wait_->shut_until_ms;
   }
   if (is_inner_ || now_ms_ >= until_ms) {
-    const bool is_stale = store.source.follows && !store.takes_over(role);
+    const bool is_stale = store.source.follows && !store.takes_over(role_epoch);
     return refuse(std::string(is_stale ? err::kStoreTooStale : err::kStoreTakesOver));
   }
   SignalPointer change = store.next_change();
-  fetches_.wait_until(std::move(change), store.is_open(role, now_ms_) ? now_ms_ : until_ms);
+  fetches_.wait_until(std::move(change), store.is_open(role_epoch, now_ms_) ? now_ms_ : until_ms);
 }
 
 void StoreGate::refuse_load(const Store& store, const std::string& cause) {
@@ -223,8 +224,8 @@ bool StoreGate::answer_from_outbox(const Store& store, const Key& key) {
 void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool replaces_key) {
   Shard& shard = server_.shards.of(key.position);
   // F8: a write or WATCH would build on a row that is known to have changed.
-  const CommandSpec& spec = *q_.request.spec;
-  const bool shows_rows = (spec.flags & (kReadonly | kRests)) || spec.route == Route::kQueued;
+  const CommandSpec& spec = *attempt_.request.spec;
+  const bool shows_rows = (spec.flags & (kReadonly | kMayYield)) || spec.route == Route::kQueued;
   const auto ask = [&](bool lends) {
     StoreAsSource source(store, shard, key, lends);
     return fetches_.ask(source, shard.fetches, key.bytes, now_ms_);
@@ -248,8 +249,8 @@ void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool
 // A row that has expired while the request waited for it still serves that request.
 void StoreGate::take_answer(const Store& store, const Key& key, FetchPointer fetch,
                             bool replaces_key) {
-  const Row* row = &fetch->row;
-  const bool is_stored = row->kind != Row::Kind::kAbsent;
+  const StoreRow* row = &fetch->row;
+  const bool is_stored = row->kind != StoreRow::Kind::kAbsent;
   if (const RowChange* const pending = fetch->pending.get()) {
     // A store that takes whole rows will insert all that the entry has.
     row = is_stored || store.takes_parts ? &laid_over_.emplace_front(pending->laid_over(*row))
@@ -283,7 +284,7 @@ void StoreGate::note_use(const Answer& answer) {
   shard.fetches.note_use(answer.fetch);
   if (answer.fetch->pending != nullptr) mark_entry_stale(shard, key);
   if (const Found found = answer.replaces_key ? shard.keyspace.peek(0, key) : Found()) {
-    const WholeEntry whole(shard.keyspace, *found.entry);
+    const MaterializedEntry whole(shard.keyspace, *found.entry);
     if (answer.row == nullptr || !whole || !has_value_of(*whole, *answer.row, keys_.now_ms()))
       invalidate_key(server_, key);
   }
@@ -309,10 +310,12 @@ bool StoreGate::insert_answers() {
   });
   if (answers_.empty()) return true;
   const bool awaits_tier =
-      server_.maps.tiered() != 0 && server_.holds.now().has_any_of(kHoldsForMemory);
-  const bool is_paused = only_reads() && (server_.holds_writes(now_ms_) ||
-                                          server_.holds.has(Hold::kIndexBehind) || awaits_tier);
-  const Bytes error = is_paused ? Bytes() : admit_rows(server_, q_.request.session, keys_, named_);
+      server_.maps.tiered() != 0 && server_.pauses.now().has_any_of(kMemoryPauses);
+  const bool is_paused =
+      only_reads() && (server_.pauses_writes(now_ms_) ||
+                       server_.pauses.has(PauseReason::kIndexBehind) || awaits_tier);
+  const Bytes error =
+      is_paused ? Bytes() : admit_rows(server_, attempt_.request.session, keys_, named_);
   if (!error.empty() && !only_reads()) return refuse(std::string(error)), false;
   const bool lends = is_paused || !error.empty();
   for (const Answer& answer : answers_) {
@@ -328,8 +331,8 @@ bool StoreGate::insert_answers() {
 
 // O18. EXEC gets this error from the command itself. False: the request is refused.
 bool StoreGate::keeps_numbers() {
-  if (q_.request.spec->type != Type::kJson || named_.empty()) return true;
-  for_each_access(q_, [&](const KeyAccess& access) {
+  if (attempt_.request.spec->type != Type::kJson || named_.empty()) return true;
+  for_each_access(attempt_, [&](const KeyAccess& access) {
     const Store* const store = server_.stores.of_key(access.db, access.name());
     if (store != nullptr && WriteBasis::matters_to(*store) && access.writes() &&
         edits_document(access) && WriteBasis(server_, *store, access.key()).has_rounded_number())

@@ -25,7 +25,7 @@ namespace cobnut {
 
 // Whether a read may simply take this key from memory. REQUIRES: store.guards_hits.
 inline bool serves_hit(const Server& server, const Store& store, const Key& key, int64_t now_ms) {
-  return store.is_open(server.replication.epoch.load(), now_ms) &&
+  return store.is_open(server.replication.role_epoch.load(), now_ms) &&
          (store.source.write != StoreWrite::kThrough ||
           server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
 }
@@ -33,25 +33,26 @@ inline bool serves_hit(const Server& server, const Store& store, const Key& key,
 // The usual case, in a few instructions: a read of one key that is in memory.
 inline bool needs_no_store(const Request& request, Keys& keys, const Server& server) {
   if (request.spec->route == Route::kLoop) return true;
-  if (request.args.key_count() != 1 || (request.spec->flags & (kReadonly | kRests)) != kReadonly)
+  if (request.args.key_count() != 1 || (request.spec->flags & (kReadonly | kMayYield)) != kReadonly)
     return false;
   const Key key = request.args.key();
   const Found found = keys.peek(key);
   if (!found) return false;
   const Store* const store = server.stores.of(found->map());
-  if (store == nullptr) return !server.stores.follow_some() || !keys.at(key).maps().is_sorting();
+  if (store == nullptr)
+    return !server.stores.follow_some() || !keys.at(key).maps().is_reassigning();
   return !store->guards_hits || serves_hit(server, *store, key, keys.at(key).clock_ms());
 }
 
 // Whether the gate may act on a command that only reads this key. It writes nothing, so a reader
 // may ask (keyspace/read_context.h).
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
-                      const Reading& reading);
+                      const ReadContext& reading);
 
 class StoreGate {
  public:
   // `wait`: nullptr if the request runs in a batch, where it can wait neither before nor after.
-  StoreGate(const AdmissionRequest& question, StoreWait* wait);
+  StoreGate(const AdmissionRequest& attempt, RequestWait* wait);
   ~StoreGate();  // takes back the keys that may not stay in memory
   StoreGate(const StoreGate&) = delete;
   StoreGate& operator=(const StoreGate&) = delete;
@@ -67,9 +68,9 @@ class StoreGate {
  private:
   struct Answer {
     Key key;
-    const Row* row;      // nullptr: there is none
-    int64_t expiry_ms;   // in place of the row's
-    FetchPointer fetch;  // nullptr: the outbox has said all
+    const StoreRow* row;  // nullptr: there is none
+    int64_t expiry_ms;    // in place of the row's
+    FetchPointer fetch;   // nullptr: the outbox has said all
     const Store* store;
     bool replaces_key;  // if that is in memory, and differs
   };
@@ -92,24 +93,24 @@ class StoreGate {
   void take_tickets();
   bool only_reads() const;
 
-  const AdmissionRequest& q_;
+  const AdmissionRequest& attempt_;
   Server& server_;
   Keys& keys_;
-  StoreWait* const wait_;
+  RequestWait* const wait_;
   const bool is_inner_;  // a command of EXEC or of a script
   int64_t now_ms_ = 0;   // monotonic
   FetchGate fetches_;
-  WriteChecks writes_{q_, wait_, fetches_};
-  WriteTurns turns_{q_, wait_, fetches_};
+  WriteChecks writes_{attempt_, wait_, fetches_};
+  WriteTurns turns_{attempt_, wait_, fetches_};
   OwnWrites own_writes_{server_, keys_};
 
   std::vector<Key> named_;  // the keys of stores
   std::vector<Key> shown_;  // those with a write-through that the store lacks
   std::vector<Answer> answers_;
-  std::forward_list<Row> laid_over_;          // the rows of answers with pending parts
+  std::forward_list<StoreRow> laid_over_;     // the rows of answers with pending parts
   std::vector<FetchPointer> absent_;          // see Fetch::absent_for
   std::vector<std::string> lent_, outdated_;  // copies, since EXEC frees its queue
-  bool must_travel_ = false;                  // to where its reply can wait
+  bool must_defer_ = false;                   // to where its reply can wait
   bool looks_ahead_ = false;
   std::string error_;
 };

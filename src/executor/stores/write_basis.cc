@@ -23,7 +23,8 @@ RowOrigin origin_of_document(Bytes text) {
 bool edits_document(const KeyAccess& access) {
   constexpr Bytes kWholeAtRoot[] = {"json.set", "json.mset", "json.del", "json.forget"};
   if (access.spec.type != Type::kJson) return false;
-  const Bytes path = access.word + 1 < access.args.size() ? access.args[access.word + 1] : ".";
+  const Bytes path =
+      access.arg_index + 1 < access.args.size() ? access.args[access.arg_index + 1] : ".";
   return (path != "$" && path != ".") || std::ranges::count(kWholeAtRoot, access.spec.name) == 0;
 }
 
@@ -50,11 +51,11 @@ bool WriteBasis::names_new_column(const KeyAccess& access, int64_t loaded_ms,
                                   Known is_known) const {
   const std::optional<std::vector<std::string>> added = store_.columns_since(loaded_ms);
   if (added ? added->empty() : !store_.source.is_sql()) return false;
-  if ((access.spec.flags & kRests) || !store_.takes_parts)
+  if ((access.spec.flags & kMayYield) || !store_.takes_parts)
     return !added || !std::ranges::all_of(*added, is_known);
-  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.words());
+  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
   for (size_t i = 0; i < fields.count; i++) {
-    const Bytes field = access.args[fields.word(i)];
+    const Bytes field = access.args[fields.arg_index(i)];
     if ((!added || std::ranges::count(*added, field) > 0) && !is_known(field)) return true;
   }
   return false;
@@ -71,12 +72,12 @@ bool WriteBasis::entry_knows_field(Bytes field) const {
 }
 
 bool WriteBasis::needs_load(const KeyAccess& access) const {
-  std::optional<WholeEntry> hash;  // the tier's gate has read a cold one
+  std::optional<MaterializedEntry> hash;  // the tier's gate has read a cold one
   const auto knows_field = [&](Bytes field) {
     if (entry_knows_field(field)) return true;
     const Found found = shard_.keyspace.peek(0, key_);
     if (!found || found->type() != Type::kHash) return false;
-    const WholeEntry& whole = hash ? *hash : hash.emplace(shard_.keyspace, *found.entry);
+    const MaterializedEntry& whole = hash ? *hash : hash.emplace(shard_.keyspace, *found.entry);
     return whole && HashView(*whole, shard_.keyspace.now_ms()).value(field).has_value();
   };
   const int64_t loaded_ms = origin().loaded_ms;
@@ -117,11 +118,12 @@ void WriteBasis::set_origin(RowOrigin origin, bool is_for_write) {
                : shard_.origins.erase(key_.bytes);
 }
 
-void WriteBasis::note_load(const Fetch& load, const Row* row, bool is_for_write) {
+void WriteBasis::note_load(const Fetch& load, const StoreRow* row, bool is_for_write) {
   RowOrigin origin{load.began_ms};
   if (!store_.has_hashes) origin = origin_of_document(row != nullptr ? row->texts[0] : Bytes());
   const ShardMaps& maps = shard_.keyspace.maps();
-  const bool is_first = maps.weight(map_).keys == 0 && !maps.is_sorting() && shard_.outbox.empty();
+  const bool is_first =
+      maps.weight(map_).keys == 0 && !maps.is_reassigning() && shard_.outbox.empty();
   if (is_first && !suffices(shard_.origins.usual_ms(map_)))
     shard_.origins.set_usual(map_, origin.loaded_ms);
   set_origin(std::move(origin), is_for_write);

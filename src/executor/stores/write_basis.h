@@ -30,7 +30,7 @@ class WriteBasis {
   bool has_rounded_number() const;
 
   // Before the key is made of this row. nullptr: there is none.
-  void note_load(const Fetch& load, const Row* row, bool is_for_write);
+  void note_load(const Fetch& load, const StoreRow* row, bool is_for_write);
   // After a write of a document, whose text has just been printed.
   void restore_numbers(std::string& text, bool is_replaced);
   void note_import();  // the key has come from another node

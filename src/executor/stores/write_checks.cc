@@ -32,7 +32,7 @@ const char* values_of(const Store& store) {
 std::string refusal_by_store(const Stores& stores, const Store& store, const KeyAccess& access,
                              Keys& keys) {
   const CommandSpec& spec = access.spec;
-  if (spec.flags & kRests) return {};
+  if (spec.flags & kMayYield) return {};
   if (spec.flags & kMovesKey)
     return "ERR " + to_upper(spec.name) +
            " is not allowed for a key of a map that writes to a store";
@@ -60,12 +60,13 @@ bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition conditio
 
 std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t now_ms) {
   // EXEC gets these errors from the command itself, as it does WRONGTYPE.
-  const bool is_own = &access.spec == q_.request.spec;
-  std::string error = is_own ? refusal_by_store(q_.server.stores, store, access, *q_.keys) : "";
+  const bool is_own = &access.spec == attempt_.request.spec;
+  std::string error =
+      is_own ? refusal_by_store(attempt_.server.stores, store, access, *attempt_.keys) : "";
   if (!error.empty()) return error;
   error = check_fields(store, access, now_ms);
   if (is_own && !error.empty()) return error;
-  if (q_.client.never_waits) return {};
+  if (attempt_.client.never_waits) return {};
   if (store.source.write == StoreWrite::kThrough) {
     if (const std::string outage = store.write_outage(); !outage.empty()) return "STORE " + outage;
   }
@@ -75,33 +76,34 @@ std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t no
 // The table may have got the column since the store was last asked.
 std::string WriteChecks::check_fields(Store& store, const KeyAccess& access, int64_t now_ms) {
   if (!store.has_hashes) return {};
-  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.words());
+  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
   size_t known = 0;
-  while (known < fields.count && !store.lacks_column(access.args[fields.word(known)])) known++;
+  while (known < fields.count && !store.lacks_column(access.args[fields.arg_index(known)])) known++;
   if (known == fields.count) return {};
   if (std::string error = refusal_of_key_fields(store, access); !error.empty()) return error;
   const auto is_unknown = [&](Bytes field) {
     return store.lacks_column(field) && !key_part_of_field(store, access.name(), field);
   };
-  while (known < fields.count && !is_unknown(access.args[fields.word(known)])) known++;
+  while (known < fields.count && !is_unknown(access.args[fields.arg_index(known)])) known++;
   if (known == fields.count) return {};
-  const Bytes unknown = access.args[fields.word(known)];
-  uint64_t question = wait_ == nullptr ? 0 : wait_->columns_question;
-  if (question == 0) question = store.ask_columns();
-  if (wait_ != nullptr) wait_->columns_question = question;
+  const Bytes unknown = access.args[fields.arg_index(known)];
+  uint64_t query = wait_ == nullptr ? 0 : wait_->columns_query;
+  if (query == 0) query = store.ask_columns();
+  if (wait_ != nullptr) wait_->columns_query = query;
   bool is_open = false;
-  const auto awaits_answer = [&] { return is_open = !store.has_answered_columns(question); };
-  if (!q_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open) return {};
+  const auto awaits_answer = [&] { return is_open = !store.has_answered_columns(query); };
+  if (!attempt_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open)
+    return {};
   if (!is_unknown(unknown)) return check_fields(store, access, now_ms);
   if (access.of_row.has(KeyFlags::kDelete)) return {};
   return "ERR the table of this map has no column '" + printable(unknown, 64) + "'";
 }
 
 std::string WriteChecks::check_room(Store& store, const Key& key, int64_t now_ms) {
-  const Server& server = q_.server;
+  const Server& server = attempt_.server;
   if (is_late_while(store, now_ms, [&] { return server.stores.drains(slot_of(key.position)); }))
     return std::string(err::kStoreDrains);
-  const OutboxLoad& load = server.stores.outbox_of(server.maps.in_force().match(0, key.bytes));
+  const OutboxUsage& load = server.stores.outbox_of(server.maps.in_force().match(0, key.bytes));
   const auto lacks_room = [&] {
     return store.is_full(load) && server.shards.of(key.position).outbox.find(key.bytes) == nullptr;
   };
@@ -109,14 +111,15 @@ std::string WriteChecks::check_room(Store& store, const Key& key, int64_t now_ms
 }
 
 std::string WriteChecks::check_script(const CommandSpec& spec, const Args& args) {
-  const Effects* const effects = q_.keys->effects();
-  if (!(spec.flags & kRests) || args.size() < 2 || q_.client.never_waits || effects == nullptr)
+  const Effects* const effects = attempt_.keys->effects();
+  if (!(spec.flags & kMayYield) || args.size() < 2 || attempt_.client.never_waits ||
+      effects == nullptr)
     return {};
   scripts_.push_back(std::hash<Bytes>()(args[1]));
   puts_before_ = effects->outbox_puts().size();
-  const Server& server = q_.server;
+  const Server& server = attempt_.server;
   for (const StorePointer& store : server.stores.filled_by(scripts_.back())) {
-    const OutboxLoad& load = server.stores.outbox_of(server.maps.table()->find(store->name));
+    const OutboxUsage& load = server.stores.outbox_of(server.maps.table()->find(store->name));
     if (is_late_while(*store, monotonic_clock_ms(), [&] { return store->is_full(load); }))
       return std::string(err::kStoreQueueFull);
   }
@@ -125,11 +128,11 @@ std::string WriteChecks::check_script(const CommandSpec& spec, const Args& args)
 
 void WriteChecks::note_run() {
   if (scripts_.empty()) return;
-  Server& server = q_.server;
+  Server& server = attempt_.server;
   const auto is_declared = [&](const Key& key) {
-    return std::ranges::count(q_.request.args.words(), key.bytes) > 0;
+    return std::ranges::count(attempt_.request.args.argv(), key.bytes) > 0;
   };
-  for (const Key& key : q_.keys->effects()->outbox_puts().subspan(puts_before_)) {
+  for (const Key& key : attempt_.keys->effects()->outbox_puts().subspan(puts_before_)) {
     const MapNumber map = server.maps.in_force().match(0, key.bytes);
     const Store* const store = server.stores.of(map);
     if (store == nullptr || !store->is_full(server.stores.outbox_of(map)) || is_declared(key))

@@ -15,8 +15,8 @@ namespace cobnut {
 class WriteChecks {
  public:
   // The request waits through `gate`. `wait` is as for StoreGate.
-  WriteChecks(const AdmissionRequest& question, StoreWait* wait, FetchGate& gate)
-      : q_(question), wait_(wait), gate_(gate) {}
+  WriteChecks(const AdmissionRequest& attempt, RequestWait* wait, FetchGate& gate)
+      : attempt_(attempt), wait_(wait), gate_(gate) {}
 
   // Both return the error that refuses the request; empty: it runs, or `gate` makes it wait.
   // REQUIRES: the store writes, and the command writes to this key of it.
@@ -32,8 +32,8 @@ class WriteChecks {
   template <typename Condition>
   bool is_late_while(Store& store, int64_t now_ms, Condition condition);
 
-  const AdmissionRequest& q_;
-  StoreWait* const wait_;
+  const AdmissionRequest& attempt_;
+  RequestWait* const wait_;
   FetchGate& gate_;
   std::vector<uint64_t> scripts_;  // hashes of those that the request runs
   size_t puts_before_ = 0;         // Effects::outbox_puts() before it

@@ -24,7 +24,7 @@ bool is_refused_through(const OutboxEntry* entry) {
 
 std::string WriteTurns::add(Store& store, const KeyAccess& access) {
   const Key key = access.key();
-  if (q_.client.never_waits && is_refused_through(outbox_of(key).find(key.bytes)))
+  if (attempt_.client.never_waits && is_refused_through(outbox_of(key).find(key.bytes)))
     return error_of_ticket(*outbox_of(key).ticket(key), true);
   if (wait_ == nullptr) return {};
   wanted_.push_back({key, &store, access.writes() && !may_delete_row(access)});
@@ -33,9 +33,10 @@ std::string WriteTurns::add(Store& store, const KeyAccess& access) {
 }
 
 std::string WriteTurns::take(std::string error, int64_t now_ms) {
-  has_script_ = ((q_.request.spec->flags | queued_flags(q_.request)) & kRests) != 0;
+  has_script_ = ((attempt_.request.spec->flags | queued_flags(attempt_.request)) & kMayYield) != 0;
   is_plain_ &= !has_script_;
-  if (const Effects* effects = q_.keys->effects()) puts_before_ = effects->outbox_puts().size();
+  if (const Effects* effects = attempt_.keys->effects())
+    puts_before_ = effects->outbox_puts().size();
   if (!error.empty()) {
     // The queue may have taken the time that a load now lacks.
     if (wait_->turn != nullptr && error == "STORE timeout") error = err::kStoreNotRun;
@@ -55,7 +56,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
     must_queue = true;
   }
   if (must_queue && wait_->turn == nullptr) {
-    wait_->turn = std::make_unique<StoreWait::Turn>();
+    wait_->turn = std::make_unique<RequestWait::Turn>();
     for (const Wanted& each : wanted_)
       outbox_of(each.key).queues().join(each.key.bytes, wait_->turn->signal);
   }
@@ -102,7 +103,7 @@ bool WriteTurns::has_overtaken(const Key& key) const {
 
 void WriteTurns::note_run() {
   if (!puts_before_ || (wanted_.empty() && !has_script_)) return;
-  for (const Key& key : q_.keys->effects()->outbox_puts().subspan(*puts_before_)) {
+  for (const Key& key : attempt_.keys->effects()->outbox_puts().subspan(*puts_before_)) {
     wait_->note_written(key.bytes);
     Outbox& outbox = outbox_of(key);
     if (outbox.unsent(key.bytes) == nullptr || !outbox.find(key.bytes)->is_through) continue;
@@ -111,7 +112,7 @@ void WriteTurns::note_run() {
       ThroughState& pending = entry.through;
       if (is_awaited) pending.awaited_number = entry.number;
       // A SET with an expiry in the past keeps the pending value.
-      if (!is_plain_ || !entry.change->row.makes_key(q_.keys->now_ms()))
+      if (!is_plain_ || !entry.change->row.makes_key(attempt_.keys->now_ms()))
         pending.built_number = entry.number;
       if (entry.change->kind == RowChange::Kind::kDelete) pending.delete_number = entry.number;
       if (wait_->after != nullptr) pending.after = wait_->after;

@@ -20,8 +20,8 @@ namespace cobnut {
 class WriteTurns {
  public:
   // The request waits through `gate`. `wait` is as for StoreGate.
-  WriteTurns(const AdmissionRequest& question, StoreWait* wait, FetchGate& gate)
-      : q_(question), wait_(wait), gate_(gate) {}
+  WriteTurns(const AdmissionRequest& attempt, RequestWait* wait, FetchGate& gate)
+      : attempt_(attempt), wait_(wait), gate_(gate) {}
 
   // For each key of a map that writes through. Returns the error that refuses the request, if any.
   std::string add(Store& store, const KeyAccess& access);
@@ -37,14 +37,14 @@ class WriteTurns {
     bool may_merge;  // the command writes the key, and does not delete it
   };
 
-  Outbox& outbox_of(const Key& key) const { return q_.server.shards.of(key.position).outbox; }
+  Outbox& outbox_of(const Key& key) const { return attempt_.server.shards.of(key.position).outbox; }
   SignalPointer obstacle(const Wanted& wanted) const;
   bool merges(const Wanted& wanted, const OutboxEntry& entry) const;
   void leave_queues();
   bool has_overtaken(const Key& key) const;
 
-  const AdmissionRequest& q_;
-  StoreWait* const wait_;
+  const AdmissionRequest& attempt_;
+  RequestWait* const wait_;
   FetchGate& gate_;
   std::vector<Wanted> wanted_;
   bool is_plain_ = true;  // it overwrites each of these keys unread, as a plain SET does

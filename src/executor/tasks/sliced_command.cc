@@ -19,12 +19,12 @@ SlicedCommand::SlicedCommand(Context& cx, Args args, int first_db, int end_db)
     : home_(*cx.session->info().home),
       session_(*cx.session),
       spec_(cx.spec),
-      words_(args),
+      owned_args_(args),
       first_db_(first_db),
       end_db_(end_db),
-      role_(cx.server.replication.epoch.load()),
+      role_epoch_(cx.server.replication.role_epoch.load()),
       lease_losses_(cx.server.cluster.lease_losses.load()) {
-  runs_on = &home_.port;
+  runs_on = &home_.mailbox;
   for (uint32_t slot = 0; slot < kSlots; slot++) slots_[slot] = serves(slot);
 }
 
@@ -35,7 +35,7 @@ bool SlicedCommand::serves(uint32_t slot) const {
 }
 
 void SlicedCommand::begin() {
-  session_.await_letter();
+  session_.defer_reply();
   session_.keep_pushes();
   next_slice();
 }
@@ -47,17 +47,17 @@ void SlicedCommand::next_slice() {
   std::ranges::sort(shards_, {}, [](const Shard* shard) { return shard->lock.id(); });
   locks.clear();
   for (Shard* shard : shards_) locks.push_back(&shard->lock);
-  home_.port.post_call([this] { submit(this, home_.port); });
+  home_.mailbox.post_call([this] { submit(this, home_.mailbox); });
 }
 
-void SlicedCommand::execute(LoopPort&) {
+void SlicedCommand::execute(Mailbox&) {
   if (!fiber_) fiber_.emplace([this] { run_slice(); }, "a command over many keys");
-  rests = !fiber_->resume();
+  yields = !fiber_->resume();
 }
 
-void SlicedCommand::finished(LoopPort&) {
+void SlicedCommand::finished(Mailbox&) {
   fiber_.reset();
-  if (waits_for_store_ || !store_wait_.tickets.empty()) server().stores.wake_all();
+  if (waits_for_store_ || !request_wait_.tickets.empty()) server().stores.wake_all();
   waits_for_tier_ = false;
   if (!chosen_.await_reads(home_, [this] { go_on(); })) go_on();
 }
@@ -65,18 +65,18 @@ void SlicedCommand::finished(LoopPort&) {
 // The next slice begins when the stores have the write-throughs of this one.
 void SlicedCommand::go_on() {
   const int64_t now_ms = monotonic_clock_ms();
-  if (Signal* const ticket = store_wait_.next_ticket(now_ms);
+  if (Signal* const ticket = request_wait_.next_ticket(now_ms);
       ticket != nullptr && !session_.closing)
-    return home_.signals.hold(*ticket, store_wait_.tickets_until_ms, [this] { go_on(); });
-  if (const std::string error = store_wait_.tickets_error(); !error.empty()) fail(error);
+    return home_.signals.add(*ticket, request_wait_.tickets_until_ms, [this] { go_on(); });
+  if (const std::string error = request_wait_.tickets_error(); !error.empty()) fail(error);
   if (is_over_) return end();
-  Signal* const signal = waits_for_store_ ? store_wait_.next_signal(now_ms) : nullptr;
+  Signal* const signal = waits_for_store_ ? request_wait_.next_signal(now_ms) : nullptr;
   if (signal != nullptr && !session_.closing)
-    return home_.signals.hold(*signal, store_wait_.until_ms, [this] { go_on(); });
+    return home_.signals.add(*signal, request_wait_.until_ms, [this] { go_on(); });
   waits_for_store_ = false;
   if (!waits_for_) return next_slice();
-  store_wait_.cold.clear();  // other requests may wait for that memory
-  home_.held.hold([this] { next_slice(); }, *waits_for_);
+  request_wait_.cold.clear();  // other requests may wait for that memory
+  home_.postponed.add([this] { next_slice(); }, *waits_for_);
 }
 
 // ---- one slice
@@ -86,14 +86,15 @@ bool SlicedCommand::may_go_on() {
   if (session_.info().has_new_rights()) server().users.review(session_);
   if (session_.closing || session_.has_peer_left() || session_.info().is_killed()) {
     fail("ERR the client has disconnected");
-  } else if (server().replication.epoch.load() != role_ || !server().lifecycle.has_data()) {
+  } else if (server().replication.role_epoch.load() != role_epoch_ ||
+             !server().lifecycle.has_data()) {
     fail("ERR the role of this server has changed, or its keys are being replaced");
   }
   if (is_over_) return false;
   const int64_t now_ms = shards_.front()->keyspace.clock_ms();
-  waits_for_ = wait_reason(WaitWay::kSlice, request(), server(), now_ms);
+  waits_for_ = pause_reason(DispatchStage::kSlice, request(), server(), now_ms);
   if (waits_for_) return false;
-  const Bytes error = refusal(Way::kRun, {request(), session_.client, server()});
+  const Bytes error = refusal(CallSite::kRun, {request(), session_.client, server()});
   if (!error.empty()) fail(error);
   return !is_over_;
 }
@@ -141,10 +142,10 @@ void SlicedCommand::step(Keyspace& keyspace) {
   visit_next(keyspace);
   if (waits_for_store_) return;
   chosen_.pop();
-  store_wait_.turn.reset();  // the key may have gone while its request waited
-  store_wait_.began_ms = store_wait_.shut_until_ms = 0;
-  store_wait_.cold.clear();
-  store_wait_.cold_waits = 0;
+  request_wait_.turn.reset();  // the key may have gone while its request waited
+  request_wait_.began_ms = request_wait_.shut_until_ms = 0;
+  request_wait_.cold.clear();
+  request_wait_.cold_waits = 0;
 }
 
 // The whole entry keeps the load, so the key's request finds it at the gate.
@@ -154,9 +155,9 @@ void SlicedCommand::visit_next(Keyspace& keyspace) {
   const Found found = slots_[slot_of(key.position)] ? keyspace.peek(db, key) : Found();
   if (!found) return;
   if (!needs_value(*found.entry)) return visit(db, key, *found.entry);
-  const WholeEntry whole(keyspace, *found.entry);
+  const MaterializedEntry whole(keyspace, *found.entry);
   if (whole) return visit(db, key, *whole);
-  if (const UnreadValue unread(key.bytes, whole.fault()); !unread.evict(keyspace, db))
+  if (const UnreadableValue unread(key.bytes, whole.fault()); !unread.evict(keyspace, db))
     fail(unread.error());
 }
 
@@ -185,19 +186,19 @@ void SlicedCommand::leave_shard(const Keyspace& keyspace) {
   is_over_ = ++shard_ == server().shards.size();
 }
 
-std::optional<Bytes> SlicedCommand::call(const CommandSpec& spec, std::span<const Bytes> words,
+std::optional<Bytes> SlicedCommand::call(const CommandSpec& spec, std::span<const Bytes> argv,
                                          const Key& key, const Client& client) {
-  Request one{&session_, &spec, Args(words)};
+  Request one{&session_, &spec, Args(argv)};
   if (spec.route == Route::kKeys) one.args.set_keys(&key.position, 1, 1, 1);
   scratch_.clear();
   scratch_.set_limit(reply_bytes_max(session_, server().options.current()));
   scratch_.open(nullptr);
   Call running(server(), one, client, held_, scratch_);
-  waits_for_store_ = running.run(Way::kRun, nullptr, &store_wait_) == Outcome::kWaits;
+  waits_for_store_ = running.run(CallSite::kRun, nullptr, &request_wait_) == Outcome::kWaits;
   scratch_.close();
   if (waits_for_store_) return std::nullopt;
-  store_wait_.began_ms = store_wait_.shut_until_ms = 0;
-  store_wait_.fetches.clear();  // the next slice may hold another shard
+  request_wait_.began_ms = request_wait_.shut_until_ms = 0;
+  request_wait_.fetches.clear();  // the next slice may hold another shard
   if (held_.effects != nullptr) awaits_ |= held_.effects->take_awaits(one);
   const Bytes reply = scratch_.joined();
   if (scratch_.is_cut()) {

@@ -39,7 +39,7 @@ class SlicedCommand : private MultiShardJob {
   SlicedCommand(Context& cx, Args args, int first_db, int end_db);
   ~SlicedCommand() override = default;
 
-  Args args() const { return words_.args(); }
+  Args args() const { return owned_args_.args(); }
   Server& server() const { return home_.server; }
   uint64_t keys_done() const { return keys_done_; }
 
@@ -60,15 +60,15 @@ class SlicedCommand : private MultiShardJob {
   int64_t now_ms() const { return held_.now_ms; }
   // Runs a request that names this key, and returns its reply. Nothing: the reply was an error,
   // which ends the command; or the request waits for a store, and the key is visited again.
-  std::optional<Bytes> call(const CommandSpec& spec, std::span<const Bytes> words, const Key& key,
+  std::optional<Bytes> call(const CommandSpec& spec, std::span<const Bytes> argv, const Key& key,
                             const Client& client);
   void fail(Bytes error);
   void end_early() { is_over_ = true; }
 
  private:
   void next_slice();
-  void execute(LoopPort& me) override;
-  void finished(LoopPort& me) override;
+  void execute(Mailbox& me) override;
+  void finished(Mailbox& me) override;
   void run_slice();
   bool may_go_on();
   void step(Keyspace& keyspace);
@@ -78,14 +78,14 @@ class SlicedCommand : private MultiShardJob {
   bool serves(uint32_t slot) const;
   void go_on();
   void end();
-  Request request() const { return {&session_, &spec_, words_.args()}; }
+  Request request() const { return {&session_, &spec_, owned_args_.args()}; }
 
   HomeLoop& home_;
   Session& session_;
   const CommandSpec& spec_;
-  const OwnedWords words_;
+  const OwnedArgs owned_args_;
   const int first_db_, end_db_;
-  const uint64_t role_;          // ReplicationState::epoch
+  const uint64_t role_epoch_;    // ReplicationState::role_epoch
   const uint32_t lease_losses_;  // reply_gate.h
   std::bitset<kSlots> slots_;    // that the node served at the start
 
@@ -99,14 +99,14 @@ class SlicedCommand : private MultiShardJob {
   // the current slice
   std::vector<Shard*> shards_;     // shard_, and those to which blocked clients move elements
   std::vector<uint32_t> missing_;  // more of the latter
-  std::optional<Hold> waits_for_;
+  std::optional<PauseReason> waits_for_;
   bool waits_for_store_ = false, waits_for_tier_ = false;
   std::optional<Fiber> fiber_;  // a function may be slow, and rest
-  Call::Held held_{};
+  Call::Locks held_{};
   Output scratch_;
 
   uint64_t keys_done_ = 0;
-  StoreWait store_wait_;
+  RequestWait request_wait_;
   AwaitedPositions log_needs_;
   Awaits awaits_ = kAwaitsNothing;
   std::string error_;

@@ -101,14 +101,14 @@ inline void cmd_block(Context& cx, Args args) {
 // Waits until its key is there.
 inline void cmd_await(Context& cx, Args args) {
   static constexpr KeyTaker kTaker{
-      Type::kString, [](Context& at, Args words, size_t) { return !!at.keys.peek(words.key()); },
-      [](Context& at, Args words, size_t) { cmd_get(at, words); }};
+      Type::kString, [](Context& at, Args argv, size_t) { return !!at.keys.peek(argv.key()); },
+      [](Context& at, Args argv, size_t) { cmd_get(at, argv); }};
   take_or_wait(cx, args, kTaker, INT64_MAX);
 }
 
 // Another thread could have written its reply.
 inline void cmd_later(Context& cx, Args) {
-  cx.session->await_letter();
+  cx.session->defer_reply();
   cx.session->info().home->post_reply(*cx.session, [](Reply& reply) { reply.ok(); });
 }
 
@@ -179,31 +179,32 @@ inline constexpr CommandSpec kTestCommands[] = {
     {.name = "wipe", .run = cmd_wipe, .arity = 2, .flags = kWrite, .route = Route::kAll},
 };
 
-struct TestPort final : LoopPort {
+struct TestMailbox final : Mailbox {
   void wake() override {}
 };
 
 // Another thread that holds a shard until it is told to leave it.
 class Intruder {
  public:
-  explicit Intruder(Shard& shard, LockMode mode = LockMode::kAlone)
+  explicit Intruder(Shard& shard, LockMode mode = LockMode::kExclusive)
       : thread_([this, &shard, mode] {
-          entered_.set_value(shard.lock.try_enter(mode));
-          leave_.get_future().wait();
-          mode == LockMode::kAlone ? shard.leave(port_) : shard.lock.leave_shared(port_);
-          while (!port_.idle()) port_.run_all();
+          locked_.set_value(shard.lock.try_lock(mode));
+          unlock_.get_future().wait();
+          mode == LockMode::kExclusive ? shard.unlock(mailbox_)
+                                       : shard.lock.unlock_shared(mailbox_);
+          while (!mailbox_.idle()) mailbox_.run_all();
         }) {
-    REQUIRE(entered_.get_future().get());
+    REQUIRE(locked_.get_future().get());
   }
-  void leave() {
-    leave_.set_value();
+  void unlock() {
+    unlock_.set_value();
     thread_.join();
   }
 
  private:
-  TestPort port_;
-  std::promise<bool> entered_;
-  std::promise<void> leave_;
+  TestMailbox mailbox_;
+  std::promise<bool> locked_;
+  std::promise<void> unlock_;
   std::thread thread_;
 };
 
@@ -211,7 +212,7 @@ class Intruder {
 // others.
 struct Harness : Flusher {
   explicit Harness(size_t shards = 4, size_t loops = 1)
-      : server(Options{}, loops), executor((build(shards), server), 0, port, *this) {
+      : server(Options{}, loops), executor((build(shards), server), 0, mailbox, *this) {
     static const std::span<const CommandSpec> rows{kTestCommands};
     static const CommandFamily families[] = {{&rows}};
     static const CommandTable table{families};
@@ -223,12 +224,12 @@ struct Harness : Flusher {
                                  .large = large_allocator(AllocatorKind::kPooled),
                                  .budget = server.budget,
                                  .now_ms = wall_clock_ms()});
-    server.loops.push_back(&port);
+    server.loops.push_back(&mailbox);
   }
 
   // Flusher: a socket that takes `room` bytes more.
   void flush(Session& session) override {
-    if (executor.home().gate.holds(session)) return session.output.detach_from_arena();
+    if (executor.home().gate.withholds(session)) return session.output.detach_from_arena();
     while (!session.output.empty() && room > 0) {
       const Output::Segment* first = session.output.segments();
       const size_t n = std::min(first->size, room);
@@ -265,7 +266,7 @@ struct Harness : Flusher {
   Shard& shard_of(Bytes key) { return server.shards.of(key_position(key)); }
 
   Server server;
-  TestPort port;
+  TestMailbox mailbox;
   Executor executor;
   std::string written;
   size_t room = SIZE_MAX;

@@ -28,7 +28,7 @@ struct FakeStore final : Store {
   void retry() override {}
   SignalPointer sync() override { return std::make_shared<Signal>(); }
   void note_filled(Bytes) override {}
-  StoreFacts facts() const override { return {}; }
+  StoreStats stats() const override { return {}; }
   void stop() override {}
   bool has_stopped() const override { return true; }
   void await_stop() override {}

@@ -27,7 +27,7 @@ bool ChosenKeys::look_ahead(const Keyspace& keyspace, int db, const NeedsValue& 
 bool ChosenKeys::await_reads(HomeLoop& home, std::function<void()> goes_on) {
   if (reads_.empty()) return false;
   home.cold->begin(reads_);
-  home.signals.hold(*reads_.signal(), INT64_MAX, [this, then = std::move(goes_on)] {
+  home.signals.add(*reads_.signal(), INT64_MAX, [this, then = std::move(goes_on)] {
     reads_.clear();
     then();
   });

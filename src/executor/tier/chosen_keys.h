@@ -42,7 +42,7 @@ class ChosenKeys {
   std::vector<std::string> names_;
   size_t looked_at_ = 0;  // so many of the last names belong to the batch
   ReadAhead reads_;
-  std::vector<std::shared_ptr<tier::Load>> batch_;
+  std::vector<std::shared_ptr<tier::ValueLoad>> batch_;
 };
 
 }  // namespace cobnut

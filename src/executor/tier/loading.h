@@ -18,11 +18,11 @@ void demote_loaded(Server& server, std::span<Shard* const> held);
 // limits it reads no shard, so it may follow each key.
 void demote_published(Server& server, std::span<Shard* const> held);
 
-// The same without a wait. False: the disk is behind. The caller then leaves its shards, and calls
+// The same without a wait. False: the disk is behind. The caller then unlocks its shards, and calls
 // server.tier->writer.await_room() before it stores more.
 bool demote_applied(Server& server, std::span<Shard* const> held);
 
-// The collector cannot enter the shards of a loader, so the loader does its part. demote_loaded()
+// The collector cannot lock the shards of a loader, so the loader does its part. demote_loaded()
 // includes this. A loader that waits for another one calls it every few ms.
 void help_collector(Server& server, std::span<Shard* const> held);
 

@@ -24,7 +24,7 @@ size_t load_bytes_max_in_transaction(const Server& server);
 
 class LoopReads {
  public:
-  LoopReads(Server& server, std::unique_ptr<tier::Reader> reader)
+  LoopReads(Server& server, std::unique_ptr<tier::DiskReader> reader)
       : server_(server), reader_(std::move(reader)) {}
 
   // The caller waits for ahead.signal(), which is sure to fire. It adds nothing before clear(), and
@@ -35,11 +35,11 @@ class LoopReads {
 
   // -- for the loop
   void end_turn(bool has_ready_sessions);
-  tier::Reader& reader() { return *reader_; }
+  tier::DiskReader& reader() { return *reader_; }
 
  private:
   Server& server_;
-  const std::unique_ptr<tier::Reader> reader_;
+  const std::unique_ptr<tier::DiskReader> reader_;
   std::vector<ReadAhead> kept_, kept_before_;  // in this turn and in the last
 };
 

@@ -1,9 +1,9 @@
 // Reads cold values before they are needed, so that nobody waits for the disk inside a shard.
 //
 //   1. With the shard held or shared, add() the entries that the next slice will need.
-//   2. Leave the shard, and load() them.
-//   3. Run the slice as without a tier. A WholeEntry, or the gate of a command, finds the loads for
-//      as long as this object keeps them. What has gone down meanwhile is read in place.
+//   2. Unlock the shard, and load() them.
+//   3. Run the slice as without a tier. A MaterializedEntry, or the gate of a command, finds the
+//      loads for as long as this object keeps them. What has gone down meanwhile is read in place.
 //
 // So reading ahead is only a hint, and faults show in step 3. Without a stub it allocates nothing.
 // Owner: one thread at a time.
@@ -19,7 +19,7 @@
 namespace cobnut {
 
 namespace tier {
-class Load;
+class ValueLoad;
 class LoadGroup;
 }  // namespace tier
 
@@ -32,7 +32,7 @@ class ReadAhead {
     if (entry.is_cold()) [[unlikely]]
       add_stub(keyspace, entry);
   }
-  void add(std::shared_ptr<tier::Load> load);
+  void add(std::shared_ptr<tier::ValueLoad> load);
   bool empty() const { return group_ == nullptr; }
   size_t bytes() const;
   bool is_full() const;  // a walk adds no more

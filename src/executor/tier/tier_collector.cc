@@ -22,7 +22,7 @@ constexpr int64_t kBackoffMsMin = 10, kBackoffMsMax = 640;
 constexpr size_t kSliceRecords = 64, kSliceBytes = 256 << 10;  // about 100 us
 
 // False: the tier has no room now. The copy of a damaged record is dead at once (T4).
-bool copy_record(Keyspace& keyspace, Found stub, const tier::Record& record) {
+bool copy_record(Keyspace& keyspace, Found stub, const tier::ValueRecord& record) {
   if (record.value.size() != stub->stub().value_bytes) return true;
   tier::Tier& tier = *keyspace.tier();
   const auto copy = tier.writer.append(tier::Lane::kCopied, record.key, record.value);
@@ -44,7 +44,7 @@ void sweep_record(Keyspace& keyspace, int db, const Key& key, const Entry& stub,
 // The work on one segment.
 struct TierCollector::Pass {
   struct OfShard {
-    std::vector<std::pair<Position, tier::Record>> records;  // for the holder of the shard
+    std::vector<std::pair<Position, tier::ValueRecord>> records;  // for the holder of the shard
     std::atomic<bool> has_work{false};
   };
 
@@ -82,7 +82,7 @@ void TierCollector::stop() {
 }
 
 void TierCollector::run() {
-  constexpr int64_t kRestMs = 100, kShortRestMs = 10;
+  constexpr int64_t kSleepMs = 100, kShortSleepMs = 10;
   int64_t resumes_ms = 0;
   while (!stops_.load()) {
     tier_.probe();
@@ -92,7 +92,7 @@ void TierCollector::run() {
       resumes_ms = monotonic_clock_ms() + backoff_ms_;
     }
     const bool is_tight = tier_.segments.free_count() < kFreeSegmentsMin;
-    tier_.writer.await_write(is_tight ? kShortRestMs : kRestMs);
+    tier_.writer.await_write(is_tight ? kShortSleepMs : kSleepMs);
   }
 }
 
@@ -125,7 +125,7 @@ void TierCollector::read_records(Pass& pass) {
   const tier::Fault fault = tier_.read_segment(pass.segment, pass.bytes);
   pass.shards = std::vector<Pass::OfShard>(server_.shards.size());
   size_t record_bytes = 0;
-  for (const tier::Record& record :
+  for (const tier::ValueRecord& record :
        tier::parse_segment(pass.bytes, pass.segment.address(), tier_.geometry.page_bytes())) {
     const Position position = key_position(record.key);
     Pass::OfShard& part = pass.shards[server_.shards.index_of(position)];
@@ -135,7 +135,7 @@ void TierCollector::read_records(Pass& pass) {
   }
   pass.has_all_records = record_bytes == tier_.segments.record_bytes_of(pass.segment);
   if (pass.has_all_records || fault == tier::Fault::kTimeout) return;
-  tier_.read_errors.doubt(pass.segment.address());
+  tier_.read_errors.add_suspect(pass.segment.address());
   tier_.probe();
   pass.is_bad_segment = !tier_.read_errors.drive_is_away();
 }

@@ -24,22 +24,23 @@ constexpr int kColdWaitsMax = 8;
 constexpr int64_t kColdWaitMs = 60'000;
 
 bool runs_commands(const CommandSpec& spec) {
-  return spec.route == Route::kQueued || (spec.flags & kRests);
+  return spec.route == Route::kQueued || (spec.flags & kMayYield);
 }
 
 // A request that will fail anyway may name databases that are none, or keys whose shards it lacks.
-bool is_reachable(const AdmissionRequest& q, const KeyAccess& access, const Key& key) {
+bool is_reachable(const AdmissionRequest& attempt, const KeyAccess& access, const Key& key) {
   return access.spec.route != Route::kLoop && !access.of_row.has(KeyFlags::kNotKey) &&
-         database_or(access.db, 0, q.server) == access.db &&
-         (q.keys->held() == nullptr || q.keys->holds(q.keys->shard_index(key.position)));
+         database_or(access.db, 0, attempt.server) == access.db &&
+         (attempt.keys->held() == nullptr ||
+          attempt.keys->holds(attempt.keys->shard_index(key.position)));
 }
 
 // EXEC judges its queue only when it runs. What it will refuse must neither be read nor evicted.
-bool is_refused_in_queue(const AdmissionRequest& q, const KeyAccess& access) {
-  if (q.request.spec->route != Route::kQueued) return false;
-  if (q.request.session->transaction->failed()) return true;
-  return q.client.judged && q.client.info->user != nullptr &&
-         denial_of(*q.client.info->user, access.spec, access.args.words()).has_value();
+bool is_refused_in_queue(const AdmissionRequest& attempt, const KeyAccess& access) {
+  if (attempt.request.spec->route != Route::kQueued) return false;
+  if (attempt.request.session->transaction->failed()) return true;
+  return attempt.client.needs_acl_check && attempt.client.info->user != nullptr &&
+         denial_of(*attempt.client.info->user, access.spec, access.args.argv()).has_value();
 }
 
 // The outbox of a store, and a log that may lack the key, get the whole value with a new TTL.
@@ -60,18 +61,18 @@ bool grows_if_cold(const Server& server, const KeyAccess& access) {
 // Calls f(const KeyAccess&, const Key&, const Keyspace&, const Entry&) for each stub whose value
 // the request needs.
 template <typename F>
-void for_each_needed_stub(const AdmissionRequest& q, F f) {
-  const Args* judged = nullptr;  // once for all keys of a command
+void for_each_needed_stub(const AdmissionRequest& attempt, F f) {
+  const Args* needs_acl_check = nullptr;  // once for all keys of a command
   bool is_refused = false;
-  for_each_access(q, [&](const KeyAccess& access) {
+  for_each_access(attempt, [&](const KeyAccess& access) {
     const Key key = access.key();
-    if (!is_reachable(q, access, key)) return;
-    const Keyspace& keyspace = q.server.shards.of(key.position).keyspace;
+    if (!is_reachable(attempt, access, key)) return;
+    const Keyspace& keyspace = attempt.server.shards.of(key.position).keyspace;
     const Entry* const entry = keyspace.reader(access.db).find(key);
     if (entry == nullptr || !entry->is_cold()) return;
-    if (std::exchange(judged, &access.args) != &access.args)
-      is_refused = is_refused_in_queue(q, access);
-    if (!is_refused && (access.needs_value() || records_whole_value(q.server, access)))
+    if (std::exchange(needs_acl_check, &access.args) != &access.args)
+      is_refused = is_refused_in_queue(attempt, access);
+    if (!is_refused && (access.needs_value() || records_whole_value(attempt.server, access)))
       f(access, key, keyspace, *entry);
   });
 }
@@ -90,18 +91,18 @@ void for_each_needed_stub(const AdmissionRequest& q, F f) {
   return !found || !found->is_cold();
 }
 
-bool grows_by_promotion(const AdmissionRequest& question) {
+bool grows_by_promotion(const AdmissionRequest& attempt) {
   bool grows = false;
-  for_each_needed_stub(question, [&](const KeyAccess& access, const auto&...) {
-    grows |= grows_if_cold(question.server, access);
+  for_each_needed_stub(attempt, [&](const KeyAccess& access, const auto&...) {
+    grows |= grows_if_cold(attempt.server, access);
   });
   return grows;
 }
 
-void add_cold_values(const AdmissionRequest& question, size_t bytes_max, ReadAhead& ahead) {
-  if (question.server.tier->forced() == tier::Forced::kInPlace) return;
+void add_cold_values(const AdmissionRequest& attempt, size_t bytes_max, ReadAhead& ahead) {
+  if (attempt.server.tier->forced() == tier::Forced::kInPlace) return;
   for_each_needed_stub(
-      question, [&](const KeyAccess&, const Key&, const Keyspace& keyspace, const Entry& stub) {
+      attempt, [&](const KeyAccess&, const Key&, const Keyspace& keyspace, const Entry& stub) {
         if (ahead.bytes() + stub.plain_size() < bytes_max) ahead.add(keyspace, stub);
       });
 }
@@ -119,12 +120,12 @@ void await_cold_values(FetchWait& wait) {
 TierGate::Verdict TierGate::open() {
   find_stubs();
   if (cold_.empty()) return Verdict::kRuns;
-  if (runs_commands(*q_.request.spec) && !fits_memory()) find_stubs(false);
+  if (runs_commands(*attempt_.request.spec) && !fits_memory()) find_stubs(false);
   if (!fits_memory()) return refuse(err::kTierTooMuch), Verdict::kRefused;
   const auto lacks_some = [this] {
-    return !std::ranges::all_of(cold_, &tier::Load::has_value, &Cold::load);
+    return !std::ranges::all_of(cold_, &tier::ValueLoad::has_value, &Cold::load);
   };
-  const bool may_evict = !q_.client.never_waits && !q_.client.replays;
+  const bool may_evict = !attempt_.client.never_waits && !attempt_.client.replays;
   if (lacks_some() && !(take_faults_of_wait() && survives_faults(may_evict)))
     return Verdict::kRefused;
   if (lacks_some()) {
@@ -132,7 +133,7 @@ TierGate::Verdict TierGate::open() {
     read_in_place(script_yield());
     if (!survives_faults(may_evict)) return Verdict::kRefused;
   }
-  if (needs_admission_ && !memory_admits(q_.request, q_.keys, q_.server))
+  if (needs_admission_ && !memory_admits(attempt_.request, attempt_.keys, attempt_.server))
     return refuse(err::kOutOfMemory), Verdict::kRefused;
   return Verdict::kRuns;
 }
@@ -140,14 +141,14 @@ TierGate::Verdict TierGate::open() {
 // Each stub once, in the order of addresses. The loads of an earlier call stay until it has ended.
 void TierGate::find_stubs(bool with_script_keys) {
   const std::vector<Cold> before = std::exchange(cold_, {});
-  const bool is_admitted_once = q_.client.never_waits || q_.client.over_limit;  // I36
-  for_each_needed_stub(
-      q_, [&](const KeyAccess& access, const Key& key, const Keyspace&, const Entry& entry) {
-        if (!with_script_keys && runs_commands(access.spec)) return;
-        const tier::Stub stub = entry.stub();
-        cold_.push_back({q_.server.tier->loads.join(stub), key, access.db, stub, entry.type()});
-        needs_admission_ |= !is_admitted_once && grows_if_cold(q_.server, access);
-      });
+  const bool is_admitted_once = attempt_.client.never_waits || attempt_.client.over_limit;  // I36
+  for_each_needed_stub(attempt_, [&](const KeyAccess& access, const Key& key, const Keyspace&,
+                                     const Entry& entry) {
+    if (!with_script_keys && runs_commands(access.spec)) return;
+    const tier::Stub stub = entry.stub();
+    cold_.push_back({attempt_.server.tier->loads.join(stub), key, access.db, stub, entry.type()});
+    needs_admission_ |= !is_admitted_once && grows_if_cold(attempt_.server, access);
+  });
   if (cold_.size() < 2) return;
   std::ranges::sort(cold_, {}, &Cold::address);
   const auto same = [](const Cold& a, const Cold& b) { return a.address() == b.address(); };
@@ -162,14 +163,14 @@ bool TierGate::refuse(Bytes error) {
 // A transaction that has begun must not be cut short (I36). A script inside EXEC keeps the lower
 // limit for its KEYS, since it also runs without them.
 bool TierGate::fits_memory() const {
-  if (cold_.size() == 1 || q_.client.replays) return true;
+  if (cold_.size() == 1 || attempt_.client.replays) return true;
   size_t bytes = 0;
   for (const Cold& cold : cold_) bytes += cold.load->weight();
-  const bool has_begun = q_.script != nullptr
-                             ? q_.script->admission->is_granted
-                             : q_.client.never_waits && !runs_commands(*q_.request.spec);
-  return bytes <=
-         (has_begun ? load_bytes_max_in_transaction(q_.server) : load_bytes_max(q_.server));
+  const bool has_begun = attempt_.script != nullptr ? attempt_.script->admission->is_granted
+                                                    : attempt_.client.never_waits &&
+                                                          !runs_commands(*attempt_.request.spec);
+  return bytes <= (has_begun ? load_bytes_max_in_transaction(attempt_.server)
+                             : load_bytes_max(attempt_.server));
 }
 
 // Only those who have waited for a failed load still know it.
@@ -190,17 +191,18 @@ bool TierGate::survives_faults(bool may_evict) {
   std::erase_if(cold_, [&](const Cold& cold) {
     const tier::Fault fault = cold.load->fault();
     if (fault == tier::Fault::kNone) return false;
-    const bool is_evicted = fault == tier::Fault::kDamaged && may_evict &&
-                            q_.keys->at(cold.key).evictor().evict_if_allowed(cold.db, cold.key);
+    const bool is_evicted =
+        fault == tier::Fault::kDamaged && may_evict &&
+        attempt_.keys->at(cold.key).evictor().evict_if_allowed(cold.db, cold.key);
     return is_evicted || refuse(tier::error_of(fault));
   });
   return error_.empty();
 }
 
 bool TierGate::may_wait() const {
-  const Client& client = q_.client;
+  const Client& client = attempt_.client;
   if (client.never_waits || client.info == nullptr || client.info->home == nullptr) return false;
-  return q_.server.tier->forced() != tier::Forced::kInPlace &&
+  return attempt_.server.tier->forced() != tier::Forced::kInPlace &&
          (wait_ == nullptr || wait_->cold_waits < kColdWaitsMax);
 }
 
@@ -210,17 +212,17 @@ void TierGate::sleep() {
   wait_->cold.clear();
   for (Cold& cold : cold_) wait_->cold.add(std::move(cold.load));
   await_cold_values(*wait_);
-  HomeLoop* const home = q_.client.info->home;
-  home->port.post_call([home, ahead = wait_->cold] { home->cold->begin(ahead); });
+  HomeLoop* const home = attempt_.client.info->home;
+  home->mailbox.post_call([home, ahead = wait_->cold] { home->cold->begin(ahead); });
 }
 
 std::function<void()> TierGate::script_yield() const {
-  if (q_.script == nullptr) return {};
-  return [this] { q_.script->yield->yield_in(*q_.request.spec); };
+  if (attempt_.script == nullptr) return {};
+  return [this] { attempt_.script->yield->yield_in(*attempt_.request.spec); };
 }
 
 void TierGate::read_in_place(const std::function<void()>& meanwhile) {
-  tier::Tier& tier = *q_.server.tier;
+  tier::Tier& tier = *attempt_.server.tier;
   std::vector<tier::LoadPointer> lacking;
   for (const Cold& cold : cold_) {
     if (!cold.load->has_ended()) lacking.push_back(cold.load);
@@ -233,18 +235,18 @@ void TierGate::read_in_place(const std::function<void()>& meanwhile) {
   }
 }
 
-bool TierGate::bring_up() {
-  if (runs_commands(*q_.request.spec)) return true;
-  if (needs_admission_ || q_.server.write_guards.has(WriteGuard::kStores)) {
+bool TierGate::swap_in() {
+  if (runs_commands(*attempt_.request.spec)) return true;
+  if (needs_admission_ || attempt_.server.write_guards.has(WriteGuard::kStores)) {
     find_stubs();
     read_in_place();
     if (!survives_faults(false)) return false;
   }
   for (Cold& cold : cold_) {
-    Keyspace& keyspace = q_.keys->at(cold.key);
-    cold.pin = q_.server.tier->segments.pin(cold.address());
+    Keyspace& keyspace = attempt_.keys->at(cold.key);
+    cold.pin = attempt_.server.tier->segments.pin(cold.address());
     cold.is_up =
-        keyspace.cold_values().bring_up(cold.db, keyspace.stored(cold.db, cold.key), *cold.load);
+        keyspace.cold_values().swap_in(cold.db, keyspace.stored(cold.db, cold.key), *cold.load);
     if (!cold.is_up) return refuse(err::kTierNoMemory);
   }
   has_run_ = true;
@@ -258,7 +260,7 @@ TierGate::~TierGate() {
   int64_t promoted_bytes = 0;
   for (Cold& cold : cold_) {
     if (!cold.is_up) continue;
-    Keyspace& keyspace = q_.keys->at(cold.key);
+    Keyspace& keyspace = attempt_.keys->at(cold.key);
     ColdValues& values = keyspace.cold_values();
     const Found found = values.find_unchanged(cold.db, cold.key, cold.type, *cold.load);
     if (!found) continue;
@@ -267,21 +269,23 @@ TierGate::~TierGate() {
     if (cold.is_up) promoted_bytes += cold.stub.value_bytes;
   }
   for (const Cold& cold : cold_) {
-    if (cold.is_up) make_up_for(cold, q_.server.maps.in_force().match(cold.db, cold.key.bytes));
+    if (cold.is_up)
+      make_up_for(cold, attempt_.server.maps.in_force().match(cold.db, cold.key.bytes));
   }
-  if (!has_run_ || q_.server.tier->forced() == tier::Forced::kNo) return;
-  for_each_access(q_, [this](const KeyAccess& access) {
+  if (!has_run_ || attempt_.server.tier->forced() == tier::Forced::kNo) return;
+  for_each_access(attempt_, [this](const KeyAccess& access) {
     const Key key = access.key();
-    if (is_reachable(q_, access, key)) q_.keys->at(key).cold_values().demote_anyway(access.db, key);
+    if (is_reachable(attempt_, access, key))
+      attempt_.keys->at(key).cold_values().demote_anyway(access.db, key);
   });
 }
 
 // Demotion goes a little below a limit, so the last 64th of it does not count as free. Otherwise
 // each read would cause a write.
 bool TierGate::promotes(const Cold& cold, MapNumber map, int64_t promoted_bytes) {
-  Server& server = q_.server;
-  if (server.tier->forced() != tier::Forced::kNo || q_.client.no_touch) return false;
-  const bool is_recent = q_.keys->at(cold.key).cold_values().note_read(cold.stub);
+  Server& server = attempt_.server;
+  if (server.tier->forced() != tier::Forced::kNo || attempt_.client.no_touch) return false;
+  const bool is_recent = attempt_.keys->at(cold.key).cold_values().note_read(cold.stub);
   const MapTable& table = server.maps.in_force();
   const bool is_tiered = table[map].is_tiered;
   const auto has_room = [&](const DemotionRound& round, uint64_t limit, int64_t uncounted) {
@@ -299,10 +303,11 @@ bool TierGate::promotes(const Cold& cold, MapNumber map, int64_t promoted_bytes)
 // command, so there the loops do it later.
 void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   constexpr int64_t kBudgetUs = 10'000;
-  Server& server = q_.server;
+  Server& server = attempt_.server;
   Shard& shard = server.shards.of(cold.key.position);
   shard.publish_memory();
-  if (server.maps.tiered() == 0 || (q_.client.never_waits && q_.script == nullptr)) return;
+  if (server.maps.tiered() == 0 || (attempt_.client.never_waits && attempt_.script == nullptr))
+    return;
   const auto run = [&](const DemotionRound& round) {
     const auto bytes = static_cast<int64_t>(cold.load->weight());
     while (DemotionRound(round).free_in_held(shard, bytes) == DemotionRound::End::kAwaitsDisk &&
@@ -318,11 +323,11 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
 // slices. None stops a script, so it waits here. It does not wait for a free segment, since the
 // collector needs the script's shards for that.
 bool TierGate::await_write_buffer() {
-  if (q_.script == nullptr || q_.client.has_one_key) return false;
-  tier::Writer& writer = q_.server.tier->writer;
+  if (attempt_.script == nullptr || attempt_.client.has_one_key) return false;
+  tier::SegmentWriter& writer = attempt_.server.tier->writer;
   while (writer.room() == tier::Room::kSoon && !writer.is_idle()) {
     writer.await_write(1);
-    q_.script->yield->yield_in(*q_.request.spec);
+    attempt_.script->yield->yield_in(*attempt_.request.spec);
   }
   return writer.room() == tier::Room::kYes;
 }

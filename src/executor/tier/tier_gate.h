@@ -4,7 +4,7 @@
 //   open       finds the stubs whose values the request needs. It waits for them as for a store
 //              (waits/fetch.h): it has not run, and is tried again from its beginning. After eight
 //              waits it reads in place, so it cannot starve. So does a request that cannot wait.
-//   bring_up   makes these entries whole.
+//   swap_in   makes these entries whole.
 //   the end    A value that the command has changed stays in memory. So does one that was read
 //              recently, or for which memory is free. All others become stubs again.
 //
@@ -31,11 +31,11 @@ namespace cobnut {
 bool needs_no_tier(const Request& request, Keys& keys, const Server& server);
 
 // Whether a write without kDenyOom needs memory all the same, because it promotes a cold value.
-bool grows_by_promotion(const AdmissionRequest& question);
+bool grows_by_promotion(const AdmissionRequest& attempt);
 
 // For a request in a batch, which cannot wait there: adds the loads that it will need, while
 // `ahead` stays below so many bytes.
-void add_cold_values(const AdmissionRequest& question, size_t bytes_max, ReadAhead& ahead);
+void add_cold_values(const AdmissionRequest& attempt, size_t bytes_max, ReadAhead& ahead);
 
 // Makes the request wait for wait.cold. REQUIRES: that is not empty.
 void await_cold_values(FetchWait& wait);
@@ -43,7 +43,7 @@ void await_cold_values(FetchWait& wait);
 class TierGate {
  public:
   // `wait`: nullptr if the request runs in a batch.
-  TierGate(const AdmissionRequest& question, FetchWait* wait) : q_(question), wait_(wait) {}
+  TierGate(const AdmissionRequest& attempt, FetchWait* wait) : attempt_(attempt), wait_(wait) {}
   ~TierGate();
   TierGate(const TierGate&) = delete;
   TierGate& operator=(const TierGate&) = delete;
@@ -51,12 +51,12 @@ class TierGate {
   enum class Verdict : uint8_t { kRuns, kWaits, kRefused };
   Verdict open();
   // Right before the command, since making room may demote its keys. False: it is refused.
-  bool bring_up();
+  bool swap_in();
   Bytes error() const { return error_; }
 
  private:
   struct Cold {
-    std::shared_ptr<tier::Load> load;
+    std::shared_ptr<tier::ValueLoad> load;
     Key key;
     int db;
     tier::Stub stub;
@@ -79,7 +79,7 @@ class TierGate {
   void make_up_for(const Cold& cold, MapNumber map);
   bool await_write_buffer();
 
-  const AdmissionRequest& q_;
+  const AdmissionRequest& attempt_;
   FetchWait* const wait_;
   std::vector<Cold> cold_;
   bool needs_admission_ = false;  // a write may promote, and was not admitted as needing memory

@@ -9,18 +9,18 @@
 
 namespace cobnut {
 
-BlockedClients::BlockedClients(Server& server, LoopPort& port, ReadySessions& sessions,
+BlockedClients::BlockedClients(Server& server, Mailbox& mailbox, ReadySessions& sessions,
                                CommandClock& clock, LoopCounters& counters)
     : server_(server),
-      port_(port),
+      mailbox_(mailbox),
       sessions_(sessions),
       clock_(clock),
       counters_(counters),
-      bell_(port, [this] { wake_fsync_waiters(); }) {}
+      bell_(mailbox, [this] { wake_fsync_waiters(); }) {}
 
 void BlockedClients::block(Session& session) {
-  BlockedWord& word = session.info().blocked;
-  session.blocked->keys == nullptr ? word.wait() : word.hear_of_wait();
+  BlockStatus& arg = session.info().blocked;
+  session.blocked->keys == nullptr ? arg.wait() : arg.confirm_wait();
   server_.clients.count_blocked(1);
   blocked_.add(session.client.id, session, session.blocked->until_ms);
 }
@@ -33,38 +33,38 @@ void BlockedClients::unblock(Session& session) {
 
 bool BlockedClients::end_block(Session& session) {
   ASSERT(session.state() == Session::State::kBlocked);
-  BlockedWord& word = session.info().blocked;
-  if (!word.claim(word.current())) {
+  BlockStatus& arg = session.info().blocked;
+  if (!arg.claim(arg.current())) {
     blocked_.forget_time(session.client.id);
     return false;
   }
   blocked_.take(session.client.id);
   unblock(session);
   if (const auto keys = std::exchange(session.blocked->keys, nullptr))
-    forget_keys(server_, keys, port_);
+    forget_keys(server_, keys, mailbox_);
   return true;
 }
 
-void BlockedClients::wake(uint64_t client, Wake how) {
+void BlockedClients::wake(uint64_t client, UnblockReason how) {
   Session* session = blocked_.take(client);
   ASSERT(session != nullptr);  // a session stays until its message has arrived (B4)
   unblock(*session);
   Output output;
   output.open(nullptr);
   Reply reply(output, session->client.resp);
-  if (how == Wake::kTimeout) {
+  if (how == UnblockReason::kTimeout) {
     session->blocked->timed_out(*session, reply);
   } else {
-    reply.error(how == Wake::kError ? err::kUnblocked : err::kRoleChanged);
-    if (how == Wake::kRoleChanged) session->close_after_reply();
+    reply.error(how == UnblockReason::kError ? err::kUnblocked : err::kRoleChanged);
+    if (how == UnblockReason::kRoleChanged) session->close_after_reply();
     if (session->blocked->keys == nullptr) counters_.errors.add();
   }
   output.close();
   Bytes error_code = reply.error_code();
   if (const auto keys = session->blocked->keys) {
-    forget_keys(server_, keys, port_);
-    if (how == Wake::kRoleChanged) {  // it counts as rejected, and not as failed
-      clock_.account({session, &keys->spec, keys->words.args()},
+    forget_keys(server_, keys, mailbox_);
+    if (how == UnblockReason::kRoleChanged) {  // it counts as rejected, and not as failed
+      clock_.account({session, &keys->spec, keys->owned_args.args()},
                      {Outcome::kRejected, 0, std::exchange(error_code, {})});
     }
   }
@@ -77,7 +77,7 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
   ASSERT(session != nullptr);  // B4
   unblock(*session);
   // Who served it has removed it from that key.
-  if (wait.sources > 1) forget_keys(server_, session->blocked->keys, port_);
+  if (wait.sources > 1) forget_keys(server_, session->blocked->keys, mailbox_);
   // The log has what the reply shows since before the message was posted.
   need_all_changes(*session, server_, awaits);
   end_wait(*session, reply, took_ns, error_code);
@@ -85,7 +85,7 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
 
 void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
   if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
-    const Request request{&session, &keys->spec, keys->words.args()};
+    const Request request{&session, &keys->spec, keys->owned_args.args()};
     const Outcome outcome = error_code == "NOPERM" ? Outcome::kRejected : Outcome::kRan;
     clock_.account(request, {.outcome = outcome,
                              .ns = keys->took_ns + took_ns,
@@ -98,23 +98,23 @@ void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns,
 
 void BlockedClients::wake_due(int64_t now_ms) {
   for (uint64_t client = 0; (client = blocked_.due(now_ms)) != 0;) {
-    BlockedWord& word = blocked_.find(client)->info().blocked;
-    if (word.claim(word.current())) {
-      wake(client, Wake::kTimeout);
+    BlockStatus& arg = blocked_.find(client)->info().blocked;
+    if (arg.claim(arg.current())) {
+      wake(client, UnblockReason::kTimeout);
     } else {
       blocked_.forget_time(client);  // a message that wakes it is on its way
     }
   }
 }
 
-void BlockedClients::post_wake(uint64_t client, Wake how) {
-  port_.post_call([this, client, how] { wake(client, how); });
+void BlockedClients::post_wake(uint64_t client, UnblockReason how) {
+  mailbox_.post_call([this, client, how] { wake(client, how); });
 }
 
 // ---- WAITAOF
 
 void BlockedClients::await_fsync(Session& session) {
-  const AppendOnlyLogState& log = server_.data_log;
+  const AppendOnlyLogState& log = server_.aof;
   fsync_waiters_.push_back(session.info().shared_from_this());
   bell_.arm();
   if (log.durable.load() >= session.blocked->log_position || !log.on.load()) bell_.ring();
@@ -122,11 +122,11 @@ void BlockedClients::await_fsync(Session& session) {
 
 void BlockedClients::wake_fsync_waiters() {
   if (!fsync_waiters_.empty()) bell_.arm();
-  const bool has_log = server_.data_log.on.load();
-  const uint64_t durable = server_.data_log.durable.load();
+  const bool has_log = server_.aof.on.load();
+  const uint64_t durable = server_.aof.durable.load();
   for (std::shared_ptr<ClientInfo>& info : std::exchange(fsync_waiters_, {})) {
     if (info->session == nullptr || info->session->state() != Session::State::kBlocked) continue;
-    Block& block = *info->session->blocked;
+    BlockingState& block = *info->session->blocked;
     const bool lost_log = block.needs_log && !has_log;
     if (lost_log) {
       block.timed_out = [](Session&, Reply& reply) { reply.error(err::kNoLocalToWaitFor); };
@@ -139,7 +139,7 @@ void BlockedClients::wake_fsync_waiters() {
     if (!lost_log && !(on_disk && on_replicas)) {
       fsync_waiters_.push_back(std::move(info));
     } else if (info->blocked.claim(info->blocked.current())) {
-      post_wake(info->id, Wake::kTimeout);
+      post_wake(info->id, UnblockReason::kTimeout);
     }
   }
 }

@@ -15,7 +15,7 @@ namespace cobnut {
 
 class BlockedClients {
  public:
-  BlockedClients(Server& server, LoopPort& port, ReadySessions& sessions, CommandClock& clock,
+  BlockedClients(Server& server, Mailbox& mailbox, ReadySessions& sessions, CommandClock& clock,
                  LoopCounters& counters);
 
   void block(Session& session);  // as session.blocked says
@@ -23,8 +23,8 @@ class BlockedClients {
   // Session::on_completed() will be called when it arrives (B4).
   bool end_block(Session& session);
   // Wakes a blocked client. REQUIRES: the caller has claimed it (B2).
-  void wake(uint64_t client, Wake how);
-  void post_wake(uint64_t client, Wake how);  // the same on any thread
+  void wake(uint64_t client, UnblockReason how);
+  void post_wake(uint64_t client, UnblockReason how);  // the same on any thread
   // The same for one that got something from a key that it waited for.
   void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code,
               Awaits awaits);
@@ -43,7 +43,7 @@ class BlockedClients {
   void wake_fsync_waiters();
 
   Server& server_;
-  LoopPort& port_;
+  Mailbox& mailbox_;
   ReadySessions& sessions_;
   CommandClock& clock_;
   LoopCounters& counters_;

@@ -14,16 +14,16 @@ namespace cobnut {
 
 class Doorbell {
  public:
-  Doorbell(LoopPort& port, std::function<void()> on_ring)
-      : port_(port), on_ring_(std::move(on_ring)) {}
+  Doorbell(Mailbox& mailbox, std::function<void()> on_ring)
+      : mailbox_(mailbox), on_ring_(std::move(on_ring)) {}
 
   void arm() { is_armed_.store(true); }  // the loop's thread; it lasts for one ring
   void ring() {                          // any thread
-    if (is_armed_.exchange(false)) port_.post_call([this] { on_ring_(); });
+    if (is_armed_.exchange(false)) mailbox_.post_call([this] { on_ring_(); });
   }
 
  private:
-  LoopPort& port_;
+  Mailbox& mailbox_;
   const std::function<void()> on_ring_;
   std::atomic<bool> is_armed_{false};
 };

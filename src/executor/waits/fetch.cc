@@ -16,13 +16,13 @@ void FetchWait::forget_cold() {
   cold_waits = 0;
 }
 
-FetchGate::FetchGate(FetchWait* wait, uint64_t role) : wait_(wait), role_(role) {
+FetchGate::FetchGate(FetchWait* wait, uint64_t role_epoch) : wait_(wait), role_epoch_(role_epoch) {
   if (!has_waited()) return;
   for (const FetchPointer& fetch : wait->fetches) {
     if (fetch->has_fired()) outdated_.push_back(fetch);
   }
-  std::erase_if(outdated_, [role](const FetchPointer& fetch) {
-    return !fetch->is_outdated || fetch->role != role || !fetch->error.empty();
+  std::erase_if(outdated_, [role_epoch](const FetchPointer& fetch) {
+    return !fetch->is_outdated || fetch->role_epoch != role_epoch || !fetch->error.empty();
   });
 }
 
@@ -44,12 +44,12 @@ FetchGate::Asked FetchGate::ask(ValueSource& source, Fetches& fetches, Bytes key
     return outdated.empty() ? Asked{nullptr, std::move(error)} : Asked{outdated.back(), {}};
   };
   FetchPointer fetch = fetches.find(key);
-  const bool joins = fetch != nullptr && fetch->role == role_ &&
+  const bool joins = fetch != nullptr && fetch->role_epoch == role_epoch_ &&
                      fetch->serves(has_waited() ? wait_->began_ms : INT64_MAX, now_ms);
   if (outdated.size() > 1 && !(joins && fetch->has_fired())) return {outdated.back(), {}};
   const int64_t timeout_ms = source.timeout_ms();
   const int64_t until_ms = (has_waited() ? wait_->began_ms : now_ms) + timeout_ms;
-  if (!joins) fetch = std::make_shared<Fetch>(key, now_ms, role_);
+  if (!joins) fetch = std::make_shared<Fetch>(key, now_ms, role_epoch_);
   fetch->wanted_until_ms.store(std::max(fetch->wanted_until_ms.load(), until_ms));
   if (!joins) {
     if (std::string error = source.submit(fetch); !error.empty()) return fail(std::move(error));

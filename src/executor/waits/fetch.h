@@ -43,8 +43,9 @@ struct FetchWait {
 // For one try of one request.
 class FetchGate {
  public:
-  // `wait`: nullptr if the request cannot sleep where it is. `role`: ReplicationState::epoch.
-  FetchGate(FetchWait* wait, uint64_t role);
+  // `wait`: nullptr if the request cannot sleep where it is. `role_epoch`:
+  // ReplicationState::role_epoch.
+  FetchGate(FetchWait* wait, uint64_t role_epoch);
 
   // Neither an answer nor an error: the request waits.
   struct Asked {
@@ -70,7 +71,7 @@ class FetchGate {
   std::vector<FetchPointer> outdated_answers(Bytes key) const;
 
   FetchWait* const wait_;
-  const uint64_t role_;
+  const uint64_t role_epoch_;
   std::vector<FetchPointer> outdated_;  // of earlier tries
   std::vector<FetchPointer> fetches_;
   std::vector<SignalPointer> signals_;

@@ -35,28 +35,28 @@ struct Fetching {
 
   void run(Wish& wish) {
     wish.tries++;
-    FetchGate gate(&wish.wait, role);
+    FetchGate gate(&wish.wait, role_epoch);
     const FetchGate::Asked asked = gate.ask(source, fetches, wish.key, now_ms);
     wish.outcome = asked.answer != nullptr ? asked.answer->row.texts.at(0) : asked.error;
     if (!gate.waits()) return;
     gate.sleep(now_ms);
-    waits.hold(*wish.wait.next_signal(now_ms), wish.wait.until_ms, [this, &wish] { run(wish); });
+    waits.add(*wish.wait.next_signal(now_ms), wish.wait.until_ms, [this, &wish] { run(wish); });
   }
   void answer(size_t index, const std::string& value) {
     Fetch& fetch = *source.asked.at(index);
-    fetch.row = {Row::Kind::kString, {value}};
+    fetch.row = {StoreRow::Kind::kString, {value}};
     fetch.answered_ms = now_ms;
     fetch.fire();
     loop.turn_until_idle();
   }
 
-  testing::MapStore store;
+  testing::MapFixture store;
   Fetches fetches{store.keyspace};
   FakeSource source;
   TestLoop loop;
   SignalWaits waits{loop};
   int64_t now_ms = 1;
-  uint64_t role = 0;
+  uint64_t role_epoch = 0;
 };
 
 }  // namespace
@@ -106,7 +106,7 @@ TEST_CASE_FIXTURE(Fetching, "an answer from before a change of the key or the ro
   run(wish);
   for (size_t i = 0; i < 6; i++) {
     if (i % 3 == 1) fetches.outdate("key");
-    i % 3 == 2 ? void(role++) : fetches.cancel("key");
+    i % 3 == 2 ? void(role_epoch++) : fetches.cancel("key");
     answer(i, "old");
   }
   answer(6, "new");

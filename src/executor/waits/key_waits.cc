@@ -11,8 +11,8 @@
 namespace cobnut {
 namespace {
 
-Args without_long_words(Args args) {  // so that they are copied: the request still needs them
-  args.set_long_words(nullptr);
+Args without_big_args(Args args) {  // so that they are copied: the request still needs them
+  args.set_big_args(nullptr);
   return args;
 }
 
@@ -23,7 +23,7 @@ Shard& shard_of(const Server& server, const Key& key) { return server.shards.of(
 KeyWait::KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until)
     : spec(cx.spec),
       taker(how),
-      words(without_long_words(args)),
+      owned_args(without_big_args(args)),
       client(cx.client),
       info(cx.client.info->shared_from_this()),
       home(info->home),
@@ -37,7 +37,7 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
   wait->number = waits.fetch_add(1, std::memory_order_relaxed) + 1;
   wait->block = wait->info->blocked.register_wait();
   for (size_t i = 0; i < wait->sources; i++) {
-    const Key key = wait->words.args().key(i);
+    const Key key = wait->owned_args.args().key(i);
     shard_of(cx.server, key)
         .waits.add(cx.keys.db(), key, {wait->number, i},
                    {.wait = wait,
@@ -75,10 +75,10 @@ class MoveTargets {
   void add(const Key& key) {
     if (known_.insert(key.bytes).second) keys_.push_back(key);
   }
-  void add_targets(const WaitTable::Waited& waited) {
+  void add_targets(const WaitTable::WaitedKey& waited) {
     if (waited.moving == 0) return;
     for (const auto& [place, waiter] : waited.waiters) {
-      const Args args = waiter.wait->words.args();
+      const Args args = waiter.wait->owned_args.args();
       for (size_t i = waiter.wait->sources; i < args.key_count(); i++) add(args.key(i));
     }
   }
@@ -89,7 +89,7 @@ class MoveTargets {
       const size_t shard = held_.map().index_of(key.position);
       if (held_.has(shard)) {
         held_.map()[shard]->waits.each(
-            key, [this](const WaitTable::Waited& waited) { add_targets(waited); });
+            key, [this](const WaitTable::WaitedKey& waited) { add_targets(waited); });
       } else if (std::ranges::find(missing, shard) == missing.end()) {
         missing.push_back(static_cast<uint32_t>(shard));
       }
@@ -118,7 +118,7 @@ std::vector<uint32_t> missing_shards(const Server& server, const Request& reques
   } else {  // it may change any key of its shards
     held.each([&](const Shard& shard) {
       if (!shard.waits.any_moves()) return;
-      shard.waits.each([&](const WaitTable::Waited& waited) { targets.add_targets(waited); });
+      shard.waits.each([&](const WaitTable::WaitedKey& waited) { targets.add_targets(waited); });
     });
   }
   return targets.missing();
@@ -128,13 +128,14 @@ std::vector<uint32_t> missing_shards(const Server& server, const Request& reques
 
 namespace {
 
-class ForgetKeys final : public Job {
+class ForgetKeys final : public ShardJob {
  public:
   ForgetKeys(Shard& shard, std::shared_ptr<KeyWait> wait, std::vector<size_t> keys)
       : shard_(shard), wait_(std::move(wait)), keys_(std::move(keys)) {}
-  void run_held(ShardLock&, LoopPort&) override {
+  void run_locked(ShardLock&, Mailbox&) override {
     for (const size_t key : keys_)
-      shard_.waits.remove(wait_->client.db, wait_->words.args().key(key), {wait_->number, key});
+      shard_.waits.remove(wait_->client.db, wait_->owned_args.args().key(key),
+                          {wait_->number, key});
     delete this;
   }
 
@@ -146,18 +147,18 @@ class ForgetKeys final : public Job {
 
 }  // namespace
 
-void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, LoopPort& port) {
+void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, Mailbox& mailbox) {
   std::vector<std::pair<Shard*, size_t>> places;
   places.reserve(wait->sources);
   for (size_t i = 0; i < wait->sources; i++)
-    places.emplace_back(&shard_of(server, wait->words.args().key(i)), i);
+    places.emplace_back(&shard_of(server, wait->owned_args.args().key(i)), i);
   std::ranges::sort(places, {}, [](const auto& place) { return place.first->lock.id(); });
   for (size_t begin = 0, end = 0; begin < places.size(); begin = end) {
     std::vector<size_t> keys;
     for (; end < places.size() && places[end].first == places[begin].first; end++)
       keys.push_back(places[end].second);
     Shard& shard = *places[begin].first;
-    shard.lock.push(new ForgetKeys(shard, wait, std::move(keys)), port);
+    shard.lock.push(new ForgetKeys(shard, wait, std::move(keys)), mailbox);
   }
 }
 

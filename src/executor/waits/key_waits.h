@@ -5,7 +5,7 @@
 //   2. wait_for_keys() registers the client at the key, while the shard is held.
 //   3. The client's loop hears of it, at the latest before the message of 7: State::kBlocked.
 //   4. Somebody writes to the key, on any thread.
-//   5. Before that thread leaves the shard, serve_waiting() of key_serving.h claims the client
+//   5. Before that thread unlocks the shard, serve_waiting() of key_serving.h claims the client
 //   (B2).
 //   6. It takes the element for the client.
 //   7. It posts the reply to the client's loop.
@@ -13,7 +13,7 @@
 //
 // A command that finds nothing in its keys registers at each of them, while it still holds their
 // shards. Whoever changes such a key serves the clients that wait for it, in the order in which
-// they came, before it leaves the shard: after each command of a batch, and once at the end of
+// they came, before it unlocks the shard: after each command of a batch, and once at the end of
 // EXEC. So nobody else can take what a client waits for.
 //
 // What BLMOVE takes goes to another key, whose shard must be held too. So a command that may change
@@ -55,14 +55,14 @@ struct KeyWait {
 
   const CommandSpec& spec;
   const KeyTaker& taker;
-  const OwnedWords words;
+  const OwnedArgs owned_args;
   const Client client;
   const std::shared_ptr<ClientInfo> info;
   HomeLoop* const home;  // nullptr: it has none (tests)
   const size_t sources;  // it waits for its first keys, so many of them
   const int64_t until_ms;
   uint64_t number = 0;   // rises with each wait
-  uint64_t block = 0;    // BlockedWord::register_wait()
+  uint64_t block = 0;    // BlockStatus::register_wait()
   uint64_t took_ns = 0;  // until it began to wait
 };
 
@@ -82,6 +82,6 @@ std::vector<uint32_t> missing_shards(const Server& server, const Request& reques
 
 // Removes what is still registered of a wait that has ended: a job for each shard, since nobody may
 // ever meet these registrations again.
-void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, LoopPort& port);
+void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, Mailbox& mailbox);
 
 }  // namespace cobnut

@@ -12,7 +12,7 @@ namespace cobnut {
 inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
   const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
   const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
-  return !operates && (!counts || backups.holds.load());
+  return !operates && (!counts || backups.gates_replies.load());
 }
 
 // The one refusal that waits. ASK sends a client to the target, so the successor of this master

@@ -5,8 +5,9 @@
 // EXEC waits for whatever one of its queued commands would wait for, and a script for whatever its
 // flags allow. So a transaction never waits half way.
 //
-// To add a reason, add a value to the list Hold (clients/pauses.h) and a row to the table. The row
-// holds in every way unless it names some. commands/client/pause_reason_test.cc checks that.
+// To add a reason, add a value to the list PauseReason (clients/pauses.h) and a row to the table.
+// The row holds in every way unless it names some. commands/client/pause_reason_test.cc checks
+// that.
 #pragma once
 
 #include <cstdint>
@@ -19,33 +20,38 @@
 namespace cobnut {
 
 // Where a request is about to go.
-enum class WaitWay : uint8_t {
+enum class DispatchStage : uint8_t {
   kQueue = 1 << 0,    // into the queue of MULTI
   kBatch = 1 << 1,    // into a batch, whose shards are held
-  kAlone = 1 << 2,    // to run by itself: a script, EXEC, a command that may block, and the like
+  kSolo = 1 << 2,     // to run by itself: a script, EXEC, a command that may block, and the like
   kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
   // To run on its own loop, which has its shards now: a slice (tasks/sliced_command.h), or a
   // script. Also back to its shards, after it was parked.
   kSlice = 1 << 4,
 };
 
-// The first of `holds` for which the request waits. Callers use wait_reason().
-std::optional<Hold> first_wait_reason(WaitWay way, HoldSet holds, const Request& request,
-                                      Server& server, int64_t now_ms);
+// The first of `pauses` for which the request waits. Callers use pause_reason().
+std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet pauses,
+                                              const Request& request, Server& server,
+                                              int64_t now_ms);
 
 // Nothing: the request may go on. That lasts only while its shards are held. `now_ms` is monotonic.
 // REQUIRES: the command is known.
-[[gnu::always_inline]] inline std::optional<Hold> wait_reason(WaitWay way, const Request& request,
-                                                              Server& server, int64_t now_ms) {
-  HoldSet holds = server.holds.now();
-  if ((way == WaitWay::kAlone || way == WaitWay::kSlice) && server.channels.is_full())
-    holds.add(Hold::kSubscribersBehind);
+[[gnu::always_inline]] inline std::optional<PauseReason> pause_reason(DispatchStage stage,
+                                                                      const Request& request,
+                                                                      Server& server,
+                                                                      int64_t now_ms) {
+  PauseSet pauses = server.pauses.now();
+  if ((stage == DispatchStage::kSolo || stage == DispatchStage::kSlice) &&
+      server.channels.is_full())
+    pauses.add(PauseReason::kSubscribersBehind);
   // A loop notices a lapsed lease when its turn begins, and a grant may come much later.
-  if ((way == WaitWay::kGranted || way == WaitWay::kSlice) && server.cluster.enabled())
-    holds.add(Hold::kLeaseLapsed);
-  if (holds.empty()) [[likely]]
+  if ((stage == DispatchStage::kGranted || stage == DispatchStage::kSlice) &&
+      server.cluster.enabled())
+    pauses.add(PauseReason::kLeaseLapsed);
+  if (pauses.empty()) [[likely]]
     return std::nullopt;
-  return first_wait_reason(way, holds, request, server, now_ms);
+  return first_pause_reason(stage, pauses, request, server, now_ms);
 }
 
 }  // namespace cobnut

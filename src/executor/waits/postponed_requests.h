@@ -12,13 +12,14 @@
 
 namespace cobnut {
 
-class HeldRequests {
+class PostponedRequests {
  public:
-  HeldRequests(Server& server, ReadySessions& sessions) : server_(server), sessions_(sessions) {}
+  PostponedRequests(Server& server, ReadySessions& sessions)
+      : server_(server), sessions_(sessions) {}
 
-  void hold(Session& session, Hold reason);
+  void add(Session& session, PauseReason reason);
   // The same for a command that has left the input: it has travelled, or runs in slices.
-  void hold(std::function<void()> goes_on, Hold reason);
+  void add(std::function<void()> goes_on, PauseReason reason);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
 
@@ -26,14 +27,14 @@ class HeldRequests {
   int64_t next_wake_ms() const { return empty() ? INT64_MAX : first_end_ms(); }
 
  private:
-  bool empty() const { return held_.empty() && others_.empty(); }
+  bool empty() const { return postponed_.empty() && others_.empty(); }
   int64_t first_end_ms() const;
 
   Server& server_;
   ReadySessions& sessions_;
-  std::vector<Session*> held_;
+  std::vector<Session*> postponed_;
   std::vector<std::function<void()>> others_;  // requests that have left the input
-  HoldSet reasons_;                            // for which they wait
+  PauseSet reasons_;                           // for which they wait
 };
 
 }  // namespace cobnut

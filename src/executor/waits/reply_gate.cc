@@ -13,44 +13,44 @@ namespace {
 // ---- the conditions on a position in the stream of changes
 
 // How a condition stands. Of two, the higher one counts.
-struct Standing {
+struct ConditionState {
   enum class Is : uint8_t { kMet, kMetWithoutBackup, kPending, kLost } is = Is::kMet;
   Bytes error;  // kLost: what the client is told
 };
 
-Standing backups_have(const Server& server, const AwaitedPositions& awaited) {
+ConditionState backups_have(const Server& server, const AwaitedPositions& awaited) {
   switch (server.backups.fate_of(awaited.backups)) {
     case BackupState::Fate::kLeaves:
       break;
     case BackupState::Fate::kUnbacked:
-      return {Standing::Is::kMetWithoutBackup};
+      return {ConditionState::Is::kMetWithoutBackup};
     case BackupState::Fate::kWaits:
-      return {Standing::Is::kPending};
+      return {ConditionState::Is::kPending};
     case BackupState::Fate::kInDoubt:
-      return {Standing::Is::kLost, err::kIndeterminate};
+      return {ConditionState::Is::kLost, err::kIndeterminate};
   }
   return {};
 }
 
 // After a crash, a master with appendfsync always counts as a whole copy (I30). So its disk must
 // have all for which the backups were awaited.
-Standing disk_has(const Server& server, const AwaitedPositions& awaited) {
+ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
   const uint64_t position =
-      std::max(awaited.disk, server.backups.holds.load() ? awaited.backups : 0);
-  if (!server.data_log.must_wait(position)) return {};
-  if (server.data_log.failed.load()) return {Standing::Is::kLost, err::kLostReply};
-  return {Standing::Is::kPending};
+      std::max(awaited.disk, server.backups.gates_replies.load() ? awaited.backups : 0);
+  if (!server.aof.must_wait(position)) return {};
+  if (server.aof.failed.load()) return {ConditionState::Is::kLost, err::kLostReply};
+  return {ConditionState::Is::kPending};
 }
 
 // Who changes the standing of one of these calls Server::positions_moved() afterwards.
-constexpr Standing (*kPositionConditions[])(const Server&, const AwaitedPositions&) = {backups_have,
-                                                                                       disk_has};
+constexpr ConditionState (*kPositionConditions[])(const Server&, const AwaitedPositions&) = {
+    backups_have, disk_has};
 
-Standing standing_of(const Server& server, const AwaitedPositions& awaited) {
-  Standing worst;
+ConditionState standing_of(const Server& server, const AwaitedPositions& awaited) {
+  ConditionState worst;
   if (!awaited.any()) return worst;
   for (const auto condition : kPositionConditions) {
-    if (const Standing standing = condition(server, awaited); standing.is > worst.is)
+    if (const ConditionState standing = condition(server, awaited); standing.is > worst.is)
       worst = standing;
   }
   return worst;
@@ -75,7 +75,7 @@ void drop_replies(Session& session, Bytes error) {
 
 void need_all_changes(Session& session, const Server& server, Awaits which) {
   if (!server.backups.replies_wait()) return;
-  const AppendOnlyLog* const log = server.data_log.log;
+  const AppendOnlyLog* const log = server.aof.log;
   if (log != nullptr)
     session.reply_needs.add_positions(AwaitedPositions::both(log->appended()), which);
 }
@@ -91,7 +91,7 @@ bool ReplyGate::judge(Session& session) {
     session.reply_needs = {};
     return false;
   }
-  if (!std::exchange(session.output_held, true)) held_.push_back(&session);
+  if (!std::exchange(session.output_withheld, true)) withheld_.push_back(&session);
   return true;
 }
 
@@ -114,30 +114,30 @@ bool ReplyGate::waits_for_lease(Session& session) {
 
 bool ReplyGate::waits_for_position(Session& session) {
   const AwaitedPositions& awaited = session.reply_needs.positions;
-  if (standing_of(server_, awaited).is == Standing::Is::kMet) return false;
+  if (standing_of(server_, awaited).is == ConditionState::Is::kMet) return false;
   bell_.arm();
-  const Standing standing = standing_of(server_, awaited);
-  if (standing.is == Standing::Is::kPending) {
+  const ConditionState standing = standing_of(server_, awaited);
+  if (standing.is == ConditionState::Is::kPending) {
     // A session that has more to run in this turn stops after that.
     if (session.state() == Session::State::kIdle) session.await_disk();
     return true;
   }
-  if (standing.is == Standing::Is::kLost) drop_replies(session, standing.error);
-  if (standing.is == Standing::Is::kMetWithoutBackup)
+  if (standing.is == ConditionState::Is::kLost) drop_replies(session, standing.error);
+  if (standing.is == ConditionState::Is::kMetWithoutBackup)
     server_.backups.replies_without_backup.fetch_add(1, std::memory_order_relaxed);
   return false;
 }
 
 void ReplyGate::look() {
-  if (held_.empty()) return;
+  if (withheld_.empty()) return;
   bell_.arm();
-  for (Session* session : std::exchange(held_, {})) {
+  for (Session* session : std::exchange(withheld_, {})) {
     if (waits_for_lease(*session) ||
-        standing_of(server_, session->reply_needs.positions).is == Standing::Is::kPending) {
-      held_.push_back(session);
+        standing_of(server_, session->reply_needs.positions).is == ConditionState::Is::kPending) {
+      withheld_.push_back(session);
       continue;
     }
-    session->output_held = false;
+    session->output_withheld = false;
     if (session->state() == Session::State::kAwaitsLog) session->disk_caught_up();
     // ready() comes first, since flush() closes a session whose peer is gone unless it has
     // something to run. That runs later, and its replies have to wait again.
@@ -148,7 +148,7 @@ void ReplyGate::look() {
 }
 
 void ReplyGate::forget(Session& session) {
-  if (std::exchange(session.output_held, false)) std::erase(held_, &session);
+  if (std::exchange(session.output_withheld, false)) std::erase(withheld_, &session);
 }
 
 // ---- the lease
@@ -159,9 +159,10 @@ void ReplyGate::begin_turn(int64_t now_ms) {
   lease_until_ms_ = cluster.serves_until_ms.load();
   if (now_ms < lease_until_ms_) [[likely]]
     return;
-  server_.holds.begin(Hold::kLeaseLapsed);
+  server_.pauses.begin(PauseReason::kLeaseLapsed);
   lease_until_ms_ = cluster.serves_until_ms.load();
-  if (now_ms < lease_until_ms_) return server_.holds.end(Hold::kLeaseLapsed);  // just renewed
+  if (now_ms < lease_until_ms_)
+    return server_.pauses.end(PauseReason::kLeaseLapsed);  // just renewed
   lease_until_ms_ = INT64_MAX;
 }
 

@@ -25,12 +25,15 @@ namespace cobnut {
 
 class ReplyGate {
  public:
-  ReplyGate(Server& server, LoopPort& port, ReadySessions& sessions, Flusher& flusher)
-      : server_(server), sessions_(sessions), flusher_(flusher), bell_(port, [this] { look(); }) {}
+  ReplyGate(Server& server, Mailbox& mailbox, ReadySessions& sessions, Flusher& flusher)
+      : server_(server),
+        sessions_(sessions),
+        flusher_(flusher),
+        bell_(mailbox, [this] { look(); }) {}
 
   // Whether the session's output has to stay here for now. The gate flushes the session when that
   // has ended. One that waits for the backups or the disk runs no further command until then.
-  bool holds(Session& session) { return session.reply_needs.any && judge(session); }
+  bool withholds(Session& session) { return session.reply_needs.any && judge(session); }
   void look();  // a condition may be met or lost now
   void positions_moved() { bell_.ring(); }
   void forget(Session& session);
@@ -54,7 +57,7 @@ class ReplyGate {
   ReadySessions& sessions_;
   Flusher& flusher_;
   Doorbell bell_;
-  std::vector<Session*> held_;
+  std::vector<Session*> withheld_;
   int64_t lease_until_ms_ = INT64_MAX;  // under which this turn runs; INT64_MAX: none to check
   uint32_t lease_losses_ = 0;           // when the turn began
 };

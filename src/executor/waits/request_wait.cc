@@ -14,12 +14,12 @@ std::string error_of_ticket(const WriteTicket& ticket, bool has_other_keys) {
   return head + "' is not stored" + (has_other_keys ? ", but the request's other keys may be" : "");
 }
 
-void StoreWait::note_written(Bytes key) {
+void RequestWait::note_written(Bytes key) {
   if (!first_written) first_written = key;
   has_written_more |= *first_written != key;
 }
 
-Signal* StoreWait::next_ticket(int64_t now_ms) {
+Signal* RequestWait::next_ticket(int64_t now_ms) {
   std::erase_if(tickets, [](const TicketPointer& ticket) {
     return ticket->has_fired() && ticket->error.empty();
   });
@@ -29,7 +29,7 @@ Signal* StoreWait::next_ticket(int64_t now_ms) {
   return nullptr;
 }
 
-std::string StoreWait::tickets_error() const {
+std::string RequestWait::tickets_error() const {
   bool is_open = false;
   for (const TicketPointer& ticket : tickets) {
     if (!ticket->has_fired()) {

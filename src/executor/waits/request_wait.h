@@ -14,10 +14,10 @@
 
 namespace cobnut {
 
-struct StoreWait : FetchWait {
+struct RequestWait : FetchWait {
   int64_t shut_until_ms = 0;  // when it gives up on a map that is taken over or reset
   // The Store::ask_columns() after which the request refuses a field that is no column.
-  uint64_t columns_question = 0;
+  uint64_t columns_query = 0;
 
   // Its place in the queues of its keys (executor/stores/write_turns.h). It leaves them however the
   // request ends.

@@ -5,8 +5,8 @@
 
 namespace cobnut {
 
-void SignalWaits::hold(Signal& signal, int64_t until_ms, std::function<void()> goes_on) {
-  const auto waiter = std::make_shared<Waiter>(Waiter{port_, {}});
+void SignalWaits::add(Signal& signal, int64_t until_ms, std::function<void()> goes_on) {
+  const auto waiter = std::make_shared<SignalWaiter>(SignalWaiter{mailbox_, {}});
   const auto place = waiters_.emplace(until_ms, waiter);
   waiter->goes_on = [this, place, goes_on = std::move(goes_on)] {
     waiters_.erase(place);

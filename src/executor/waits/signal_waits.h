@@ -13,18 +13,18 @@ namespace cobnut {
 
 class SignalWaits {
  public:
-  explicit SignalWaits(LoopPort& port) : port_(port) {}
+  explicit SignalWaits(Mailbox& mailbox) : mailbox_(mailbox) {}
 
   // Calls goes_on() once: when the signal fires, or at this monotonic time.
-  void hold(Signal& signal, int64_t until_ms, std::function<void()> goes_on);
+  void add(Signal& signal, int64_t until_ms, std::function<void()> goes_on);
 
   int64_t next_wake_ms() const { return waiters_.empty() ? INT64_MAX : waiters_.begin()->first; }
   // INT64_MAX wakes all. They may begin to wait again.
   void wake_due(int64_t now_ms);
 
  private:
-  LoopPort& port_;
-  std::multimap<int64_t, std::shared_ptr<Waiter>> waiters_;  // by the end of their wait
+  Mailbox& mailbox_;
+  std::multimap<int64_t, std::shared_ptr<SignalWaiter>> waiters_;  // by the end of their wait
 };
 
 }  // namespace cobnut

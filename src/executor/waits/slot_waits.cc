@@ -9,9 +9,9 @@ namespace cobnut {
 namespace {
 
 bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Server& server) {
-  const uint64_t flags = flags_of(spec, args.words());
+  const uint64_t flags = flags_of(spec, args.argv());
   if (!(flags & (kWrite | kMayReplicate)) || (flags & kPubsub)) return false;
-  if ((flags & kRests) || spec.keys.first == 0) return true;  // a script, FLUSHALL: any key
+  if ((flags & kMayYield) || spec.keys.first == 0) return true;  // a script, FLUSHALL: any key
   bool may = false;
   for_each_key(spec, args, [&](const Key& key) {
     may |= server.cluster.slots.is_closed(slot_of(key.position));
@@ -22,19 +22,21 @@ bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Ser
 }
 
 bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server& server) {
-  const SlotMigrations* mover =
-      server.cluster.enabled() ? server.cluster.cluster->mover() : nullptr;
-  if (mover == nullptr || !mover->has_closed() || (spec.flags & kPubsub)) return false;
-  if ((spec.flags & (kRests | kSearches)) || spec.prefix != nullptr) return true;  // any key
+  const SlotMigrations* slot_migrator =
+      server.cluster.enabled() ? server.cluster.cluster->slot_migrator() : nullptr;
+  if (slot_migrator == nullptr || !slot_migrator->has_closed() || (spec.flags & kPubsub))
+    return false;
+  if ((spec.flags & (kMayYield | kSearches)) || spec.prefix != nullptr) return true;  // any key
   bool may = false;
-  for_each_key(spec, args, [&](const Key& key) { may |= mover->is_closed(slot_of(key.position)); });
+  for_each_key(spec, args,
+               [&](const Key& key) { may |= slot_migrator->is_closed(slot_of(key.position)); });
   return may;
 }
 
 template <typename Predicate>
 bool any_command(const Request& request, Predicate is_meant) {
   bool found = false;
-  if (!routable(request.spec, request.args.words())) return false;
+  if (!routable(request.spec, request.args.argv())) return false;
   for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
     found = found || is_meant(spec, args);
   });
@@ -58,7 +60,7 @@ bool uses_throttled_slot(const Request& request, const Server& server) {
       has_keys = true;
       uses |= server.cluster.slots.is_throttled(slot_of(key.position));
     });
-    return has_keys ? uses : (spec.flags & kRests) != 0;
+    return has_keys ? uses : (spec.flags & kMayYield) != 0;
   });
 }
 

@@ -24,13 +24,13 @@ EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value)
 // ---- down
 
 // Three values share the cost of one search, as in eviction.
-Demoted ColdValues::demote_coldest(MapSet maps) {
+DemoteResult ColdValues::demote_coldest(MapSet maps) {
   const ShardMaps& known = parts_.maps;
   MapNumber map = kNoMap;
   for_maps(maps & known.table().sets().tiered, [&](MapNumber each) {
     if (known.weight(each).tierable_bytes > known.weight(map).tierable_bytes) map = each;
   });
-  if (map == kNoMap) return Demoted::kNone;
+  if (map == kNoMap) return DemoteResult::kNone;
 
   const uint64_t candidates = known.weight(map).tierable;
   MapHand::Sample sample;
@@ -42,28 +42,30 @@ Demoted ColdValues::demote_coldest(MapSet maps) {
     const Found found = table.found_at(candidate.spot);
     if (found->is_cold()) continue;                   // the sample has it twice
     if (known.of(table.db(), *found.entry) != map) {  // M1
-      keyspace_.sort_into_map(table.db(), found);
-    } else if (const Demoted demoted = demote(table.db(), found); demoted != Demoted::kYes) {
+      keyspace_.reassign_map(table.db(), found);
+    } else if (const DemoteResult demoted = demote(table.db(), found);
+               demoted != DemoteResult::kYes) {
       return demoted;
     }
   }
-  return wanted == 0 ? Demoted::kNotYet : Demoted::kYes;
+  return wanted == 0 ? DemoteResult::kNotYet : DemoteResult::kYes;
 }
 
-Demoted ColdValues::demote_anyway(int db, const Key& key) {
+DemoteResult ColdValues::demote_anyway(int db, const Key& key) {
   const Found found = keyspace_.stored(db, key);
-  return found && parts_.entries.is_tierable(*found.entry, 1) ? demote(db, found) : Demoted::kNone;
+  return found && parts_.entries.is_tierable(*found.entry, 1) ? demote(db, found)
+                                                              : DemoteResult::kNone;
 }
 
 // A compressed value goes down as plain text (Z1).
-Demoted ColdValues::demote(int db, Found found) {
+DemoteResult ColdValues::demote(int db, Found found) {
   TextBuffer buffer;
   const Bytes value = found->is_compressed() ? found->text(buffer) : found->bytes();
-  const std::optional<tier::Writer::Appended> appended =
+  const std::optional<tier::SegmentWriter::Appended> appended =
       keyspace_.tier()->writer.append(tier::Lane::kDemoted, found->key(), value);
-  if (!appended) return Demoted::kNoRoom;
+  if (!appended) return DemoteResult::kNoRoom;
   const auto long_ago = static_cast<uint8_t>(round_ - 2);
-  return make_stub(db, found, appended->stub, long_ago) ? Demoted::kYes : Demoted::kNone;
+  return make_stub(db, found, appended->stub, long_ago) ? DemoteResult::kYes : DemoteResult::kNone;
 }
 
 bool ColdValues::make_stub(int db, Found found, tier::Stub stub, uint8_t round) {
@@ -77,7 +79,7 @@ bool ColdValues::make_stub(int db, Found found, tier::Stub stub, uint8_t round) 
 
 // ---- up
 
-bool ColdValues::bring_up(int db, Found stub, const tier::Load& load) {
+bool ColdValues::swap_in(int db, Found stub, const tier::ValueLoad& load) {
   ASSERT_EQ(stub->stub().address, load.stub().address);
   return keyspace_.change_form(db, stub,
                                content_in_form(*stub.entry, stub->hot_encoding(), load.value()));
@@ -88,11 +90,11 @@ tier::Fault ColdValues::promote_in_place(int db, const Key& key) {
   if (!found || !found->is_cold()) return tier::Fault::kNone;
   const tier::LoadPointer load = keyspace_.tier()->read_in_place(found->stub());
   if (!load->has_value()) return load->fault();
-  return bring_up(db, found, *load) ? tier::Fault::kNone : tier::Fault::kNoMemory;
+  return swap_in(db, found, *load) ? tier::Fault::kNone : tier::Fault::kNoMemory;
 }
 
 // It compares the bytes, so that it need not trust what a command says of itself.
-Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::Load& load) {
+Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::ValueLoad& load) {
   const Found found = keyspace_.stored(db, key);
   const bool is_same = found && found->type() == type && found->encoding() > Encoding::kInt &&
                        found->collection() == nullptr && found->stored() == load.value();
@@ -100,7 +102,7 @@ Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::
 }
 
 // Without memory for the stub, the value stays.
-void ColdValues::put_back(int db, Found found, const tier::Load& load) {
+void ColdValues::put_back(int db, Found found, const tier::ValueLoad& load) {
   make_stub(db, found, load.stub(), round_);
 }
 
@@ -125,7 +127,7 @@ bool ColdValues::note_read(const tier::Stub& stub) {
 
 // ---- for the collector
 
-ColdValues::Named ColdValues::find_stub(const Key& key, uint64_t address) {
+ColdValues::FoundStub ColdValues::find_stub(const Key& key, uint64_t address) {
   for (int db = 0; db < keyspace_.databases(); db++) {
     const Found found = keyspace_.stored(db, key);
     if (found && found->is_cold() && found->stub().address == address) return {db, found};

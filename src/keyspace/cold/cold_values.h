@@ -17,11 +17,11 @@
 namespace cobnut {
 
 namespace tier {
-class Load;
+class ValueLoad;
 }
 
 // kNotYet: the search takes longer, call again. kNone: there is no such value.
-enum class Demoted : uint8_t { kYes, kNotYet, kNone, kNoRoom };
+enum class DemoteResult : uint8_t { kYes, kNotYet, kNone, kNoRoom };
 
 class ColdValues {
  public:
@@ -29,35 +29,35 @@ class ColdValues {
 
   // -- down
   // A few of the values that have idled longest, from the one of these tiered maps that has most.
-  Demoted demote_coldest(MapSet maps);
-  Demoted demote_anyway(int db, const Key& key);  // for DEBUG TIER
+  DemoteResult demote_coldest(MapSet maps);
+  DemoteResult demote_anyway(int db, const Key& key);  // for DEBUG TIER
 
   // -- up. REQUIRES: the load is that of the key's stub, and has its value.
-  bool bring_up(int db, Found stub, const tier::Load& load);  // False: no memory
-  tier::Fault promote_in_place(int db, const Key& key);       // the key may be hot or absent
-  // The key, if it still has the value that bring_up() gave it.
-  Found find_unchanged(int db, const Key& key, Type type, const tier::Load& load);
-  // One of these two follows for such a key. put_back() REQUIRES a pin from before bring_up().
-  void put_back(int db, Found found, const tier::Load& load);
+  bool swap_in(int db, Found stub, const tier::ValueLoad& load);  // False: no memory
+  tier::Fault promote_in_place(int db, const Key& key);           // the key may be hot or absent
+  // The key, if it still has the value that swap_in() gave it.
+  Found find_unchanged(int db, const Key& key, Type type, const tier::ValueLoad& load);
+  // One of these two follows for such a key. put_back() REQUIRES a pin from before swap_in().
+  void put_back(int db, Found found, const tier::ValueLoad& load);
   void keep(int db, Found found);
 
   // Counts a read of a cold value. True: its last read was recent.
   bool note_read(const tier::Stub& stub);
 
   // -- for the collector
-  struct Named {
+  struct FoundStub {
     int db = 0;
     Found stub;  // nothing: the record is dead
   };
-  Named find_stub(const Key& key, uint64_t address);  // in all databases
-  void readdress(Found stub, uint64_t address);       // of a copy of its record
+  FoundStub find_stub(const Key& key, uint64_t address);  // in all databases
+  void readdress(Found stub, uint64_t address);           // of a copy of its record
 
   // -- for Keyspace
   // An entry that is a stub, or was one, has changed its form, its map or its other properties.
   void note_change(Found found, bool was_cold);
 
  private:
-  Demoted demote(int db, Found found);
+  DemoteResult demote(int db, Found found);
   bool make_stub(int db, Found found, tier::Stub stub, uint8_t round);
 
   Keyspace& keyspace_;

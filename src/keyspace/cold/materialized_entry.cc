@@ -6,7 +6,7 @@
 
 namespace cobnut {
 
-void WholeEntry::read(const Keyspace& keyspace, const Entry& stub) {
+void MaterializedEntry::read(const Keyspace& keyspace, const Entry& stub) {
   load_ = keyspace.tier()->read_in_place(stub.stub());
   fault_ = load_->fault();
   if (fault_ != tier::Fault::kNone) return;
@@ -14,7 +14,7 @@ void WholeEntry::read(const Keyspace& keyspace, const Entry& stub) {
   entry_ = block_.get();
 }
 
-KeptStub::KeptStub(const Keyspace& keyspace, const Entry& stub)
+PinnedStub::PinnedStub(const Keyspace& keyspace, const Entry& stub)
     : pin_(keyspace.tier()->segments.pin(stub.stub().address)), block_(EntryStore::detach(stub)) {}
 
 }  // namespace cobnut

@@ -2,7 +2,7 @@
 // of the keyspace, so nothing is promoted. The value is read in place (T6), unless a ReadAhead
 // keeps its load. A hot entry costs one test.
 //
-// Owner: a thread that holds or shares the shard. The entry of a KeptStub needs no shard.
+// Owner: a thread that holds or shares the shard. The entry of a PinnedStub needs no shard.
 #pragma once
 
 #include <memory>
@@ -15,12 +15,12 @@ namespace cobnut {
 
 class Keyspace;
 namespace tier {
-class Load;
+class ValueLoad;
 }
 
-class WholeEntry {
+class MaterializedEntry {
  public:
-  WholeEntry(const Keyspace& keyspace, const Entry& entry) : entry_(&entry) {
+  MaterializedEntry(const Keyspace& keyspace, const Entry& entry) : entry_(&entry) {
     if (entry.is_cold()) [[unlikely]]
       read(keyspace, entry);
   }
@@ -37,15 +37,15 @@ class WholeEntry {
 
   const Entry* entry_;
   tier::Fault fault_ = tier::Fault::kNone;
-  std::shared_ptr<tier::Load> load_;
+  std::shared_ptr<tier::ValueLoad> load_;
   std::unique_ptr<Entry[]> block_;
 };
 
 // A copy of a stub that outlives its key, and keeps its record (T2). It serves as the entry of a
-// WholeEntry or a ReadAhead. Any thread may destroy it.
-class KeptStub {
+// MaterializedEntry or a ReadAhead. Any thread may destroy it.
+class PinnedStub {
  public:
-  KeptStub(const Keyspace& keyspace, const Entry& stub);
+  PinnedStub(const Keyspace& keyspace, const Entry& stub);
   const Entry& entry() const { return block_[0]; }
 
  private:

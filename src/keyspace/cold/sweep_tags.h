@@ -17,7 +17,7 @@ constexpr tier::Tags sweep_tags(MapNumber map, bool only_expiring) {
 // Nothing watches the changes of a key outside of maps, so it has both tags.
 inline tier::Tags sweep_tags_of(const Entry& stub) {
   if (stub.map() == kNoMap) return sweep_tags(kNoMap, false);
-  if (stub.stays()) return 0;
+  if (stub.is_sticky()) return 0;
   return stub.has_expiry() ? sweep_tags(stub.map(), true) : map_bit(stub.map());
 }
 

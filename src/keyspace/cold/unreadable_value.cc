@@ -16,15 +16,15 @@ std::string error_with_key(tier::Fault fault, const std::string& shown_key) {
 
 }  // namespace
 
-bool UnreadValue::evict(Keyspace& home, int db) const {
+bool UnreadableValue::evict(Keyspace& home, int db) const {
   return fault_ == tier::Fault::kDamaged && home.evictor().evict_if_allowed(db, Key(key_));
 }
 
-std::string UnreadValue::error() const {
+std::string UnreadableValue::error() const {
   return error_with_key(fault_, printable(key_, kUnreadKeyBytesShown));
 }
 
-std::string UnreadValue::logged_error() const {
+std::string UnreadableValue::logged_error() const {
   return error_with_key(fault_, log::user_data(key_, kUnreadKeyBytesShown));
 }
 

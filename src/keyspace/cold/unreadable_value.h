@@ -13,9 +13,9 @@ namespace cobnut {
 
 class Keyspace;
 
-class UnreadValue {
+class UnreadableValue {
  public:
-  UnreadValue(Bytes key, tier::Fault fault) : key_(key), fault_(fault) {}
+  UnreadableValue(Bytes key, tier::Fault fault) : key_(key), fault_(fault) {}
 
   // True: the value is lost, and the policy has let its key go. No other fault evicts.
   // REQUIRES: changes are recorded (I19), the caller is no listener, and no walk is in its step.

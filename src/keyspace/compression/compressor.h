@@ -1,5 +1,5 @@
 // Decides for one shard which strings are compressed, and compresses them. It keeps a copy of what
-// each map's Learner has found out, so that a write takes no mutex. It changes no entry:
+// each map's Trainer has found out, so that a write takes no mutex. It changes no entry:
 // keyspace_compression.cc does that, also for the walk (repacker.h).
 //
 //   Z1  Compressed bytes never leave their entry. Replies, records and files get the plain text,
@@ -34,7 +34,7 @@ class Compressor {
 
   void follow(const MapTable& table);
   // Whether a map has got or lost its compression, or has another dictionary, since the last call.
-  bool take_news();
+  bool take_changes();
   bool train_if_due();  // waits for the training. False: none was due
 
   // Both replace the plain value of `content` by a compressed one in `buffer`, if that pays.
@@ -55,24 +55,24 @@ class Compressor {
   bool may_shrink(MapNumber map, const Entry& entry) const;
 
  private:
-  struct Lane {
-    std::shared_ptr<compression::Learner> learner;  // nullptr: the map is not compressed
-    compression::Lesson lesson;
+  struct MapState {
+    std::shared_ptr<compression::Trainer> trainer;  // nullptr: the map is not compressed
+    compression::Model model;
     compression::Tally unreported;
     uint32_t passed_over = 0;  // values of a futile map, since one was tried
   };
 
-  const Lane* lane_of(MapNumber map) const;
-  Lane* lane_for_try(MapNumber map);
-  void learn(Lane& lane);
-  static EntryContent compressed_form(const Lane& lane, const EntryContent& content,
+  const MapState* state_of(MapNumber map) const;
+  MapState* state_for_try(MapNumber map);
+  void learn(MapState& state);
+  static EntryContent compressed_form(const MapState& state, const EntryContent& content,
                                       TextBuffer& buffer, size_t room);
-  void compress(const Lane& lane, EntryContent& content, TextBuffer& buffer) const;
+  void compress(const MapState& state, EntryContent& content, TextBuffer& buffer) const;
 
   const EntryStore& entries_;
-  MapSet maps_ = 0;          // that are compressed
-  std::vector<Lane> lanes_;  // by map, up to the highest that was ever compressed
-  bool has_news_ = false;
+  MapSet maps_ = 0;               // that are compressed
+  std::vector<MapState> states_;  // by map, up to the highest that was ever compressed
+  bool has_changes_ = false;
 };
 
 }  // namespace cobnut

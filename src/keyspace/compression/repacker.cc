@@ -20,9 +20,9 @@ EntryContent content_with_text(const Entry& entry, Bytes text) {
 // A walk that runs is finished first, so that frequent news cannot keep it from its end.
 bool Repacker::begin(const RoomOf& room_of) {
   constexpr int64_t kRetryMs = 1000;
-  const uint64_t sortings = keyspace_.maps().sortings;
-  const bool has_other_maps = std::exchange(sortings_, sortings) != sortings;  // Z3
-  if (keyspace_.compressor().take_news() || has_other_maps)
+  const uint64_t reassignments = keyspace_.maps().reassignments;
+  const bool has_other_maps = std::exchange(reassignments_, reassignments) != reassignments;  // Z3
+  if (keyspace_.compressor().take_changes() || has_other_maps)
     is_wanted_ |= keyspace_.compresses() || keyspace_.compressed_values().total().values.get() > 0;
   if (walk_) return true;
   if (postponed_ != 0 && keyspace_.clock_ms() >= ended_ms_ + kRetryMs)
@@ -93,12 +93,12 @@ void Repacker::compress_loaded() {
   }
 }
 
-void Repacker::squeeze(int db, Found found, compression::Squeezer& squeezer) {
+void Repacker::recompress(int db, Found found, compression::Recompressor& recompressor) {
   if (!found->is_compressed()) return;
   TextBuffer plain, compressed;
   const Bytes text = found->text(plain);
-  const Bytes smaller = squeezer.compress(compression::dictionary_of(found->stored()), text,
-                                          compressed.room_for(text.size()));
+  const Bytes smaller = recompressor.compress(compression::dictionary_of(found->stored()), text,
+                                              compressed.room_for(text.size()));
   if (smaller.empty() || smaller.size() >= found->stored().size()) return;
   EntryContent content = content_with_text(*found.entry, smaller);
   content.encoding = Encoding::kCompressed;

@@ -11,7 +11,7 @@
 
 namespace cobnut {
 namespace compression {
-class Squeezer;
+class Recompressor;
 }
 
 class Repacker {
@@ -28,15 +28,16 @@ class Repacker {
   // A loader calls this between two keys. It trains as soon as a sample is full, and finishes the
   // walk, so that plain values do not pile up. Only this function waits, despite I2.
   void compress_loaded();
-  void squeeze(int db, Found found, compression::Squeezer& squeezer);  // compresses it harder
+  void recompress(int db, Found found,
+                  compression::Recompressor& recompressor);  // compresses it harder
 
  private:
   bool begin(const RoomOf& room_of);
   bool repack(int db, const Key& key, const RoomOf& room_of);
 
   Keyspace& keyspace_;
-  uint64_t sortings_ = 0;   // ShardMaps::sortings at the last look
-  bool is_wanted_ = false;  // another walk, from the beginning
+  uint64_t reassignments_ = 0;  // ShardMaps::reassignments at the last look
+  bool is_wanted_ = false;      // another walk, from the beginning
   std::optional<SlicedWalk> walk_;
   Counter runs_;                   // 1 while there is a walk
   std::vector<std::string> keys_;  // of its last step, which are still to be done

@@ -10,21 +10,21 @@
 namespace cobnut::testing {
 namespace {
 
-// The map c:* is compressed or not. MapStore checks its weight in the end.
-struct CompressingStore : MapStore {
+// The map c:* is compressed or not. MapFixture checks its weight in the end.
+struct CompressingStore : MapFixture {
   static constexpr uint32_t kSample = 32;
 
   void compress(bool on) {
     MapPolicy policy{.name = "c:*"};
-    if (on) policy.learner = std::make_shared<compression::Learner>(1);
-    if (on) policy.learner->set_sample_values(kSample);
+    if (on) policy.trainer = std::make_shared<compression::Trainer>(1);
+    if (on) policy.trainer->set_sample_values(kSample);
     define({policy});
     run_background();
   }
   void put(uint32_t number, const std::string& text, int64_t expiry_ms = kNoExpiry) {
     const std::string name = "c:" + std::to_string(number);
     REQUIRE(keyspace.put(0, Key(name), keyspace.edit(0, Key(name)), string_value(text), expiry_ms,
-                         Event::kSet) == Written::kOk);
+                         Event::kSet) == WriteResult::kOk);
   }
   bool walk(Repacker::Room room) {
     return repacker.run(20'000, [&](MapNumber) { return room; });
@@ -37,12 +37,13 @@ struct CompressingStore : MapStore {
 TEST_CASE("the walks keep all that an entry has beside its value, and record no change") {
   CompressingStore store;
   Keyspace& keyspace = store.keyspace;
-  keyspace.keep_places(true);
+  keyspace.keep_locations(true);
   store.compress(false);
-  for (uint32_t i = 0; i < 100; i++) store.put(i, record_of_shape(i), MapStore::kStartMs + 900'000);
+  for (uint32_t i = 0; i < 100; i++)
+    store.put(i, record_of_shape(i), MapFixture::kStartMs + 900'000);
   const Key key("c:7");
-  keyspace.set_stays(0, key, keyspace.peek(0, key), true);
-  keyspace.peek(0, key).entry->set_place({LogPlace::Area::kOld, 77});
+  keyspace.set_sticky(0, key, keyspace.peek(0, key), true);
+  keyspace.peek(0, key).entry->set_location({LogLocation::Area::kOld, 77});
   store.pass(60'000);
   const uint64_t changes = keyspace.stats().dirty.get();
   for (const bool on : {true, false}) {
@@ -55,9 +56,9 @@ TEST_CASE("the walks keep all that an entry has beside its value, and record no 
     TextBuffer buffer;
     CHECK(found->text(buffer) == record_of_shape(7));
     CHECK(found->text_size() == record_of_shape(7).size());
-    CHECK((found->stays() && found->map() == 1 && !found->place().is_changed()));
-    CHECK(found->place().low_number() == 77);
-    CHECK(found->expiry_ms() == MapStore::kStartMs + 900'000);
+    CHECK((found->is_sticky() && found->map() == 1 && !found->location().is_changed()));
+    CHECK(found->location().low_number() == 77);
+    CHECK(found->expiry_ms() == MapFixture::kStartMs + 900'000);
     CHECK(found->idle_seconds(keyspace.clock_ms()) == 60);
     CHECK(keyspace.stats().dirty.get() == changes);
     CHECK(fault_in_maps(keyspace) == "");

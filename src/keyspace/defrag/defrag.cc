@@ -17,10 +17,10 @@ bool Defrag::due(const DefragLimits& limits) {
   if (phase_ != Phase::kIdle) return true;
   if (!limits.on || !pool_.can_defrag()) return false;
   const size_t waste_now = waste();
-  const bool has_rested = rest_.is_ended_by(waste_now);
+  const bool has_backed_off = backoff_.is_ended_by(waste_now);
   underway_ = waste_now > (underway_ ? limits.ignore_bytes / 4 : limits.ignore_bytes) &&
               waste_now > pool_.slack_bytes() &&
-              waste_now > pool_.used_bytes() / 100 * limits.lower_percent && has_rested;
+              waste_now > pool_.used_bytes() / 100 * limits.lower_percent && has_backed_off;
   return underway_;
 }
 
@@ -151,7 +151,7 @@ void Defrag::reopen() {
   const size_t grown = std::max(used, used_before_) - used_before_;
   const bool gained = pool_.committed_bytes() + retired_ * kFrameBytes / 4 < held_before_ + grown;
   const bool missed = used < used_before_ - used_before_ / 64;
-  rest_.set(gained || missed ? 0 : waste());
+  backoff_.set(gained || missed ? 0 : waste());
   phase_ = Phase::kIdle;
 }
 

@@ -40,7 +40,7 @@ struct DefragCounts {
 };
 
 // The waste that a round could not mend. The next round waits until there is a quarter more.
-class DefragRest {
+class DefragBackoff {
  public:
   void set(size_t waste) { waste_ = waste; }  // 0: no rest
   bool is_on() const { return waste_ > 0; }
@@ -67,7 +67,7 @@ class Defrag {
   void step(const DefragLimits& limits);
 
   DefragCounts& counts() { return counts_; }
-  DefragRest& rest() { return rest_; }
+  DefragBackoff& backoff() { return backoff_; }
 
  private:
   enum class Phase : uint8_t { kIdle, kSurvey, kRetire, kMove, kReopen };
@@ -89,7 +89,7 @@ class Defrag {
   bool underway_ = false;   // rounds follow each other
   size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks
   size_t used_before_ = 0;
-  DefragRest rest_;
+  DefragBackoff backoff_;
 
   uint32_t span_ = 0;                // where survey(), retire() and reopen() go on
   uint32_t frames_by_fill_[kFills];  // of the spans that are so many 64ths full

@@ -57,7 +57,7 @@ struct Shard {
     const std::string key = name(i), value = text(i);
     const Key k(key);
     REQUIRE(keyspace.put(0, k, keyspace.edit(0, k), string_value(value), expiry_ms, Event::kSet) ==
-            Written::kOk);
+            WriteResult::kOk);
   }
   void set_collection(int i, int64_t deadline_ms) {
     const std::string key = name(i);
@@ -66,7 +66,7 @@ struct Shard {
                       .encoding = Encoding::kHashtable,
                       .collection = new Counted(keyspace.heap(), i, deadline_ms)};
     REQUIRE(keyspace.put(0, k, keyspace.edit(0, k), value, kNoExpiry, Event::kHset) ==
-            Written::kOk);
+            WriteResult::kOk);
   }
   void remove(int i) {
     const std::string key = name(i);
@@ -200,8 +200,8 @@ TEST_CASE("collections and deadlines of keys and members survive moves") {
     s.keyspace.upkeep().defragment({}, kForever);
     for (int i = 0; i < kKeys; i++) {
       const int64_t overdue_ms = i % 2 == 0 ? 0 : s.keyspace.now_ms() - (begin_ms + 100 + i);
-      const bool due = overdue_ms > 0;
-      if (there[static_cast<size_t>(i)] && !due) s.check(i);
+      const bool expired = overdue_ms > 0;
+      if (there[static_cast<size_t>(i)] && !expired) s.check(i);
       const std::string key = Shard::name(i);
       // A collection stays until the wheel's tick is over.
       const int64_t stays_ms = i % 3 == 0 ? kExpiryTickMs : 0;

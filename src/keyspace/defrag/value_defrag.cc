@@ -10,7 +10,7 @@ bool ValueDefrag::due(const DefragLimits& limits) {
     return false;
   }
   if (underway_) return true;
-  if (!rest_.is_ended_by(limits.heap_gaps)) return false;
+  if (!backoff_.is_ended_by(limits.heap_gaps)) return false;
   underway_ = true;
   looked_at_ = moved_ = 0;
   class_ = segment_ = line_ = 0;
@@ -30,7 +30,7 @@ void ValueDefrag::step(const DefragLimits& limits) {
   segment_ = line_ = 0;
   if (++class_ < kSegmentClasses) return;
   underway_ = false;
-  rest_.set(moved_ > looked_at_ / 16 ? 0 : limits.heap_gaps);
+  backoff_.set(moved_ > looked_at_ / 16 ? 0 : limits.heap_gaps);
 }
 
 void ValueDefrag::look_at(const Line& line) {

@@ -28,7 +28,7 @@ class ValueDefrag {
   bool due(const DefragLimits& limits);
   // The strings of one line. REQUIRES: due().
   void step(const DefragLimits& limits);
-  DefragRest& rest() { return rest_; }
+  DefragBackoff& backoff() { return backoff_; }
 
  private:
   void look_at(const Line& line);
@@ -37,7 +37,7 @@ class ValueDefrag {
   SegmentStore& segments_;
   DefragCounts& counts_;
   bool underway_ = false;
-  DefragRest rest_;
+  DefragBackoff backoff_;
   uint64_t looked_at_ = 0, moved_ = 0;  // in this round
 
   uint32_t class_ = 0;  // where the round goes on

@@ -25,7 +25,7 @@ struct LongStrings {
     for (int i = 0; i < kKeys; i++) {
       const std::string name = std::to_string(i), value = text(i);
       REQUIRE(keyspace.put(0, Key(name), {}, string_value(value), kNoExpiry, Event::kSet) ==
-              Written::kOk);
+              WriteResult::kOk);
     }
     for (int i = 0; i < kKeys; i++) {
       const std::string name = std::to_string(i);
@@ -77,7 +77,7 @@ TEST_CASE("after a round without a gain, defragmentation rests until the keys ch
   for (int i = 0; i < 2000; i++) REQUIRE(!upkeep.defragment(kThin, 0));
   CHECK(upkeep.watch_deadlines(nullptr) == INT64_MAX);
   REQUIRE(s.keyspace.put(0, Key(Bytes("new")), {}, string_value("v"), kNoExpiry, Event::kSet) ==
-          Written::kOk);
+          WriteResult::kOk);
   CHECK(tries_after_an_hour());
 }
 

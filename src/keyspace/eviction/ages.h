@@ -50,8 +50,9 @@ class Ages {
     return favour_ == Favour::kFrequency ? static_cast<uint8_t>(after_hit(left) & kMost) : newborn_;
   }
 
-  // For keys that come with a past (PastUse). Ticks are no seconds, so these ages only put such
-  // keys in order, among themselves and with new ones. Each doubling of the idle time is a tick.
+  // For keys that come with a past (AccessHistory). Ticks are no seconds, so these ages only put
+  // such keys in order, among themselves and with new ones. Each doubling of the idle time is a
+  // tick.
   uint8_t after_idling(uint32_t seconds, uint8_t byte) const {
     return born(age(newborn_) + static_cast<uint32_t>(std::bit_width(seconds)), byte);
   }

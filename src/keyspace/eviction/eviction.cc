@@ -25,14 +25,14 @@ void Eviction::set(const EvictionSettings& settings) {
   } else if (!counted_hits) {
     ageless_ = segments_.lines();
   }
-  is_line_aged_ = many_stay_ = false;
+  is_line_aged_ = many_are_sticky_ = false;
   ages_.set_favour(order == EvictionOrder::kLrm ? Favour::kRecency : Favour::kFrequency);
   fruitless_ = 0;
 }
 
-void Eviction::end_rest() {
-  if (rests_ == kRestsPerTick) return;
-  rests_++;
+void Eviction::end_idle_period() {
+  if (idle_periods_ == kIdlePeriodsPerTick) return;
+  idle_periods_++;
   ages_.tick();
 }
 
@@ -73,7 +73,7 @@ Segment* Eviction::segment_at_hand() {
 
 void Eviction::end_round() {
   if (++rounds_ < kRoundsPerTick[static_cast<uint32_t>(ages_.favour())]) return;
-  rounds_ = rests_ = 0;
+  rounds_ = idle_periods_ = 0;
   ages_.tick();
 }
 
@@ -127,11 +127,11 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
   uint32_t may_go = 0;
   for_bits(among, [&](uint32_t i) {
     const Entry& entry = *entries_.at(line.handles[i]);
-    const bool goes = (any_deadline || entry.has_expiry()) && !entry.stays() &&
+    const bool goes = (any_deadline || entry.has_expiry()) && !entry.is_sticky() &&
                       (passed_over_ & map_bit(entry.map())) == 0;
     may_go |= static_cast<uint32_t>(goes) << i;
   });
-  met_staying_ |= may_go != among;
+  has_met_sticky_ |= may_go != among;
   return may_go;
 }
 
@@ -164,7 +164,7 @@ Eviction::Search Eviction::next(Victim* victim, std::span<const Spot> except) {
   }
   if (best.victim.segment != nullptr) {
     *victim = best.victim;
-    if (many_stay_) many_stay_ = std::exchange(met_staying_, false);
+    if (many_are_sticky_) many_are_sticky_ = std::exchange(has_met_sticky_, false);
     return Search::kFound;
   }
   if (fruitless_ < round) return Search::kNotYet;

@@ -57,7 +57,7 @@ class Eviction {
   void set_favour(Favour favour) {
     if (favour != ages_.favour()) change_favour(favour);
   }
-  void end_rest();  // there were no victims for a time, and now one is needed
+  void end_idle_period();  // there were no victims for a time, and now one is needed
   const Ages& ages() const { return ages_; }
   // Whether uses of keys are to be told by hit().
   bool counts_hits() const { return counts_hits_; }
@@ -79,7 +79,7 @@ class Eviction {
   void spare(const Victim& victim) const;
   // Many keys in a row had to be spared. So the search looks at the entries, which takes longer,
   // and passes over such keys until it meets none.
-  void read_entries() { many_stay_ = true; }
+  void read_entries() { many_are_sticky_ = true; }
   // Whether the last search met no candidate, and goes on with the next call of next().
   bool is_searching() const { return fruitless_ > 0; }
   void begin_search() { fruitless_ = 0; }
@@ -90,7 +90,8 @@ class Eviction {
   static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl: of so many the first one due
   static constexpr uint32_t kLinesPerSearch = 4096;  // 15 ns each
   static constexpr uint32_t kStepsToReadLine = 16;   // with its entries
-  static constexpr uint32_t kRestsPerTick = 4;       // more do not tick: ages would exceed the most
+  static constexpr uint32_t kIdlePeriodsPerTick =
+      4;  // more do not tick: ages would exceed the most
 
   // What a search has met so far.
   struct Best {
@@ -101,7 +102,7 @@ class Eviction {
 
   void change_favour(Favour favour);
   bool reads_entries() const {
-    return many_stay_ || passed_over_ != 0 || settings_.order == EvictionOrder::kTtl;
+    return many_are_sticky_ || passed_over_ != 0 || settings_.order == EvictionOrder::kTtl;
   }
   Segment* segment_at_hand();
   void pass_line(const Segment& segment);
@@ -126,13 +127,13 @@ class Eviction {
   uint32_t class_ = 0;
   uint32_t segment_ = 0;
   uint32_t line_ = 0;
-  uint32_t rounds_ = 0;       // since the last tick
-  uint32_t rests_ = 0;        // the same
-  uint64_t fruitless_ = 0;    // lines without a candidate in a row
-  uint64_t ageless_ = 0;      // lines that the hand has to pass until all keys have an age
-  bool many_stay_ = false;    // read_entries() was called
-  bool met_staying_ = false;  // since the last victim, while entries are read
-  bool is_line_aged_ = true;  // the one at the hand
+  uint32_t rounds_ = 0;           // since the last tick
+  uint32_t idle_periods_ = 0;     // the same
+  uint64_t fruitless_ = 0;        // lines without a candidate in a row
+  uint64_t ageless_ = 0;          // lines that the hand has to pass until all keys have an age
+  bool many_are_sticky_ = false;  // read_entries() was called
+  bool has_met_sticky_ = false;   // since the last victim, while entries are read
+  bool is_line_aged_ = true;      // the one at the hand
   int32_t bar_ = Ages::kOfNewKey * kBarSteps;  // a key of this age may go
 };
 

@@ -42,14 +42,14 @@ struct Store {
   void set(const std::string& name, int64_t expiry_ms = kNoExpiry, int db = 0) {
     const Key key(name);
     REQUIRE(keyspace.put(db, key, keyspace.edit(db, key), string_value("value of some bytes"),
-                         expiry_ms, Event::kSet) == Written::kOk);
+                         expiry_ms, Event::kSet) == WriteResult::kOk);
   }
   bool get(const std::string& name) { return static_cast<bool>(keyspace.find(0, Key(name))); }
   bool has(const std::string& name) { return static_cast<bool>(keyspace.peek(0, Key(name))); }
   bool evict(std::span<const Position> spared = {}) {
     for (;;) {
-      const Evicted evicted = keyspace.evictor().evict(spared);
-      if (evicted != Evicted::kNotYet) return evicted == Evicted::kYes;
+      const EvictResult evicted = keyspace.evictor().evict(spared);
+      if (evicted != EvictResult::kNotYet) return evicted == EvictResult::kYes;
     }
   }
 };
@@ -189,7 +189,7 @@ TEST_CASE("a large value does not go for the room that it needs itself") {
   const Key large("large");
   const size_t before = store.keyspace.used_bytes();
   REQUIRE(store.keyspace.put(0, large, {}, string_value(value), kNoExpiry, Event::kSet) ==
-          Written::kOk);
+          WriteResult::kOk);
   while (store.keyspace.used_bytes() > before) REQUIRE(store.evict());
   CHECK(store.has("large"));
   CHECK(store.evictions.keys.size() < kKeys);
@@ -200,10 +200,11 @@ TEST_CASE("keys that come with a past go before or after others, as that says") 
        {EvictionOrder::kLru, EvictionOrder::kLfu, EvictionOrder::kLrm}) {
     Store store(order);
     constexpr int kKeys = 10'000;
-    const PastUse hot{.idle_seconds = 0, .frequency = 255}, cold{100'000, 0};
+    const AccessHistory hot{.idle_seconds = 0, .frequency = 255}, cold{100'000, 0};
     for (int i = 0; i < kKeys; i++) {
       store.set(name(i), i % 4 == 0 ? kNow + 1'000'000 : kNoExpiry);
-      store.keyspace.set_past_use(store.keyspace.peek(0, Key(name(i))), i % 2 == 0 ? hot : cold);
+      store.keyspace.set_access_history(store.keyspace.peek(0, Key(name(i))),
+                                        i % 2 == 0 ? hot : cold);
     }
     for (int i = 0; i < kKeys * 4 / 10; i++) REQUIRE(store.evict());
     int hot_keys = 0;
@@ -215,7 +216,7 @@ TEST_CASE("keys that come with a past go before or after others, as that says") 
 
 TEST_CASE("a search ends when no key may go") {
   Store store(EvictionOrder::kLru, true);
-  CHECK(store.keyspace.evictor().evict() == Evicted::kNone);  // no key at all
+  CHECK(store.keyspace.evictor().evict() == EvictResult::kNone);  // no key at all
   for (int i = 0; i < 20'000; i++) store.set(name(i));
   CHECK(!store.evict());
   store.set("due", kNow + 1000);
@@ -280,7 +281,7 @@ TEST_CASE("a search ends when no key may go, and begins again when one has chang
       store.set(name(i), only_expiring ? kNow + 1000 : kNoExpiry);
       const std::string text = name(i);
       const Key key(text);
-      if (i < kStaying) store.keyspace.set_stays(0, key, store.keyspace.peek(0, key), true);
+      if (i < kStaying) store.keyspace.set_sticky(0, key, store.keyspace.peek(0, key), true);
     }
     for (int i = kStaying; i < kKeys; i++) REQUIRE(store.evict());
     CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) > 0);
@@ -288,7 +289,7 @@ TEST_CASE("a search ends when no key may go, and begins again when one has chang
     CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) == 0);
     CHECK(store.keyspace.size(0) == kStaying);
     const std::string text = name(7);
-    store.keyspace.set_stays(0, Key(text), store.keyspace.peek(0, Key(text)), false);
+    store.keyspace.set_sticky(0, Key(text), store.keyspace.peek(0, Key(text)), false);
     CHECK(store.keyspace.evictor().candidates(store.keyspace.evictor().settings()) > 0);
     CHECK(store.evict());
     CHECK(store.evictions.keys.back() == text);
@@ -303,7 +304,7 @@ TEST_CASE("volatile-ttl passes over keys that stay, however soon they are due") 
     store.set(name(i), kNow + (i % 2 == 0 ? 1000 : 500'000));
     const std::string text = name(i);
     const Key key(text);
-    if (i % 2 == 0) store.keyspace.set_stays(0, key, store.keyspace.peek(0, key), true);
+    if (i % 2 == 0) store.keyspace.set_sticky(0, key, store.keyspace.peek(0, key), true);
   }
   for (int i = 0; i < kKeys / 2; i++) REQUIRE(store.evict());
   CHECK(!store.evict());
@@ -354,7 +355,7 @@ TEST_CASE("what has expired goes as expired") {
   Store store(EvictionOrder::kLru);
   for (int i = 0; i < 100; i++) store.set(name(i), kNow + 10);
   store.keyspace.set_now_ms(kNow + 1000);
-  store.keyspace.upkeep().expire_due(1'000'000);
+  store.keyspace.upkeep().remove_expired_keys(1'000'000);
   CHECK(store.keyspace.size(0) == 0);
   CHECK(store.evictions.keys.empty());
   CHECK(store.keyspace.stats().expired.get() == 100);
@@ -396,7 +397,7 @@ TEST_CASE("random changes and evictions leave what a map holds") {
     for (const auto& [key, expiry_ms] : model) REQUIRE(store.has(key));
     while (store.keyspace.upkeep().run(1'000'000)) {
     }
-    store.keyspace.upkeep().expire_due(1'000'000);
+    store.keyspace.upkeep().remove_expired_keys(1'000'000);
     CHECK(store.keyspace.size(0) <= model.size() + 200);  // the wheel may be some ticks late
   }
 }

@@ -36,18 +36,18 @@ uint64_t Evictor::candidates(const EvictionSettings& of_server) const {
 
 // The keys under the server's policy are one group, and each map with an eviction of its own is
 // another. The largest group gives, so a flood evicts itself before it empties the others.
-Evicted Evictor::evict(std::span<const Position> spared) {
+EvictResult Evictor::evict(std::span<const Position> spared) {
   if (!keyspace_.has_maps_) return evict_by_server_policy(spared);
   const MapTable::Sets& sets = parts_.maps.table().sets();
   uint64_t rest = keyspace_.entry_bytes() + keyspace_.stats().keys.get() * kPlaceBytes;
   for_maps(sets.own_hand,
            [&](MapNumber map) { rest -= std::min(rest, parts_.maps.weight(map).bytes); });
   const MapNumber largest = largest_evictable(sets.evicted_first);
-  Evicted evicted = Evicted::kNone;
+  EvictResult evicted = EvictResult::kNone;
   if (parts_.maps.weight(largest).bytes > rest) evicted = evict_from_map(largest, spared);
-  if (evicted == Evicted::kNone && candidates_of_server(settings()) > 0)
+  if (evicted == EvictResult::kNone && candidates_of_server(settings()) > 0)
     evicted = evict_by_server_policy(spared);
-  return evicted == Evicted::kNone ? evict_from_maps(sets.evicted_first, spared) : evicted;
+  return evicted == EvictResult::kNone ? evict_from_maps(sets.evicted_first, spared) : evicted;
 }
 
 MapNumber Evictor::largest_evictable(MapSet maps) const {
@@ -60,12 +60,12 @@ MapNumber Evictor::largest_evictable(MapSet maps) const {
   return largest;
 }
 
-Evicted Evictor::evict_from_maps(MapSet maps, std::span<const Position> spared) {
+EvictResult Evictor::evict_from_maps(MapSet maps, std::span<const Position> spared) {
   for (MapNumber map = kNoMap; (map = largest_evictable(maps)) != kNoMap; maps &= ~map_bit(map)) {
-    if (const Evicted evicted = evict_from_map(map, spared); evicted != Evicted::kNone)
+    if (const EvictResult evicted = evict_from_map(map, spared); evicted != EvictResult::kNone)
       return evicted;
   }
-  return Evicted::kNone;
+  return EvictResult::kNone;
 }
 
 // While no value can go down, each write would evict hundreds of stubs to free its few bytes. A map
@@ -80,7 +80,7 @@ bool Evictor::spares_stubs(MapNumber map) const {
 
 // The counts do not tell how many candidates are hot, unless all keys are candidates. So a sample
 // may have a key twice, and only one victim is taken from it.
-Evicted Evictor::evict_hot_key(MapNumber map, std::span<const Position> spared) {
+EvictResult Evictor::evict_hot_key(MapNumber map, std::span<const Position> spared) {
   const MapWeight& weight = parts_.maps.weight(map);
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
   const uint64_t hot_most = std::min(candidates, weight.keys - weight.cold);
@@ -100,16 +100,16 @@ Evicted Evictor::evict_hot_key(MapNumber map, std::span<const Position> spared) 
       const Found found = t.found_at(candidate.spot);
       const Key key(found->key(), parts_.entries.position_of(*found.slot));
       if (std::ranges::binary_search(spared, key.position)) continue;
-      if (parts_.maps.is_sorting() && keyspace_.sort_into_map(t.db(), found))
-        return Evicted::kNotYet;
+      if (parts_.maps.is_reassigning() && keyspace_.reassign_map(t.db(), found))
+        return EvictResult::kNotYet;
       take_out(t, key, found);
-      return Evicted::kYes;
+      return EvictResult::kYes;
     }
     named += coldest_first.size();
     if (candidates <= weight.cold && hand.finds_only_stubs()) break;
-    if (named == 0) return Evicted::kNotYet;
+    if (named == 0) return EvictResult::kNotYet;
   }
-  return Evicted::kNone;
+  return EvictResult::kNone;
 }
 
 // Under a limit in bytes, it takes this shard's keys for typical of the map.
@@ -128,21 +128,21 @@ bool Evictor::is_large(MapNumber map) const {
 // After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
 // key may go, and the next call would not know of these.
 // A key that alone is above the limit goes first, since evicting the others could not save it.
-Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared) {
+EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spared) {
   if (const auto& noted = oversized_.read()[map];
       noted != nullptr && keyspace_.table(noted->db) != nullptr) {
     Table& t = *keyspace_.table(noted->db);
     const Key key(Bytes(noted->key));
     const Found found = t.find(key);
     const MapPolicy& policy = parts_.maps.table()[map];
-    const bool goes = found && parts_.maps.of(t.db(), *found.entry) == map && !found->stays() &&
+    const bool goes = found && parts_.maps.of(t.db(), *found.entry) == map && !found->is_sticky() &&
                       (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
                       keyspace_.weight_of(found).bytes > policy.max_bytes;
     if (!goes) {
       oversized_.write()[map].reset();
     } else if (!std::ranges::binary_search(spared, key.position)) {
       keyspace_.drop(t, key, found, Event::kEvicted);
-      return Evicted::kYes;
+      return EvictResult::kYes;
     }
   }
   if (spares_stubs(map)) return evict_hot_key(map, spared);
@@ -161,17 +161,17 @@ Evicted Evictor::evict_from_map(MapNumber map, std::span<const Position> spared)
       if (std::ranges::binary_search(spared, key.position)) {
         named++;
       } else if (parts_.maps.of(t.db(), *found.entry) != map) {
-        keyspace_.sort_into_map(t.db(), found);
+        keyspace_.reassign_map(t.db(), found);
         sorted++;
       } else {
         take_out(t, key, found);
         victims++;
       }
     }
-    if (victims > 0) return Evicted::kYes;
-    if (named == 0 || sorted > 0) return Evicted::kNotYet;
+    if (victims > 0) return EvictResult::kYes;
+    if (named == 0 || sorted > 0) return EvictResult::kNotYet;
   } while (named < candidates);
-  return Evicted::kNone;
+  return EvictResult::kNone;
 }
 
 std::optional<int64_t> Evictor::coldness_in_map(MapNumber map, std::span<const Position> spared) {
@@ -186,15 +186,15 @@ std::optional<int64_t> Evictor::coldness_in_map(MapNumber map, std::span<const P
   return std::nullopt;
 }
 
-Evicted Evictor::evict_by_server_policy(std::span<const Position> spared) {
+EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
   constexpr size_t kSparedMax = 64;  // found in one search
   constexpr size_t kLooksMax = 2 * kSparedMax;
   Eviction& eviction = parts_.eviction;
   if (!eviction.settings().evicts() || none_to_evict_at_.get() == changes() + 1)
-    return Evicted::kNone;
+    return EvictResult::kNone;
   constexpr int64_t kRestMs = 10'000;
   if (keyspace_.clock_ms() - std::exchange(evicted_ms_, keyspace_.clock_ms()) > kRestMs)
-    eviction.end_rest();
+    eviction.end_idle_period();
   if (!eviction.is_searching()) search_began_at_ = changes();
   Spot except[kSparedMax];  // where `spared` were found
   size_t exceptions = 0, staying = 0;
@@ -202,10 +202,10 @@ Evicted Evictor::evict_by_server_policy(std::span<const Position> spared) {
     Eviction::Victim victim;
     switch (eviction.next(&victim, {except, exceptions})) {
       case Eviction::Search::kNone:
-        return exceptions > 0 ? Evicted::kNone : end_search();
+        return exceptions > 0 ? EvictResult::kNone : end_search();
       case Eviction::Search::kNotYet:
         if (exceptions > 0) continue;  // the next search would begin by meeting these keys again
-        return Evicted::kNotYet;
+        return EvictResult::kNotYet;
       case Eviction::Search::kFound:
         break;
     }
@@ -216,30 +216,30 @@ Evicted Evictor::evict_by_server_policy(std::span<const Position> spared) {
       except[exceptions++] = victim.spot;
       continue;
     }
-    if (parts_.maps.is_sorting() && keyspace_.sort_into_map(t.db(), found) &&
+    if (parts_.maps.is_reassigning() && keyspace_.reassign_map(t.db(), found) &&
         (parts_.maps.table().sets().own_hand & map_bit(found->map())))
       continue;
-    if (found->stays() || (eviction.settings().only_expiring && !found->has_expiry())) {
+    if (found->is_sticky() || (eviction.settings().only_expiring && !found->has_expiry())) {
       eviction.spare(victim);
       if (++staying == kSparedMax) eviction.read_entries();
       continue;
     }
     take_out(t, key, found);
     searches_again_ = false;
-    return Evicted::kYes;
+    return EvictResult::kYes;
   }
   eviction.begin_search();  // this one has passed over keys that may go for others
-  return Evicted::kNotYet;
+  return EvictResult::kNotYet;
 }
 
 // A search has met all keys, and none may go. It may have missed one that has changed meanwhile: a
 // second search finds that.
-Evicted Evictor::end_search() {
+EvictResult Evictor::end_search() {
   const bool changed = changes() != search_began_at_;
   searches_again_ = changed && !searches_again_;
-  if (searches_again_) return Evicted::kNotYet;
+  if (searches_again_) return EvictResult::kNotYet;
   none_to_evict_at_.set(search_began_at_ + 1);
-  return Evicted::kNone;
+  return EvictResult::kNone;
 }
 
 bool Evictor::evict_if_allowed(int db, const Key& key) {
@@ -249,7 +249,7 @@ bool Evictor::evict_if_allowed(int db, const Key& key) {
   const MapPolicy& policy = parts_.maps.table()[map];
   const EvictionSettings rule =
       map == kNoMap ? settings() : EvictionSettings{policy.order, policy.only_expiring};
-  if (keyspace_.expiry_paused() || !rule.evicts() || found->stays() ||
+  if (keyspace_.expiry_paused() || !rule.evicts() || found->is_sticky() ||
       (rule.only_expiring && !found->has_expiry()))
     return false;
   take_out(*keyspace_.table(db), key, found);
@@ -257,8 +257,8 @@ bool Evictor::evict_if_allowed(int db, const Key& key) {
 }
 
 void Evictor::take_out(Table& t, const Key& key, const Found& found) {
-  const bool is_due = keyspace_.reader(t.db()).is_due(*found.entry);
-  keyspace_.drop(t, key, found, is_due ? Event::kExpired : Event::kEvicted);
+  const bool is_expired = keyspace_.reader(t.db()).is_expired(*found.entry);
+  keyspace_.drop(t, key, found, is_expired ? Event::kExpired : Event::kEvicted);
 }
 
 void Evictor::note_weight(int db, const Entry& entry, uint64_t bytes) {

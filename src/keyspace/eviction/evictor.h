@@ -17,7 +17,7 @@
 namespace cobnut {
 
 // kNotYet: the search takes longer, call again. kNone: no key may go.
-enum class Evicted : uint8_t { kYes, kNotYet, kNone };
+enum class EvictResult : uint8_t { kYes, kNotYet, kNone };
 
 class Evictor {
  public:
@@ -29,10 +29,10 @@ class Evictor {
 
   // Removes the key that is worth least, but none of a map with a limit. `spared`: the positions of
   // keys that stay, sorted.
-  Evicted evict(std::span<const Position> spared = {});
+  EvictResult evict(std::span<const Position> spared = {});
   // The same for the largest of these maps that has a key to give. A large map gives up to three.
   // REQUIRES: each has a hand of its own (map_table.h).
-  Evicted evict_from_maps(MapSet maps, std::span<const Position> spared = {});
+  EvictResult evict_from_maps(MapSet maps, std::span<const Position> spared = {});
   // How cold the key is that the map would give next, to compare it with those of other shards.
   // Nothing: the search has found none. REQUIRES: the same.
   std::optional<int64_t> coldness_in_map(MapNumber map, std::span<const Position> spared);
@@ -52,10 +52,10 @@ class Evictor {
   MapNumber largest_evictable(MapSet maps) const;
   bool is_large(MapNumber map) const;
   bool spares_stubs(MapNumber map) const;
-  Evicted evict_hot_key(MapNumber map, std::span<const Position> spared);
-  Evicted evict_from_map(MapNumber map, std::span<const Position> spared);
-  Evicted evict_by_server_policy(std::span<const Position> spared);
-  Evicted end_search();
+  EvictResult evict_hot_key(MapNumber map, std::span<const Position> spared);
+  EvictResult evict_from_map(MapNumber map, std::span<const Position> spared);
+  EvictResult evict_by_server_policy(std::span<const Position> spared);
+  EvictResult end_search();
   void take_out(Table& table, const Key& key, const Found& found);
   uint64_t changes() const { return keyspace_.stats().dirty.get(); }
 

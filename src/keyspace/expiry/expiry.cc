@@ -11,9 +11,9 @@ namespace cobnut {
 // The lowest bit is the wheel's generation. So when the wheel is renewed, the first of several
 // items for one cell and time arms the cell for another tick, and the others are old. Never 0,
 // which is `not armed`.
-Tick Table::tick_of(int64_t deadline_ms) const {
+WheelTick Table::tick_of(int64_t deadline_ms) const {
   const int64_t due_ms = deadline_ms == INT64_MAX ? deadline_ms : deadline_ms + 1;
-  const Tick due = std::clamp<Tick>(parts_.wheel.tick_of(due_ms), 1, kTickHorizon - 1);
+  const WheelTick due = std::clamp<WheelTick>(parts_.wheel.tick_of(due_ms), 1, kTickHorizon - 1);
   return due + ((due ^ parts_.wheel.generation()) & 1);
 }
 
@@ -23,9 +23,9 @@ uint32_t* Table::armed_ticks(const Segment* segment) const {
 
 bool Table::reserve_armed(Segment* segment) {
   if (segment->armed != kNoHandle) return true;
-  segment->armed = parts_.entries.pool().allocate(kCells * sizeof(Tick));
+  segment->armed = parts_.entries.pool().allocate(kCells * sizeof(WheelTick));
   if (segment->armed == kNoHandle) return false;
-  memset(armed_ticks(segment), 0, kCells * sizeof(Tick));
+  memset(armed_ticks(segment), 0, kCells * sizeof(WheelTick));
   return true;
 }
 
@@ -34,8 +34,8 @@ bool Table::reserve_armed(Segment* segment) {
   ASSERT(segment != nullptr);
   if (!reserve_armed(segment)) return false;
   const uint32_t cell = cell_of(position, segment->depth);
-  Tick& armed = armed_ticks(segment)[cell];
-  const Tick tick = tick_of(deadline_ms);
+  WheelTick& armed = armed_ticks(segment)[cell];
+  const WheelTick tick = tick_of(deadline_ms);
   if (armed != 0 && armed <= tick) return true;
   armed = tick;
   parts_.wheel.add(tick, wheel_item(cell_start(segment->base, segment->depth, cell), id_));
@@ -75,11 +75,11 @@ uint32_t expiring_near_cell(SegmentRef ref, uint32_t cell, Spot* spots) {
 
 }  // namespace
 
-void Table::fire(Position start, Tick tick, int64_t now_ms, const Due& due) {
+void Table::fire(Position start, WheelTick tick, int64_t now_ms, const OnExpired& on_expired) {
   const SegmentRef ref = leaf(start);
   if (!ref || ref.segment()->armed == kNoHandle) return;
   const uint32_t cell = cell_of(start, ref.depth());
-  Tick& armed = armed_ticks(ref.segment())[cell];
+  WheelTick& armed = armed_ticks(ref.segment())[cell];
   if (armed != tick) return;  // stale
   armed = 0;
   charge();
@@ -92,7 +92,7 @@ void Table::fire(Position start, Tick tick, int64_t now_ms, const Due& due) {
     const int64_t deadline_ms = parts_.maps.next_deadline_ms(db_, *found.entry);
     if (now_ms > deadline_ms) {
       const Position position = parts_.entries.position_of(handle_of(found));
-      if (!due(position, found)) continue;
+      if (!on_expired(position, found)) continue;
       if (cell_of(position, ref.depth()) == cell) {
         next_ms = std::min(next_ms, parts_.maps.next_deadline_ms(db_, *found.entry));
       }

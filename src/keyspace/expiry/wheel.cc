@@ -19,7 +19,7 @@ constexpr size_t kHeapItemsMax = 2048;     // 8 for each slot of a level
 constexpr size_t kHeapGrowthMin = 16;      // items
 constexpr uint32_t kItemsMovedMax = 4096;  // in one piece: about 30 us
 
-uint32_t slot_at(Tick tick, uint32_t level) { return tick >> (8 * level) & 255; }
+uint32_t slot_at(WheelTick tick, uint32_t level) { return tick >> (8 * level) & 255; }
 
 // The first set bit at or above `from`, or 256.
 uint32_t first_bit(const uint64_t* words, uint32_t from) {
@@ -36,7 +36,7 @@ uint32_t first_bit(const uint64_t* words, uint32_t from) {
 struct Wheel::Chunk {
   Chunk* next;
   uint32_t count;
-  Tick ticks[kItemsPerChunk];
+  WheelTick ticks[kItemsPerChunk];
   uint64_t items[kItemsPerChunk];
 };
 
@@ -53,31 +53,31 @@ Wheel::~Wheel() {
   ASSERT_EQ(bytes_, heap_.capacity() * sizeof(HeapItem));
 }
 
-Tick Wheel::tick_of(int64_t deadline_ms) const {
+WheelTick Wheel::tick_of(int64_t deadline_ms) const {
   if (deadline_ms <= origin_ms_) return 0;
   const uint64_t after = static_cast<uint64_t>(deadline_ms) - static_cast<uint64_t>(origin_ms_);
   const uint64_t tick = after / kWheelTickMs + (after % kWheelTickMs != 0);
-  return static_cast<Tick>(std::min<uint64_t>(tick, kTickHorizon));
+  return static_cast<WheelTick>(std::min<uint64_t>(tick, kTickHorizon));
 }
 
 // The last tick whose time has come: rounded down, as deadlines are rounded up.
-Tick Wheel::passed_tick(int64_t now_ms) const {
+WheelTick Wheel::passed_tick(int64_t now_ms) const {
   if (now_ms <= origin_ms_) return 0;
   const uint64_t after = static_cast<uint64_t>(now_ms) - static_cast<uint64_t>(origin_ms_);
-  return static_cast<Tick>(std::min<uint64_t>(after / kWheelTickMs, kTickHorizon));
+  return static_cast<WheelTick>(std::min<uint64_t>(after / kWheelTickMs, kTickHorizon));
 }
 
-void Wheel::add(Tick tick, uint64_t item) {
+void Wheel::add(WheelTick tick, uint64_t item) {
   if (tick < reports_before_) [[unlikely]] {
     reports_before_ = 0;
-    news_->raise(NewsFlag::kUrgent);
+    work_flag_->raise(WorkFlag::kUrgent);
   }
   items_ < kHeapItemsMax ? add_to_heap(tick, item) : place(tick, item);
   items_++;
 }
 
-void Wheel::place(Tick tick, uint64_t item) {
-  const Tick later = std::max(tick, now_);
+void Wheel::place(WheelTick tick, uint64_t item) {
+  const WheelTick later = std::max(tick, now_);
   const uint32_t level = (31 - static_cast<uint32_t>(std::countl_zero((later ^ now_) | 1))) / 8;
   const uint32_t slot = slot_at(later, level);
   if (levels_[level] == nullptr) [[unlikely]] {
@@ -96,7 +96,7 @@ void Wheel::place(Tick tick, uint64_t item) {
 
 size_t Wheel::advance(int64_t now_ms, size_t limit, const Fire& fire) {
   constexpr size_t kBatch = 64;
-  Due batch[kBatch];
+  FiredItem batch[kBatch];
   size_t fired = 0;
   while (fired < limit) {
     const size_t count = take(now_ms, batch, std::min(kBatch, limit - fired));
@@ -144,10 +144,10 @@ bool Wheel::detach_old() {
   return false;
 }
 
-size_t Wheel::take(int64_t now_ms, Due* out, size_t limit) {
+size_t Wheel::take(int64_t now_ms, FiredItem* out, size_t limit) {
   if (move_down()) return 0;
   if (due_ == nullptr && misplaced(now_ms)) start_anew(now_ms);
-  const Tick target = passed_tick(now_ms);
+  const WheelTick target = passed_tick(now_ms);
   while (due_ == nullptr && (keeps_origin_ || !detach_old())) {
     Event event{};
     const bool is_due = next_event(&event) && event.tick <= target;
@@ -193,7 +193,7 @@ bool Wheel::next_event(Event* event) const {
     const uint32_t slot = first_bit(occupied_[level], slot_at(now_, level) + (level == 0 ? 0 : 1));
     if (slot == kSlots) continue;
     const uint64_t above = uint64_t{now_} >> (8 * (level + 1)) << (8 * (level + 1));
-    *event = {level, slot, static_cast<Tick>(above | uint64_t{slot} << (8 * level))};
+    *event = {level, slot, static_cast<WheelTick>(above | uint64_t{slot} << (8 * level))};
     ASSERT(event->tick >= now_);
     return true;
   }
@@ -205,14 +205,14 @@ int64_t Wheel::next_ms() const {
   if (due_ != nullptr || moving_ != nullptr || renewed_ < kLevels * kSlots) return ms_of(now_);
   Event event{.tick = kTickHorizon};
   if (items_ > heap_.size()) ASSERT(next_event(&event));
-  return ms_of(heap_.empty() ? event.tick : std::clamp(Tick{heap_[0].tick}, now_, event.tick));
+  return ms_of(heap_.empty() ? event.tick : std::clamp(WheelTick{heap_[0].tick}, now_, event.tick));
 }
 
 size_t Wheel::memory_bytes() const { return sizeof(*this) + bytes_; }
 
 // -- the heap
 
-void Wheel::add_to_heap(Tick tick, uint64_t item) {
+void Wheel::add_to_heap(WheelTick tick, uint64_t item) {
   if (heap_.size() == heap_.capacity())
     set_heap_capacity(heap_.size() + std::max(heap_.size() / 4, kHeapGrowthMin));
   heap_.push_back({item, tick});
@@ -220,8 +220,8 @@ void Wheel::add_to_heap(Tick tick, uint64_t item) {
 }
 
 // REQUIRES: its first item is due, and comes before those of all slots.
-size_t Wheel::take_from_heap(Due* out, size_t limit) {
-  now_ = std::max(now_, Tick{heap_[0].tick});
+size_t Wheel::take_from_heap(FiredItem* out, size_t limit) {
+  now_ = std::max(now_, WheelTick{heap_[0].tick});
   size_t taken = 0;
   while (taken < limit && !heap_.empty() && heap_[0].tick <= now_) {
     out[taken++] = {heap_[0].item, heap_[0].tick};

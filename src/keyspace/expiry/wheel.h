@@ -29,17 +29,17 @@
 
 namespace cobnut {
 
-class NewsFlag;
+class WorkFlag;
 
 constexpr int64_t kWheelTickMs = 16;
-using Tick = uint32_t;  // Unix ms / 16 relative to the wheel's origin
-constexpr Tick kTickHorizon = UINT32_MAX;
+using WheelTick = uint32_t;  // Unix ms / 16 relative to the wheel's origin
+constexpr WheelTick kTickHorizon = UINT32_MAX;
 
 class Wheel {
  public:
-  struct Due {
+  struct FiredItem {
     uint64_t item;
-    Tick tick;  // as added
+    WheelTick tick;  // as added
   };
 
   explicit Wheel(int64_t origin_ms);
@@ -49,24 +49,24 @@ class Wheel {
 
   // Rounded up, so that an item never fires early unless the wheel starts anew; clamped to the
   // horizon, 2.2 years after the origin.
-  Tick tick_of(int64_t deadline_ms) const;
+  WheelTick tick_of(int64_t deadline_ms) const;
   // If the tick has passed already, the item fires in the current advance(), or else in the next.
-  void add(Tick tick, uint64_t item);
+  void add(WheelTick tick, uint64_t item);
   // The first add() of an earlier tick raises the flag.
-  void report_item_before(Tick tick, NewsFlag* flag) {
+  void report_item_before(WheelTick tick, WorkFlag* flag) {
     reports_before_ = tick;
-    news_ = flag;
+    work_flag_ = flag;
   }
 
   // Fires items due at now_ms, oldest tick first, at most `limit`; fire() may add() items. Returns
   // how many fired. An item beyond the horizon is re-added by the caller when it fires too early.
-  using Fire = std::function<void(uint64_t item, Tick tick)>;
+  using Fire = std::function<void(uint64_t item, WheelTick tick)>;
   size_t advance(int64_t now_ms, size_t limit, const Fire& fire);
   // The same in batches, for a caller that prefetches what the items name. Moves at most `limit`
   // due items of one tick into `out`, and returns how many. Moving items to lower levels also
   // counts as work: after 30 us of that it returns 0 although some items are due. All is done when
   // it returns 0 and next_ms() is after now_ms.
-  size_t take(int64_t now_ms, Due* out, size_t limit);
+  size_t take(int64_t now_ms, FiredItem* out, size_t limit);
 
   // Every item fires once, whether it is due or not, except a few. The caller adds those again
   // that it still needs, so the others go.
@@ -86,22 +86,22 @@ class Wheel {
   // Where the next items are: a slot and the tick at which its time begins.
   struct Event {
     uint32_t level, slot;
-    Tick tick;
+    WheelTick tick;
   };
 
   struct [[gnu::packed]] HeapItem {
     uint64_t item;
-    Tick tick;
+    WheelTick tick;
     bool operator<(const HeapItem& other) const { return tick > other.tick; }  // earliest on top
   };
 
-  void add_to_heap(Tick tick, uint64_t item);
-  size_t take_from_heap(Due* out, size_t limit);
+  void add_to_heap(WheelTick tick, uint64_t item);
+  size_t take_from_heap(FiredItem* out, size_t limit);
   void detach_heap();
   void set_heap_capacity(size_t items);
-  Tick passed_tick(int64_t now_ms) const;
-  int64_t ms_of(Tick tick) const { return origin_ms_ + int64_t{tick} * kWheelTickMs; }
-  void place(Tick tick, uint64_t item);
+  WheelTick passed_tick(int64_t now_ms) const;
+  int64_t ms_of(WheelTick tick) const { return origin_ms_ + int64_t{tick} * kWheelTickMs; }
+  void place(WheelTick tick, uint64_t item);
   bool misplaced(int64_t now_ms) const;
   void start_anew(int64_t now_ms);
   bool detach_old();
@@ -114,13 +114,14 @@ class Wheel {
 
   size_t bytes_ = 0;  // of chunks, levels and the heap
   int64_t origin_ms_;
-  Tick now_ = 0;  // items of it and before lie in its slot of level 0; all ticks before it are done
+  WheelTick now_ =
+      0;  // items of it and before lie in its slot of level 0; all ticks before it are done
   size_t items_ = 0;
   std::vector<HeapItem> heap_;
   Chunk* due_ = nullptr;     // out of their slot, of tick now_ or before
   Chunk* moving_ = nullptr;  // out of a slot of a higher level whose time began at now_
-  NewsFlag* news_ = nullptr;
-  Tick reports_before_ = 0;
+  WorkFlag* work_flag_ = nullptr;
+  WheelTick reports_before_ = 0;
   uint32_t generation_ = 0;
   bool keeps_origin_ = false;  // renewed, not started anew: what is due goes first
   bool renews_heap_ = false;   // the heap may hold items of before

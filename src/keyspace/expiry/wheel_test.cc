@@ -15,9 +15,9 @@ constexpr int64_t kOrigin = 1'700'000'000'123;  // Unix ms, not on a tick of any
 constexpr int64_t kDay = 24 * 3600 * 1000;
 
 // What the wheel must hold: tick -> items.
-using Model = std::multimap<Tick, uint64_t>;
+using Model = std::multimap<WheelTick, uint64_t>;
 
-void erase(Model& model, Tick tick, uint64_t item) {
+void erase(Model& model, WheelTick tick, uint64_t item) {
   for (auto [it, end] = model.equal_range(tick); it != end; ++it) {
     if (it->second != item) continue;
     model.erase(it);
@@ -35,12 +35,12 @@ int64_t random_span(std::mt19937_64& random, int64_t most) {
 
 TEST_CASE("few items take little memory, and fire in order with the many that follow") {
   Wheel wheel(kOrigin);
-  for (Tick i = 0; i < 5000; i++) {
+  for (WheelTick i = 0; i < 5000; i++) {
     if (i == 100) CHECK(wheel.memory_bytes() < sizeof(Wheel) + 1600);
     wheel.add(i * 7919 % 5000 * 100, i);
   }
-  Tick next = 0;
-  wheel.advance(kOrigin + 500'000 * kWheelTickMs, SIZE_MAX, [&](uint64_t, Tick tick) {
+  WheelTick next = 0;
+  wheel.advance(kOrigin + 500'000 * kWheelTickMs, SIZE_MAX, [&](uint64_t, WheelTick tick) {
     CHECK(tick == next);
     next += 100;
   });
@@ -70,14 +70,14 @@ TEST_CASE("random times and jumps of the clock against a model") {
     for (int round = 0; round < 2000; round++) {
       for (uint64_t i = random() % 20; i > 0; i--) {
         const int64_t deadline = now - 100 + random_span(random, horizon);
-        const Tick tick = wheel.tick_of(deadline);
+        const WheelTick tick = wheel.tick_of(deadline);
         wheel.add(tick, next_item);
         model.emplace(tick, next_item++);
       }
       now += random_span(random, horizon / 2000);  // the clock creeps, or leaps
       const size_t limit = random() % 4 == 0 ? random() % 8 : SIZE_MAX;
-      const auto passed = static_cast<Tick>((now - kOrigin) / kWheelTickMs);
-      const size_t fired = wheel.advance(now, limit, [&](uint64_t item, Tick tick) {
+      const auto passed = static_cast<WheelTick>((now - kOrigin) / kWheelTickMs);
+      const size_t fired = wheel.advance(now, limit, [&](uint64_t item, WheelTick tick) {
         REQUIRE(tick <= passed);
         erase(model, tick, item);
       });
@@ -94,7 +94,7 @@ TEST_CASE("random times and jumps of the clock against a model") {
     }
     const size_t left = model.size();
     CHECK(wheel.advance(INT64_MAX, SIZE_MAX,
-                        [&](uint64_t item, Tick tick) { erase(model, tick, item); }) == left);
+                        [&](uint64_t item, WheelTick tick) { erase(model, tick, item); }) == left);
     CHECK(model.empty());
     CHECK(wheel.memory_bytes() == sizeof(Wheel));
   }
@@ -104,15 +104,15 @@ TEST_CASE("items fire in order of their ticks, those that fire() adds included")
   std::mt19937_64 random(5);
   Wheel wheel(kOrigin);
   for (uint64_t i = 0; i < 20'000; i++) {
-    wheel.add(static_cast<Tick>(random_span(random, 30'000'000)), i);
+    wheel.add(static_cast<WheelTick>(random_span(random, 30'000'000)), i);
   }
-  Tick last = 0;
+  WheelTick last = 0;
   size_t added = 0;
-  const size_t fired = wheel.advance(INT64_MAX, SIZE_MAX, [&](uint64_t, Tick tick) {
+  const size_t fired = wheel.advance(INT64_MAX, SIZE_MAX, [&](uint64_t, WheelTick tick) {
     REQUIRE(tick >= last);
     last = tick;
     if (random() % 2 != 0) return;
-    wheel.add(tick + static_cast<Tick>(random_span(random, 100'000)), 0);
+    wheel.add(tick + static_cast<WheelTick>(random_span(random, 100'000)), 0);
     added++;
   });
   CHECK(fired == 20'000 + added);
@@ -130,7 +130,7 @@ TEST_CASE("a caller that sleeps until next_ms() is never early and less than a t
   size_t wakes = 0;
   for (int64_t now = wheel.next_ms(); now != INT64_MAX; now = wheel.next_ms()) {
     wakes++;
-    wheel.advance(now, SIZE_MAX, [&](uint64_t item, Tick) {
+    wheel.advance(now, SIZE_MAX, [&](uint64_t item, WheelTick) {
       REQUIRE(now >= deadlines[item]);
       REQUIRE(now < deadlines[item] + kWheelTickMs);
     });
@@ -141,7 +141,7 @@ TEST_CASE("a caller that sleeps until next_ms() is never early and less than a t
 
 TEST_CASE("what is due already fires in the next advance, without a step of the clock") {
   Wheel wheel(kOrigin);
-  const auto ignore = [](uint64_t, Tick) {};
+  const auto ignore = [](uint64_t, WheelTick) {};
   CHECK(wheel.advance(kOrigin + kDay, SIZE_MAX, ignore) == 0);
   wheel.add(wheel.tick_of(kOrigin + 1000), 1);
   wheel.add(wheel.tick_of(kOrigin + kDay), 2);
@@ -152,7 +152,7 @@ TEST_CASE("what is due already fires in the next advance, without a step of the 
 TEST_CASE("an item that fire() adds as due again cannot pass the limit") {
   Wheel wheel(kOrigin);
   wheel.add(1, 1);
-  const auto again = [&](uint64_t item, Tick tick) { wheel.add(tick, item); };
+  const auto again = [&](uint64_t item, WheelTick tick) { wheel.add(tick, item); };
   CHECK(wheel.advance(kOrigin + kWheelTickMs, 100, again) == 100);
   CHECK(wheel.items() == 1);
 }
@@ -162,7 +162,7 @@ TEST_CASE("beyond the horizon: the last slot") {
   wheel.add(wheel.tick_of(INT64_MAX), 7);
   const int64_t end = kOrigin + int64_t{kTickHorizon} * kWheelTickMs;
   size_t fired = 0;
-  const auto count = [&](uint64_t item, Tick tick) {
+  const auto count = [&](uint64_t item, WheelTick tick) {
     CHECK(item == 7);
     CHECK(tick == kTickHorizon);
     fired++;
@@ -176,16 +176,16 @@ TEST_CASE("beyond the horizon: the last slot") {
 
 TEST_CASE("take: batches of one tick, and bounded pieces of moving") {
   constexpr uint64_t kItems = 50'000;
-  constexpr Tick kFar = 70'000;  // on level 2
+  constexpr WheelTick kFar = 70'000;  // on level 2
   Wheel wheel(kOrigin);
   for (uint64_t i = 0; i < kItems; i++) wheel.add(kFar + i % 3, i);
   CHECK(wheel.memory_bytes() < sizeof(Wheel) + kItems * 13 + 256 + 2048);
   const int64_t now = kOrigin + int64_t{kFar + 2} * kWheelTickMs;
   std::set<uint64_t> seen;
   size_t empty_calls = 0;
-  Tick last = 0;
+  WheelTick last = 0;
   while (wheel.next_ms() <= now) {
-    Wheel::Due due[32];
+    Wheel::FiredItem due[32];
     const size_t count = wheel.take(now, due, 32);
     if (count == 0) empty_calls++;
     for (size_t i = 0; i < count; i++) {
@@ -216,7 +216,7 @@ TEST_CASE("the clock is set forward and back: items that are added again fire on
       now += is_set && random() % 2 == 0 ? -step : step;
       // In pieces, as a background slice does; steps may come in the midst of one.
       const size_t limit = random() % 4 == 0 ? 1 + random() % 16 : SIZE_MAX;
-      const size_t fired = wheel.advance(now, limit, [&](uint64_t item, Tick) {
+      const size_t fired = wheel.advance(now, limit, [&](uint64_t item, WheelTick) {
         REQUIRE(deadlines[item] != INT64_MIN);
         if (now >= deadlines[item]) {
           deadlines[item] = INT64_MIN;
@@ -242,7 +242,9 @@ TEST_CASE("after a step back each item fires at most twice, then the wheel rests
     deadlines.push_back(kOrigin + kDay + static_cast<int64_t>(i) * 777);
     wheel.add(wheel.tick_of(deadlines.back()), i);
   }
-  const auto again = [&](uint64_t item, Tick) { wheel.add(wheel.tick_of(deadlines[item]), item); };
+  const auto again = [&](uint64_t item, WheelTick) {
+    wheel.add(wheel.tick_of(deadlines[item]), item);
+  };
   const int64_t earlier = kOrigin - 1000 * kDay;
   const size_t fired = wheel.advance(earlier, SIZE_MAX, again);
   CHECK(fired >= kItems);
@@ -254,13 +256,13 @@ TEST_CASE("after a step back each item fires at most twice, then the wheel rests
 
 TEST_CASE("a wheel that is renewed keeps the items that are added again, at their times") {
   Wheel wheel(0);
-  std::map<uint64_t, Tick> added;
+  std::map<uint64_t, WheelTick> added;
   for (uint64_t i = 0; i < 5000; i++) {
-    const auto tick = static_cast<Tick>(1 + i * i * i % 50'000'000);
+    const auto tick = static_cast<WheelTick>(1 + i * i * i % 50'000'000);
     wheel.add(tick, i);
     added[i] = tick;
   }
-  const auto again = [&](uint64_t item, Tick tick) {
+  const auto again = [&](uint64_t item, WheelTick tick) {
     REQUIRE(added.at(item) == tick);
     if (item % 10 == 0) wheel.add(tick, item);
   };
@@ -269,11 +271,11 @@ TEST_CASE("a wheel that is renewed keeps the items that are added again, at thei
     if (wheel.items() > 2500) wheel.renew();  // goes on as it is
   }
   CHECK(wheel.items() == 500);
-  Tick last = 0;
+  WheelTick last = 0;
   size_t fired = 0;
   while (wheel.items() > 0) {
     const int64_t now_ms = wheel.next_ms();
-    fired += wheel.advance(now_ms, 100, [&](uint64_t item, Tick tick) {
+    fired += wheel.advance(now_ms, 100, [&](uint64_t item, WheelTick tick) {
       CHECK(added.at(item) == tick);
       CHECK(tick >= last);
       CHECK(int64_t{tick} * kWheelTickMs <= now_ms);
@@ -286,8 +288,8 @@ TEST_CASE("a wheel that is renewed keeps the items that are added again, at thei
 TEST_CASE("a wheel that ends with items in every state frees them") {
   Wheel wheel(kOrigin);
   for (uint64_t i = 0; i < 30'000; i++) wheel.add(70'000, i);
-  for (Tick tick = 1; tick < 1000; tick++) wheel.add(tick * 7919, tick);
-  Wheel::Due due[1];
+  for (WheelTick tick = 1; tick < 1000; tick++) wheel.add(tick * 7919, tick);
+  Wheel::FiredItem due[1];
   for (int i = 0; i < 5; i++) wheel.take(kOrigin + 70'000 * kWheelTickMs, due, 1);
   for (uint64_t i = 0; i < 100; i++) wheel.add(1, i);
   CHECK(wheel.items() > 30'000);

@@ -18,10 +18,10 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
   if (keys_.empty()) keyspace_.add_listener(this);
   auto at = find(db, key);
   if (at == keys_.end()) {
-    at = keys_.emplace(key.position, Waited{db, std::string(key.bytes), key.position, {}});
+    at = keys_.emplace(key.position, WaitedKey{db, std::string(key.bytes), key.position, {}});
     key_count_.add(1);
   }
-  Waited& waited = at->second;
+  WaitedKey& waited = at->second;
   waited.moving += waiter.moves;
   moving_ += waiter.moves;
   if (waiter.minds_absence && waited.minding_absence++ == 0) minding_count_.add(1);
@@ -30,7 +30,7 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
 }
 
 std::map<WaitTable::Place, WaitTable::Waiter>::iterator WaitTable::erase(
-    Waited& waited, std::map<Place, Waiter>::iterator at) {
+    WaitedKey& waited, std::map<Place, Waiter>::iterator at) {
   waited.moving -= at->second.moves;
   moving_ -= at->second.moves;
   if (at->second.minds_absence && --waited.minding_absence == 0) minding_count_.add(0 - 1ull);
@@ -47,7 +47,7 @@ void WaitTable::remove(int db, const Key& key, Place place) {
   if (at->second.waiters.empty()) drop(at);
 }
 
-void WaitTable::settle(Waited& waited) {
+void WaitTable::settle(WaitedKey& waited) {
   if (waited.waiters.empty()) drop(find(waited.db, waited.key()));
 }
 
@@ -61,16 +61,16 @@ void WaitTable::drop(Keys::iterator at) {
 // -- changes
 
 // Counted over all shards, since a command may change keys of several.
-void WaitTable::mark_changed(Waited& waited) {
+void WaitTable::mark_changed(WaitedKey& waited) {
   static constinit std::atomic<uint64_t> changes{0};
   if (waited.changed != 0) return;
   waited.changed = changes.fetch_add(1, std::memory_order_relaxed) + 1;
   changed_.emplace(waited.changed, &waited);
 }
 
-WaitTable::Waited& WaitTable::take_changed() {
+WaitTable::WaitedKey& WaitTable::take_changed() {
   ASSERT(!changed_.empty());
-  Waited& waited = *changed_.begin()->second;
+  WaitedKey& waited = *changed_.begin()->second;
   changed_.erase(changed_.begin());
   waited.changed = 0;
   return waited;

@@ -34,7 +34,7 @@ class WaitTable final : public MutationListener {
     bool is_polled = false;      // the key may come to have something for it without a change
   };
   // A key that somebody waits for. It stays where it is until settle() or remove().
-  struct Waited {
+  struct WaitedKey {
     int db;
     std::string name;
     Position position;
@@ -53,12 +53,12 @@ class WaitTable final : public MutationListener {
   // The keys that have changed, in the order of their changes over all shards.
   static constexpr uint64_t kNoChange = UINT64_MAX;
   uint64_t first_change() const { return changed_.empty() ? kNoChange : changed_.begin()->first; }
-  Waited& take_changed();
+  WaitedKey& take_changed();
   // The caller has erased some of its waiters, and does not use it any more.
-  std::map<Place, Waiter>::iterator erase(Waited& waited, std::map<Place, Waiter>::iterator at);
-  void settle(Waited& waited);
+  std::map<Place, Waiter>::iterator erase(WaitedKey& waited, std::map<Place, Waiter>::iterator at);
+  void settle(WaitedKey& waited);
 
-  // Calls f(const Waited&) for the key in each database.
+  // Calls f(const WaitedKey&) for the key in each database.
   template <typename F>
   void each(const Key& key, F f) const {
     const auto [begin, end] = keys_.equal_range(key.position);
@@ -92,14 +92,14 @@ class WaitTable final : public MutationListener {
   void on_swap(int db_a, int db_b) override;
 
  private:
-  using Keys = std::unordered_multimap<Position, Waited>;
+  using Keys = std::unordered_multimap<Position, WaitedKey>;
   Keys::iterator find(int db, const Key& key);
-  void mark_changed(Waited& waited);
+  void mark_changed(WaitedKey& waited);
   void drop(Keys::iterator at);
 
   Keyspace& keyspace_;
   Keys keys_;
-  std::map<uint64_t, Waited*> changed_;
+  std::map<uint64_t, WaitedKey*> changed_;
   size_t moving_ = 0;
   Counter key_count_, minding_count_, polled_count_;
 };

@@ -37,7 +37,7 @@ bool is_candidate(const Entry& entry, const MapHand::Search& search) {
   if (entry.map() != search.map) return false;
   if (search.demotes) return search.entries.is_tierable(entry);
   if (search.spares_stubs && entry.is_cold()) return false;
-  return !entry.stays() && (!search.policy.only_expiring || entry.has_expiry());
+  return !entry.is_sticky() && (!search.policy.only_expiring || entry.has_expiry());
 }
 
 }  // namespace

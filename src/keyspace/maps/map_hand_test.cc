@@ -25,14 +25,14 @@ MapPolicy evicting_map(EvictionOrder order, const char* name = "m:*", uint64_t m
 template <typename Evict>
 bool has_evicted(const Evict& evict) {
   for (int searches = 0; searches < 1000; searches++) {
-    const Evicted evicted = evict();
-    if (evicted != Evicted::kNotYet) return evicted == Evicted::kYes;
+    const EvictResult evicted = evict();
+    if (evicted != EvictResult::kNotYet) return evicted == EvictResult::kYes;
   }
   FAIL("the search does not end");
   return false;
 }
 
-bool evict_first_map(MapStore& store, std::span<const Position> spared = {}) {
+bool evict_first_map(MapFixture& store, std::span<const Position> spared = {}) {
   return has_evicted([&] { return store.keyspace.evictor().evict_from_maps(map_bit(1), spared); });
 }
 
@@ -42,9 +42,9 @@ std::string map_key(int i) { return "m:" + std::to_string(i); }
 // left when 1000 keys have gone.
 template <typename Favour>
 int favoured_survivors(EvictionOrder order, const Favour& favour) {
-  MapStore store({evicting_map(order)});
+  MapFixture store({evicting_map(order)});
   store.fill("other", 2000);
-  for (int i = 0; i < 2000; i++) store.set(map_key(i), MapStore::kStartMs + 1'000'000);
+  for (int i = 0; i < 2000; i++) store.set(map_key(i), MapFixture::kStartMs + 1'000'000);
   store.pass(5000);
   for (int i = 0; i < 500; i++) favour(store, map_key(i));
   while (store.keys_of(1) > 1000) REQUIRE(evict_first_map(store));
@@ -59,9 +59,9 @@ int favoured_survivors(EvictionOrder order, const Favour& favour) {
 
 TEST_CASE("map hand: each order keeps the keys that it values") {
   using enum EvictionOrder;
-  const auto read = [](MapStore& store, const std::string& name) { store.get(name); };
-  const auto prolong = [](MapStore& store, const std::string& name) {
-    store.set(name, MapStore::kStartMs + 2'000'000);
+  const auto read = [](MapFixture& store, const std::string& name) { store.get(name); };
+  const auto prolong = [](MapFixture& store, const std::string& name) {
+    store.set(name, MapFixture::kStartMs + 2'000'000);
   };
   CHECK(favoured_survivors(kLru, read) > 470);
   CHECK(favoured_survivors(kLfu, read) > 470);
@@ -70,7 +70,7 @@ TEST_CASE("map hand: each order keeps the keys that it values") {
 }
 
 TEST_CASE("map hand: a map keeps times or frequencies, whatever the server keeps") {
-  MapStore store(
+  MapFixture store(
       {evicting_map(EvictionOrder::kLfu, "f*"), evicting_map(EvictionOrder::kLru, "r*")});
   for (const EvictionOrder of_server : {EvictionOrder::kLru, EvictionOrder::kLfu}) {
     store.keyspace.evictor().set({.order = of_server});
@@ -87,7 +87,7 @@ TEST_CASE("map hand: a map keeps times or frequencies, whatever the server keeps
 TEST_CASE("map hand: a tiny map evicts in exact order, also among many other keys") {
   for (const int others : {0, 30'000}) {
     for (const std::string prefix : {"m:", "m:{tag}"}) {
-      MapStore store({evicting_map(EvictionOrder::kLru)});
+      MapFixture store({evicting_map(EvictionOrder::kLru)});
       store.fill("other", others);
       while (store.keyspace.stats().evicted.get() < 2) {  // the hand learns where the map is not
         store.set(prefix);
@@ -108,7 +108,7 @@ TEST_CASE("map hand: a tiny map evicts in exact order, also among many other key
 }
 
 TEST_CASE("map hand: it finds keys that come to segments which it has learned to skip") {
-  MapStore store({evicting_map(EvictionOrder::kRandom)});
+  MapFixture store({evicting_map(EvictionOrder::kRandom)});
   store.fill("other", 5000);
   store.fill("m:{tag}", 3000);
   while (store.keys_of(1) > 0) REQUIRE(evict_first_map(store));
@@ -123,12 +123,12 @@ TEST_CASE("map hand: it finds keys that come to segments which it has learned to
 }
 
 TEST_CASE("map hand: keys that stick stay, and those without a TTL under the order ttl") {
-  MapStore store({evicting_map(EvictionOrder::kTtl)});
+  MapFixture store({evicting_map(EvictionOrder::kTtl)});
   store.fill("m:", 50);
-  store.set("m:sticks", MapStore::kStartMs + 1000);
-  store.keyspace.set_stays(0, Key("m:sticks"), store.keyspace.peek(0, Key("m:sticks")), true);
-  store.set("m:goes", MapStore::kStartMs + 2000);
-  store.set("m:flushed", MapStore::kStartMs + 500, 1);
+  store.set("m:sticks", MapFixture::kStartMs + 1000);
+  store.keyspace.set_sticky(0, Key("m:sticks"), store.keyspace.peek(0, Key("m:sticks")), true);
+  store.set("m:goes", MapFixture::kStartMs + 2000);
+  store.set("m:flushed", MapFixture::kStartMs + 500, 1);
   store.keyspace.flush(1);
   CHECK(evict_first_map(store));
   CHECK(!store.has("m:goes"));
@@ -138,7 +138,7 @@ TEST_CASE("map hand: keys that stick stay, and those without a TTL under the ord
 TEST_CASE("map hand: named keys stay, also if they are more than one sample") {
   for (const int named : {1, 10, 11, 200}) {
     CAPTURE(named);
-    MapStore store({evicting_map(EvictionOrder::kLru)});
+    MapFixture store({evicting_map(EvictionOrder::kLru)});
     store.fill("m:", named);
     std::vector<Position> spared;
     for (int i = 0; i < named; i++) spared.push_back(key_position(map_key(i)));
@@ -153,7 +153,7 @@ TEST_CASE("map hand: named keys stay, also if they are more than one sample") {
 }
 
 TEST_CASE("map hand: a key that another map has taken over is not evicted for the old one") {
-  MapStore store({evicting_map(EvictionOrder::kLru)});
+  MapFixture store({evicting_map(EvictionOrder::kLru)});
   store.fill("m:kept", 30);
   store.fill("m:", 30);
   store.define({evicting_map(EvictionOrder::kLru), evicting_map(EvictionOrder::kNone, "m:kept*")});
@@ -165,8 +165,8 @@ TEST_CASE("map hand: a key that another map has taken over is not evicted for th
 
 TEST_CASE("at maxmemory the largest group without a limit gives first") {
   using enum EvictionOrder;
-  MapStore store({evicting_map(kLru, "own:*", 0), evicting_map(kLru, "limited:*"),
-                  evicting_map(kNone, "never:*", 0)});
+  MapFixture store({evicting_map(kLru, "own:*", 0), evicting_map(kLru, "limited:*"),
+                    evicting_map(kNone, "never:*", 0)});
   store.keyspace.evictor().set({.order = kLru, .limited = true});
   for (const char* prefix : {"own:", "limited:", "never:"}) store.fill(prefix, 900);
   store.fill("out:", 300);
@@ -183,10 +183,10 @@ TEST_CASE("at maxmemory the largest group without a limit gives first") {
 
 TEST_CASE("volatile policies do not take max-idle for a TTL") {
   for (const EvictionOrder order : {EvictionOrder::kLru, EvictionOrder::kTtl}) {
-    MapStore store({{.name = "m:*", .max_idle_s = 100, .order = order, .only_expiring = true}});
+    MapFixture store({{.name = "m:*", .max_idle_s = 100, .order = order, .only_expiring = true}});
     store.keyspace.evictor().set({.order = order, .only_expiring = true, .limited = true});
     store.fill("m:", 300);
-    store.set("m:goes", MapStore::kStartMs + 1'000'000);
+    store.set("m:goes", MapFixture::kStartMs + 1'000'000);
     while (has_evicted([&] { return store.keyspace.evictor().evict(); })) {
     }
     CHECK(store.keys_of(1) == 300);

@@ -6,15 +6,15 @@
 
 namespace cobnut {
 
-class MapSorter {
+class MapReassigner {
  public:
-  explicit MapSorter(Keyspace& keyspace) : keyspace_(keyspace) {}
+  explicit MapReassigner(Keyspace& keyspace) : keyspace_(keyspace) {}
 
   bool run(int64_t deadline_us);  // of the monotonic clock. True: more is due
 
  private:
   Keyspace& keyspace_;
-  uint64_t sortings_ = 0;  // ShardMaps::sortings when the walk began
+  uint64_t reassignments_ = 0;  // ShardMaps::reassignments when the walk began
   std::optional<SlicedWalk> walk_;
 };
 

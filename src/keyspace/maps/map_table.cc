@@ -15,7 +15,7 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
   for (MapNumber map = 0; map < kMapNumbers; map++) {
     const MapPolicy& policy = policies_[map];
     const auto note = [map](MapSet& set, bool has) { set |= has ? map_bit(map) : 0; };
-    note(sets_.compressed, policy.learner != nullptr);
+    note(sets_.compressed, policy.trainer != nullptr);
     if (policy.name.empty()) continue;
     note(sets_.by_frequency, policy.order == EvictionOrder::kLfu);
     note(sets_.all, true);

@@ -19,7 +19,7 @@
 
 namespace cobnut {
 namespace compression {
-class Learner;
+class Trainer;
 }
 
 // A definition with the server's options filled in. The default is that of keys outside of maps.
@@ -36,7 +36,7 @@ struct MapPolicy {
   bool is_tiered = false;
   Awaits awaits = kAwaitsBoth;
   // It goes from one table to the next while the map is compressed. nullptr: the map is not.
-  std::shared_ptr<compression::Learner> learner;
+  std::shared_ptr<compression::Trainer> trainer;
 
   bool is_limited() const { return max_keys > 0 || max_bytes > 0; }
   bool evicts() const { return order != EvictionOrder::kNone; }

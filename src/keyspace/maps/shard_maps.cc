@@ -94,7 +94,7 @@ int64_t ShardMaps::idle_deadline_ms(int db, const Entry& entry) const {
   if (!(table_->sets().idling & map_bit(entry.map()))) return INT64_MAX;
   const int64_t max_idle_s = (*table_)[of(db, entry)].max_idle_s;
   if (max_idle_s == 0) return INT64_MAX;
-  const bool idles = pauses_ == 0 && now_.unix_ms != kNothingDue;
+  const bool idles = pauses_ == 0 && now_.unix_ms != kBeforeAllExpiry;
   const int64_t idle_s = idles ? idle_seconds(db, entry) : 0;
   return now_.unix_ms - now_.clock_ms % 1000 + (max_idle_s + 1 - idle_s) * 1000 - 1;
 }

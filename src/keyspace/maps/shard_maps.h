@@ -2,7 +2,7 @@
 // long. keyspace_maps.cc keeps it up to date.
 //
 //   M1  An entry holds the number of its map, so a lookup matches no prefix. After a change of the
-//       maps, MapSorter gives old entries their new number. Until it is done, of() matches the
+//       maps, MapReassigner gives old entries their new number. Until it is done, of() matches the
 //       prefix, and every decision about a key asks of(). Only the weights go by the old number.
 //   M2  The weight of a map is the exact sum over its entries. A Collection counts with the size
 //       that it had when its last change was committed.
@@ -26,7 +26,7 @@
 
 namespace cobnut {
 
-struct MapStats {
+struct MapCounters {
   Counter keys, bytes;
   Counter candidates;                             // keys that the map's policy may evict
   Counter tierable_bytes, cold_keys, cold_bytes;  // as in MapWeight
@@ -39,7 +39,7 @@ struct MapStats {
 
 struct MapAccount {
   MapWeight weight;
-  MapStats stats;
+  MapCounters stats;
   uint32_t restarted_s = 0;  // monotonic (M3)
 };
 
@@ -50,17 +50,17 @@ class ShardMaps {
 
   // -- M1
   MapNumber of(int db, const Entry& entry) const {
-    return is_sorting() ? table_->match(db, entry.key()) : entry.map();
+    return is_reassigning() ? table_->match(db, entry.key()) : entry.map();
   }
-  bool is_sorting() const { return keys_to_sort.get() != 0; }
-  Counter keys_to_sort;   // about so many are left for the walk
-  uint64_t sortings = 0;  // how often it had to begin anew
+  bool is_reassigning() const { return keys_to_reassign.get() != 0; }
+  Counter keys_to_reassign;    // about so many are left for the walk
+  uint64_t reassignments = 0;  // how often it had to begin anew
 
   // -- M2
   void add(MapNumber map, const MapWeight& difference);
   const MapWeight& weight(MapNumber map) const { return accounts_.read()[map].weight; }
-  const MapStats& stats(MapNumber map) const { return accounts_.read()[map].stats; }
-  MapStats& own_stats(MapNumber map) { return accounts_.write()[map].stats; }  // for the holder
+  const MapCounters& stats(MapNumber map) const { return accounts_.read()[map].stats; }
+  MapCounters& own_stats(MapNumber map) { return accounts_.write()[map].stats; }  // for the holder
   void reset_stats(MapNumber map) {
     if (accounts_.exists()) own_stats(map).reset();
   }
@@ -77,12 +77,12 @@ class ShardMaps {
   std::unordered_set<Position> just_loaded;
 
   // -- M3
-  void set_time(const Moment& now) { now_ = now; }
+  void set_time(const Timestamp& now) { now_ = now; }
   void pause_idling() { pauses_++; }
   void resume_idling();  // once for each pause. It restarts all idle times
   // Whether the wheel has to look at the key at some time.
   bool has_timer(const Entry& entry) const {
-    return entry.may_be_due() &&
+    return entry.may_hold_expired() &&
            (entry.has_deadline() || (table_->sets().idling & map_bit(entry.map())) != 0);
   }
   uint32_t idle_seconds(int db, const Entry& entry) const {  // as max-idle counts them
@@ -101,7 +101,7 @@ class ShardMaps {
   void publish(MapNumber map, const MapWeight& difference);
 
   MapTablePointer table_ = empty_table();
-  Moment now_;
+  Timestamp now_;
   uint32_t pauses_ = 0;
   Lazy<std::array<MapAccount, kMapNumbers>> accounts_;  // exist from the first map on
 };

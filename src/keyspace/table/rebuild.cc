@@ -17,7 +17,7 @@ void Rebuild::add(Position position, Handle handle, uint8_t eviction) {
   items_.push_back({position, handle, tick_of(handle, eviction), eviction});
 }
 
-Tick Rebuild::tick_of(Handle handle, uint8_t eviction) const {
+WheelTick Rebuild::tick_of(Handle handle, uint8_t eviction) const {
   if ((eviction & kTtlBit) == 0) return 0;
   const Entry& entry = *table_.parts_.entries.at(handle);
   return table_.tick_of(table_.parts_.maps.next_deadline_ms(table_.db(), entry));
@@ -180,14 +180,14 @@ bool Rebuild::arm_cells(Segment* segment, const Item* begin, const Item* end) {
   for (const Item* item = begin; item != end; item++) {
     if (item->tick == 0) continue;
     if (!table_.reserve_armed(segment)) return false;
-    Tick& armed = table_.armed_ticks(segment)[cell_of(item->position, segment->depth)];
+    WheelTick& armed = table_.armed_ticks(segment)[cell_of(item->position, segment->depth)];
     if (armed == 0 || item->tick < armed) armed = item->tick;
   }
   return true;
 }
 
 // The tick of the wheel's item for exactly this cell start among the old segments; 0: none.
-Tick Rebuild::old_tick(Position start) const {
+WheelTick Rebuild::old_tick(Position start) const {
   for (int i = 0; i < old_count_; i++) {
     if (!olds_[i] || olds_[i].segment()->armed == kNoHandle) continue;
     const Segment* old = olds_[i].segment();
@@ -201,11 +201,11 @@ Tick Rebuild::old_tick(Position start) const {
 // An item of an old cell that starts where a new one does goes on to serve it, if it fires in time.
 void Rebuild::inherit_armed(Segment* segment) {
   if (segment->armed == kNoHandle) return;
-  Tick* ticks = table_.armed_ticks(segment);
+  WheelTick* ticks = table_.armed_ticks(segment);
   for (uint32_t cell = 0; cell < kCells; cell++) {
     if (ticks[cell] == 0) continue;
     const Position start = cell_start(segment->base, segment->depth, cell);
-    const Tick old = old_tick(start);
+    const WheelTick old = old_tick(start);
     if (old != 0 && old <= ticks[cell]) {
       ticks[cell] = old;
     } else {

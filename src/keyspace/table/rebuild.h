@@ -39,7 +39,7 @@ class Rebuild {
   struct Item {
     Position position;  // after gather_for(): as much of it as places the key
     Handle handle;
-    Tick tick;  // 0: no expiry
+    WheelTick tick;  // 0: no expiry
     uint8_t eviction;
   };
   struct Leaf {
@@ -50,14 +50,14 @@ class Rebuild {
 
   void take_old(SegmentRef old);
   void look_at_keys(size_t first, const Segment* segment, bool one_slot);
-  Tick tick_of(Handle handle, uint8_t eviction) const;
+  WheelTick tick_of(Handle handle, uint8_t eviction) const;
   bool fill(Position base, uint32_t depth, SegmentClass smallest, Item* begin, Item* end);
   bool split(Position base, uint32_t depth, Item* begin, Item* end);
   enum class Fit { kYes, kTooFull, kNoMemory };
   Fit fit(Position base, uint32_t depth, SegmentClass segment_class, Item* begin, Item* end);
   bool arm_cells(Segment* segment, const Item* begin, const Item* end);
   void inherit_armed(Segment* segment);
-  Tick old_tick(Position cell_start) const;
+  WheelTick old_tick(Position cell_start) const;
   void release_olds();
 
   Table& table_;

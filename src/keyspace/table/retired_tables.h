@@ -15,7 +15,7 @@ namespace cobnut {
 class RetiredTables {
  public:
   explicit RetiredTables(EntryStore& entries)
-      : entries_(entries), values_(entries.heap().freed_in_slices()) {}
+      : entries_(entries), values_(entries.heap().lazy_free_stats()) {}
 
   void add(std::unique_ptr<Table> table);
   bool free_step();  // about 40 us. False: there was nothing to free
@@ -35,7 +35,7 @@ class RetiredTables {
   void weigh(Retired& retired);
 
   EntryStore& entries_;
-  FreedInSlices& values_;
+  LazyFreeStats& values_;
   size_t metadata_bytes_ = 0;
   std::vector<Retired> to_free_;
   std::vector<const Table*> pinned_;  // by the database that they were in then

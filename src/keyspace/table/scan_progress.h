@@ -15,7 +15,7 @@ namespace cobnut {
 
 class ScanProgress {
  public:
-  void rest_at(uint64_t cursor) {
+  void pause_at(uint64_t cursor) {
     const ScanPoint at = scan_point(cursor);
     const bool begun = at.width_log2 != ScanPoint::kUnknown;
     const uint32_t range_end = begun ? at.slot + (1u << at.width_log2) : at.slot;

@@ -14,7 +14,7 @@ TEST_CASE("visit_segment() meets each key exactly once, while the table grows an
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     const std::string tag = seed % 3 == 0 ? "{tag}" : "";  // one slot has segments of its own
-    MapStore store;
+    MapFixture store;
     store.fill(tag + "stays", 1000);
     int others = 0;
     const auto resize_to = [&](int count) {

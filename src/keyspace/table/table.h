@@ -116,11 +116,11 @@ class alignas(64) Table final : public SegmentOwner {
     leaf(position).segment()->lacks_maps &= ~map_bit(map);
   }
 
-  // -- expiry. fire() looks through the cell that an item of the wheel names, and calls `due` for
-  // each key that has expired or has members that have. `due` removes them, and returns true if the
-  // entry is still there.
-  using Due = std::function<bool(Position position, const Found& found)>;
-  void fire(Position cell_start, Tick tick, int64_t now_ms, const Due& due);
+  // -- expiry. fire() looks through the cell that an item of the wheel names, and calls
+  // `on_expired` for each key that has expired or has members that have. `on_expired` removes them,
+  // and returns true if the entry is still there.
+  using OnExpired = std::function<bool(Position position, const Found& found)>;
+  void fire(Position cell_start, WheelTick tick, int64_t now_ms, const OnExpired& on_expired);
 
   // -- walks
   using Visit = std::function<void(const Entry& entry)>;
@@ -169,7 +169,7 @@ class alignas(64) Table final : public SegmentOwner {
   bool shrink_segment(Position base, SegmentRef ref);
   void release_segment(Segment* segment);
 
-  Tick tick_of(int64_t deadline_ms) const;
+  WheelTick tick_of(int64_t deadline_ms) const;
   uint32_t* armed_ticks(const Segment* segment) const;
   bool reserve_armed(Segment* segment);
 

@@ -325,7 +325,7 @@ TEST_CASE("an armed cell costs one wheel item, whatever its segment goes through
   CHECK(b.wheel.items() < kKeys * 6 / 10);
   size_t fired = 0, removed = 0;
   for (int64_t now = kNow; now < kNow + 3'700'000; now += 500) {
-    b.wheel.advance(now, SIZE_MAX, [&](uint64_t item, Tick tick) {
+    b.wheel.advance(now, SIZE_MAX, [&](uint64_t item, WheelTick tick) {
       fired++;
       b.table.fire(item_start(item), tick, now, [&](Position position, const Found& found) {
         REQUIRE(found->expiry_ms() < now);

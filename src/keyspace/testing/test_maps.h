@@ -43,7 +43,7 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
     if (keyspace.size(db) == 0) continue;
     keyspace.reader(db).with_expired().for_each([&](Bytes key, const Entry& entry) {
       const size_t bytes = keyspace.memory_of(db, keyspace.stored(db, Key(key)));
-      const bool may_go = !entry.stays();
+      const bool may_go = !entry.is_sticky();
       const bool is_tierable = could_go_down(keyspace, entry), is_cold = entry.is_cold();
       const MapWeight weight{1,           bytes,
                              may_go,      may_go && entry.has_expiry(),
@@ -68,26 +68,26 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
   return fault;
 }
 
-class MapStore {
+class MapFixture {
  public:
   static constexpr int64_t kStartMs = 1'700'000'040'000;  // a whole minute
 
-  explicit MapStore(const std::vector<MapPolicy>& maps = {}) {
+  explicit MapFixture(const std::vector<MapPolicy>& maps = {}) {
     keyspace.set_now_ms(kStartMs);
     define(maps);
   }
-  ~MapStore() { CHECK(fault_in_maps(keyspace) == ""); }
+  ~MapFixture() { CHECK(fault_in_maps(keyspace) == ""); }
 
   void define(const std::vector<MapPolicy>& maps) { keyspace.set_maps(map_table_of(maps)); }
   void pass(int64_t ms) { keyspace.set_now_ms(keyspace.now_ms() + ms); }
   void run_background() {
-    while (keyspace.upkeep().run(1'000'000) || sorter.run(INT64_MAX)) {
+    while (keyspace.upkeep().run(1'000'000) || reassigner.run(INT64_MAX)) {
     }
   }
   void set(const std::string& name, int64_t expiry_ms = kNoExpiry, int db = 0) {
     const Key key(name);
     ASSERT(keyspace.put(db, key, keyspace.edit(db, key), string_value("some bytes"), expiry_ms,
-                        Event::kSet) == Written::kOk);
+                        Event::kSet) == WriteResult::kOk);
   }
   // The keys <prefix>0, <prefix>1, ...
   void fill(const std::string& prefix, int count, int db = 0) {
@@ -102,7 +102,7 @@ class MapStore {
 
   PagePool pages;
   Keyspace keyspace{0, kSlots, 2, pages, large_allocator(AllocatorKind::kPooled), kStartMs};
-  MapSorter sorter{keyspace};
+  MapReassigner reassigner{keyspace};
 };
 
 }  // namespace cobnut::testing

@@ -27,7 +27,7 @@ CollectionHeap::~CollectionHeap() {
 
 void CollectionHeap::discard(Collection* collection) {
   if (collection->elements() > kFreedAtOnceMost || collection->is_observed()) {
-    freed_in_slices_.waiting.add(1);
+    lazy_free_stats_.waiting.add(1);
     waiting_bytes_ += collection->bytes();
     if (!collection->is_observed()) return discarded_.push_back(collection);
     Observation& observation = observed_.at(collection);
@@ -50,8 +50,8 @@ bool CollectionHeap::free_step() {
     } else {
       delete collection;
       discarded_.pop_back();
-      freed_in_slices_.waiting.add(0 - uint64_t{1});
-      freed_in_slices_.freed.add(1);
+      lazy_free_stats_.waiting.add(0 - uint64_t{1});
+      lazy_free_stats_.freed.add(1);
     }
   }
   return !discarded_.empty() || !discarded_blocks_.empty();

@@ -29,7 +29,7 @@ class MemberObserver;
 
 // Counts values that are freed in slices: large ones, and all of a flushed database. Written by the
 // thread that holds the shard, read by INFO from any thread.
-struct FreedInSlices {
+struct LazyFreeStats {
   Counter waiting;  // lazyfree_pending_objects
   Counter freed;    // lazyfreed_objects
 };
@@ -56,7 +56,7 @@ class CollectionHeap {
   void discard(char* block, size_t bytes) { discarded_blocks_.add(block, bytes); }
   // Frees one slice, which takes some microseconds. True: more is left.
   bool free_step();
-  FreedInSlices& freed_in_slices() { return freed_in_slices_; }
+  LazyFreeStats& lazy_free_stats() { return lazy_free_stats_; }
 
  private:
   friend class Collection;
@@ -65,7 +65,7 @@ class CollectionHeap {
   size_t waiting_bytes_ = 0;  // of those
   std::vector<Collection*> discarded_;
   DiscardedBlocks discarded_blocks_;
-  FreedInSlices freed_in_slices_;
+  LazyFreeStats lazy_free_stats_;
 
   struct Observation {
     MemberObserver* observer;

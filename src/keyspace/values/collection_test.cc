@@ -77,7 +77,7 @@ struct Shard {
     REQUIRE(
         keyspace.put(0, k, keyspace.edit(0, k),
                      {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = value},
-                     expiry_ms, Event::kHset) == Written::kOk);
+                     expiry_ms, Event::kHset) == WriteResult::kOk);
     return value;
   }
   void pass(int64_t ms) {
@@ -100,7 +100,7 @@ TEST_CASE("a collection is found, overwritten, removed and flushed; its memory i
   s.put("a", 5000);  // discards the small one at once, this one later in slices
   const Key a("a");
   CHECK(s.keyspace.put(0, a, s.keyspace.edit(0, a), string_value("text"), kNoExpiry, Event::kSet) ==
-        Written::kOk);
+        WriteResult::kOk);
   CHECK(s.keyspace.find(0, a)->collection() == nullptr);
   CHECK(s.keyspace.heap().used_bytes() >= 5000 * kBlockBytes);
   CHECK(s.keyspace.entry_bytes() < kBlockBytes);  // what waits to be freed does not count
@@ -120,7 +120,7 @@ TEST_CASE("a collection is found, overwritten, removed and flushed; its memory i
 
 TEST_CASE("values that wait to be freed in slices, and those that were freed so, are counted") {
   Shard s;
-  const FreedInSlices& values = s.keyspace.heap().freed_in_slices();
+  const LazyFreeStats& values = s.keyspace.heap().lazy_free_stats();
   const auto remove = [&](Bytes key) {
     const Key k(key);
     s.keyspace.remove(0, k, s.keyspace.edit(0, k), Event::kDel);
@@ -156,7 +156,7 @@ TEST_CASE("members that are due are reaped, the key goes with the last") {
   s.put("c", 3);
   auto* c = static_cast<Blocks*>(s.keyspace.find(0, Key("c"))->collection());
   c->add(kNow + 800);
-  CHECK(s.keyspace.arm_members(0, Key("c"), s.keyspace.find(0, Key("c"))) == Written::kOk);
+  CHECK(s.keyspace.arm_members(0, Key("c"), s.keyspace.find(0, Key("c"))) == WriteResult::kOk);
   CHECK(s.keyspace.expiring_size(0) == 1);  // keys, not members
   s.pass(400);
   CHECK(s.keyspace.size(0) == 3);
@@ -180,13 +180,13 @@ TEST_CASE("deadlines of members survive growth of the table and another expiry o
     const std::string name = "key" + std::to_string(i);
     const Key key(name);
     CHECK(s.keyspace.set_expiry(0, key, s.keyspace.edit(0, key), kNow + 100'000, Event::kExpire) ==
-          Written::kOk);
+          WriteResult::kOk);
   }
   for (int i = 0; i < kKeys; i += 4) {
     const std::string name = "key" + std::to_string(i);
     const Key key(name);
     CHECK(s.keyspace.set_expiry(0, key, s.keyspace.edit(0, key), kNoExpiry, Event::kPersist) ==
-          Written::kOk);
+          WriteResult::kOk);
   }
   s.pass(9000);
   CHECK(s.keyspace.size(0) == kKeys);
@@ -203,7 +203,7 @@ TEST_CASE("a value handed to another shard takes its account along") {
   CHECK(
       to.keyspace.put(0, Key("b"), {},
                       {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = value},
-                      kNoExpiry, Event::kRenameTo) == Written::kOk);
+                      kNoExpiry, Event::kRenameTo) == WriteResult::kOk);
   const Found old = from.keyspace.peek(0, Key("a"));
   from.keyspace.remove_moved(0, Key("a"), old, Event::kRenameFrom);
   CHECK(from.keyspace.heap().used_bytes() == 0);
@@ -226,7 +226,7 @@ TEST_CASE("a blob grows, shrinks and is reformed in its entry") {
     blob[0] = 'x';
     blob[bytes - 1] = bytes == 1 ? 'x' : 'y';
     CHECK(s.keyspace.set_expiry(0, key, found, kNow + static_cast<int64_t>(bytes) + 1000,
-                                Event::kExpire) == Written::kOk);
+                                Event::kExpire) == WriteResult::kOk);
     found = s.keyspace.peek(0, key);
   }
   CHECK(found->type() == Type::kList);
@@ -235,13 +235,13 @@ TEST_CASE("a blob grows, shrinks and is reformed in its entry") {
   CHECK(s.keyspace.reform(
             0, key, found,
             {.type = Type::kList, .encoding = Encoding::kQuicklist, .collection = value}) ==
-        Written::kOk);
+        WriteResult::kOk);
   CHECK(found->collection() == value);
   CHECK(found->expiry_ms() == kNow + 1007);
   CHECK(
       s.keyspace.reform(0, key, found,
                         {.type = Type::kList, .encoding = Encoding::kListpack, .bytes = "blob"}) ==
-      Written::kOk);
+      WriteResult::kOk);
   CHECK(found->bytes() == "blob");
   CHECK(s.keyspace.expiring_size(0) == 1);
   CHECK(s.keyspace.heap().used_bytes() == 0);

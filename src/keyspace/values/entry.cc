@@ -10,22 +10,22 @@
 
 namespace cobnut {
 
-EntryOutside Entry::outside_at(size_t offset) const {
-  EntryOutside outside;
+ExternalBlock Entry::outside_at(size_t offset) const {
+  ExternalBlock outside;
   memcpy(&outside, raw() + offset, sizeof(outside));
   return outside;
 }
 
 Bytes Entry::long_key() const {
   if (flags() & kLargeKey) {
-    const EntryOutside outside = outside_at(key_offset());
+    const ExternalBlock outside = outside_at(key_offset());
     return {outside.block, outside.bytes};
   }
   return {raw() + key_offset(), key_stored_bytes()};
 }
 
 size_t Entry::long_key_stored_bytes() const {
-  if (flags() & kLargeKey) return sizeof(EntryOutside);
+  if (flags() & kLargeKey) return sizeof(ExternalBlock);
   uint16_t rest;
   memcpy(&rest, raw() + sizeof(Entry), sizeof(rest));
   return key_length_byte() | static_cast<size_t>(rest) << 8;

@@ -10,8 +10,8 @@
 //
 // The header has 8 bytes if key and value are shorter than 256 bytes: a key of 16 bytes and a value
 // of 64 take 88 bytes, in a block of 96. Longer values than kInlineValueMax and longer keys than
-// kInlineKeyMax have a block of their own (memory/large.h), and the entry has an EntryOutside of 12
-// bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
+// kInlineKeyMax have a block of their own (memory/large.h), and the entry has an ExternalBlock of
+// 12 bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
 // while the log was on have a place (log_location.h). A string may be compressed, and all lengths
@@ -58,9 +58,9 @@ enum EntryFlag : uint16_t {
   kMapExpiry = kExpiry6 | kExpiry8,  // both bits: 6 bytes, and the TTL is that of a map
   kWideKey = 1 << 2,
   kValueLength2 = 1 << 3,
-  kLargeValue = 1 << 4,  // an EntryOutside stands for the value, whose length has 4 bytes
-  kPlaced = 1 << 5,
-  kLargeKey = 1 << 6,  // an EntryOutside stands for the key
+  kLargeValue = 1 << 4,  // an ExternalBlock stands for the value, whose length has 4 bytes
+  kHasLocation = 1 << 5,
+  kLargeKey = 1 << 6,  // an ExternalBlock stands for the key
   kNoEvict = 1 << 7,
   kCollection = 1 << 8,     // the value is a pointer to a Collection
   kMembersExpire = 1 << 9,  // some member of the collection may have a deadline
@@ -73,11 +73,11 @@ constexpr int kMapBitsAt = 11;
 constexpr uint32_t kAccessMask = (1u << 24) - 1;
 
 // What stands in the entry for bytes that live outside of it.
-struct [[gnu::packed]] EntryOutside {
+struct [[gnu::packed]] ExternalBlock {
   char* block;
   uint32_t bytes;  // of the block: a key's length, a value's capacity
 };
-static_assert(sizeof(EntryOutside) == 12);
+static_assert(sizeof(ExternalBlock) == 12);
 
 // What commands may ask of an entry. Only EntryStore lays it out, on behalf of Keyspace.
 class alignas(8) Entry {
@@ -100,7 +100,7 @@ class alignas(8) Entry {
   // A key in a map may also idle too long. These two test for both at once, so that other keys pay
   // nothing for maps.
   bool may_expire() const { return (flags() & (kExpiry6 | kExpiry8 | kMapBits)) != 0; }
-  bool may_be_due() const {
+  bool may_hold_expired() const {
     return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire | kMapBits)) != 0;
   }
   int64_t next_deadline_ms() const;  // the earlier of both, or INT64_MAX
@@ -132,13 +132,13 @@ class alignas(8) Entry {
   size_t text_size() const;  // without decompressing it
   // `clock_ms` is monotonic. If the last use was under an LFU policy, only its minute is known.
   uint32_t idle_seconds(int64_t clock_ms) const;
-  bool stays() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
+  bool is_sticky() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
   MapNumber map() const { return static_cast<MapNumber>(flags() >> kMapBitsAt); }
 
   // Its last whole record in the log. An entry without room for that has no place, and keeps none.
-  bool has_room_for_place() const { return (flags() & kPlaced) != 0; }
-  LogPlace place() const;
-  void set_place(LogPlace place);
+  bool has_room_for_location() const { return (flags() & kHasLocation) != 0; }
+  LogLocation location() const;
+  void set_location(LogLocation location);
 
   // A copy of the first 8 bytes, by one atomic load. It has no key, no value and no expiry time.
   Entry header() const {
@@ -194,14 +194,14 @@ class alignas(8) Entry {
   }
   const char* raw() const { return reinterpret_cast<const char*>(this); }
   char* raw() { return reinterpret_cast<char*>(this); }
-  size_t place_offset() const;
+  size_t location_offset() const;
   size_t key_offset() const;
   size_t value_offset() const;
   size_t value_length() const;
   size_t key_stored_bytes() const;  // in the entry: of the key or of what stands for it
   size_t long_key_stored_bytes() const;
   size_t long_value_length() const;
-  EntryOutside outside_at(size_t offset) const;
+  ExternalBlock outside_at(size_t offset) const;
   Bytes long_key() const;
 
   uint8_t type_encoding_;
@@ -243,7 +243,7 @@ constexpr KeyOffsets key_offsets() {
     if (flags & kWideKey) at += 2;
     if (flags & kValueLength2) at += 1;
     if (flags & kLargeValue) at += 3;
-    if (flags & kPlaced) at += sizeof(LogPlace);
+    if (flags & kHasLocation) at += sizeof(LogLocation);
     if (flags & (kExpiry6 | kExpiry8)) at += flags & kExpiry6 ? 6 : 8;
     offsets.of[flags] = static_cast<uint8_t>(at);
   }
@@ -252,16 +252,16 @@ constexpr KeyOffsets key_offsets() {
 inline constexpr KeyOffsets kKeyOffsets = key_offsets();
 }  // namespace internal
 
-inline size_t Entry::place_offset() const {
+inline size_t Entry::location_offset() const {
   return internal::kKeyOffsets.of[flags() & kEntryLengthFlags];
 }
-inline LogPlace Entry::place() const {
-  LogPlace place;
-  if (has_room_for_place()) memcpy(&place, raw() + place_offset(), sizeof place);
-  return place;
+inline LogLocation Entry::location() const {
+  LogLocation location;
+  if (has_room_for_location()) memcpy(&location, raw() + location_offset(), sizeof location);
+  return location;
 }
-inline void Entry::set_place(LogPlace place) {
-  if (has_room_for_place()) memcpy(raw() + place_offset(), &place, sizeof place);
+inline void Entry::set_location(LogLocation location) {
+  if (has_room_for_location()) memcpy(raw() + location_offset(), &location, sizeof location);
 }
 inline size_t Entry::key_offset() const {
   return internal::kKeyOffsets.of[flags() & kEntryShapeFlags];

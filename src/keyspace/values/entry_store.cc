@@ -13,7 +13,7 @@ namespace cobnut {
 // Where everything is in an entry of certain lengths.
 struct EntryShape {
   uint16_t flags = 0;
-  size_t key_stored = 0;    // bytes of the key or of its EntryOutside
+  size_t key_stored = 0;    // bytes of the key or of its ExternalBlock
   size_t value_stored = 0;  // likewise
   size_t key_at = 0;
 
@@ -42,12 +42,12 @@ struct EntryShape {
     shape.value_stored = value_bytes;
     if (key_bytes > kInlineKeyMax) {
       shape.flags |= kLargeKey;
-      shape.key_stored = sizeof(EntryOutside);
+      shape.key_stored = sizeof(ExternalBlock);
     } else if (key_bytes > UINT8_MAX) {
       shape.flags |= kWideKey;
     }
     shape.flags |= value_flags(value_bytes);
-    if (shape.flags & kLargeValue) shape.value_stored = sizeof(EntryOutside);
+    if (shape.flags & kLargeValue) shape.value_stored = sizeof(ExternalBlock);
     shape.key_at = internal::kKeyOffsets.of[shape.flags & kEntryShapeFlags];
     return shape;
   }
@@ -57,7 +57,7 @@ struct EntryShape {
     shape.flags = entry.flags();
     shape.key_at = entry.key_offset();
     shape.key_stored = entry.key_stored_bytes();
-    shape.value_stored = entry.flags() & kLargeValue ? sizeof(EntryOutside) : entry.value_length();
+    shape.value_stored = entry.flags() & kLargeValue ? sizeof(ExternalBlock) : entry.value_length();
     return shape;
   }
 };
@@ -180,13 +180,13 @@ void EntryStore::set_idle_seconds(Entry* entry, uint32_t seconds) const {
 
 // Writes a new entry. The caller has filled the block of a value that is outside of it.
 void EntryStore::write(char* block, const EntryShape& shape, const EntryContent& content,
-                       EntryOutside key_outside, EntryOutside value_outside) const {
+                       ExternalBlock key_outside, ExternalBlock value_outside) const {
   block[0] = static_cast<char>(type_and_encoding(content.type, content.encoding));
   set_flags(block, shape.flags | access_flag_);
   memcpy(block + offsetof(Entry, access_), &access_now_, sizeof(Entry::access_));
   set_key_length(block, shape.flags, content.key.size());
   set_value_length(block, shape.flags, content.value_bytes);
-  reinterpret_cast<Entry*>(block)->set_place({});
+  reinterpret_cast<Entry*>(block)->set_location({});
   set_expiry(block, shape.flags, shape.key_at, content.expiry_ms);
   if (shape.flags & kLargeKey) {
     memcpy(block + shape.key_at, &key_outside, sizeof(key_outside));
@@ -203,7 +203,7 @@ void EntryStore::write(char* block, const EntryShape& shape, const EntryContent&
 Handle EntryStore::create(const EntryContent& content) {
   DEBUG_ASSERT(content.value.size() <= content.value_bytes);
   if (content.value_bytes > kValueBytesMax || content.key.size() > kValueBytesMax) return kNoHandle;
-  uint16_t flags = EntryShape::expiry_flag(content) | place_flag_;
+  uint16_t flags = EntryShape::expiry_flag(content) | location_flag_;
   if (content.collection != nullptr) [[unlikely]] {
     flags |= kCollection;
     if (content.collection->next_expiry_ms() != INT64_MAX) flags |= kMembersExpire;
@@ -220,7 +220,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
   const EntryShape shape = EntryShape::of(content.key.size(), content.value_bytes, flags);
   const Handle handle = pool_.allocate(shape.bytes());
   if (handle == kNoHandle) return kNoHandle;
-  EntryOutside key{}, value{};
+  ExternalBlock key{}, value{};
   if (shape.flags & kLargeKey) {
     key = {allocate_large(content.key.size()), static_cast<uint32_t>(content.key.size())};
     if (key.block == nullptr) {
@@ -251,7 +251,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
 }
 
 void EntryStore::inherit(Entry* entry, const Entry& before, bool with_use) const {
-  entry->set_place(before.place());
+  entry->set_location(before.location());
   entry->set_flags(entry->flags() | (before.flags() & kInheritedFlags));
   if (!with_use) return;
   if (before.flags() & kCountsUses) {
@@ -264,7 +264,7 @@ void EntryStore::inherit(Entry* entry, const Entry& before, bool with_use) const
 [[gnu::noinline]] Handle EntryStore::create_successor(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
   const uint16_t kept = at(old)->flags() & kInheritedFlags;
-  if (handle == kNoHandle || (changes_are_uses_ && (kept | place_flag_) == 0)) [[likely]]
+  if (handle == kNoHandle || (changes_are_uses_ && (kept | location_flag_) == 0)) [[likely]]
     return handle;
   inherit(at(handle), *at(old), !changes_are_uses_);
   return handle;
@@ -283,11 +283,11 @@ Handle EntryStore::create_twin(Handle old, const EntryContent& content) {
   if (entry->flags() & (kLargeKey | kLargeValue | kCollection)) [[unlikely]] {
     if (Collection* collection = entry->collection()) heap_.discard(collection);
     if (entry->flags() & kLargeKey) {
-      const EntryOutside outside = entry->outside_at(entry->key_offset());
+      const ExternalBlock outside = entry->outside_at(entry->key_offset());
       release_large(outside.block, outside.bytes);
     }
     if (entry->flags() & kLargeValue) {
-      const EntryOutside outside = entry->outside_at(entry->value_offset());
+      const ExternalBlock outside = entry->outside_at(entry->value_offset());
       release_large(outside.block, outside.bytes);
     }
   }
@@ -308,7 +308,7 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   const size_t value_at = entry->value_offset();
   char* to = entry->raw() + value_at;
   if (flags & kLargeValue) [[unlikely]] {
-    const EntryOutside outside = entry->outside_at(value_at);
+    const ExternalBlock outside = entry->outside_at(value_at);
     const bool fits = suits_block(content.value_bytes, outside.bytes);
     if (!fits || is_lent(outside.block, outside.bytes)) return false;
     to = outside.block;
@@ -334,14 +334,14 @@ Handle EntryStore::with_expiry(Handle handle, int64_t expiry_ms, bool is_map_ttl
   return handle;
 }
 
-Handle EntryStore::with_room_for_place(Handle handle) {
-  return reshape(handle, at(handle)->flags() | kPlaced, at(handle)->expiry_ms());
+Handle EntryStore::with_room_for_location(Handle handle) {
+  return reshape(handle, at(handle)->flags() | kHasLocation, at(handle)->expiry_ms());
 }
 
 // Changes what stands between the lengths and the key: the place and the expiry.
 Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   const EntryShape old_shape = EntryShape::of(*at(handle));
-  const LogPlace place = at(handle)->place();
+  const LogLocation location = at(handle)->location();
   EntryShape shape = old_shape;
   shape.flags = flags;
   shape.key_at = internal::kKeyOffsets.of[flags & kEntryShapeFlags];
@@ -353,7 +353,7 @@ Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   char* out = pool_.at(to);
   memcpy(out, old, internal::kKeyOffsets.of[flags & kEntryLengthFlags]);
   set_flags(out, flags);
-  at(to)->set_place(place);
+  at(to)->set_location(location);
   set_expiry(out, flags, shape.key_at, expiry_ms);
   memcpy(out + shape.key_at, old + old_shape.key_at, shape.key_stored + shape.value_stored);
   if (!same_block) pool_.release(handle);  // what lies outside has moved along
@@ -362,9 +362,9 @@ Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
 
 // Gives `entry` a copy of its value, if the block is lent. False: no memory.
 bool EntryStore::stop_sharing(Entry* entry) {
-  const EntryOutside lent = entry->outside_at(entry->value_offset());
+  const ExternalBlock lent = entry->outside_at(entry->value_offset());
   if (!is_lent(lent.block, lent.bytes)) return true;
-  const EntryOutside own{allocate_large(lent.bytes), lent.bytes};
+  const ExternalBlock own{allocate_large(lent.bytes), lent.bytes};
   if (own.block == nullptr) return false;
   memcpy(own.block, lent.block, entry->value_length());
   memcpy(entry->raw() + entry->value_offset(), &own, sizeof(own));
@@ -377,7 +377,7 @@ bool EntryStore::stop_sharing(Entry* entry) {
 bool EntryStore::grow_outside(Entry* entry, size_t bytes) {
   const size_t at = entry->value_offset();
   const size_t length = entry->value_length();
-  EntryOutside outside = entry->outside_at(at);
+  ExternalBlock outside = entry->outside_at(at);
   if (bytes <= outside.bytes) {
     copy_value(outside.block + length, {}, bytes - std::min(bytes, length));
     return true;
@@ -465,9 +465,9 @@ void EntryStore::note_members_expire(Handle handle) {
   set_flags(block, at(handle)->flags() | kMembersExpire);
 }
 
-void EntryStore::set_stays(Handle handle, bool stays) {
+void EntryStore::set_sticky(Handle handle, bool is_sticky) {
   const uint16_t others = at(handle)->flags() & static_cast<uint16_t>(~kNoEvict);
-  set_flags(pool_.at(handle), stays ? others | kNoEvict : others);
+  set_flags(pool_.at(handle), is_sticky ? others | kNoEvict : others);
 }
 
 void EntryStore::set_map(Entry* entry, MapNumber map) const {
@@ -486,18 +486,18 @@ void EntryStore::forget_value(Handle handle) {
   ASSERT(!entry->is_compressed());
   const size_t value_at = entry->value_offset();
   if (entry->flags() & kLargeValue) {
-    const EntryOutside outside = entry->outside_at(value_at);
+    const ExternalBlock outside = entry->outside_at(value_at);
     large_bytes_ -= large_.held_bytes(outside.block, outside.bytes);
   } else {
     ASSERT(entry->flags() & kCollection);
   }
-  static_assert(offsetof(EntryOutside, block) == 0);  // either begins with a pointer
+  static_assert(offsetof(ExternalBlock, block) == 0);  // either begins with a pointer
   memset(pool_.at(handle) + value_at, 0, sizeof(void*));
 }
 
 bool EntryStore::move_long_value(Handle handle) {
   const size_t value_at = at(handle)->value_offset();
-  EntryOutside outside = at(handle)->outside_at(value_at);
+  ExternalBlock outside = at(handle)->outside_at(value_at);
   if (!large_.should_move(outside.block, outside.bytes) || is_lent(outside.block, outside.bytes))
     return false;
   char* const moved = large_.allocate(outside.bytes);
@@ -523,13 +523,13 @@ std::unique_ptr<Entry[]> EntryStore::detach(const Entry& stub, Bytes value) {
   set_flags(block, shape.flags);
   set_key_length(block, shape.flags, key.size());
   set_value_length(block, shape.flags, length);
-  copy[0].set_place(stub.place());
+  copy[0].set_location(stub.location());
   set_expiry(block, shape.flags, shape.key_at, stub.expiry_ms());
   char* const value_at = std::copy(key.begin(), key.end(), block + shape.key_at);
   if (value.empty()) {
     std::ranges::copy(packed, value_at);
   } else {
-    const EntryOutside outside{const_cast<char*>(value.data()), UINT32_MAX};
+    const ExternalBlock outside{const_cast<char*>(value.data()), UINT32_MAX};
     memcpy(value_at, &outside, sizeof outside);
     copy[0].type_encoding_ = type_and_encoding(stub.type(), stub.hot_encoding());
   }
@@ -538,7 +538,7 @@ std::unique_ptr<Entry[]> EntryStore::detach(const Entry& stub, Bytes value) {
 
 size_t EntryStore::bytes_for(const EntryContent& content) const {
   const EntryShape shape = EntryShape::of(content.key.size(), content.value_bytes,
-                                          EntryShape::expiry_flag(content) | place_flag_);
+                                          EntryShape::expiry_flag(content) | location_flag_);
   const size_t capacity =
       content.will_grow ? grown_capacity(content.type, content.value_bytes) : content.value_bytes;
   if (!(shape.flags & kLargeValue)) return Pool::block_bytes_max(shape.bytes());
@@ -556,7 +556,7 @@ size_t EntryStore::own_bytes_of(Handle handle) const {
   const Entry* entry = at(handle);
   size_t bytes = pool_.block_bytes_of(handle);
   const auto add_outside = [&](size_t offset) {
-    const EntryOutside outside = entry->outside_at(offset);
+    const ExternalBlock outside = entry->outside_at(offset);
     if (outside.block != nullptr) bytes += large_.held_bytes(outside.block, outside.bytes);
   };
   if (entry->flags() & kLargeKey) add_outside(entry->key_offset());

@@ -78,15 +78,17 @@ class EntryStore {
   // Gives the entry another expiry. Returns its handle, which changes if the entry needs another
   // block. kNoHandle: no memory, nothing changed.
   Handle with_expiry(Handle handle, int64_t expiry_ms, bool is_map_ttl = false);
-  Handle with_room_for_place(Handle handle);  // the same for Entry::place()
-  void make_room_for_places(bool makes) { place_flag_ = makes ? kPlaced : 0; }  // in new entries
+  Handle with_room_for_location(Handle handle);  // the same for Entry::location()
+  void make_room_for_locations(bool makes) {
+    location_flag_ = makes ? kHasLocation : 0;
+  }  // in new entries
   // Resizes the value to `bytes`, with room to grow, and returns where it is. The old content is
   // kept, the rest is zero. *handle changes if the entry moves. nullptr: no memory, nothing
   // changed.
   char* resize_value(Handle* handle, Encoding encoding, size_t bytes);
   void set_integer(Handle handle, int64_t value);
   void note_members_expire(Handle handle);
-  void set_stays(Handle handle, bool stays);  // Entry::stays()
+  void set_sticky(Handle handle, bool is_sticky);  // Entry::is_sticky()
   void set_map(Entry* entry, MapNumber map) const;
   void set_map_ttl(Entry* entry, bool is_map_ttl) const;  // Entry::has_map_ttl()
   // Another entry has taken over the Collection or the block of this one, which may only be
@@ -191,7 +193,7 @@ class EntryStore {
   char* allocate_large(size_t bytes);
   void release_large(char* block, size_t bytes);
   void write(char* block, const struct EntryShape& shape, const EntryContent& content,
-             EntryOutside key_outside, EntryOutside value_outside) const;
+             ExternalBlock key_outside, ExternalBlock value_outside) const;
   Entry* resize_inline(Handle* handle, size_t bytes);
   bool stop_sharing(Entry* entry);
   bool grow_outside(Entry* entry, size_t bytes);
@@ -204,11 +206,11 @@ class EntryStore {
 
   // One cache line with the first fields of the pool: all that a reader needs.
   alignas(64) size_t prefetch_bytes_ = kPrefetchMin;
-  uint32_t access_seen_ = 0;  // an entry that has it was used at this time already
-  uint32_t access_now_ = 0;   // what a new entry gets
-  uint32_t clock_s_ = 0;      // monotonic
-  uint16_t access_flag_ = 0;  // of a new entry: kCountsUses if keys outside of maps count uses
-  uint16_t place_flag_ = 0;   // of a new entry: kPlaced while the log is on
+  uint32_t access_seen_ = 0;    // an entry that has it was used at this time already
+  uint32_t access_now_ = 0;     // what a new entry gets
+  uint32_t clock_s_ = 0;        // monotonic
+  uint16_t access_flag_ = 0;    // of a new entry: kCountsUses if keys outside of maps count uses
+  uint16_t location_flag_ = 0;  // of a new entry: kHasLocation while the log is on
   MapSet by_frequency_ = 0;
   bool touching_ = true;
   bool each_use_is_new_ = false;

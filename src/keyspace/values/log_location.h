@@ -3,12 +3,12 @@
 // changed since (persist/aof/compactor/README.md).
 //
 // An entry has no room for the name of a file. So each shard numbers its whole records, and the
-// entry keeps the low bits of that number. LogPlaces knows which numbers lie in which file.
+// entry keeps the low bits of that number. LogLocations knows which numbers lie in which file.
 //
 //   A1  Each whole record that the log gets is counted, in the order of the log. A reader counts
 //       them in the same way, so the n-th number of a file is its n-th whole record of this shard.
-//   A2  A key gets its place while its record is made. Each later change marks it as changed.
-//   A3  No place is always right: the next compaction copies such a key.
+//   A2  A key gets its location while its record is made. Each later change marks it as changed.
+//   A3  No location is always right: the next compaction copies such a key.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -21,27 +21,29 @@
 
 namespace cobnut {
 
-class LogPlace {
+class LogLocation {
  public:
   // Each area numbers its records by itself. kYoung and kOld are the two generations of kept files.
   enum class Area : uint8_t { kNone, kStream, kYoung, kOld };
   static constexpr size_t kAreas = 4;
-  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // that a place tells apart
+  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // that a location tells apart
 
-  LogPlace() = default;
-  LogPlace(Area area, uint64_t number)
+  LogLocation() = default;
+  LogLocation(Area area, uint64_t number)
       : bits_(static_cast<uint32_t>(number) << kNumberAt | static_cast<uint32_t>(area)) {}
 
   Area area() const { return static_cast<Area>(bits_ & (kAreas - 1)); }
   explicit operator bool() const { return area() != Area::kNone; }
   uint32_t low_number() const { return bits_ >> kNumberAt; }
   bool is_changed() const { return (bits_ & kChanged) != 0; }
-  LogPlace changed() const {
-    LogPlace place = *this;
-    place.bits_ |= kChanged;
-    return place;
+  LogLocation changed() const {
+    LogLocation location = *this;
+    location.bits_ |= kChanged;
+    return location;
   }
-  bool is_of_same_record(LogPlace other) const { return changed().bits_ == other.changed().bits_; }
+  bool is_of_same_record(LogLocation other) const {
+    return changed().bits_ == other.changed().bits_;
+  }
 
  private:
   static constexpr uint32_t kChanged = kAreas;
@@ -49,12 +51,12 @@ class LogPlace {
 
   uint32_t bits_ = 0;
 };
-static_assert(sizeof(LogPlace) == 4);
+static_assert(sizeof(LogLocation) == 4);
 
 // The numbers of one shard.
-class LogPlaces {
+class LogLocations {
  public:
-  using Area = LogPlace::Area;
+  using Area = LogLocation::Area;
   // The records that the shard has in one file. `file` is the serial of a file of the stream
   // (log_stream.h), or the number of a kept file.
   struct Run {
@@ -64,7 +66,7 @@ class LogPlaces {
   };
 
   // Counts one whole record.
-  LogPlace count(Area area) { return {area, of(area).next++}; }
+  LogLocation count(Area area) { return {area, of(area).next++}; }
   // What was counted since the last call lies in this file.
   void note_file(Area area, uint32_t file) {
     Numbers& numbers = of(area);
@@ -74,7 +76,7 @@ class LogPlaces {
     numbers.runs.back().count += static_cast<uint32_t>(numbers.next - numbers.noted);
     numbers.noted = numbers.next;
   }
-  // Drops the runs of files that are gone. REQUIRES: no entry has its place in them.
+  // Drops the runs of files that are gone. REQUIRES: no entry has its location in them.
   template <typename IsGone>
   void forget_files(Area area, IsGone is_gone) {
     std::erase_if(of(area).runs, [&](const Run& run) { return is_gone(run.file); });
@@ -86,10 +88,10 @@ class LogPlaces {
   uint64_t spread(Area area) const {
     return runs(area).empty() ? 0 : next(area) - runs(area).front().first;
   }
-  // REQUIRES: spread() <= LogPlace::kNumbers.
-  uint64_t number_of(LogPlace place) const {
-    const uint64_t last = next(place.area()) - 1;
-    return last - (last - place.low_number()) % LogPlace::kNumbers;
+  // REQUIRES: spread() <= LogLocation::kNumbers.
+  uint64_t number_of(LogLocation location) const {
+    const uint64_t last = next(location.area()) - 1;
+    return last - (last - location.low_number()) % LogLocation::kNumbers;
   }
 
   void skip_for_test(Area area, uint64_t numbers) { of(area).next += numbers; }
@@ -103,7 +105,7 @@ class LogPlaces {
   Numbers& of(Area area) { return areas_[static_cast<size_t>(area) - 1]; }
   const Numbers& of(Area area) const { return areas_[static_cast<size_t>(area) - 1]; }
 
-  std::array<Numbers, LogPlace::kAreas - 1> areas_;
+  std::array<Numbers, LogLocation::kAreas - 1> areas_;
 };
 
 }  // namespace cobnut

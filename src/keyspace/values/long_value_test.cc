@@ -21,7 +21,7 @@ struct Shard {
   Keyspace keyspace{0, kSlots, 2, pages, large_allocator(AllocatorKind::kPooled), kNow};
 
   Found found(Bytes key) { return keyspace.peek(0, Key(key)); }
-  Written put(Bytes key, const Value& value) {
+  WriteResult put(Bytes key, const Value& value) {
     return keyspace.put(0, Key(key), found(key), value, kNoExpiry, Event::kSet);
   }
   void remove(Bytes key) { keyspace.remove(0, Key(key), found(key), Event::kDel); }
@@ -48,13 +48,13 @@ TEST_CASE("a block becomes a value without a copy, over whatever was there") {
     CAPTURE(bytes);
     for (const char fill : {'a', 'b'}) {  // made, then over one of the same length
       const Value value = block_value(s, bytes, fill);
-      REQUIRE(s.put("key", value) == Written::kOk);
+      REQUIRE(s.put("key", value) == WriteResult::kOk);
       CHECK(s.found("key")->bytes().data() == value.bytes.data());
       CHECK(s.found("key")->bytes() == std::string(bytes, fill));
       CHECK(s.found("key")->block_bytes() == bytes + 100);
       CHECK(s.keyspace.memory_of(0, s.found("key")) >= bytes + 100);
     }
-    REQUIRE(s.put("key", string_value("short")) == Written::kOk);
+    REQUIRE(s.put("key", string_value("short")) == WriteResult::kOk);
     CHECK(s.found("key")->block_bytes() == 0);
   }
   s.remove("key");
@@ -69,13 +69,13 @@ TEST_CASE("a block goes to an entry of another shard, or of the same one, with i
     Shard& to = same ? from : other;
     const size_t empty = from.keyspace.entry_bytes();
     for (const size_t bytes : {size_t{3000}, 5 * kMiB}) {
-      REQUIRE(from.put("a", block_value(from, bytes, 'x')) == Written::kOk);
-      REQUIRE(to.put("b", string_value("overwritten")) == Written::kOk);
+      REQUIRE(from.put("a", block_value(from, bytes, 'x')) == WriteResult::kOk);
+      REQUIRE(to.put("b", string_value("overwritten")) == WriteResult::kOk);
       const Found found = from.found("a");
       const char* const block = found->bytes().data();
       REQUIRE(to.put("b", {.encoding = Encoding::kRaw,
                            .bytes = found->bytes(),
-                           .block_bytes = found->block_bytes()}) == Written::kOk);
+                           .block_bytes = found->block_bytes()}) == WriteResult::kOk);
       const Found old = from.found("a");
       from.keyspace.remove_moved(0, Key("a"), old, Event::kRenameFrom);
       CHECK(to.found("b")->bytes().data() == block);
@@ -107,13 +107,13 @@ TEST_CASE("a long value is freed in slices, and counts no longer once it is dele
     CHECK(steps >= (in_parts ? 10 : 1));
     CHECK(heap.used_bytes() == 0);
   };
-  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == Written::kOk);
+  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == WriteResult::kOk);
   s.remove("key");
   check_freed();
-  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == Written::kOk);
-  REQUIRE(s.put("key", string_value("over it")) == Written::kOk);
+  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == WriteResult::kOk);
+  REQUIRE(s.put("key", string_value("over it")) == WriteResult::kOk);
   check_freed();
-  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == Written::kOk);
+  REQUIRE(s.put("key", block_value(s, kBytes, 'x')) == WriteResult::kOk);
   s.keyspace.flush(0);
   s.free_all();
   CHECK(s.keyspace.entry_bytes() <= empty);
@@ -125,7 +125,7 @@ TEST_CASE("a lent block stays as it is, and counts no longer once its key has le
   for (const size_t bytes : {Loan::kLeastBytes, 3 * kMiB}) {
     const std::string before(bytes, 'a'), after(bytes, 'b');
     const auto check_kept = [&](const auto& change) {
-      REQUIRE(s.put("key", block_value(s, bytes, 'a')) == Written::kOk);
+      REQUIRE(s.put("key", block_value(s, bytes, 'a')) == WriteResult::kOk);
       const size_t used = s.keyspace.entry_bytes();
       const Bytes lent = s.found("key")->bytes();
       const Loan loan(lent.data(), s.found("key")->block_bytes());
@@ -134,7 +134,7 @@ TEST_CASE("a lent block stays as it is, and counts no longer once its key has le
       CHECK((lent == before));
       CHECK(s.keyspace.entry_bytes() <= used);
     };
-    check_kept([&] { REQUIRE(s.put("key", string_value(after)) == Written::kOk); });
+    check_kept([&] { REQUIRE(s.put("key", string_value(after)) == WriteResult::kOk); });
     check_kept([&] { s.remove("key"); });
     check_kept([&] { s.keyspace.flush(0); });
     for (const size_t resized : {bytes, bytes + 50, bytes - 50, size_t{50}}) {
@@ -170,7 +170,7 @@ TEST_CASE("a string grows and shrinks between 1 byte and 20 MiB: what is new is 
   // A block that is a little longer than its value, whose rest is not zero.
   const Value value = block_value(s, 3 * kMiB, 'y');
   memset(const_cast<char*>(value.bytes.data()) + 3 * kMiB, '!', 100);
-  REQUIRE(s.put("key", value) == Written::kOk);
+  REQUIRE(s.put("key", value) == WriteResult::kOk);
   found = s.keyspace.peek(0, key);
   const char* const data = s.keyspace.resize_string(0, key, found, 6 * kMiB);
   REQUIRE(data != nullptr);

@@ -21,119 +21,121 @@
 #include "persist/snapshot/aof_import.h"
 #include "persist/snapshot/dump_file.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{1};
 
-std::string folder_of(const Options& options) { return options.dir + "/log"; }
+std::string directory_of(const Options& options) { return options.dir + "/log"; }
 
-SyncRule rule_of(AppendFsync policy) {
-  return policy == AppendFsync::kAlways ? SyncRule::kAlways
-         : policy == AppendFsync::kNo   ? SyncRule::kNever
-                                        : SyncRule::kEverySecond;
+FsyncPolicy rule_of(AppendFsync policy) {
+  return policy == AppendFsync::kAlways ? FsyncPolicy::kAlways
+         : policy == AppendFsync::kNo   ? FsyncPolicy::kNever
+                                        : FsyncPolicy::kEverySecond;
 }
 
-OnDamage on_damage(LogCorrupt option) {
-  return option == LogCorrupt::kCut    ? OnDamage::kCut
-         : option == LogCorrupt::kSkip ? OnDamage::kSkip
-                                       : OnDamage::kStop;
+OnCorruption on_corruption(LogCorrupt option) {
+  return option == LogCorrupt::kCut    ? OnCorruption::kCut
+         : option == LogCorrupt::kSkip ? OnCorruption::kSkip
+                                       : OnCorruption::kStop;
 }
 
 }  // namespace
 
-LogKeeper::LogKeeper(Server& server, ChangeFeed& feed)
+AofManager::AofManager(Server& server, ChangeFeed& feed)
     : server_(server),
       feed_(feed),
       writer_(server, feed.stream(),
               [this] {
-                collector_.hurry();
-                collector_.begin();
+                compactor_.hurry();
+                compactor_.begin();
               }),
-      collector_(server, feed, writer_) {
-  server.data_log.log = this;
+      compactor_(server, feed, writer_) {
+  server.aof.log = this;
 }
 
-LogKeeper::~LogKeeper() { end(); }
+AofManager::~AofManager() { end(); }
 
-Options LogKeeper::options_now() const {
-  const ReadsOptions reads(server_.options);
+Options AofManager::options_now() const {
+  const OptionsReadGuard reads(server_.options);
   return server_.options.current();
 }
 
-void LogKeeper::copy_options(const Options& options) {
+void AofManager::copy_options(const Options& options) {
   writer_.set_rule(rule_of(options.appendfsync));
   writer_.set_free_least(options.min_free_disk);
   always_.store(options.appendfsync == AppendFsync::kAlways);
-  collector_.set_limits({.least_bytes = options.auto_aof_rewrite_min_size,
+  compactor_.set_limits({.least_bytes = options.auto_aof_rewrite_min_size,
                          .percent = static_cast<uint64_t>(options.auto_aof_rewrite_percentage)});
 }
 
 // ---- the start
 
-Status LogKeeper::load_at_start(DumpSaver& saver) {
+Status AofManager::load_at_start(DumpSaver& saver) {
   const Options options = options_now();
   copy_options(options);
   if (!options.appendonly) {
     const std::string newer = warn_of_unread(options);
-    if (newer == folder_of(options)) dump_at_start_ = print_of(dump_path(options));
-    return saver.load_at_start(&bookmark_);
+    if (newer == directory_of(options)) dump_at_start_ = fingerprint_of(dump_path(options));
+    return saver.load_at_start(&checkpoint_);
   }
-  auto folder = LogFolder::open(folder_of(options));
-  if (!folder.ok()) return Error{folder.error()};
-  run_with_all_shards(server_, [this] { keep_places(true); }).wait();
-  if (is_dump_newer(options, folder_of(options)))
-    return load_dump_instead(options, saver, std::move(*folder));
-  const ReadHow how{.on_damage = on_damage(options.log_corrupt),
-                    .cuts_torn_end = options.aof_load_truncated};
-  const auto then = [&](const Begun& begun) {
-    return begun.log_id == 0 ? Status(Ok{}) : write_on(options, begun, std::move(*folder));
+  auto directory = LogDirectory::open(directory_of(options));
+  if (!directory.ok()) return Error{directory.error()};
+  run_with_all_shards(server_, [this] { keep_locations(true); }).wait();
+  if (is_dump_newer(options, directory_of(options)))
+    return load_dump_instead(options, saver, std::move(*directory));
+  const ReadOptions how{.on_corruption = on_corruption(options.log_corrupt),
+                        .cuts_torn_end = options.aof_load_truncated};
+  const auto then = [&](const LoadedLog& begun) {
+    return begun.log_id == 0 ? Status(Ok{}) : write_on(options, begun, std::move(*directory));
   };
-  const std::string newer = newer_redis_file(options, **folder);
-  auto begun = load_log(server_, folder_of(options), {.read = how, .then = then});
+  const std::string newer = newer_redis_file(options, **directory);
+  auto begun = load_log(server_, directory_of(options), {.read = how, .then = then});
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
-    if (!server_.data_log.lacks_keys.load()) bookmark_ = begun->bookmark;
+    if (!server_.aof.lacks_keys.load()) checkpoint_ = begun->checkpoint;
     if (begun->has_damage) write_anew();
     if (!newer.empty()) warn_of(newer);
     return Ok{};
   }
-  const AofHow names{.directory = options.appenddirname,
-                     .name = options.appendfilename,
-                     .cuts_torn_end = options.aof_load_truncated};
+  const AofImportOptions names{.directory = options.appenddirname,
+                               .name = options.appendfilename,
+                               .cuts_torn_end = options.aof_load_truncated};
   auto imported = import_aof(server_, options.dir, names);
   if (!imported.ok()) return Error{imported.error()};
   if (!*imported) {
-    if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
+    if (Status loaded = saver.load_at_start(&checkpoint_); !loaded.ok()) return loaded;
   }
-  return begin_log(begun->next_number, std::move(*folder));
+  return begin_log(begun->next_number, std::move(*directory));
 }
 
 // After the log that was loaded. REQUIRES: all shards are held.
-Status LogKeeper::write_on(const Options& options, const Begun& begun,
-                           std::unique_ptr<LogFolder> folder) {
-  const bool lacks_keys = server_.data_log.lacks_keys.load();
+Status AofManager::write_on(const Options& options, const LoadedLog& begun,
+                            std::unique_ptr<LogDirectory> directory) {
+  const bool lacks_keys = server_.aof.lacks_keys.load();
   const bool had_unlogged = lacks_keys && drop_unlogged_keys(server_);
-  if (begun.bookmark && !lacks_keys) {  // replicas that go on from there must hear of every removal
-    for (Shard* shard : server_.shards) shard->keyspace.hold_expiry(true);
+  if (begun.checkpoint &&
+      !lacks_keys) {  // replicas that go on from there must hear of every removal
+    for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(true);
   }
-  server_.data_log.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
+  server_.aof.base_bytes.store(std::min(begun.live_bytes, entry_bytes(server_)));
   const FileHeader first{.number = begun.next_number,
                          .from = begun.from,
                          .marks = begun.marks,
                          .log_id = begun.log_id};
-  Status writes = write_from(first, std::move(folder), begun.has_damage);
+  Status writes = write_from(first, std::move(directory), begun.has_damage);
   if (!writes.ok()) return writes;
-  collector_.go_on_after(begun.live_bytes, begun.has_places);
+  compactor_.resume_after(begun.live_bytes, begun.has_locations);
   if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
-  if (had_unlogged || (lacks_keys && begun.bookmark)) forget_unlogged_keys(server_.maps.in_force());
-  judge_outbox(folder_of(options), begun.ends_cleanly);
+  if (had_unlogged || (lacks_keys && begun.checkpoint))
+    forget_unlogged_keys(server_.maps.in_force());
+  judge_outbox(directory_of(options), begun.ends_cleanly);
   return writes;
 }
 
 // REQUIRES: all shards are held.
-void LogKeeper::judge_outbox(const std::string& folder, bool ends_cleanly) {
-  const bool is_snapshot = has_snapshot_mark(folder);
+void AofManager::judge_outbox(const std::string& directory, bool ends_cleanly) {
+  const bool is_snapshot = has_snapshot_mark(directory);
   server_.stores.has_all_changes = ends_cleanly && !is_snapshot;
   const std::string records = set_aside_at_start(server_, is_snapshot);
   if (!records.empty()) feed_.write_for_log(records, kOutboxFormat);
@@ -141,7 +143,7 @@ void LogKeeper::judge_outbox(const std::string& folder, bool ends_cleanly) {
 }
 
 // The mark stays until the disk has all that follows from it, for the outbox and for the cluster.
-void LogKeeper::unmark_snapshot() {
+void AofManager::unmark_snapshot() {
   if (!is_snapshot_) return;
   run_with_all_shards(server_, [this] {
     if (settle().ok()) remove_snapshot_mark(path());
@@ -149,19 +151,19 @@ void LogKeeper::unmark_snapshot() {
 }
 
 // The files of the old log stay until the new one holds all keys.
-Status LogKeeper::load_dump_instead(const Options& options, DumpSaver& saver,
-                                    std::unique_ptr<LogFolder> folder) {
+Status AofManager::load_dump_instead(const Options& options, DumpSaver& saver,
+                                     std::unique_ptr<LogDirectory> directory) {
   log::info("log",
             "%s was saved after the data log in %s had been turned off, so it is read instead of "
             "the log, and a new log begins",
-            options.dbfilename.c_str(), folder->path().c_str());
-  if (Status loaded = saver.load_at_start(&bookmark_); !loaded.ok()) return loaded;
-  auto number = folder->next_number();
+            options.dbfilename.c_str(), directory->path().c_str());
+  if (Status loaded = saver.load_at_start(&checkpoint_); !loaded.ok()) return loaded;
+  auto number = directory->next_number();
   if (!number.ok()) return Error{number.error()};
-  return begin_log(*number, std::move(folder));
+  return begin_log(*number, std::move(directory));
 }
 
-std::string LogKeeper::warn_of_unread(const Options& options) {
+std::string AofManager::warn_of_unread(const Options& options) {
   std::string unread = log_newer_than_dump(options);
   if (unread.empty()) return unread;
   log::warning(
@@ -173,7 +175,7 @@ std::string LogKeeper::warn_of_unread(const Options& options) {
   return unread;
 }
 
-void LogKeeper::warn_of(const std::string& newer) const {
+void AofManager::warn_of(const std::string& newer) const {
   log::warning(
       "log",
       "%s is newer than the data log in %s, which was read. To take what Redis has written, "
@@ -182,81 +184,82 @@ void LogKeeper::warn_of(const std::string& newer) const {
 }
 
 // The damage goes with its files. Until then, a start with log-corrupt stop would find it again.
-void LogKeeper::write_anew() {
+void AofManager::write_anew() {
   log::info("log", "parts of the data log were left out, so all keys are written once more");
-  collector_.hurry();
-  collector_.begin();
+  compactor_.hurry();
+  compactor_.begin();
 }
 
 // What dump.rdb has brought is not in the log yet. A first number above 1 means that there are
 // files of an older log, which must not count any more, even if there is no key.
-Status LogKeeper::begin_log(uint32_t number, std::unique_ptr<LogFolder> folder) {
+Status AofManager::begin_log(uint32_t number, std::unique_ptr<LogDirectory> directory) {
   FileHeader first{.number = number, .log_id = secure_random()};
   bool beside_data = false;
   Status writes = Ok{};
   run_with_all_shards(server_, [&] {
     beside_data = has_data() || number > 1;
     if (beside_data) first.flags = FileHeader::kBesideData;
-    writes = write_from(first, std::move(folder));
+    writes = write_from(first, std::move(directory));
   }).wait();
-  if (writes.ok() && !beside_data) collector_.go_on_after(0, true);
-  return writes.ok() && beside_data ? write_first_cycle() : writes;
+  if (writes.ok() && !beside_data) compactor_.resume_after(0, true);
+  return writes.ok() && beside_data ? write_first_compaction() : writes;
 }
 
 // REQUIRES: all shards are held.
-Status LogKeeper::write_from(const FileHeader& first, std::unique_ptr<LogFolder> folder,
-                             bool has_damage) {
-  set_path(folder->path());
-  if (Status begun = begin_writer(std::move(folder), first, has_damage); !begun.ok()) return begun;
-  server_.data_log.on.store(true);
-  server_.data_log.holds.store(always_.load());
+Status AofManager::write_from(const FileHeader& first, std::unique_ptr<LogDirectory> directory,
+                              bool has_damage) {
+  set_path(directory->path());
+  if (Status begun = begin_writer(std::move(directory), first, has_damage); !begun.ok())
+    return begun;
+  server_.aof.on.store(true);
+  server_.aof.gates_replies.store(always_.load());
   feed_.add_reader(writer_.reader(), this);
   return Ok{};
 }
 
-// With the thread of the cycles, so that a rewrite never finds that it cannot be made.
-Status LogKeeper::begin_writer(std::unique_ptr<LogFolder> folder, const FileHeader& first,
-                               bool has_damage) {
-  if (Status started = collector_.start(); !started.ok()) return started;
-  return writer_.begin(std::move(folder), first, has_damage);
+// With the thread of the compactions, so that a rewrite never finds that it cannot be made.
+Status AofManager::begin_writer(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
+                                bool has_damage) {
+  if (Status started = compactor_.start(); !started.ok()) return started;
+  return writer_.begin(std::move(directory), first, has_damage);
 }
 
 // Nobody is served before it is over. Otherwise a start after a crash would load the old file
 // again, and what clients had written since then would be lost.
-Status LogKeeper::write_first_cycle() {
-  collector_.begin();
-  return finish_first_cycle();
+Status AofManager::write_first_compaction() {
+  compactor_.begin();
+  return finish_first_compaction();
 }
 
-Status LogKeeper::finish_first_cycle() {
+Status AofManager::finish_first_compaction() {
   const auto is_wanted = [this] {  // until appendonly no, or SHUTDOWN NOSAVE
-    return server_.data_log.on.load() && server_.lifecycle.is_patient();
+    return server_.aof.on.load() && server_.lifecycle.shutdown_may_wait();
   };
-  const auto has_all = [this] { return is_whole() && collector_.has_served(refill_.load()); };
-  if (is_wanted() && !has_all()) collector_.hurry();
+  const auto has_all = [this] { return is_whole() && compactor_.has_served(refill_.load()); };
+  if (is_wanted() && !has_all()) compactor_.hurry();
   while (is_wanted() && !has_all()) {
-    if (!server_.data_log.write_ok.load())
+    if (!server_.aof.write_ok.load())
       return Error{path() + ": the data log cannot be written; make room on its disk"};
-    if (const std::string obstacle = collector_.obstacle(); !obstacle.empty())
+    if (const std::string obstacle = compactor_.obstacle(); !obstacle.empty())
       return Error{path() + ": the data log does not hold all keys yet: " + obstacle};
     std::this_thread::sleep_for(kPoll);
   }
   return Ok{};
 }
 
-std::string LogKeeper::path() const {
+std::string AofManager::path() const {
   const MutexLock guard(mutex_);
   return path_;
 }
 
-void LogKeeper::set_path(const std::string& path) {
-  folder_id_ = folder_id(path);
+void AofManager::set_path(const std::string& path) {
+  directory_id_ = directory_id(path);
   const MutexLock guard(mutex_);
   path_ = path;
 }
 
 // REQUIRES: all shards are held.
-bool LogKeeper::has_data() const {
+bool AofManager::has_data() const {
   const bool has_keys = std::ranges::any_of(
       server_.shards, [](const Shard* shard) { return shard->keyspace.stats().keys.get() != 0; });
   return has_keys || !server_.side_data.empty();
@@ -264,63 +267,63 @@ bool LogKeeper::has_data() const {
 
 // ---- the end
 
-Status LogKeeper::settle() {
-  if (!server_.data_log.on.load()) return Ok{};
-  return writer_.while_still([] { return Status(Ok{}); });
+Status AofManager::settle() {
+  if (!server_.aof.on.load()) return Ok{};
+  return writer_.while_quiescent([] { return Status(Ok{}); });
 }
 
-void LogKeeper::begin_stop() { collector_.end(); }
+void AofManager::begin_stop() { compactor_.end(); }
 
-void LogKeeper::end() { writer_.end(); }
+void AofManager::end() { writer_.end(); }
 
 // ---- changes
 
 // REQUIRES: all shards are held.
-void LogKeeper::keep_places(bool keeps) {
-  for (Shard* shard : server_.shards) shard->keyspace.keep_places(keeps);
+void AofManager::keep_locations(bool keeps) {
+  for (Shard* shard : server_.shards) shard->keyspace.keep_locations(keeps);
 }
 
-void LogKeeper::appended(const Effects& effects, uint32_t serial) {
+void AofManager::appended(const Effects& effects, uint32_t serial) {
   for (Shard* shard : effects.shards())
-    shard->keyspace.places().note_file(LogPlace::Area::kStream, serial);
+    shard->keyspace.locations().note_file(LogLocation::Area::kStream, serial);
   for (const Effects::Change& change : effects.changes()) {
     if (change.whole == Effects::Change::Whole::kSwapped)
-      collector_.walk().swap_databases(change.db, change.other_db);
+      compactor_.walk().swap_databases(change.db, change.other_db);
   }
   if (effects.moved_in().empty()) return;
   for (const Effects::Moved& moved : effects.moved_in())
-    collector_.walk().note_moved_in(moved.db, moved.key);
+    compactor_.walk().note_moved_in(moved.db, moved.key);
   for (const Effects::Change& change : effects.changes()) {
     if (change.kind == Mutation::Kind::kRemoved && !change.is_whole())
-      collector_.walk().note_moved_out(change.db, change.key);
+      compactor_.walk().note_moved_out(change.db, change.key);
   }
 }
 
-std::string LogKeeper::refusal(uint64_t flags) const {
-  return server_.data_log.on.load() ? writer_.refusal(flags) : std::string();
+std::string AofManager::refusal(uint64_t flags) const {
+  return server_.aof.on.load() ? writer_.refusal(flags) : std::string();
 }
 
-// ---- cycles
+// ---- compactions
 
-bool LogKeeper::begin_cycle() {
-  const bool runs = server_.data_log.cycle_runs.load();
+bool AofManager::begin_compaction() {
+  const bool runs = server_.aof.compaction_runs.load();
   writer_.retry_soon();
-  collector_.begin();
+  compactor_.begin();
   return !runs;
 }
 
-void LogKeeper::tick() {
-  const AppendOnlyLogState& data_log = server_.data_log;
+void AofManager::tick() {
+  const AppendOnlyLogState& aof = server_.aof;
   end_refill();
-  if (!data_log.on.load() || data_log.cycle_runs.load() || data_log.cycle_scheduled.load()) return;
-  if (collector_.is_due()) begin_generational_cycle();
+  if (!aof.on.load() || aof.compaction_runs.load() || aof.compaction_scheduled.load()) return;
+  if (compactor_.is_due()) begin_generational_compaction();
 }
 
 // ---- maps
 
 // Old values must not come back when the persistence of a map is turned on again. No reply about
 // such a map waits for the disk, so this waits instead. REQUIRES: all shards are held.
-void LogKeeper::forget_unlogged_keys(const MapTable& maps) {
+void AofManager::forget_unlogged_keys(const MapTable& maps) {
   feed_.write_for_log(clear_records(maps), kSecondFormat);
   if (const Status settled = settle(); !settled.ok()) {
     log::warning("log", "the log may still hold keys of a map without persistence: %s",
@@ -328,15 +331,15 @@ void LogKeeper::forget_unlogged_keys(const MapTable& maps) {
   }
 }
 
-void LogKeeper::follow_maps(const MapTable& before, const MapTable& after) {
+void AofManager::follow_maps(const MapTable& before, const MapTable& after) {
   if (leaves_out_more(before, after)) forget_unlogged_keys(after);
-  if (leaves_out_more(after, before)) refill_.store(collector_.begin());
+  if (leaves_out_more(after, before)) refill_.store(compactor_.begin());
 }
 
 // The main thread does not wait for the shards, since a slow script may hold them.
-void LogKeeper::end_refill() {
+void AofManager::end_refill() {
   uint64_t request = refill_.load();
-  const bool is_over = collector_.has_served(request) || !server_.data_log.on.load();
+  const bool is_over = compactor_.has_served(request) || !server_.aof.on.load();
   if (request == 0 || !is_over || !refill_.compare_exchange_strong(request, 0)) return;
   run_with_all_shards(server_, [this] {
     if (refill_.load() == 0) server_.maps.end_refill();  // else another one has begun
@@ -345,60 +348,61 @@ void LogKeeper::end_refill() {
 
 // ---- CONFIG SET
 
-Status LogKeeper::follow(const Options& before, const Options& after) {
+Status AofManager::follow(const Options& before, const Options& after) {
   copy_options(after);
   Status status = Ok{};
   if (after.appendonly && !before.appendonly) status = turn_on(after);
   if (after.appendonly && before.appendonly && after.dir != before.dir)
-    status = change_folder(after);
+    status = change_directory(after);
   if (!after.appendonly && before.appendonly) turn_off(before);
   if (!status.ok()) return copy_options(before), status;
-  server_.data_log.holds.store(after.appendonly && always_.load());
+  server_.aof.gates_replies.store(after.appendonly && always_.load());
   release_all();
   return Ok{};
 }
 
-// The log begins beside the keys that are there, and counts from the end of its first cycle on.
-Status LogKeeper::begin_beside_data(const std::string& path) {
-  std::unique_ptr<LogFolder> folder;
-  if (path != this->path() || folder_id(path) != folder_id_) {
-    auto opened = LogFolder::open(path);
+// The log begins beside the keys that are there, and counts from the end of its first compaction
+// on.
+Status AofManager::begin_beside_data(const std::string& path) {
+  std::unique_ptr<LogDirectory> directory;
+  if (path != this->path() || directory_id(path) != directory_id_) {
+    auto opened = LogDirectory::open(path);
     if (!opened.ok()) return Error{opened.error()};
-    folder = std::move(*opened);
+    directory = std::move(*opened);
   }
   FileHeader first{.flags = FileHeader::kBesideData, .number = 1, .log_id = secure_random()};
   Status begun = Ok{};
   if (writer_.runs()) {
-    begun = writer_.begin_anew(std::move(folder), first);
+    begun = writer_.begin_anew(std::move(directory), first);
   } else {
-    auto number = folder->next_number();
+    auto number = directory->next_number();
     if (!number.ok()) return Error{number.error()};
     first.number = *number;
     // An older log was off since the start.
     if (first.number > 1 && read_off_mark(path).last == 0)
-      write_off_mark(*folder, {.last = first.number - 1, .dump = dump_at_start_});
-    begun = begin_writer(std::move(folder), first, false);
+      write_off_mark(*directory, {.last = first.number - 1, .dump = dump_at_start_});
+    begun = begin_writer(std::move(directory), first, false);
   }
   if (begun.ok()) set_path(path);
   return begun;
 }
 
-Status LogKeeper::turn_on(const Options& options) {
-  if (Status begun = begin_beside_data(folder_of(options)); !begun.ok())
+Status AofManager::turn_on(const Options& options) {
+  if (Status begun = begin_beside_data(directory_of(options)); !begun.ok())
     return config_set_failed("appendonly", begun.error());
-  keep_places(true);
+  keep_locations(true);
   feed_.add_reader(writer_.reader(), this);
-  server_.data_log.on.store(true);
-  collector_.begin();
+  server_.aof.on.store(true);
+  compactor_.begin();
   return Ok{};
 }
 
-// The folder before keeps all that was changed until now. Nobody has to hold shards: each change is
-// in the old log or in the new one, and the cycle copies what the new one lacks.
-Status LogKeeper::change_folder(const Options& options) {
-  const std::string before = path(), after = folder_of(options);
+// The directory before keeps all that was changed until now. Nobody has to hold shards: each change
+// is in the old log or in the new one, and the compaction copies what the new one lacks.
+Status AofManager::change_directory(const Options& options) {
+  const std::string before = path(), after = directory_of(options);
   Status begun = begin_beside_data(after);
-  collector_.begin();  // also after an error, which has ended the one that ran
+  compactor_.begin();  // also after an error, which has ended the one that ran
   if (!begun.ok()) return config_set_failed("dir", begun.error());
   log::info("log",
             "the data log goes on in %s; when INFO shows aof_rewrite_in_progress:0, %s is not "
@@ -407,53 +411,53 @@ Status LogKeeper::change_folder(const Options& options) {
   return Ok{};
 }
 
-void LogKeeper::turn_off(const Options& before) {
-  server_.data_log.on.store(false);
-  server_.data_log.failed.store(false);
+void AofManager::turn_off(const Options& before) {
+  server_.aof.on.store(false);
+  server_.aof.failed.store(false);
   server_.write_guards.set(WriteGuard::kLog, false);
-  collector_.cancel();
+  compactor_.cancel();
   // A BGSAVE that runs writes older keys than the log has, so it begins again.
   if (server_.saving.saver->cancel()) server_.saving.saver->begin(true);
-  writer_.turn_off(print_of(dump_path(before)));
+  writer_.turn_off(fingerprint_of(dump_path(before)));
   feed_.remove_reader(writer_.reader());  // now, since what it has not taken would be lost
-  keep_places(false);
+  keep_locations(false);
 }
 
 // ---- DEBUG
 
 // With appendonly no, it reads what there is of an earlier log, as Redis does. While a log does not
-// hold everything yet, the one before it is too old to take the place of the keys in memory.
-Status LogKeeper::reload() {
+// hold everything yet, the one before it is too old to take the location of the keys in memory.
+Status AofManager::reload() {
   const Lifecycle::LongStep step(server_.lifecycle);
   const Options& options = server_.options.current();
-  const bool on = server_.data_log.on.load();
-  const std::string folder = on ? path() : folder_of(options);
+  const bool on = server_.aof.on.load();
+  const std::string directory = on ? path() : directory_of(options);
   const auto load = [&] {
-    Status loaded = reload_log(server_, folder,
+    Status loaded = reload_log(server_, directory,
                                {.cuts_torn_end = options.aof_load_truncated, .may_fall_back = !on});
-    if (!loaded.ok() && on) collector_.begin();  // a sound log again, of the keys in memory
+    if (!loaded.ok() && on) compactor_.begin();  // a sound log again, of the keys in memory
     return loaded;
   };
-  return writer_.runs() ? writer_.while_still(load) : load();
+  return writer_.runs() ? writer_.while_quiescent(load) : load();
 }
 
-Status LogKeeper::verify() {
-  if (!collector_.trusts_places()) return Ok{};  // the next cycle copies all keys
+Status AofManager::verify() {
+  if (!compactor_.trusts_locations()) return Ok{};  // the next compaction copies all keys
   const Lifecycle::LongStep step(server_.lifecycle);
-  return writer_.while_still([this] { return verify_places(server_, writer_.inventory()); });
+  return writer_.while_quiescent([this] { return verify_locations(server_, writer_.inventory()); });
 }
 
-Status LogKeeper::begin_anew() {
-  if (!server_.data_log.on.load()) return Ok{};
+Status AofManager::begin_anew() {
+  if (!server_.aof.on.load()) return Ok{};
   Status begun = begin_beside_data(path());
-  collector_.begin();  // also after an error, which has ended the one that ran
+  compactor_.begin();  // also after an error, which has ended the one that ran
   return begun;
 }
 
 // Makes every waiting client check whether it still has to wait.
-void LogKeeper::release_all() {
+void AofManager::release_all() {
   server_.positions_moved();
   server_.resume_clients();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

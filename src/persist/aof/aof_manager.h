@@ -1,5 +1,5 @@
-// The data log as the server sees it: brings the keys back at the start, follows the stream of
-// changes (change_feed.h), and begins cycles when the log has grown. log_writer.h and
+// The AOF as the server sees it: brings the keys back at the start, follows the stream of
+// changes (change_feed.h), and begins compactions when the log has grown. log_writer.h and
 // compactor.h have the parts.
 #pragma once
 
@@ -19,12 +19,12 @@
 #include "server_state/append_only_log.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
+class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
  public:
-  LogKeeper(Server& server, ChangeFeed& feed);
-  ~LogKeeper() override;
+  AofManager(Server& server, ChangeFeed& feed);
+  ~AofManager() override;
 
   // -- main thread
   // With appendonly: reads the log, or else what `saver` finds, and writes on from there. While the
@@ -32,13 +32,13 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   Status load_at_start(DumpSaver& saver);
   // Where the replication of these data had stopped, as the log or dump.rdb says. Fixed when
   // load_at_start() has returned. If there is one, expiry is held until replication has started.
-  const std::optional<Bookmark>& bookmark() const { return bookmark_; }
+  const std::optional<ReplicationCheckpoint>& checkpoint() const { return checkpoint_; }
   bool is_snapshot() const { return is_snapshot_; }  // load_at_start() has read a log snapshot
   // The last step of a start. The next start takes the log for this server's own.
   void unmark_snapshot();
   void tick();  // ten times a second
   // Before a stop: the log holds all keys. An error: the disk does not take them.
-  Status finish_first_cycle();
+  Status finish_first_compaction();
   // Brings all changes to disk. REQUIRES: all shards are held, so that no more come.
   Status settle() override;
   void begin_stop();  // while the loops still run, and no command any more
@@ -48,8 +48,10 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
   uint64_t appended() const override { return feed_.appended(); }
   uint64_t waiting() const override { return writer_.waiting(); }
   void sync_soon() override { writer_.sync_soon(); }
-  bool begin_cycle() override;
-  void begin_generational_cycle() override { collector_.begin(LogCollector::Kind::kGenerational); }
+  bool begin_compaction() override;
+  void begin_generational_compaction() override {
+    compactor_.begin(Compactor::Kind::kGenerational);
+  }
   void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
   std::string refusal(uint64_t flags) const override;
@@ -67,44 +69,46 @@ class LogKeeper final : public AppendOnlyLog, private ChangeFeed::Follower {
 
   Options options_now() const;
   void copy_options(const Options& options);
-  Status write_from(const FileHeader& first, std::unique_ptr<LogFolder> folder,
+  Status write_from(const FileHeader& first, std::unique_ptr<LogDirectory> directory,
                     bool has_damage = false);
-  Status begin_writer(std::unique_ptr<LogFolder> folder, const FileHeader& first, bool has_damage);
-  Status begin_log(uint32_t number, std::unique_ptr<LogFolder> folder);
+  Status begin_writer(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
+                      bool has_damage);
+  Status begin_log(uint32_t number, std::unique_ptr<LogDirectory> directory);
   Status load_dump_instead(const Options& options, DumpSaver& saver,
-                           std::unique_ptr<LogFolder> folder);
-  Status write_first_cycle();
+                           std::unique_ptr<LogDirectory> directory);
+  Status write_first_compaction();
   void write_anew();
-  void judge_outbox(const std::string& folder, bool ends_cleanly);
+  void judge_outbox(const std::string& directory, bool ends_cleanly);
   void forget_unlogged_keys(const MapTable& maps);
   void end_refill();
-  static std::string warn_of_unread(const Options& options);  // its folder, or nothing
+  static std::string warn_of_unread(const Options& options);  // its directory, or nothing
   void warn_of(const std::string& newer) const;
   Status turn_on(const Options& options);
-  Status change_folder(const Options& options);
+  Status change_directory(const Options& options);
   Status begin_beside_data(const std::string& path);
   void turn_off(const Options& before);
   void release_all();
   std::string path() const;
   void set_path(const std::string& path);
   bool has_data() const;
-  void keep_places(bool keeps);
-  Status write_on(const Options& options, const Begun& begun, std::unique_ptr<LogFolder> folder);
+  void keep_locations(bool keeps);
+  Status write_on(const Options& options, const LoadedLog& begun,
+                  std::unique_ptr<LogDirectory> directory);
 
   Server& server_;
   ChangeFeed& feed_;
   LogWriter writer_;
-  LogCollector collector_;
-  // For the mark of a log that is off since the start: print_of() the dump.rdb of then if the log
-  // was newer, else nothing, and then any dump.rdb is newer. Fixed before clients are served.
+  Compactor compactor_;
+  // For the mark of a log that is off since the start: fingerprint_of() the dump.rdb of then if the
+  // log was newer, else nothing, and then any dump.rdb is newer. Fixed before clients are served.
   std::string dump_at_start_;
-  std::optional<Bookmark> bookmark_;
+  std::optional<ReplicationCheckpoint> checkpoint_;
   bool is_snapshot_ = false;
-  FolderId folder_id_;  // of the folder in use. Owner: who runs begin_log() or follow()
+  DirectoryId directory_id_;  // of the directory in use. Owner: who runs begin_log() or follow()
   mutable Mutex mutex_;
-  std::string path_ GUARDED_BY(mutex_);  // of the folder; empty: there was none yet
+  std::string path_ GUARDED_BY(mutex_);  // of the directory; empty: there was none yet
   std::atomic<bool> always_{false};
-  std::atomic<uint64_t> refill_{0};  // the collector's request that ends it; 0: there is none
+  std::atomic<uint64_t> refill_{0};  // the compactor's request that ends it; 0: there is none
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

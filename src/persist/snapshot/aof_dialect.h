@@ -12,6 +12,6 @@
 namespace cobnut {
 
 // The requests to run instead of this one, perhaps none; nullopt: the request itself.
-std::optional<std::vector<std::vector<std::string>>> in_known_words(std::span<const Bytes> words);
+std::optional<std::vector<std::vector<std::string>>> translate_request(std::span<const Bytes> argv);
 
 }  // namespace cobnut

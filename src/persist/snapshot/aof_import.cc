@@ -25,7 +25,7 @@
 namespace cobnut {
 namespace {
 
-using Words = std::vector<Bytes>;
+using Argv = std::vector<Bytes>;
 
 // -- the manifest
 
@@ -36,7 +36,7 @@ struct AofPart {
 };
 
 // Lines such as: file appendonly.aof.1.incr.aof seq 1 type i
-Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::string& folder) {
+Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::string& directory) {
   auto file = FileBytes::read(path);
   if (!file.ok()) return Error{path + ": " + file.error()};
   std::vector<AofPart> parts;
@@ -44,16 +44,16 @@ Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::s
     const Bytes line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(rest.size(), line.size() + 1));
     if (line.empty() || line[0] == '#') continue;
-    const auto words = split_quoted(line);
+    const auto argv = split_quoted(line);
     AofPart part;
     char type = 0;
-    for (size_t i = 0; words && i + 1 < words->size(); i += 2) {
-      const std::string& value = (*words)[i + 1];
-      if ((*words)[i] == "file") part.path.assign(folder).append("/").append(value);
-      if ((*words)[i] == "seq") part.number = parse_int(value).value_or(0);
-      if ((*words)[i] == "type" && value.size() == 1) type = value[0];
+    for (size_t i = 0; argv && i + 1 < argv->size(); i += 2) {
+      const std::string& value = (*argv)[i + 1];
+      if ((*argv)[i] == "file") part.path.assign(directory).append("/").append(value);
+      if ((*argv)[i] == "seq") part.number = parse_int(value).value_or(0);
+      if ((*argv)[i] == "type" && value.size() == 1) type = value[0];
     }
-    if (part.path.empty() || part.path.find('/', folder.size() + 1) != std::string::npos ||
+    if (part.path.empty() || part.path.find('/', directory.size() + 1) != std::string::npos ||
         part.number <= 0 || (type != 'b' && type != 'i' && type != 'h'))
       return Error{path + ": cannot read the line " + in_quotes(line)};
     part.is_base = type == 'b';
@@ -76,19 +76,19 @@ class AofRequests {
       : file_(file), rest_(file.all().data() + begin, 0), begin_(rest_.data()) {}
 
   enum class Next : uint8_t { kRequest, kEnd, kTorn, kMalformed };
-  Next next(Words* words) {
+  Next next(Argv* argv) {
     for (;;) {
-      const Next read = next_there(words);
+      const Next read = next_there(argv);
       if ((read != Next::kTorn && read != Next::kEnd) || !bring_more()) return read;
     }
   }
   size_t offset() const { return static_cast<size_t>(rest_.data() - begin_); }
-  // The words of all requests so far are void.
+  // The arguments of all requests so far are void.
   void forget() { file_.forget(rest_.data()); }
 
  private:
   // Finds the next request in the bytes that are in memory.
-  Next next_there(Words* words) {
+  Next next_there(Argv* argv) {
     while (rest_.starts_with('#')) {
       const size_t end = rest_.find('\n');
       if (end == Bytes::npos) return Next::kTorn;
@@ -96,7 +96,7 @@ class AofRequests {
     }
     if (rest_.empty()) return Next::kEnd;
     const Bytes before = rest_;
-    const Next read = read_request(words);
+    const Next read = read_request(argv);
     if (read != Next::kRequest) rest_ = before;
     return read;
   }
@@ -112,17 +112,17 @@ class AofRequests {
     return rest_.size() > before;
   }
 
-  Next read_request(Words* words) {
+  Next read_request(Argv* argv) {
     int64_t count = 0;
     if (const Next read = read_number('*', &count); read != Next::kRequest) return read;
     if (count <= 0) return Next::kMalformed;
-    words->clear();
+    argv->clear();
     for (int64_t i = 0; i < count; i++) {
       int64_t size = 0;
       if (const Next read = read_number('$', &size); read != Next::kRequest) return read;
       if (size < 0) return Next::kMalformed;
       if (rest_.size() < 2 || static_cast<uint64_t>(size) > rest_.size() - 2) return Next::kTorn;
-      words->push_back(rest_.substr(0, static_cast<size_t>(size)));
+      argv->push_back(rest_.substr(0, static_cast<size_t>(size)));
       rest_.remove_prefix(static_cast<size_t>(size));
       if (!rest_.starts_with("\r\n")) return Next::kMalformed;
       rest_.remove_prefix(2);
@@ -147,7 +147,8 @@ class AofRequests {
 
 class Importer {
  public:
-  Importer(Server& server, const AofHow& how) : server_(server), how_(how), replay_(server) {
+  Importer(Server& server, const AofImportOptions& how)
+      : server_(server), how_(how), replay_(server) {
     replay_.accept_scripts();
   }
 
@@ -157,7 +158,7 @@ class Importer {
     FileBytes& file = **opened;
     size_t begin = 0;
     if (begins_as_dump(file)) {
-      Result<rdb::FileFacts> dump = load_dump_part(server_, file);
+      Result<rdb::FileInfo> dump = load_dump_part(server_, file);
       if (!dump.ok()) return Error{path + ": " + dump.error()};
       begin = dump->bytes;
       replay_.set_speaks_valkey(dump->is_of_valkey);
@@ -183,11 +184,11 @@ class Importer {
 
   Status add_requests(FileBytes& file, size_t begin, bool is_last) {
     AofRequests requests(file, begin);
-    Words words;
+    Argv argv;
     for (;;) {
       const size_t at = requests.offset();
       if (!in_transaction_) requests.forget();
-      const AofRequests::Next next = requests.next(&words);
+      const AofRequests::Next next = requests.next(&argv);
       if (!file.problem().empty()) return Ok{};  // the caller looks at it
       if (next == AofRequests::Next::kMalformed)
         return Error{"no command can be read at byte " + std::to_string(at) + " of its commands"};
@@ -195,8 +196,8 @@ class Importer {
           next == AofRequests::Next::kTorn || (next == AofRequests::Next::kEnd && in_transaction_);
       if (torn) return note_torn_end(is_last);
       if (next == AofRequests::Next::kEnd) return Ok{};
-      words[0] = replay_.with_original_name(words)[0];
-      if (Status taken = take(words); !taken.ok()) return taken;
+      argv[0] = replay_.with_original_name(argv)[0];
+      if (Status taken = take(argv); !taken.ok()) return taken;
     }
   }
 
@@ -209,62 +210,62 @@ class Importer {
     return Ok{};
   }
 
-  Status take(const Words& words) {
-    if (equal_ignore_case(words[0], "multi")) {
+  Status take(const Argv& argv) {
+    if (equal_ignore_case(argv[0], "multi")) {
       in_transaction_ = true;
       return Ok{};
     }
-    if (equal_ignore_case(words[0], "exec")) {
+    if (equal_ignore_case(argv[0], "exec")) {
       in_transaction_ = false;
-      for (const Words& queued : std::exchange(queued_, {})) {
+      for (const Argv& queued : std::exchange(queued_, {})) {
         if (Status done = run(queued); !done.ok()) return done;
       }
       return Ok{};
     }
-    if (!in_transaction_) return run(words);
-    queued_.push_back(words);
+    if (!in_transaction_) return run(argv);
+    queued_.push_back(argv);
     return Ok{};
   }
 
-  Status run(const Words& words) {
-    if (equal_ignore_case(words[0], "select") && words.size() == 2) {
-      const auto db = parse_int(words[1]);
-      if (!db || *db < 0) return Error{"it has a database " + printable(words[1], 32)};
+  Status run(const Argv& argv) {
+    if (equal_ignore_case(argv[0], "select") && argv.size() == 2) {
+      const auto db = parse_int(argv[1]);
+      if (!db || *db < 0) return Error{"it has a database " + printable(argv[1], 32)};
       const int databases = server_.shards[0]->keyspace.databases();
       if (Status known = check_database(*db, databases); !known.ok()) return known;
       db_ = static_cast<int>(*db);
       return Ok{};
     }
-    if (std::optional<SlotPurge> purge = SlotPurge::of(words)) {
+    if (std::optional<SlotPurge> purge = SlotPurge::of(argv)) {
       while (purge->step(server_, nullptr)) {
       }
-      make_room_after(words);
+      make_room_after(argv);
       return Ok{};
     }
-    const auto others = in_known_words(words);
-    if (!others) return run_here(words);
+    const auto others = translate_request(argv);
+    if (!others) return run_here(argv);
     for (const std::vector<std::string>& other : *others) {
-      if (Status done = run_here(Words(other.begin(), other.end())); !done.ok()) return done;
+      if (Status done = run_here(Argv(other.begin(), other.end())); !done.ok()) return done;
     }
     return Ok{};
   }
 
-  Status run_here(const Words& words) {
+  Status run_here(const Argv& argv) {
     delay_load(server_);
-    auto failed = replay_.run_request(words, db_);
+    auto failed = replay_.run_request(argv, db_);
     if (failed.ok() && replay_.has_met_tier_fault())
-      return Error{"the command " + printable(words[0], kNameShown) + " replied " + *failed};
-    make_room_after(words);
+      return Error{"the command " + printable(argv[0], kNameShown) + " replied " + *failed};
+    make_room_after(argv);
     // The other server has carried it out, so it knows more than this one.
     if (failed.ok() && *failed == kSyntaxError) {
-      failed = Error{"the command " + printable(words[0], kNameShown) + " has an unknown option"};
+      failed = Error{"the command " + printable(argv[0], kNameShown) + " has an unknown option"};
     }
     // Nobody knows which writes of a script are missing after an error.
-    if (failed.ok() && !failed->empty() && to_lower(words[0]).starts_with("eval"))
+    if (failed.ok() && !failed->empty() && to_lower(argv[0]).starts_with("eval"))
       failed = Error{"a script fails with " + printable(*failed, kNameShown)};
     if (!failed.ok()) {
       std::string key =
-          words.size() > 1 ? " (" + in_quotes(words[1].substr(0, kNameShown)) + ")" : "";
+          argv.size() > 1 ? " (" + in_quotes(argv[1].substr(0, kNameShown)) + ")" : "";
       return Error{failed.error() + key +
                    ". If this server has no such type, delete the key on the server that wrote the "
                    "file. Then let it write the file anew: BGREWRITEAOF"};
@@ -275,7 +276,7 @@ class Importer {
 
   // Compresses and demotes. It visits all shards only once in so many requests that this is cheap:
   // a new dictionary also concerns the shards that get no more keys.
-  void make_room_after(const Words& words) {
+  void make_room_after(const Argv& argv) {
     if (server_.tier == nullptr && !server_.shards[0]->keyspace.compresses()) return;
     const auto settle = [](Shard* shard) {
       shard->repacker.compress_loaded();
@@ -283,7 +284,7 @@ class Importer {
     };
     std::vector<Position> keys;
     if (requests_++ % server_.shards.size() == 0 ||
-        !add_replayed_keys(server_, replayed_row(words), words, keys))
+        !add_replayed_keys(server_, replayed_row(argv), argv, keys))
       std::ranges::for_each(server_.shards, settle);
     for (const Position position : keys) settle(&server_.shards.of(position));
     demote_published(server_, server_.shards.all());
@@ -293,13 +294,13 @@ class Importer {
   static constexpr size_t kNameShown = 512;  // bytes
 
   Server& server_;
-  const AofHow& how_;
+  const AofImportOptions& how_;
   Replay replay_;
   int db_ = 0;
   bool in_transaction_ = false;
-  std::vector<Words> queued_;  // views of the file
-  uint64_t requests_ = 0;      // that make_room_after() has seen
-  uint64_t failures_ = 0;      // commands that replied an error, as they did before
+  std::vector<Argv> queued_;  // views of the file
+  uint64_t requests_ = 0;     // that make_room_after() has seen
+  uint64_t failures_ = 0;     // commands that replied an error, as they did before
   std::string first_failure_;
 };
 
@@ -307,10 +308,10 @@ class Importer {
 class ShardsAtImport {
  public:
   explicit ShardsAtImport(Server& server) : server_(server), reads_(server.options) {
-    enter_shards(server, server.shards.all());
+    lock_shards(server, server.shards.all());
     for (Shard* shard : server.shards) {
       shard->keyspace.upkeep().set_active_expire(false);
-      shard->keyspace.set_time({monotonic_clock_ms(), kNothingDue});
+      shard->keyspace.set_time({monotonic_clock_ms(), kBeforeAllExpiry});
     }
   }
   ~ShardsAtImport() {
@@ -318,18 +319,18 @@ class ShardsAtImport {
       shard->keyspace.upkeep().set_active_expire(true);
       shard->advance_clock(monotonic_clock_ms());
     }
-    leave_shards(server_, server_.shards.all());
+    unlock_shards(server_, server_.shards.all());
   }
   ShardsAtImport(const ShardsAtImport&) = delete;
   ShardsAtImport& operator=(const ShardsAtImport&) = delete;
 
  private:
   Server& server_;
-  const ReadsOptions reads_;
+  const OptionsReadGuard reads_;
 };
 
-// An error if that can't be seen, as in a folder that this user may not enter: a server that took
-// it for "no" would start without the keys.
+// An error if that can't be seen, as in a directory that this user may not enter: a server that
+// took it for "no" would start without the keys.
 Result<bool> is_there(const std::string& path) {
   if (access(path.c_str(), F_OK) == 0) return true;
   if (errno == ENOENT || errno == ENOTDIR) return false;
@@ -337,13 +338,13 @@ Result<bool> is_there(const std::string& path) {
 }
 
 // The files to read, in their order; none: Redis has left none.
-Result<std::vector<AofPart>> find_parts(const std::string& folder, const AofHow& how) {
-  const std::string directory = folder + "/" + how.directory;
-  const std::string manifest = directory + "/" + how.name + ".manifest";
+Result<std::vector<AofPart>> find_parts(const std::string& directory, const AofImportOptions& how) {
+  const std::string subdirectory = directory + "/" + how.directory;
+  const std::string manifest = subdirectory + "/" + how.name + ".manifest";
   auto found = is_there(manifest);
   if (!found.ok()) return Error{found.error()};
-  if (*found) return read_manifest(manifest, directory);
-  const std::string single = folder + "/" + how.name;
+  if (*found) return read_manifest(manifest, subdirectory);
+  const std::string single = directory + "/" + how.name;
   found = is_there(single);
   if (!found.ok()) return Error{found.error()};
   std::vector<AofPart> parts;
@@ -353,8 +354,8 @@ Result<std::vector<AofPart>> find_parts(const std::string& folder, const AofHow&
 
 }  // namespace
 
-Result<bool> import_aof(Server& server, const std::string& folder, const AofHow& how) {
-  auto found = find_parts(folder, how);
+Result<bool> import_aof(Server& server, const std::string& directory, const AofImportOptions& how) {
+  auto found = find_parts(directory, how);
   if (!found.ok()) return Error{found.error()};
   const std::vector<AofPart>& parts = *found;
   if (parts.empty()) return false;

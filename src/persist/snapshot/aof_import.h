@@ -10,13 +10,14 @@
 
 namespace cobnut {
 
-struct AofHow {
+struct AofImportOptions {
   std::string directory = "appendonlydir";  // options appenddirname and appendfilename
   std::string name = "appendonly.aof";
   bool cuts_torn_end = true;  // else that is an error (option aof-load-truncated)
 };
 
-// False: there are no such files in `folder`. The main thread, while the loops answer -LOADING.
-Result<bool> import_aof(Server& server, const std::string& folder, const AofHow& how = {});
+// False: there are no such files in `directory`. The main thread, while the loops answer -LOADING.
+Result<bool> import_aof(Server& server, const std::string& directory,
+                        const AofImportOptions& how = {});
 
 }  // namespace cobnut

@@ -19,8 +19,8 @@ struct ColdKey {
 
   const Keyspace& home;
   int db;  // in the dump
-  PastUse use;
-  KeptStub stub;
+  AccessHistory use;
+  PinnedStub stub;
 };
 
 // A list, so that no large array is copied while a shard is held.

@@ -62,8 +62,8 @@ void ColdKeyWriter::load_batches() {
 Status ColdKeyWriter::write(const ColdKeys& keys) {
   for (auto next = keys.begin(); next != keys.end();) {
     const ColdKey& key = *next++;
-    if (const WholeEntry whole(key.home, key.stub.entry()); whole) {
-      records_.add(whole->key(), *whole, key.use, kNothingDue);  // its members have no TTL
+    if (const MaterializedEntry whole(key.home, key.stub.entry()); whole) {
+      records_.add(whole->key(), *whole, key.use, kBeforeAllExpiry);  // its members have no TTL
     } else if (Status left_out = on_fault_(key, whole.fault()); !left_out.ok()) {
       return left_out;
     }

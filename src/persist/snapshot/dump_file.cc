@@ -46,11 +46,11 @@ Status write_table(const Keyspace& keyspace, int db, rdb::FileWriter& file,
   return done;
 }
 
-Status write_database(Server& server, int db, bool with_due, rdb::FileWriter& file,
+Status write_database(Server& server, int db, bool includes_expired, rdb::FileWriter& file,
                       rdb::KeyRecords& records, ColdKeyWriter& cold) {
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
-    const NothingDue still(keyspace, with_due || keyspace.is_in_import_mode());
+    const IgnoreExpiry still(keyspace, includes_expired || keyspace.is_in_import_mode());
     if (Status done = write_table(keyspace, db, file, records, cold); !done.ok()) return done;
   }
   if (Status done = file.add(db, records); !done.ok()) return done;
@@ -82,16 +82,16 @@ struct Tally {
 
 // False: the value is malformed, there is no memory, or the key is there already.
 bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader& in,
-                      const LoadHow& how, Tally* tally) {
+                      const DumpLoadOptions& how, Tally* tally) {
   const Key key(file_key.name);
   Keyspace& keyspace = server.shards.of(key.position).keyspace;
   const bool is_replica = server.replication.is_replica.load();
-  const bool keeps_due = is_replica || (how.origin != nullptr && file_key.has_origin);
-  const bool is_due = file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms();
-  tally->expired += is_due && !is_replica && !keyspace.is_in_import_mode();
-  tally->keeps_all &= keeps_due;
-  if (keeps_due) keyspace.hold_expiry(true);
-  const NothingDue still(keyspace, keeps_due || keyspace.is_in_import_mode());
+  const bool keeps_expired = is_replica || (how.origin != nullptr && file_key.has_origin);
+  const bool is_expired = file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms();
+  tally->expired += is_expired && !is_replica && !keyspace.is_in_import_mode();
+  tally->keeps_all &= keeps_expired;
+  if (keeps_expired) keyspace.leave_expiry_to_master(true);
+  const IgnoreExpiry still(keyspace, keeps_expired || keyspace.is_in_import_mode());
   const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
   server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
   rdb::Loaded loaded(keyspace);
@@ -105,11 +105,12 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   if (is_module_type(loaded.value.type)) server.module_keys.note_key();
   if (loaded.is_extended_stream) server.extended_streams.note_one();
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
-  if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) != Written::kOk)
+  if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) !=
+      WriteResult::kOk)
     return false;
   loaded.stored();
-  keyspace.set_past_use(keyspace.peek(file_key.db, key), file_key.use);
-  if (file_key.stays) keyspace.set_stays(file_key.db, key, keyspace.peek(file_key.db, key), true);
+  keyspace.set_access_history(keyspace.peek(file_key.db, key), file_key.use);
+  if (file_key.stays) keyspace.set_sticky(file_key.db, key, keyspace.peek(file_key.db, key), true);
   if (file_key.has_map_ttl) keyspace.set_map_ttl(file_key.db, key, true);
   // DEBUG RELOAD may have a recorder, which needs all values when the command ends.
   if (server.tier == nullptr || keyspace.has_recorder()) return true;
@@ -145,13 +146,14 @@ void drop_everything(Server& server) {
 
 rdb::Origin origin_now(const Server& server) {
   const Replication* const replication = server.replication.replication;
-  const auto bookmark = replication == nullptr ? std::nullopt : replication->bookmark_of_keys();
-  return bookmark ? rdb::Origin{bookmark->id, bookmark->offset, bookmark->db} : rdb::Origin();
+  const auto checkpoint = replication == nullptr ? std::nullopt : replication->checkpoint_of_keys();
+  return checkpoint ? rdb::Origin{checkpoint->id, checkpoint->offset, checkpoint->db}
+                    : rdb::Origin();
 }
 
 void write_origin(rdb::FileWriter& file, const rdb::Origin& origin) {
   if (!origin.is_whole()) return;
-  for (const auto& [name, value] : origin.facts()) file.add_fact(name, value);
+  for (const auto& [name, value] : origin.aux_fields()) file.add_aux_field(name, value);
 }
 
 namespace {
@@ -163,7 +165,7 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
   // At a shutdown the log is complete, and needs no more room.
   if (server.lifecycle.phase() != Phase::kLastSave)
     (*file)->keep_free(log_reserve(server.options.current()));
-  const bool with_due = origin.is_whole();
+  const bool includes_expired = origin.is_whole();
   write_origin(**file, origin);
   SideDataCopy(server.side_data, server.shards.size()).save(**file);
   rdb::KeyRecords records(form);
@@ -173,7 +175,7 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
     return evict_unreadable(server, key.db, key.stub.entry(), fault);
   });
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
-    Status written = write_database(server, db, with_due, **file, records, cold);
+    Status written = write_database(server, db, includes_expired, **file, records, cold);
     if (!written.ok()) return written;
   }
   // The origin precedes the evictions, and after the last save no replica may hear of them.
@@ -182,8 +184,8 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
   return finished.ok() ? (*file)->replace() : finished;
 }
 
-Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const LoadHow& how,
-                                  rdb::Follows follows) {
+Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const DumpLoadOptions& how,
+                                 rdb::Follows follows) {
   Status has_database = Ok{};
   Tally tally;
   for (Shard* shard : server.shards) shard->publish_memory();  // a flush may have come before
@@ -193,14 +195,14 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
     has_database = check_database(file_key.db, server.shards[0]->keyspace.databases());
     return has_database.ok() && store_loaded_key(server, file_key, in, how, &tally);
   };
-  const auto progress = [&](const rdb::FileFacts& so_far) {
+  const auto progress = [&](const rdb::FileInfo& so_far) {
     server.saving.loading_used_memory.store(so_far.used_memory);
     if (how.progress) how.progress(so_far.bytes);
   };
-  auto facts = rdb::read_file(file, key, progress, follows);
+  auto info = rdb::read_file(file, key, progress, follows);
   if (!has_database.ok()) return Error{has_database.error()};
-  if (!facts.ok()) return facts;
-  for (const std::string& module : facts->skipped_modules) {
+  if (!info.ok()) return info;
+  for (const std::string& module : info->skipped_modules) {
     log::warning("save",
                  "the auxiliary data of the module type %s are left out, because this "
                  "server lacks the module",
@@ -208,13 +210,12 @@ Result<rdb::FileFacts> load_bytes(Server& server, rdb::FileInput& file, const Lo
   }
   server.compression.end_loading();
   server.saving.keys_expired.store(tally.expired);
-  server.saving.keys_loaded.store(facts->keys - tally.expired);
-  if (how.origin != nullptr && tally.keeps_all) *how.origin = facts->origin;
+  server.saving.keys_loaded.store(info->keys - tally.expired);
+  if (how.origin != nullptr && tally.keeps_all) *how.origin = info->origin;
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
-    if (Status loaded = kind->load(*facts, how.replaces); !loaded.ok())
-      return Error{loaded.error()};
+    if (Status loaded = kind->load(*info, how.replaces); !loaded.ok()) return Error{loaded.error()};
   }
-  return facts;
+  return info;
 }
 
 }  // namespace
@@ -223,7 +224,7 @@ Status write_dump(Server& server, const std::string& path) {
   return write_dump_at(server, path, origin_now(server));
 }
 
-Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHow& how) {
+Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLoadOptions& how) {
   auto file = FileBytes::open(path);
   if (!file.ok()) return Error{path + ": " + file.error()};
   auto keys = load_dump(server, **file, how);
@@ -231,11 +232,11 @@ Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHo
   return keys;
 }
 
-Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const LoadHow& how) {
+Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how) {
   server.saving.loading_bytes.store(file.all().size());
-  auto facts = load_bytes(server, file, how, rdb::Follows::kNothing);
-  if (!facts.ok()) return Error{facts.error()};
-  return facts->keys;
+  auto info = load_bytes(server, file, how, rdb::Follows::kNothing);
+  if (!info.ok()) return Error{info.error()};
+  return info->keys;
 }
 
 // Each value is made in a keyspace of its own, and dropped.
@@ -250,12 +251,12 @@ Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool
     return has_database.ok() &&
            (rdb::load(in, file_key.type, server.options.current(), loaded) || loaded.empty);
   };
-  auto facts = rdb::read_file(file, key);
+  auto info = rdb::read_file(file, key);
   if (!has_database.ok()) return has_database;
-  return facts.ok() ? check_database(facts->origin.db, databases) : Error{facts.error()};
+  return info.ok() ? check_database(info->origin.db, databases) : Error{info.error()};
 }
 
-Result<rdb::FileFacts> load_dump_part(Server& server, rdb::FileInput& file) {
+Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file) {
   return load_bytes(server, file, {}, rdb::Follows::kOtherData);
 }
 

@@ -16,7 +16,7 @@ namespace cobnut {
 rdb::FileForm dump_form(const Options& options);
 
 // The file that the options name; empty: `dbfilename` names none. It is absolute, because CONFIG
-// SET dir may change the working folder while the file is written.
+// SET dir may change the working directory while the file is written.
 std::string dump_path(const Options& options);
 
 // The code of each library of functions. REQUIRES: the first shard is held (I20).
@@ -34,9 +34,9 @@ void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);  // if it i
 // REQUIRES: all shards are held.
 Status write_dump(Server& server, const std::string& path);
 
-struct LoadHow {
+struct DumpLoadOptions {
   bool replaces = false;  // a key that is there already, instead of failing
-  // Is called every few thousand keys, and may leave all shards and enter them again.
+  // Is called every few thousand keys, and may unlock all shards and enter them again.
   std::function<void(size_t bytes)> progress;
   // False: no further key is wanted, which is an error.
   std::function<bool()> goes_on;
@@ -47,11 +47,11 @@ struct LoadHow {
 // A master leaves out the keys that are due at the time of their shards. Returns how many keys were
 // read.
 // REQUIRES: all shards are held.
-Result<uint64_t> load_dump(Server& server, const std::string& path, const LoadHow& how);
-Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const LoadHow& how);
+Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLoadOptions& how);
+Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how);
 // Reads all of a file without storing anything: whether load_dump() would take it.
 Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on);
-// The same for the beginning of a file that goes on with other data, at FileFacts::bytes.
-Result<rdb::FileFacts> load_dump_part(Server& server, rdb::FileInput& file);
+// The same for the beginning of a file that goes on with other data, at FileInfo::bytes.
+Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file);
 
 }  // namespace cobnut

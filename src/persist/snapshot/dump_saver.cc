@@ -31,7 +31,7 @@ int64_t now_s() { return wall_clock_ms() / 1000; }
 
 }  // namespace
 
-DumpSaver::DumpSaver(Server& server) : server_(server), walk_(server) {
+DumpSaver::DumpSaver(Server& server) : server_(server), writer_(server) {
   server.saving.saver = this;
   server.saving.last_save_s.store(now_s());
 }
@@ -49,7 +49,7 @@ uint64_t DumpSaver::changes() const { return server_.sums.sizes().changes; }
 // ---- SAVE, the start and the end
 
 void DumpSaver::saved(uint64_t changes_before) {
-  Saving& saving = server_.saving;
+  SaveState& saving = server_.saving;
   saving.changes_saved.store(changes_before);
   saving.last_save_s.store(now_s());
   set_last_ok(true);
@@ -98,32 +98,32 @@ Status DumpSaver::reload(const Reload& how) {
   return Ok{};
 }
 
-Status DumpSaver::load_at_start(std::optional<Bookmark>* bookmark) {
-  const ReadsOptions reads(server_.options);
+Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint) {
+  const OptionsReadGuard reads(server_.options);
   const std::string path = dump_path(server_.options.current());
   if (access(path.c_str(), F_OK) != 0) {
     if (errno == ENOENT) return Ok{};
     return Error{"cannot look for " + path + ": " + strerror(errno)};
   }
-  Saving& saving = server_.saving;
+  SaveState& saving = server_.saving;
   const int64_t began_ms = monotonic_clock_ms();
   saving.loading_began_s.store(now_s());
-  enter_shards(server_, server_.shards.all());
+  lock_shards(server_, server_.shards.all());
   const auto progress = [&](size_t bytes) {
     saving.loaded_bytes.store(bytes);
-    if (server_.compression.needs_squeezing()) return;  // a loop would evict
-    leave_shards(server_, server_.shards.all());        // loops free what they replace
-    enter_shards(server_, server_.shards.all());
+    if (server_.compression.needs_recompression()) return;  // a loop would evict
+    unlock_shards(server_, server_.shards.all());           // loops free what they replace
+    lock_shards(server_, server_.shards.all());
   };
   rdb::Origin origin;
   auto loaded = load_dump(server_, path, {.progress = progress, .origin = &origin});
   set_aside_at_start(server_, true);
-  leave_shards(server_, server_.shards.all());
+  unlock_shards(server_, server_.shards.all());
   if (!loaded.ok()) {
     return Error{loaded.error() +
                  "; to start without it, move the file away, or name another dbfilename"};
   }
-  if (origin.is_whole()) *bookmark = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
+  if (origin.is_whole()) *checkpoint = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
   log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
             static_cast<unsigned long long>(*loaded),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
@@ -137,7 +137,7 @@ void DumpSaver::end_loading() { server_.saving.changes_saved.store(changes()); }
 // The thread is made while all shards are held, which I2 forbids: who asked for the save is to hear
 // whether there is one. It comes to the shards when the caller has left them.
 Saver::Begun DumpSaver::begin(bool schedule) {
-  Saving& saving = server_.saving;
+  SaveState& saving = server_.saving;
   if (saving.running.load()) {
     if (schedule) again_.store(true);
     return schedule ? Begun::kScheduled : Begun::kBusy;
@@ -160,7 +160,7 @@ Saver::Begun DumpSaver::begin(bool schedule) {
     return Begun::kFailed;
   }
   thread_ = std::move(*started);
-  walk_.begin(form_);
+  writer_.begin(form_);
   saving.running.store(true);
   return Begun::kBegun;
 }
@@ -181,7 +181,7 @@ void DumpSaver::begin_soon() {
   });
 }
 
-Status DumpSaver::write_moment(bool* has_met_reserve) {
+Status DumpSaver::write_bgsave(bool* has_met_reserve) {
   auto file = rdb::FileWriter::create(path_, form_, "bgsave-");
   if (!file.ok()) return Error{file.error()};
   (*file)->keep_free(reserve_);
@@ -189,8 +189,8 @@ Status DumpSaver::write_moment(bool* has_met_reserve) {
     return cancelled_.load() ? Error{"cancelled"} : Status(Ok{});
   };
   write_origin(**file, origin_);
-  walk_.write_side_data(**file);
-  Status written = walk_.write_keys(**file, goes_on);
+  writer_.write_side_data(**file);
+  Status written = writer_.write_keys(**file, goes_on);
   if (written.ok()) written = (*file)->finish();
   *has_met_reserve = (*file)->has_met_reserve();
   if (!written.ok()) return written;
@@ -209,12 +209,12 @@ void DumpSaver::failed(const std::string& why, int64_t took_ms, bool has_met_res
 }
 
 void DumpSaver::run() {
-  Saving& saving = server_.saving;
+  SaveState& saving = server_.saving;
   const int64_t began_ms = monotonic_clock_ms();
   bool has_met_reserve = false;
-  const Status written = write_moment(&has_met_reserve);
+  const Status written = write_bgsave(&has_met_reserve);
   const int64_t took_ms = monotonic_clock_ms() - began_ms;
-  walk_.end();
+  writer_.end();
   saving.last_took_s.store(took_ms / 1000);
   if (written.ok()) {
     saved(changes_before_);
@@ -236,19 +236,19 @@ bool DumpSaver::has_turn_for_snapshot() {
   return !writes() && !ends_.load();
 }
 
-std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order) {
+std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Request& order) {
   if (!has_turn_for_snapshot()) return nullptr;
   const Options& options = server_.options.current();
   rdb::FileForm form = dump_form(options);
   form.deadlines = order.deadlines;
   form.header = order.header;
   reserve_ = log_reserve(options);
-  auto snapshot = std::make_shared<Snapshot>(order.on_change);
+  auto snapshot = std::make_shared<SyncSnapshot>(order.on_change);
   Result<Thread> started = start_thread(
       "snapshot",
-      [this, order, form, folder = options.dir, weak = std::weak_ptr(snapshot)] {
-        const Status written = write_snapshot(weak, order, folder, form);
-        walk_.end();
+      [this, order, form, directory = options.dir, weak = std::weak_ptr(snapshot)] {
+        const Status written = write_sync_snapshot(weak, order, directory, form);
+        writer_.end();
         if (const auto there = weak.lock()) {
           note_snapshot(written.ok());
           there->end(written);
@@ -261,7 +261,7 @@ std::shared_ptr<Snapshot> DumpSaver::begin_snapshot(const Snapshot::Order& order
     return nullptr;
   }
   thread_ = std::move(*started);
-  walk_.begin(form);
+  writer_.begin(form);
   server_.saving.began_s.store(now_s());
   server_.saving.snapshot_runs.store(true);
   snapshot_refused_ms_.store(0);
@@ -285,10 +285,10 @@ bool DumpSaver::has_room_in_memory() const {
 
 // It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try
 // again.
-Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
-                                 const Snapshot::Order& order, const std::string& folder,
-                                 const rdb::FileForm& form) {
-  auto file = rdb::FileWriter::create_unnamed(folder, form);
+Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
+                                      const SyncSnapshot::Request& order,
+                                      const std::string& directory, const rdb::FileForm& form) {
+  auto file = rdb::FileWriter::create_unnamed(directory, form);
   if (file.ok()) (*file)->keep_free(reserve_);
   if (!file.ok() && has_room_in_memory()) file = rdb::FileWriter::create_unnamed("", form);
   if (!file.ok()) return Error{file.error()};
@@ -299,12 +299,12 @@ Status DumpSaver::write_snapshot(const std::weak_ptr<Snapshot>& snapshot,
     if (there == nullptr) return Error{"no replica needs it any more"};
     return there->grow(writer.file(), writer.written());
   };
-  if (order.with_functions) walk_.write_side_data(writer);
-  Status written = order.with_keys ? walk_.write_keys(writer, grow) : Ok{};
+  if (order.with_functions) writer_.write_side_data(writer);
+  Status written = order.with_keys ? writer_.write_keys(writer, grow) : Ok{};
   if (!written.ok()) return written;
-  walk_.end();  // last_facts may wait, and nobody would write what is put aside meanwhile
-  if (order.last_facts) {
-    for (const auto& [name, text] : order.last_facts()) writer.add_fact(name, text);
+  writer_.end();  // trailing_fields may wait, and nobody would write what is put aside meanwhile
+  if (order.trailing_fields) {
+    for (const auto& [name, text] : order.trailing_fields()) writer.add_aux_field(name, text);
   }
   written = writer.finish();
   return written.ok() ? grow() : std::move(written);
@@ -331,8 +331,8 @@ void DumpSaver::tick() {
     server_.saving.running.store(false);
     server_.saving.snapshot_runs.store(false);
   }
-  const ReadsOptions reads(server_.options);
-  if (writes()) return walk_.set_delay(server_.options.current().rdb_key_save_delay);
+  const OptionsReadGuard reads(server_.options);
+  if (writes()) return writer_.set_delay(server_.options.current().rdb_key_save_delay);
   if (monotonic_clock_ms() - snapshot_refused_ms_.load() < kSnapshotFirstMs) return;
   if (again_.exchange(false)) return begin_soon();
   const bool waits = !server_.saving.last_ok.load() && monotonic_clock_ms() < save_retry_ms_.load();

@@ -31,10 +31,10 @@ class DumpSaver final : public Saver {
   DumpSaver(const DumpSaver&) = delete;
   DumpSaver& operator=(const DumpSaver&) = delete;
 
-  // The main thread, while the loops answer -LOADING. No file is fine. `bookmark` gets the place
+  // The main thread, while the loops answer -LOADING. No file is fine. `checkpoint` gets the place
   // from which replication can go on, if the file names one. Expiry may be held afterwards.
-  Status load_at_start(std::optional<Bookmark>* bookmark);
-  // Ends BGSAVE, whose file is dropped. The loops still run, since its thread enters shards.
+  Status load_at_start(std::optional<ReplicationCheckpoint>* checkpoint);
+  // Ends BGSAVE, whose file is dropped. The loops still run, since its thread locks shards.
   void end();
   void end_loading();  // clients are served from now on
   // The main thread, ten times a second: joins the thread of BGSAVE, and looks whether a save point
@@ -46,7 +46,7 @@ class DumpSaver final : public Saver {
   bool has_turn_for_snapshot();
   // All keys as they are now, for replicas. nullptr: it is not their turn, or there is no thread.
   // REQUIRES: all shards are held.
-  std::shared_ptr<Snapshot> begin_snapshot(const Snapshot::Order& order);
+  std::shared_ptr<SyncSnapshot> begin_snapshot(const SyncSnapshot::Request& order);
   // The dump has all keys as they are now, and becomes dump.rdb. REQUIRES: all shards are held.
   Status adopt(StagedDump& dump);
   // BGSAVE or a snapshot runs. Any thread.
@@ -69,17 +69,18 @@ class DumpSaver final : public Saver {
   void discard_bgsave();
   void begin_soon();
   void run();
-  Status write_moment(bool* has_met_reserve);
+  Status write_bgsave(bool* has_met_reserve);
   void note_snapshot(bool is_whole);
   bool has_room_in_memory() const;
-  Status write_snapshot(const std::weak_ptr<Snapshot>& snapshot, const Snapshot::Order& order,
-                        const std::string& folder, const rdb::FileForm& form);
+  Status write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
+                             const SyncSnapshot::Request& order, const std::string& directory,
+                             const rdb::FileForm& form);
 
   Server& server_;
-  MomentWalk walk_;
+  SnapshotWriter writer_;
 
-  // Made by begin() and begin_snapshot(), joined by the main thread before Saving::running or
-  // Saving::snapshot_runs ends.
+  // Made by begin() and begin_snapshot(), joined by the main thread before SaveState::running or
+  // SaveState::snapshot_runs ends.
   Thread thread_;
   std::atomic<bool> cancelled_{false};  // BGSAVE is to end
   std::atomic<bool> ends_{false};       // the process is about to end

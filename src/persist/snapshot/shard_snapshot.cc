@@ -15,7 +15,7 @@ constexpr size_t kStubOverheadBytes = 256;  // a ColdKey with its entry and its 
 
 }  // namespace
 
-void MomentOfShard::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form,
+void ShardSnapshot::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form,
                           SaveBuffers& buffers, std::function<void()> on_put_aside) {
   keyspace_ = &keyspace;
   buffers_ = &buffers;
@@ -35,7 +35,7 @@ void MomentOfShard::begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileFor
   }
 }
 
-std::vector<MomentOfShard::Database> MomentOfShard::end() {
+std::vector<ShardSnapshot::Database> ShardSnapshot::end() {
   ASSERT(cold_.empty());
   if (keyspace_ != nullptr) {
     keyspace_->unpin_tables();
@@ -50,20 +50,20 @@ std::vector<MomentOfShard::Database> MomentOfShard::end() {
   return std::exchange(databases_, {});
 }
 
-KeyReader MomentOfShard::reader(int db) const {
+KeyReader ShardSnapshot::reader(int db) const {
   const KeyReader pinned = keyspace_->pinned_reader(db);
-  return now_ms_ == kNothingDue ? pinned.with_expired() : pinned;
+  return now_ms_ == kBeforeAllExpiry ? pinned.with_expired() : pinned;
 }
 
 // The number that the database had at the moment, if databases_ has it.
-std::optional<int> MomentOfShard::number_then(int db) const {
+std::optional<int> ShardSnapshot::number_then(int db) const {
   const std::optional<int> then = keyspace_->pinned_as(db);
   if (!then || static_cast<size_t>(*then) >= databases_.size()) return std::nullopt;
   return then;
 }
 
 // The same, if the walk has yet to come to this key.
-std::optional<int> MomentOfShard::database_ahead(int db, const Key& key) const {
+std::optional<int> ShardSnapshot::database_ahead(int db, const Key& key) const {
   const std::optional<int> db_then = number_then(db);
   if (!db_then) return std::nullopt;
   const Database& database = databases_[static_cast<size_t>(*db_then)];
@@ -72,7 +72,7 @@ std::optional<int> MomentOfShard::database_ahead(int db, const Key& key) const {
 }
 
 // Makes the walk pass over the key. False: it was settled before.
-bool MomentOfShard::settle(Database& database, const Key& key) {
+bool ShardSnapshot::settle(Database& database, const Key& key) {
   Names& names = database.settled[slot_of(key.position)];
   if (!names.all.emplace(key.bytes).second) return false;
   names.bytes += kNameOverheadBytes + key.bytes.size();
@@ -80,13 +80,13 @@ bool MomentOfShard::settle(Database& database, const Key& key) {
   return true;
 }
 
-void MomentOfShard::on_insert(int db, const Key& key) {
+void ShardSnapshot::on_insert(int db, const Key& key) {
   if (const std::optional<int> db_then = database_ahead(db, key))
     settle(databases_[static_cast<size_t>(*db_then)], key);
 }
 
 // The walk cannot meet a removed key, and on_insert() settles it again if it returns.
-void MomentOfShard::on_mutation(const Mutation& mutation) {
+void ShardSnapshot::on_mutation(const Mutation& mutation) {
   if (mutation.kind != Mutation::Kind::kRemoved || mutation.event == Event::kOutdated) return;
   const std::optional<int> db_then = number_then(mutation.db);
   if (!db_then) return;
@@ -99,12 +99,12 @@ void MomentOfShard::on_mutation(const Mutation& mutation) {
   if (slot->second.all.empty()) settled.erase(slot);
 }
 
-void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, ChangedBy by) {
+void ShardSnapshot::before_change(int db, const Key& key, const Entry* entry, ChangedBy by) {
   if (by == ChangedBy::kKeyspace || entry == nullptr) return;
   const std::optional<int> db_then = database_ahead(db, key);
   if (!db_then) return;
   Database& database = databases_[static_cast<size_t>(*db_then)];
-  if (!settle(database, key) || reader(*db_then).is_due(*entry)) return;
+  if (!settle(database, key) || reader(*db_then).is_expired(*entry)) return;
   if (entry->is_cold()) return put_aside_stub(*db_then, *entry);
   if (rdb::SlicedRecord::suits(*entry, *keyspace_))
     return put_aside_sliced(database, key.bytes, *entry);
@@ -117,29 +117,29 @@ void MomentOfShard::before_change(int db, const Key& key, const Entry* entry, Ch
   charge(static_cast<int64_t>(piece.size() - before));
 }
 
-void MomentOfShard::put_aside_sliced(Database& database, Bytes name, const Entry& entry) {
+void ShardSnapshot::put_aside_sliced(Database& database, Bytes name, const Entry& entry) {
   database.sliced.push_back(std::make_unique<rdb::SlicedRecord>(
       name, entry, *keyspace_, now_ms_, form_, [this](int64_t bytes) { charge(bytes); }));
 }
 
-void MomentOfShard::put_aside_stub(int db, const Entry& stub) {
+void ShardSnapshot::put_aside_stub(int db, const Entry& stub) {
   cold_.emplace_back(*keyspace_, db, stub);
   const size_t bytes = kStubOverheadBytes + stub.key().size() + stub.plain_size();
   cold_bytes_ += bytes;
   charge(static_cast<int64_t>(bytes));
 }
 
-ColdKeys MomentOfShard::take_cold() {
+ColdKeys ShardSnapshot::take_cold() {
   if (has_stubs_aside()) buffers_->values -= cold_bytes_.exchange(0);
   return std::exchange(cold_, {});
 }
 
-void MomentOfShard::charge(int64_t bytes) {
+void ShardSnapshot::charge(int64_t bytes) {
   buffers_->values += static_cast<uint64_t>(bytes);
   if (bytes > 0) on_put_aside_();
 }
 
-bool MomentOfShard::take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* records) {
+bool ShardSnapshot::take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* records) {
   for (size_t i = 0; i < databases_.size() && !begun_; i++) {
     Database& database = databases_[i];
     if (!database.put_aside.empty()) {
@@ -161,21 +161,21 @@ bool MomentOfShard::take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* 
   return true;
 }
 
-bool MomentOfShard::is_settled(const Database& database, const Key& key) {
+bool ShardSnapshot::is_settled(const Database& database, const Key& key) {
   const auto slot = database.settled.find(slot_of(key.position));
   return slot != database.settled.end() && slot->second.all.contains(std::string(key.bytes));
 }
 
-void MomentOfShard::forget_passed(Database& database) {
+void ShardSnapshot::forget_passed(Database& database) {
   auto& settled = database.settled;
-  if (!database.done) database.progress.rest_at(database.cursor);
+  if (!database.done) database.progress.pause_at(database.cursor);
   const auto ahead =
       database.done ? settled.end() : settled.lower_bound(scan_cursor_slot(database.cursor));
   for (auto slot = settled.begin(); slot != ahead; slot = settled.erase(slot))
     buffers_->names -= slot->second.bytes;
 }
 
-bool MomentOfShard::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
+bool ShardSnapshot::walk(int64_t budget_us, int* db, rdb::KeyRecords* records) {
   if (take_put_aside(budget_us, db, records)) return true;
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const uint64_t end = scan_cursor_at(keyspace_->first_slot() + keyspace_->slot_count());

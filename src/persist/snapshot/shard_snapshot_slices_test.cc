@@ -47,14 +47,14 @@ struct SlicedShard {
 
 void set_member(SortedSet& set, Bytes name, const ModelMember& to) {
   const uint64_t hash = SortedSet::hash_of(name);
-  const SortedSet::Place place = set.find(hash, name);
+  const SortedSet::Location place = set.find(hash, name);
   if (!place) return set.insert(hash, name, to.score, to.deadline_ms);
   if (place.deadline_ms() != to.deadline_ms) return set.set_deadline(hash, place, to.deadline_ms);
   set.set_score(hash, place, to.score);
 }
 
 void set_member(MemberTable& table, Bytes name, const ModelMember& to) {
-  const MemberPlace place = table.find(name);
+  const MemberLocation place = table.find(name);
   if (!place) return table.insert(place, name, to.value, to.deadline_ms);
   if (place.deadline_ms() != to.deadline_ms) return table.set_deadline(place, to.deadline_ms);
   table.set(place, to.value, to.deadline_ms);
@@ -78,10 +78,10 @@ ModelValue model_of(const Value& value, int64_t expiry_ms) {
 }
 
 // A shard with large values, a snapshot of it, and a client that changes them at random.
-class SlicedScene final : private MutationListener {
+class SlicedFixture final : private MutationListener {
  public:
-  explicit SlicedScene(uint32_t seed = 0) : random_(seed) { home.add_listener(this); }
-  ~SlicedScene() override { moment.end(); }
+  explicit SlicedFixture(uint32_t seed = 0) : random_(seed) { home.add_listener(this); }
+  ~SlicedFixture() override { snapshot.end(); }
 
   uint32_t draw(uint32_t below) { return static_cast<uint32_t>(random_() % below); }
 
@@ -101,21 +101,21 @@ class SlicedScene final : private MutationListener {
           model.members[member_name(i)] = draw_member(type));
     const Key key(name);
     REQUIRE(home.put(db, key, home.peek(db, key), value, model.expiry_ms, Event::kNone) ==
-            Written::kOk);
+            WriteResult::kOk);
     return model;
   }
 
   void begin(const rdb::FileForm& form = {}, int64_t now_ms = kMomentMs) {
     form_ = form;
     home.set_now_ms(kMomentMs);
-    moment.begin(home, now_ms, form, buffers, [] {});
+    snapshot.begin(home, now_ms, form, buffers, [] {});
     file_.raw(form.deadlines == rdb::Deadlines::kValkeyFields ? "VALKEY080" : "REDIS0012");
   }
 
   bool write_slice() {
     rdb::KeyRecords records(form_);
     int db = 0;
-    if (!moment.walk(0, &db, &records)) return false;
+    if (!snapshot.walk(0, &db, &records)) return false;
     if (db != std::exchange(db_, db)) {
       file_.fixed(rdb::Opcode::kDatabase);
       file_.length(static_cast<uint64_t>(db));
@@ -158,7 +158,7 @@ class SlicedScene final : private MutationListener {
     } else {
       set(*found->collection(), found->type(), name, draw_member(found->type()));
     }
-    REQUIRE(home.arm_members(db, key, found) == Written::kOk);
+    REQUIRE(home.arm_members(db, key, found) == WriteResult::kOk);
     if (found->collection()->elements() == 0) home.remove(db, key, found, Event::kDel);
   }
 
@@ -171,10 +171,10 @@ class SlicedScene final : private MutationListener {
     if (kind == 3) return home.swap(0, 1);
     if (kind == 4) return static_cast<void>(home.evictor().evict());
     const KeyAt to{kind == 5 ? home : other_.keyspace, 1 - db, target};
-    const Written written = kind == 7
-                                ? home.set_expiry(db, key, found, home.now_ms() + 1, Event::kExpire)
-                                : move_value({home, db, key}, to, Event::kRenameFrom);
-    REQUIRE(written == Written::kOk);
+    const WriteResult written =
+        kind == 7 ? home.set_expiry(db, key, found, home.now_ms() + 1, Event::kExpire)
+                  : move_value({home, db, key}, to, Event::kRenameFrom);
+    REQUIRE(written == WriteResult::kOk);
   }
 
   void pass_time() {
@@ -206,11 +206,11 @@ class SlicedScene final : private MutationListener {
   void erase(Collection& collection, Type type, Bytes name) {
     if (type != Type::kZset) {
       auto& table = static_cast<MemberTable&>(collection);
-      if (const MemberPlace place = table.find(name)) table.erase(place);
+      if (const MemberLocation place = table.find(name)) table.erase(place);
       return;
     }
     auto& sorted = static_cast<SortedSet&>(collection);
-    const SortedSet::Place place = sorted.find(SortedSet::hash_of(name), name);
+    const SortedSet::Location place = sorted.find(SortedSet::hash_of(name), name);
     if (!place) return;
     if (draw(10) > 0) return sorted.erase(SortedSet::hash_of(name), place);
     const size_t rank = sorted.rank(place);
@@ -221,7 +221,7 @@ class SlicedScene final : private MutationListener {
   void before_change(int db, const Key& key, const Entry* entry, ChangedBy by) override {
     const std::optional<int> db_then = home.pinned_as(db);
     if (!db_then || entry == nullptr || !met_.emplace(*db_then, key.bytes).second) return;
-    const bool loses = by == ChangedBy::kKeyspace || home.reader(db).is_due(*entry);
+    const bool loses = by == ChangedBy::kKeyspace || home.reader(db).is_expired(*entry);
     if (loses && !entry->collection()->is_observed()) may_lack.emplace(*db_then, key.bytes);
   }
 
@@ -236,7 +236,7 @@ class SlicedScene final : private MutationListener {
  public:
   Keyspace& home = shard_.keyspace;
   SaveBuffers buffers;
-  MomentOfShard moment;
+  ShardSnapshot snapshot;
   bool has_ttls = false;
   size_t cuts = 0;
   std::set<rdb::ValueType> forms;
@@ -257,37 +257,37 @@ void leave_out(ModelValue& model, const ModelValue& saved, rdb::Deadlines known,
 size_t cuts_of_random_snapshot(uint32_t seed) {
   CAPTURE(seed);
   constexpr std::array<Bytes, 3> kNames = {"hash", "set", "zset"};
-  SlicedScene scene(seed);
-  scene.has_ttls = seed % 2 == 1;
-  scene.home.evictor().set({.order = EvictionOrder::kLru});
+  SlicedFixture fixture(seed);
+  fixture.has_ttls = seed % 2 == 1;
+  fixture.home.evictor().set({.order = EvictionOrder::kLru});
   ModelKeys then;
   for (int db = 0; db < 2; db++) {
     for (size_t i = 0; i < kNames.size(); i++)
-      then[{db, std::string(kNames[i])}] = scene.store(db, kNames[i], kSlicedTypes[i]);
+      then[{db, std::string(kNames[i])}] = fixture.store(db, kNames[i], kSlicedTypes[i]);
   }
   const auto known = static_cast<rdb::Deadlines>(seed / 2 % 4);
-  const int64_t now_ms = scene.draw(4) == 0 ? kNothingDue : kMomentMs;
-  scene.begin({.compressed = scene.draw(2) == 0, .deadlines = known}, now_ms);
+  const int64_t now_ms = fixture.draw(4) == 0 ? kBeforeAllExpiry : kMomentMs;
+  fixture.begin({.compressed = fixture.draw(2) == 0, .deadlines = known}, now_ms);
   const uint32_t writes_max = seed % 3 == 0 ? 2 : 60;  // between two slices
   do {
-    const auto key = [&] { return Key(kNames[scene.draw(3)]); };
-    const auto db = [&] { return static_cast<int>(scene.draw(2)); };
-    for (uint32_t i = scene.draw(writes_max); i > 0; i--) scene.change_member(db(), key());
-    if (scene.draw(20) == 0) scene.change_key(db(), key(), key());
-    scene.pass_time();
-  } while (scene.write_slice());
+    const auto key = [&] { return Key(kNames[fixture.draw(3)]); };
+    const auto db = [&] { return static_cast<int>(fixture.draw(2)); };
+    for (uint32_t i = fixture.draw(writes_max); i > 0; i--) fixture.change_member(db(), key());
+    if (fixture.draw(20) == 0) fixture.change_key(db(), key(), key());
+    fixture.pass_time();
+  } while (fixture.write_slice());
 
-  ModelKeys saved = scene.finish();
+  ModelKeys saved = fixture.finish();
   std::erase_if(then, [&](const auto& key) {
     const bool has_expired =
-        key.second.expiry_ms != kNoExpiry && key.second.expiry_ms < scene.home.now_ms();
-    return !saved.contains(key.first) && (has_expired || scene.may_lack.contains(key.first));
+        key.second.expiry_ms != kNoExpiry && key.second.expiry_ms < fixture.home.now_ms();
+    return !saved.contains(key.first) && (has_expired || fixture.may_lack.contains(key.first));
   });
   for (auto& [key, model] : then)
     leave_out(model, saved[key], known, now_ms,
-              scene.may_lack.contains(key) ? scene.home.now_ms() : now_ms);
+              fixture.may_lack.contains(key) ? fixture.home.now_ms() : now_ms);
   CHECK(saved == then);
-  return scene.cuts;
+  return fixture.cuts;
 }
 
 TEST_CASE("moment: the slices of large values give what there was when it began") {
@@ -304,37 +304,38 @@ TEST_CASE("moment: the slices of large values give what there was when it began"
 TEST_CASE(
     "moment: a write to a large value keeps little, and a deleted one is charged until the end") {
   for (const Type type : kSlicedTypes) {
-    SlicedScene scene;
+    SlicedFixture fixture;
     const Key key{Bytes("large")};
-    scene.store(0, key.bytes, type);
-    scene.begin();
-    scene.change_member(0, key);
-    CHECK(scene.buffers.values < 4096);
-    REQUIRE(scene.write_slice());
-    CHECK(scene.cuts == 1);
+    fixture.store(0, key.bytes, type);
+    fixture.begin();
+    fixture.change_member(0, key);
+    CHECK(fixture.buffers.values < 4096);
+    REQUIRE(fixture.write_slice());
+    CHECK(fixture.cuts == 1);
 
-    const size_t bytes = scene.home.heap().used_bytes();
-    scene.home.remove(0, key, scene.home.peek(0, key), Event::kDel);
-    scene.pass_time();
-    CHECK(scene.home.heap().living_bytes() == 0);
-    CHECK(scene.home.heap().used_bytes() == bytes);
-    CHECK(scene.buffers.values >= bytes);
+    const size_t bytes = fixture.home.heap().used_bytes();
+    fixture.home.remove(0, key, fixture.home.peek(0, key), Event::kDel);
+    fixture.pass_time();
+    CHECK(fixture.home.heap().living_bytes() == 0);
+    CHECK(fixture.home.heap().used_bytes() == bytes);
+    CHECK(fixture.buffers.values >= bytes);
 
-    scene.moment.end();  // as BGSAVE CANCEL does
-    scene.pass_time();
-    CHECK(scene.home.heap().used_bytes() == 0);
-    CHECK(scene.buffers.values == 0);
+    fixture.snapshot.end();  // as BGSAVE CANCEL does
+    fixture.pass_time();
+    CHECK(fixture.home.heap().used_bytes() == 0);
+    CHECK(fixture.buffers.values == 0);
   }
 }
 
 TEST_CASE(
     "moment: large values whose members with TTLs have all expired get forms that Redis reads") {
-  SlicedScene scene;
-  scene.has_ttls = true;
-  for (const Type type : kSlicedTypes) scene.store(0, std::to_string(static_cast<int>(type)), type);
-  scene.begin({}, 2 * kMomentMs);
-  CHECK(scene.finish().size() == 3);
-  CHECK(scene.forms ==
+  SlicedFixture fixture;
+  fixture.has_ttls = true;
+  for (const Type type : kSlicedTypes)
+    fixture.store(0, std::to_string(static_cast<int>(type)), type);
+  fixture.begin({}, 2 * kMomentMs);
+  CHECK(fixture.finish().size() == 3);
+  CHECK(fixture.forms ==
         std::set{rdb::ValueType::kHash, rdb::ValueType::kSet, rdb::ValueType::kZset2});
 }
 

@@ -25,7 +25,7 @@ struct KeyspaceInTest {
   void set(int db, const std::string& name, const std::string& value) {
     const Key key{Bytes(name)};
     REQUIRE(keyspace.put(db, key, keyspace.peek(db, key), string_value(value), kNoExpiry,
-                         Event::kSet) == Written::kOk);
+                         Event::kSet) == WriteResult::kOk);
   }
   void remove(int db, const std::string& name) {
     const Key key{Bytes(name)};
@@ -64,13 +64,13 @@ TEST_CASE("moment: the walk gives what there was when it began") {
     Content now;
     // Few names in some rounds, so that most are changed; many in others, so that segments split.
     const uint32_t names = seed % 2 == 0 ? 200 : 20000;
-    const auto write = [&](MomentOfShard* moment) {
+    const auto write = [&](ShardSnapshot* snapshot) {
       const int db = static_cast<int>(random() % kDatabases);
-      if (moment != nullptr && random() % 300 == 0) {
+      if (snapshot != nullptr && random() % 300 == 0) {
         t.keyspace.flush(db);
         std::erase_if(now, [&](const auto& key) { return key.first.first == db; });
       }
-      if (moment != nullptr && random() % 300 == 0) {
+      if (snapshot != nullptr && random() % 300 == 0) {
         t.keyspace.swap(0, 1);
         Content swapped;
         for (const auto& [key, value] : now)
@@ -91,21 +91,21 @@ TEST_CASE("moment: the walk gives what there was when it began") {
     for (uint32_t i = 0; i < names; i++) write(nullptr);
     const Content then = now;
 
-    MomentOfShard moment;
+    ShardSnapshot snapshot;
     const rdb::FileForm form;
     SaveBuffers buffers;
-    moment.begin(t.keyspace, 1000, form, buffers, [] {});
+    snapshot.begin(t.keyspace, 1000, form, buffers, [] {});
     Content saved;
     rdb::KeyRecords records(form);
     int db = 0;
-    while (moment.walk(0, &db, &records)) {
+    while (snapshot.walk(0, &db, &records)) {
       read_into(saved, db, records, scratch);
       records.clear();
-      for (uint32_t i = random() % 300; i > 0; i--) write(&moment);
+      for (uint32_t i = random() % 300; i > 0; i--) write(&snapshot);
     }
     CHECK(saved == then);
     CHECK(buffers.values + buffers.names == 0);
-    moment.end();
+    snapshot.end();
   }
 }
 
@@ -114,10 +114,10 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
   KeyspaceInTest t;
   const auto name = [](int i) { return "key:" + std::to_string(i); };
   for (int i = 0; i < 30; i++) t.set(1, name(i), std::string(kValueBytes, 'x'));
-  MomentOfShard moment;
+  ShardSnapshot snapshot;
   SaveBuffers buffers;
   int put_aside = 0;
-  moment.begin(t.keyspace, 1000, {}, buffers, [&] { put_aside++; });
+  snapshot.begin(t.keyspace, 1000, {}, buffers, [&] { put_aside++; });
   for (int i = 0; i < 80; i++) t.set(1, name(i % 40), "new");
   CHECK(put_aside == 30);
   CHECK(buffers.values / kValueBytes == 30);
@@ -125,11 +125,11 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
 
   rdb::KeyRecords records({});
   int db = 0;
-  REQUIRE(moment.take_put_aside(0, &db, &records));
+  REQUIRE(snapshot.take_put_aside(0, &db, &records));
   CHECK(db == 1);
   CHECK(records.keys() == 3);
   CHECK(buffers.values / kValueBytes == 27);
-  moment.end();
+  snapshot.end();
   CHECK(buffers.values + buffers.names == 0);
 }
 
@@ -137,26 +137,26 @@ TEST_CASE("moment: a key that is evicted frees its memory, and is not put aside"
   KeyspaceInTest t;
   t.set(0, "key", "value");
   t.keyspace.evictor().set({.order = EvictionOrder::kLru});
-  MomentOfShard moment;
+  ShardSnapshot snapshot;
   SaveBuffers buffers;
-  moment.begin(t.keyspace, 1000, {}, buffers, [] {});
-  while (t.keyspace.size(0) > 0) REQUIRE(t.keyspace.evictor().evict() != Evicted::kNone);
+  snapshot.begin(t.keyspace, 1000, {}, buffers, [] {});
+  while (t.keyspace.size(0) > 0) REQUIRE(t.keyspace.evictor().evict() != EvictResult::kNone);
   CHECK(buffers.values + buffers.names == 0);
-  moment.end();
+  snapshot.end();
 }
 
 TEST_CASE("moment: what was flushed is freed when it ends") {
   KeyspaceInTest t;
   const size_t before = t.keyspace.committed_bytes();
   for (int i = 0; i < 100; i++) t.set(0, "key:" + std::to_string(i), std::string(100 << 10, 'x'));
-  MomentOfShard moment;
+  ShardSnapshot snapshot;
   SaveBuffers buffers;
-  moment.begin(t.keyspace, 1000, {}, buffers, [] {});
+  snapshot.begin(t.keyspace, 1000, {}, buffers, [] {});
   t.keyspace.flush(0);
   CHECK(t.keyspace.used_bytes() < 1 << 20);
   t.keyspace.upkeep().run(1'000'000);
   CHECK(t.keyspace.committed_bytes() > before + (10 << 20) - (1 << 20));
-  moment.end();
+  snapshot.end();
   t.keyspace.upkeep().run(1'000'000);
   t.keyspace.upkeep().defragment({}, 1'000'000);
   CHECK(t.keyspace.committed_bytes() < before + (1 << 20));

@@ -23,58 +23,59 @@ constexpr uint64_t kPutAsideResumeBytes = kPutAsideBytesMax / 2;
 
 }  // namespace
 
-struct MomentWalk::Target {
+struct SnapshotWriter::Target {
   rdb::FileWriter& file;
   const std::function<Status()>& goes_on;
   ColdKeyWriter& cold;
   int64_t stubs_written_ms = 0;  // monotonic: the last write_kept_stubs()
 };
 
-void MomentWalk::begin(const rdb::FileForm& form) {
+void SnapshotWriter::begin(const rdb::FileForm& form) {
   form_ = form;
   side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
   set_delay(server_.options.current().rdb_key_save_delay);
   // Nothing is due on a replica or during an import: a command that prolongs a deadline may be on
   // its way.
-  const bool keeps_due =
+  const bool keeps_expired =
       server_.replication.is_replica.load() || server_.options.current().import_mode;
-  const int64_t now_ms = keeps_due ? kNothingDue : moment_at(monotonic_clock_ms()).unix_ms;
-  for (size_t i = 0; i < moments_.size(); i++)
-    moments_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers,
-                      [this] { hold_writers(); });
+  const int64_t now_ms =
+      keeps_expired ? kBeforeAllExpiry : timestamp_at(monotonic_clock_ms()).unix_ms;
+  for (size_t i = 0; i < snapshots_.size(); i++)
+    snapshots_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers,
+                        [this] { pause_writers(); });
 }
 
-// The walk takes the value only after its shard is left, and then sees the hold.
-void MomentWalk::hold_writers() {
+// The walk takes the value only after its shard is unlocked, and then sees the hold.
+void SnapshotWriter::pause_writers() {
   if (server_.saving.buffers.values.load() > kPutAsideBytesMax)
-    server_.holds.begin(Hold::kSaverBehind);
+    server_.pauses.begin(PauseReason::kSaverBehind);
 }
 
-void MomentWalk::resume_writers() {
-  if (!server_.holds.has(Hold::kSaverBehind) ||
+void SnapshotWriter::resume_writers() {
+  if (!server_.pauses.has(PauseReason::kSaverBehind) ||
       server_.saving.buffers.values.load() > kPutAsideResumeBytes)
     return;
-  server_.holds.end(Hold::kSaverBehind);
+  server_.pauses.end(PauseReason::kSaverBehind);
   server_.resume_clients();
 }
 
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
-void MomentWalk::write_side_data(rdb::FileWriter& file) {
+void SnapshotWriter::write_side_data(rdb::FileWriter& file) {
   SideDataCopy copy;
   with_shard(server_, 0, [&] { copy = std::exchange(side_data_, {}); });
   copy.save(file);
 }
 
-Status MomentWalk::write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
-  ColdKeyWriter cold(file, form_, std::bind_front(&MomentWalk::leave_out, this));
+Status SnapshotWriter::write_keys(rdb::FileWriter& file, const std::function<Status()>& goes_on) {
+  ColdKeyWriter cold(file, form_, std::bind_front(&SnapshotWriter::leave_out, this));
   Target to{file, goes_on, cold};
-  for (size_t i = 0; i < moments_.size(); i++) {
+  for (size_t i = 0; i < snapshots_.size(); i++) {
     if (Status written = write_shard(i, to); !written.ok()) return written;
   }
   return cold.flush();
 }
 
-Status MomentWalk::write_shard(size_t index, Target& to) {
+Status SnapshotWriter::write_shard(size_t index, Target& to) {
   rdb::KeyRecords records(form_);
   for (bool more = true; more;) {
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
@@ -83,8 +84,8 @@ Status MomentWalk::write_shard(size_t index, Target& to) {
     int db = 0;
     ColdKeys cold;
     with_shard(server_, index, [&] {
-      more = moments_[index].walk(kWalkSliceUs, &db, &records);
-      cold = moments_[index].take_cold();
+      more = snapshots_[index].walk(kWalkSliceUs, &db, &records);
+      cold = snapshots_[index].take_cold();
     });
     if (Status written = write_records(index, db, records, to); !written.ok()) return written;
     if (Status written = write_cold(cold, to); !written.ok()) return written;
@@ -95,7 +96,7 @@ Status MomentWalk::write_shard(size_t index, Target& to) {
 }
 
 // This ends even if clients go on writing, since each key is put aside at most once.
-Status MomentWalk::write_put_aside(Target& to) {
+Status SnapshotWriter::write_put_aside(Target& to) {
   if (Status written = write_kept_stubs(to); !written.ok()) return written;
   while (server_.saving.buffers.values.load() >= kPutAsideFirstBytes) {
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
@@ -105,10 +106,10 @@ Status MomentWalk::write_put_aside(Target& to) {
     ColdKeys cold;
     bool has_taken = false;
     with_shard(server_, index, [&] {
-      has_taken = moments_[index].take_put_aside(kWalkSliceUs, &db, &records);
-      cold = moments_[index].take_cold();
+      has_taken = snapshots_[index].take_put_aside(kWalkSliceUs, &db, &records);
+      cold = snapshots_[index].take_cold();
     });
-    if (!has_taken) next_put_aside_ = (index + 1) % moments_.size();
+    if (!has_taken) next_put_aside_ = (index + 1) % snapshots_.size();
     if (Status written = write_records(index, db, records, to); !written.ok()) return written;
     if (Status written = write_cold(cold, to); !written.ok()) return written;
   }
@@ -116,7 +117,7 @@ Status MomentWalk::write_put_aside(Target& to) {
 }
 
 // Writes and clears the records of a shard. If they end inside a key, its other slices follow.
-Status MomentWalk::write_records(size_t index, int db, rdb::KeyRecords& records, Target& to) {
+Status SnapshotWriter::write_records(size_t index, int db, rdb::KeyRecords& records, Target& to) {
   while (true) {
     if (Status written = to.file.add(db, records); !written.ok()) return written;
     const bool is_cut = records.is_cut();
@@ -125,11 +126,11 @@ Status MomentWalk::write_records(size_t index, int db, rdb::KeyRecords& records,
     if (!is_cut) return Ok{};
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     with_shard(server_, index,
-               [&] { ASSERT(moments_[index].take_put_aside(kWalkSliceUs, &db, &records)); });
+               [&] { ASSERT(snapshots_[index].take_put_aside(kWalkSliceUs, &db, &records)); });
   }
 }
 
-Status MomentWalk::write_cold(ColdKeys& keys, Target& to) {
+Status SnapshotWriter::write_cold(ColdKeys& keys, Target& to) {
   while (!keys.empty()) {
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     if (Status written = to.cold.take_some(keys); !written.ok()) return written;
@@ -139,14 +140,14 @@ Status MomentWalk::write_cold(ColdKeys& keys, Target& to) {
 
 // Each stub keeps a whole segment of the tier from being reused (T2). So even a few of them must
 // wait neither for the walk to reach their shard, nor for a full batch.
-Status MomentWalk::write_kept_stubs(Target& to) {
+Status SnapshotWriter::write_kept_stubs(Target& to) {
   constexpr int64_t kPeriodMs = 100;
   if (server_.tier == nullptr || monotonic_clock_ms() < to.stubs_written_ms + kPeriodMs)
     return Ok{};
   ColdKeys keys;
-  for (size_t i = 0; i < moments_.size(); i++) {
-    if (moments_[i].has_stubs_aside())
-      with_shard(server_, i, [&] { keys.splice(keys.end(), moments_[i].take_cold()); });
+  for (size_t i = 0; i < snapshots_.size(); i++) {
+    if (snapshots_[i].has_stubs_aside())
+      with_shard(server_, i, [&] { keys.splice(keys.end(), snapshots_[i].take_cold()); });
   }
   Status written = write_cold(keys, to);
   if (written.ok()) written = to.cold.flush();
@@ -155,16 +156,16 @@ Status MomentWalk::write_kept_stubs(Target& to) {
   return written;
 }
 
-Status MomentWalk::leave_out(const ColdKey& key, tier::Fault fault) {
+Status SnapshotWriter::leave_out(const ColdKey& key, tier::Fault fault) {
   const Entry& stub = key.stub.entry();
-  const HeldShards held(server_, server_.shards.index_of(key_position(stub.key())));
+  const ShardGuard guard(server_, server_.shards.index_of(key_position(stub.key())));
   return evict_unreadable(server_, key.db, stub, fault);
 }
 
 // Waits for each key that the file has got since `keys_before`. It does so in short steps, since
 // the walk may be cancelled and CONFIG SET may end the delay. Values that are put aside meanwhile
 // are written at once, so the delay makes no writer wait.
-Status MomentWalk::delay(uint64_t keys_before, Target& to) {
+Status SnapshotWriter::delay(uint64_t keys_before, Target& to) {
   constexpr int64_t kStepUs = 10'000;
   const int64_t began_us = monotonic_clock_us();
   while (const int64_t asked = delay_.load()) {
@@ -179,17 +180,17 @@ Status MomentWalk::delay(uint64_t keys_before, Target& to) {
   return Ok{};
 }
 
-void MomentWalk::end_shard(size_t index) {
-  std::vector<MomentOfShard::Database> rest;  // is freed when the shard is not held any more
+void SnapshotWriter::end_shard(size_t index) {
+  std::vector<ShardSnapshot::Database> rest;  // is freed when the shard is not held any more
   ColdKeys cold;                              // the same
   with_shard(server_, index, [&] {
-    cold = moments_[index].take_cold();
-    rest = moments_[index].end();
+    cold = snapshots_[index].take_cold();
+    rest = snapshots_[index].end();
   });
 }
 
-void MomentWalk::end() {
-  for (size_t i = 0; i < moments_.size(); i++) end_shard(i);  // those that were not walked
+void SnapshotWriter::end() {
+  for (size_t i = 0; i < snapshots_.size(); i++) end_shard(i);  // those that were not walked
   resume_writers();
   side_data_ = {};
 }

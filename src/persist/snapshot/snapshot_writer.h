@@ -2,8 +2,9 @@
 // in slices (shard_snapshot.h), and writes to the file while it holds none.
 //
 // Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
-// for the disk, writers wait too (Hold::kSaverBehind). The slices of a large value follow each
-// other in the file, so all else waits for the last of them. The thread never waits for a writer.
+// for the disk, writers wait too (PauseReason::kSaverBehind). The slices of a large value follow
+// each other in the file, so all else waits for the last of them. The thread never waits for a
+// writer.
 //
 // The keyspace can hold one moment at a time.
 #pragma once
@@ -19,9 +20,9 @@
 
 namespace cobnut {
 
-class MomentWalk {
+class SnapshotWriter {
  public:
-  explicit MomentWalk(Server& server) : server_(server), moments_(server.shards.size()) {}
+  explicit SnapshotWriter(Server& server) : server_(server), snapshots_(server.shards.size()) {}
 
   // Notes the moment. REQUIRES: all shards are held, and the walk before it has ended.
   void begin(const rdb::FileForm& form);
@@ -45,12 +46,12 @@ class MomentWalk {
   Status write_kept_stubs(Target& to);
   Status leave_out(const ColdKey& key, tier::Fault fault);
   Status delay(uint64_t keys_before, Target& to);
-  void hold_writers();
+  void pause_writers();
   void resume_writers();
   void end_shard(size_t index);
 
   Server& server_;
-  std::vector<MomentOfShard> moments_;  // by shard
+  std::vector<ShardSnapshot> snapshots_;  // by shard
   rdb::FileForm form_;
   SideDataCopy side_data_;
   std::atomic<int64_t> delay_{0};

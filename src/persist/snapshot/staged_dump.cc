@@ -60,9 +60,9 @@ Status store_under(const std::string& path, int file, DiskReserve reserve) {
 }  // namespace
 
 StagedDump::StagedDump(const Options& options)
-    : folder_(options.dir),
+    : directory_(options.dir),
       path_(dump_path(options)),
-      temporary_(folder_ + "/temp-sync-" + std::to_string(getpid()) + ".rdb") {}
+      temporary_(directory_ + "/temp-sync-" + std::to_string(getpid()) + ".rdb") {}
 
 StagedDump::~StagedDump() { unlink(temporary_.c_str()); }
 
@@ -77,7 +77,7 @@ Result<std::unique_ptr<StagedDump>> StagedDump::of(int file, const Options& opti
 Status StagedDump::replace() {
   if (rename(temporary_.c_str(), path_.c_str()) != 0)
     return Error{"cannot rename " + temporary_ + " to " + path_ + ": " + strerror(errno)};
-  if (const int error = sync_folder(folder_); error != 0)
+  if (const int error = sync_directory(directory_); error != 0)
     return Error{"cannot sync the folder of " + path_ + ": " + strerror(error)};
   return Ok{};
 }

@@ -9,11 +9,11 @@
 
 namespace cobnut {
 
-Snapshot::~Snapshot() {
+SyncSnapshot::~SyncSnapshot() {
   if (file_ >= 0) close(file_);
 }
 
-Result<size_t> Snapshot::read(uint64_t at, char* to, size_t size) const {
+Result<size_t> SyncSnapshot::read(uint64_t at, char* to, size_t size) const {
   ASSERT_OP(at, <, bytes());
   size = std::min<uint64_t>(size, bytes() - at);
   ssize_t got;
@@ -25,7 +25,7 @@ Result<size_t> Snapshot::read(uint64_t at, char* to, size_t size) const {
                (got == 0 ? "it became shorter" : strerror(errno))};
 }
 
-Status Snapshot::grow(int file, uint64_t bytes) {
+Status SyncSnapshot::grow(int file, uint64_t bytes) {
   if (bytes == bytes_.load()) return Ok{};
   if (file_ < 0) file_ = fcntl(file, F_DUPFD_CLOEXEC, 0);
   if (file_ < 0) return Error{std::string("cannot read its own file: ") + strerror(errno)};
@@ -34,7 +34,7 @@ Status Snapshot::grow(int file, uint64_t bytes) {
   return Ok{};
 }
 
-void Snapshot::end(const Status& written) {
+void SyncSnapshot::end(const Status& written) {
   if (!written.ok()) problem_ = written.error();
   state_.store(written.ok() ? State::kWhole : State::kFailed);
   if (on_change_) on_change_();

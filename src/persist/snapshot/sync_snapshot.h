@@ -18,25 +18,25 @@
 
 namespace cobnut {
 
-class Snapshot {
+class SyncSnapshot {
  public:
-  struct Order {
+  struct Request {
     rdb::Deadlines deadlines = rdb::Deadlines::kAll;
     Bytes header;  // as FileForm has it. REQUIRES: it lives as long as the process
     // What it holds; a tool may want less than a replica.
     bool with_keys = true, with_functions = true;
     // Names and texts at the end of the file, which servers read past if they do not know them. The
     // writing thread asks when it has written all keys, and may wait here.
-    std::function<std::vector<std::pair<std::string, std::string>>()> last_facts;
+    std::function<std::vector<std::pair<std::string, std::string>>()> trailing_fields;
     // The file has grown, is whole, or has failed. The writing thread calls this often.
     std::function<void()> on_change;
   };
   enum class State : uint8_t { kGrows, kWhole, kFailed };
 
-  explicit Snapshot(std::function<void()> on_change) : on_change_(std::move(on_change)) {}
-  ~Snapshot();
-  Snapshot(const Snapshot&) = delete;
-  Snapshot& operator=(const Snapshot&) = delete;
+  explicit SyncSnapshot(std::function<void()> on_change) : on_change_(std::move(on_change)) {}
+  ~SyncSnapshot();
+  SyncSnapshot(const SyncSnapshot&) = delete;
+  SyncSnapshot& operator=(const SyncSnapshot&) = delete;
 
   // -- any thread
   State state() const { return state_.load(); }

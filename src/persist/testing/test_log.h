@@ -1,4 +1,4 @@
-// For tests: data logs made by hand, in folders that are removed afterwards.
+// For tests: AOFs made by hand, in directories that are removed afterwards.
 #pragma once
 
 #include <unistd.h>
@@ -14,7 +14,7 @@
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log::testing {
+namespace cobnut::aof::testing {
 
 inline std::string read_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
@@ -32,18 +32,18 @@ class TestLog {
     const bool has_memory = access(memory.c_str(), W_OK) == 0;
     std::string name =
         (has_memory ? memory : std::filesystem::temp_directory_path()) / "cobnut-log-XXXXXX";
-    folder = mkdtemp(name.data());
+    directory = mkdtemp(name.data());
   }
-  ~TestLog() { std::filesystem::remove_all(folder); }
+  ~TestLog() { std::filesystem::remove_all(directory); }
   TestLog(const TestLog&) = delete;
   TestLog& operator=(const TestLog&) = delete;
 
   std::string path(uint32_t number, FileHeader::Kind of = FileHeader::Kind::kLog) const {
-    return folder + "/" + file_name(number, of);
+    return directory + "/" + file_name(number, of);
   }
   std::vector<std::string> names() const {  // of all files
     std::vector<std::string> names;
-    for (const auto& entry : std::filesystem::directory_iterator(folder))
+    for (const auto& entry : std::filesystem::directory_iterator(directory))
       names.push_back(entry.path().filename());
     std::sort(names.begin(), names.end());
     return names;
@@ -75,14 +75,14 @@ class TestLog {
     bytes_ += encode(header, salt_, bytes_.size()) + records;
     write_file(path(number_, kind), bytes_);
   }
-  void copy(const std::string& records) {  // a frame of the collector
-    frame_flags = FrameHeader::kCollector;
+  void copy(const std::string& records) {  // a frame of the compactor
+    frame_flags = FrameHeader::kCompactor;
     frame(records);
     frame_flags = 0;
   }
   size_t size() const { return bytes_.size(); }  // of the file
 
-  std::string folder;
+  std::string directory;
   // For the next header.
   uint64_t before_bytes = 0;
   uint16_t format = kFirstFormat;
@@ -96,15 +96,16 @@ class TestLog {
   std::string bytes_;
 };
 
-inline std::string words_record(const std::vector<Bytes>& words, uint8_t flags = 0) {
+inline std::string command_record(const std::vector<Bytes>& argv, uint8_t flags = 0) {
   std::string bytes;
-  append_record(bytes, {.flags = flags, .words = words});
+  append_record(bytes, {.flags = flags, .argv = argv});
   return bytes;
 }
-inline std::string cycle_record(uint32_t from, uint32_t marks = 0) {
+inline std::string compaction_record(uint32_t from, uint32_t marks = 0) {
   std::string bytes;
-  append_record(bytes, {.kind = Record::Kind::kCycle, .key_word = 0, .from = from, .marks = marks});
+  append_record(bytes,
+                {.kind = Record::Kind::kCompaction, .key_index = 0, .from = from, .marks = marks});
   return bytes;
 }
 
-}  // namespace cobnut::data_log::testing
+}  // namespace cobnut::aof::testing

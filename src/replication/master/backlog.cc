@@ -51,15 +51,15 @@ bool Backlog::move_to_file() {
   if (!has_file_ || limits_.file_max == 0) return false;
   if (file_.bytes() + kBlockBytes > std::max(limits_.file_max, limits_.size)) return false;
   Block& block = blocks_[on_file_];
-  Result<uint32_t> place = file_.store(block.bytes.get(), limits_.reserve);
-  if (!place.ok()) {
+  Result<uint32_t> file_block = file_.store(block.bytes.get(), limits_.reserve);
+  if (!file_block.ok()) {
     if (!std::exchange(file_failed_, true))
       log::warning("replication", "%s: what slow replicas need stays in memory",
-                   place.error().c_str());
+                   file_block.error().c_str());
     return false;
   }
   file_failed_ = false;
-  block = {nullptr, *place};
+  block = {nullptr, *file_block};
   on_file_++;
   return true;
 }
@@ -98,7 +98,7 @@ void Backlog::tick(int64_t now_ms) {
 
 void Backlog::restart(uint64_t offset) {
   for (Reader* reader : readers_) reader->is_lost_ = true;
-  for (; on_file_ > 0; blocks_.pop_front(), on_file_--) file_.drop(blocks_.front().place);
+  for (; on_file_ > 0; blocks_.pop_front(), on_file_--) file_.drop(blocks_.front().file_block);
   blocks_.clear();
   start_ = end_ = offset;
 }
@@ -113,7 +113,7 @@ void Backlog::drop_unneeded() {
   const uint64_t needed = begin();
   for (; !blocks_.empty() && start_ + kBlockBytes <= needed; start_ += kBlockBytes) {
     if (on_file_ > 0) {
-      file_.drop(blocks_.front().place);
+      file_.drop(blocks_.front().file_block);
       on_file_--;
     }
     blocks_.pop_front();
@@ -155,7 +155,7 @@ const char* Backlog::Reader::load(uint64_t block) {
   if (loaded_ != nullptr && loaded_at_ == offset) return loaded_.get();
   if (loaded_ == nullptr) loaded_ = std::make_unique_for_overwrite<char[]>(kBlockBytes);
   loaded_at_ = offset;
-  const Status loaded = backlog_.file_.load(backlog_.blocks_[block].place, loaded_.get());
+  const Status loaded = backlog_.file_.load(backlog_.blocks_[block].file_block, loaded_.get());
   if (loaded.ok()) return loaded_.get();
   log::warning("replication", "%s", loaded.error().c_str());
   loaded_.reset();

@@ -50,9 +50,13 @@ class Backlog final : public ByteSink {
 
     static Limits of(const Options& options);
   };
-  // `folder`: for the file. Empty: there is none.
-  explicit Backlog(const Limits& limits, uint64_t offset = 0, const std::string& folder = "")
-      : limits_(limits), file_(folder), has_file_(!folder.empty()), start_(offset), end_(offset) {}
+  // `directory`: for the file. Empty: there is none.
+  explicit Backlog(const Limits& limits, uint64_t offset = 0, const std::string& directory = "")
+      : limits_(limits),
+        file_(directory),
+        has_file_(!directory.empty()),
+        start_(offset),
+        end_(offset) {}
   ~Backlog() override;  // REQUIRES: it has no readers
 
   void append(Bytes bytes) override;
@@ -113,7 +117,7 @@ class Backlog final : public ByteSink {
  private:
   struct Block {
     std::unique_ptr<char[]> bytes;  // nullptr: it is in the file
-    uint32_t place = 0;             // there
+    uint32_t file_block = 0;        // there
   };
 
   uint64_t block_of(uint64_t offset) const { return (offset - start_) / kBlockBytes; }

@@ -15,9 +15,9 @@ namespace {
 
 constexpr uint64_t kBlock = Backlog::kBlockBytes;
 
-struct Folder {
-  Folder() { REQUIRE(mkdtemp(name) != nullptr); }
-  ~Folder() { rmdir(name); }  // fails, and shows, if a file was left
+struct Directory {
+  Directory() { REQUIRE(mkdtemp(name) != nullptr); }
+  ~Directory() { rmdir(name); }  // fails, and shows, if a file was left
   char name[32] = "/tmp/cobnut_backlog_XXXXXX";
 };
 
@@ -114,8 +114,8 @@ TEST_CASE("backlog: readers wait for what is not to be shown yet") {
 }
 
 TEST_CASE("backlog: what a slow replica needs is in a file, until it has got it") {
-  const Folder folder;
-  Backlog backlog({.size = kBlock}, 0, folder.name);
+  const Directory directory;
+  Backlog backlog({.size = kBlock}, 0, directory.name);
   Backlog::Reader slow(backlog, 0);
   grow(backlog, 40 * kBlock + 5);
   CHECK(backlog.memory() <= Backlog::kMemoryBytes + kBlock);
@@ -138,8 +138,8 @@ TEST_CASE("backlog: where the disk takes nothing, memory does; a full one gives 
     CHECK(backlog.memory() == 30 * kBlock);
     CHECK(read(slow, UINT64_MAX));
   }
-  const Folder folder;
-  Backlog backlog({.size = kBlock}, 0, folder.name);
+  const Directory directory;
+  Backlog backlog({.size = kBlock}, 0, directory.name);
   Backlog::Reader slow(backlog, 0);
   grow(backlog, 10 * kBlock);
   backlog.spare_disk(UINT64_MAX);
@@ -154,9 +154,9 @@ TEST_CASE("backlog: where the disk takes nothing, memory does; a full one gives 
 }
 
 TEST_CASE("backlog: the file has a limit, and memory takes the rest up to its own") {
-  const Folder folder;
+  const Directory directory;
   Backlog backlog({.size = kBlock, .memory_max = 3 * kBlock, .file_max = 4 * kBlock}, 0,
-                  folder.name);
+                  directory.name);
   Backlog::Reader slow(backlog, 0);
   grow(backlog, 7 * kBlock);
   CHECK(backlog.memory() == 3 * kBlock);
@@ -193,8 +193,8 @@ TEST_CASE("backlog: memory may be above the soft limit for some time") {
 
 TEST_CASE("backlog: random readers get all bytes in order") {
   std::mt19937_64 random(1);
-  const Folder folder;
-  Backlog backlog({.size = kBlock / 2}, 12345, folder.name);
+  const Directory directory;
+  Backlog backlog({.size = kBlock / 2}, 12345, directory.name);
   std::optional<Backlog::Reader> readers[3];
   for (int i = 0; i < 3000; i++) {
     grow(backlog, random() % 60000);

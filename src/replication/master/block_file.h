@@ -16,24 +16,24 @@ class BlockFile {
  public:
   static constexpr size_t kBlockBytes = 1 << 20;
 
-  explicit BlockFile(std::string folder) : folder_(std::move(folder)) {}
+  explicit BlockFile(std::string directory) : directory_(std::move(directory)) {}
   ~BlockFile();
   BlockFile(const BlockFile&) = delete;
   BlockFile& operator=(const BlockFile&) = delete;
 
-  // Returns the place of the block. An error: there is no room for it, or no such folder.
+  // Returns the place of the block. An error: there is no room for it, or no such directory.
   Result<uint32_t> store(const char* block, DiskReserve reserve);
-  Status load(uint32_t place, char* to) const;
-  void drop(uint32_t place);
+  Status load(uint32_t file_block, char* to) const;
+  void drop(uint32_t file_block);
 
-  uint64_t bytes() const { return (places_ - free_.size()) * kBlockBytes; }
+  uint64_t bytes() const { return (file_blocks_ - free_.size()) * kBlockBytes; }
   // Of its disk, for blocks that will come; UINT64_MAX: there is no file, or nobody knows.
   uint64_t free_disk() const { return free_disk_of(file_); }
 
  private:
-  const std::string folder_;
+  const std::string directory_;
   int file_ = -1;  // is made for the first block, and closed after the last one
-  size_t places_ = 0;
+  size_t file_blocks_ = 0;
   std::vector<uint32_t> free_;  // of these
 };
 

@@ -23,33 +23,33 @@ constexpr size_t kLightReplicasMax = 3;
 // the backlog.
 constexpr uint64_t kGrowthMax = 8;
 
-uint64_t epoch_of(const Server& server) { return server.replication.epoch.load(); }
+uint64_t role_epoch_of(const Server& server) { return server.replication.role_epoch.load(); }
 
 }  // namespace
 
 // What a snapshot says at its end: to which history and offset it belongs. The thread that writes
 // it waits until that is known.
-struct ChangeSender::LastFacts {
-  using Facts = std::vector<std::pair<std::string, std::string>>;
-  void set(Facts known) {
+struct ChangeSender::TrailingFields {
+  using AuxFields = std::vector<std::pair<std::string, std::string>>;
+  void set(AuxFields known) {
     const std::unique_lock lock(mutex);
-    if (!facts) facts = std::move(known);
+    if (!fields) fields = std::move(known);
     changed.notify_all();
   }
-  Facts wait() {
+  AuxFields wait() {
     std::unique_lock lock(mutex);
-    changed.wait(lock, [this] { return facts.has_value(); });
-    return *facts;
+    changed.wait(lock, [this] { return fields.has_value(); });
+    return *fields;
   }
   std::mutex mutex;
   std::condition_variable changed;
-  std::optional<Facts> facts;
+  std::optional<AuxFields> fields;
 };
 
 ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
     : parts_(parts),
       on_news_(std::move(on_news)),
-      reader_(parts.feed.stream(), parts.short_way, Hold::kReplicasBehind),
+      reader_(parts.feed.stream(), parts.inline_sender, PauseReason::kReplicasBehind),
       backlog_(Backlog::Limits(), 0, "."),
       converter_(backlog_, Renames::of(command_table()), &parts_.server.side_data),
       replicas_(parts.loop, *this, backlog_, Renames::of(command_table())) {}
@@ -57,7 +57,7 @@ ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
 void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
                          const std::vector<std::string>& request) {
   {
-    const ReadsOptions reads(parts_.server.options, PublishedOptions::Other::kReplication);
+    const OptionsReadGuard reads(parts_.server.options, PublishedOptions::Other::kReplication);
     replicas_.set_field_ttl_patterns(
         split_words(parts_.server.options.current().repl_field_ttl_replicas));
     replicas_.set_xnack_patterns(split_words(parts_.server.options.current().repl_xnack_replicas));
@@ -90,7 +90,7 @@ void ChangeSender::read_changes() {
   if (!converts_) return;
   const uint64_t before = backlog_.end(), memory_before = backlog_.memory();
   const uint64_t position_before = position_;
-  const std::vector<data_log::Chunk> chunks = reader_.take();
+  const std::vector<aof::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
   convert_all(chunks);
   if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
@@ -106,7 +106,7 @@ void ChangeSender::read_changes() {
 
 bool ChangeSender::may_lend() const {
   return converts_ && counts_ && !syncing_ && !asks_ &&
-         replicas_.links().size() <= kLightReplicasMax && replicas_.are_level();
+         replicas_.links().size() <= kLightReplicasMax && replicas_.are_caught_up();
 }
 
 bool ChangeSender::is_traffic_light() const {
@@ -125,9 +125,9 @@ bool ChangeSender::try_read_changes() {
   return acks_.note_send() && !owes_send_;
 }
 
-void ChangeSender::convert_all(const std::vector<data_log::Chunk>& chunks) {
+void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
-  for (const data_log::Chunk& chunk : chunks) convert(chunk);
+  for (const aof::Chunk& chunk : chunks) convert(chunk);
   if (is_begun_at(position_)) begin_sync();
   if (chunks.empty()) return;
   reader_.release(chunks.back().end);
@@ -149,32 +149,31 @@ void ChangeSender::note_mark() {
 // With appendfsync always, replicas get only what is on disk here. So none of them has a change
 // that this server loses in a crash. Returns whether they may read more than before.
 bool ChangeSender::show_durable() {
-  const AppendOnlyLogState& data_log = parts_.server.data_log;
+  const AppendOnlyLogState& aof = parts_.server.aof;
   uint64_t until = UINT64_MAX;
-  if (converts_ && data_log.must_wait(position_)) {
-    const auto after =
-        std::ranges::upper_bound(marks_, data_log.durable.load(), {}, &Mark::position);
+  if (converts_ && aof.must_wait(position_)) {
+    const auto after = std::ranges::upper_bound(marks_, aof.durable.load(), {}, &Mark::position);
     until = after == marks_.begin() ? 0 : std::prev(after)->offset;
   }
   backlog_.show_until(until);
   return until > std::exchange(shown_, until);
 }
 
-void ChangeSender::convert(data_log::Chunk chunk) {
-  data_log::StreamFrame frame;
+void ChangeSender::convert(aof::Chunk chunk) {
+  aof::StreamFrame frame;
   while (take_frame(&chunk, &frame)) {
     if (frame.end <= began_at_.load()) continue;
     if (is_begun_at(position_)) begin_sync();
-    const bool has_changes = !(frame.flags & data_log::FrameHeader::kCollector);
+    const bool has_changes = !(frame.flags & aof::FrameHeader::kCompactor);
     if (counts_ && has_changes) converter_.convert(frame.records);
     position_ = frame.end;
   }
 }
 
-void ChangeSender::send(std::span<const Bytes> words) {
+void ChangeSender::send(std::span<const Bytes> argv) {
   if (!converts_ || !counts_) return;
   read_changes();
-  converter_.add(words);
+  converter_.add(argv);
   replicas_.send();
 }
 
@@ -187,41 +186,42 @@ int64_t ChangeSender::position_of(uint64_t offset) const {
 
 // ---- snapshots
 
-void ChangeSender::order_snapshot(const Snapshot::Order& order) {
+void ChangeSender::request_snapshot(const SyncSnapshot::Request& order) {
   if (stops_ || !parts_.saver.has_turn_for_snapshot()) return replicas_.begin_sync(nullptr);
   syncing_ = true;
-  last_facts_ = std::make_shared<LastFacts>();
-  Snapshot::Order whole = order;
+  trailing_fields_ = std::make_shared<TrailingFields>();
+  SyncSnapshot::Request whole = order;
   if (order.with_keys && order.with_functions)  // nobody can go on from a part of the data
-    whole.last_facts = [facts = last_facts_] { return facts->wait(); };
+    whole.trailing_fields = [fields = trailing_fields_] { return fields->wait(); };
   whole.on_change = [this] {
     if (is_nudged_.exchange(true)) return;
-    parts_.port.post_call([this] {
+    parts_.mailbox.post_call([this] {
       is_nudged_.store(false);
       replicas_.send();
     });
   };
-  run_with_all_shards(parts_.server, [this, whole, epoch = epoch_of(parts_.server)] {
-    begin_snapshot(whole, epoch);
+  run_with_all_shards(parts_.server, [this, whole, role_epoch = role_epoch_of(parts_.server)] {
+    begin_snapshot(whole, role_epoch);
   });
 }
 
 void ChangeSender::stop_syncs() {
   stops_ = true;
-  if (last_facts_ != nullptr) last_facts_->set({});
+  if (trailing_fields_ != nullptr) trailing_fields_->set({});
   drop_begun();
 }
 
 // On a loop that holds all shards. What is appended to the stream later comes after the snapshot.
-void ChangeSender::begin_snapshot(const Snapshot::Order& order, uint64_t epoch) {
+void ChangeSender::begin_snapshot(const SyncSnapshot::Request& order, uint64_t role_epoch) {
   const bool is_replica = parts_.server.replication.is_replica.load();
-  const bool holds = epoch == epoch_of(parts_.server) && !parts_.server.lifecycle.is_replacing();
+  const bool holds =
+      role_epoch == role_epoch_of(parts_.server) && !parts_.server.lifecycle.is_replacing();
   if (holds && !is_replica) turn_on();
   begun_ = {holds ? parts_.saver.begin_snapshot(order) : nullptr,
             is_replica ? static_cast<uint64_t>(parts_.applier.offset()) : parts_.feed.appended(),
-            epoch, is_replica ? parts_.applier.database() : 0};
+            role_epoch, is_replica ? parts_.applier.database() : 0};
   is_begun_.store(true);
-  parts_.port.post_call([this] {
+  parts_.mailbox.post_call([this] {
     if (!converts_ && is_begun_at(backlog_.end())) begin_sync();
   });
 }
@@ -229,20 +229,20 @@ void ChangeSender::begin_snapshot(const Snapshot::Order& order, uint64_t epoch) 
 // The role may have changed meanwhile: then no position is right, and the replicas ask again.
 bool ChangeSender::is_begun_at(uint64_t position) const {
   if (!is_begun_.load()) return false;
-  return begun_.snapshot == nullptr || begun_.epoch != epoch_of(parts_.server) ||
+  return begun_.snapshot == nullptr || begun_.role_epoch != role_epoch_of(parts_.server) ||
          begun_.position == position;
 }
 
 void ChangeSender::begin_sync() {
   is_begun_.store(false);
   syncing_ = false;
-  Begun begun = std::exchange(begun_, {});
-  const bool fits = begun.epoch == epoch_of(parts_.server);
+  StartedSnapshot begun = std::exchange(begun_, {});
+  const bool fits = begun.role_epoch == role_epoch_of(parts_.server);
   if (!fits) begun.snapshot = nullptr;
   if (begun.snapshot != nullptr) counts_ = true;
   note_mark();
   converter_.forget_database();
-  last_facts_->set(rdb::Origin{replicas_.history().id, offset(), begun.db}.facts());
+  trailing_fields_->set(rdb::Origin{replicas_.history().id, offset(), begun.db}.aux_fields());
   replicas_.begin_sync(std::move(begun.snapshot));
 }
 
@@ -329,16 +329,16 @@ void ChangeSender::tick(const Options& options, int64_t now_ms) {
   backlog_.tick(now_ms);
   if (replicas_.is_empty() || pinged_ms_ == 0) pinged_ms_ = now_ms;
   // Without PINGs the replicas can come to the same offset, and stay at that of the last save.
-  const bool rests = parts_.server.holds.has(Hold::kFailover) ||
-                     parts_.server.lifecycle.phase() == Phase::kLastSave;
-  if (converts_ && !rests && !replicas_.is_empty() &&
+  const bool is_paused = parts_.server.pauses.has(PauseReason::kFailover) ||
+                         parts_.server.lifecycle.phase() == Phase::kLastSave;
+  if (converts_ && !is_paused && !replicas_.is_empty() &&
       now_ms - pinged_ms_ >= options.repl_ping_replica_period * 1000) {
     pinged_ms_ = now_ms;
-    if (!parts_.server.holds.has(Hold::kClusterFailover)) converter_.add_of_link({"PING"});
+    if (!parts_.server.pauses.has(PauseReason::kClusterFailover)) converter_.add_of_link({"PING"});
     replicas_.send();
   }
   close_killed();
-  // Below this the data log soon has too little room.
+  // Below this the AOF soon has too little room.
   replicas_.tick(options.repl_timeout * 1000, 2 * options.min_free_disk);
   end_if_unused(options, now_ms);
 }
@@ -358,19 +358,19 @@ void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
 
 // A replica that comes meanwhile asks for all shards after this job, and turns the stream on again.
 void ChangeSender::end_stream() {
-  run_with_all_shards(parts_.server, [this, epoch = epoch_of(parts_.server)] {
-    if (epoch != epoch_of(parts_.server)) return;  // the server may be a master once more
+  run_with_all_shards(parts_.server, [this, role_epoch = role_epoch_of(parts_.server)] {
+    if (role_epoch != role_epoch_of(parts_.server)) return;  // the server may be a master once more
     if (!parts_.server.replication.is_replica.load() && stays_on_.load()) return;
     if (is_on_.exchange(false)) parts_.feed.remove_reader(reader_);
   });
 }
 
-void ChangeSender::tell(ReplicationStats& facts) const {
-  facts.replicas.clear();
+void ChangeSender::tell(ReplicationStats& stats) const {
+  stats.replicas.clear();
   for (const auto& link : replicas_.links()) {
     using State = ReplicaLink::State;
     const std::optional<uint64_t> acknowledged = link->acknowledged();
-    facts.replicas.push_back(
+    stats.replicas.push_back(
         {.address = link->address(),
          .port = link->peer().port,
          .state = link->awaits_keys()                 ? ReplicaState::kWaits
@@ -384,11 +384,11 @@ void ChangeSender::tell(ReplicationStats& facts) const {
          .is_cobnut = link->peer().kind == ReplicaPeer::Kind::kCobnut,
          .node_id = link->peer().node_id});
   }
-  facts.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
-  facts.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
-  facts.backlog_memory = backlog_.memory();
-  facts.backlog_disk_bytes = backlog_.file().bytes();
-  facts.has_backlog = counts_;
+  stats.backlog_begin = static_cast<int64_t>(backlog_.begin()) + 1;
+  stats.backlog_bytes = counts_ ? static_cast<int64_t>(backlog_.end() - backlog_.begin()) : 0;
+  stats.backlog_memory = backlog_.memory();
+  stats.backlog_disk_bytes = backlog_.file().bytes();
+  stats.has_backlog = counts_;
 }
 
 void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
@@ -406,7 +406,7 @@ void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
   }
 }
 
-Bookmark ChangeSender::bookmark() const {
+ReplicationCheckpoint ChangeSender::checkpoint() const {
   return {replicas_.history().id, offset(), static_cast<uint16_t>(converter_.database())};
 }
 

@@ -45,12 +45,12 @@ class ChangeSender final : private Replicas::Host {
  public:
   struct Parts {
     Server& server;
-    data_log::ChangeFeed& feed;
+    aof::ChangeFeed& feed;
     DumpSaver& saver;
     Applier& applier;
     Loop& loop;
-    LoopPort& port;
-    ShortWay& short_way;
+    Mailbox& mailbox;
+    InlineSender& inline_sender;
   };
   // `on_news`: a replica has come, has told its offset or has gone, or the backlog has another
   // size.
@@ -58,7 +58,7 @@ class ChangeSender final : private Replicas::Host {
 
   void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
              const std::vector<std::string>& request);
-  void set_history(const History& history) { replicas_.set_history(history); }
+  void set_history(const ReplicationIds& history) { replicas_.set_history(history); }
   void close_replicas(const char* why) { replicas_.close_all(why); }
   void set_limits(const Options& options) { backlog_.set_limits(Backlog::Limits::of(options)); }
   void tick(const Options& options, int64_t now_ms);
@@ -76,7 +76,7 @@ class ChangeSender final : private Replicas::Host {
   bool try_read_changes();
   AckWatch& acks() { return acks_; }
   // A command without a record, as PUBLISH, after all changes that were made before.
-  void send(std::span<const Bytes> words);
+  void send(std::span<const Bytes> argv);
   void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
   // Whether offset() stands for all changes since the history began.
   bool counts() const { return counts_; }
@@ -97,8 +97,8 @@ class ChangeSender final : private Replicas::Host {
 
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
   uint64_t position() const { return position_; }  // of a master: that of offset()
-  Bookmark bookmark() const;                       // of a master, at offset()
-  void tell(ReplicationStats& facts) const;
+  ReplicationCheckpoint checkpoint() const;        // of a master, at offset()
+  void tell(ReplicationStats& stats) const;
   void tell(std::vector<LinkedCopy>& copies) const;  // they hold until the loop polls again
   void publish_counts();                             // for INFO stats
 
@@ -108,28 +108,28 @@ class ChangeSender final : private Replicas::Host {
     uint64_t position;
     uint64_t offset;
   };
-  struct Begun {
-    std::shared_ptr<Snapshot> snapshot;  // nullptr: there is none now
+  struct StartedSnapshot {
+    std::shared_ptr<SyncSnapshot> snapshot;  // nullptr: there is none now
     uint64_t position = 0;
-    uint64_t epoch = 0;  // of the role
-    int db = 0;          // that the master of a replica has selected there
+    uint64_t role_epoch = 0;  // of the role
+    int db = 0;               // that the master of a replica has selected there
   };
-  struct LastFacts;
+  struct TrailingFields;
 
-  void order_snapshot(const Snapshot::Order& order) override;
-  void on_event() override { parts_.short_way.take_back(); }
+  void request_snapshot(const SyncSnapshot::Request& order) override;
+  void on_event() override { parts_.inline_sender.take_back(); }
   void on_replicas_changed() override;
   void on_acknowledged() override { on_news_(); }
   void list_replicas();
   void close_killed();
 
   void turn_on();
-  void begin_snapshot(const Snapshot::Order& order, uint64_t epoch);
+  void begin_snapshot(const SyncSnapshot::Request& order, uint64_t role_epoch);
   bool is_begun_at(uint64_t position) const;
   void begin_sync();
   void drop_begun();
-  void convert_all(const std::vector<data_log::Chunk>& chunks);
-  void convert(data_log::Chunk chunk);
+  void convert_all(const std::vector<aof::Chunk>& chunks);
+  void convert(aof::Chunk chunk);
   void note_mark();
   bool show_durable();
   int64_t position_of(uint64_t offset) const;
@@ -138,7 +138,7 @@ class ChangeSender final : private Replicas::Host {
 
   const Parts parts_;
   const std::function<void()> on_news_;
-  data_log::StreamReader reader_;
+  aof::StreamReader reader_;
   Backlog backlog_;
   Converter converter_;
   Replicas replicas_;
@@ -159,9 +159,9 @@ class ChangeSender final : private Replicas::Host {
 
   bool syncing_ = false;  // a snapshot is ordered, and nobody has it yet
   bool stops_ = false;
-  std::shared_ptr<LastFacts> last_facts_;
+  std::shared_ptr<TrailingFields> trailing_fields_;
   std::atomic<bool> is_begun_{false};  // begun_ is there: it is written before
-  Begun begun_;
+  StartedSnapshot begun_;
 
   // Written while all shards are held.
   std::atomic<bool> is_on_{false};      // the feed has the reader

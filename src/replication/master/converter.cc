@@ -29,23 +29,23 @@ bool is_unknown_to_redis(Bytes command, const SideDataList* side_data) {
 
 // Whether it does the same in every database: FLUSHALL, SWAPDB, FUNCTION.
 bool ignores_database(const Record& record) {
-  return record.kind == Record::Kind::kWords && record.key_word == 0 &&
-         !equal_ignore_case(record.words[0], "flushdb");
+  return record.kind == Record::Kind::kCommand && record.key_index == 0 &&
+         !equal_ignore_case(record.argv[0], "flushdb");
 }
 
-// The words of a command that are scores, or bounds of scores.
-struct ScoreWords {
+// The arguments of a command that are scores, or bounds of scores.
+struct ScoreArgs {
   size_t first = 0, end = 0, step = 1;
-  bool has(size_t word) const { return word >= first && word < end && (word - first) % step == 0; }
+  bool has(size_t arg) const { return arg >= first && arg < end && (arg - first) % step == 0; }
 };
 
-ScoreWords score_words(std::span<const Bytes> words) {
-  if (equal_ignore_case(words[0], "zincrby")) return {2, 3};
-  if (equal_ignore_case(words[0], "zremrangebyscore")) return {2, 4};
-  if (!equal_ignore_case(words[0], "zadd")) return {};
+ScoreArgs score_args(std::span<const Bytes> argv) {
+  if (equal_ignore_case(argv[0], "zincrby")) return {2, 3};
+  if (equal_ignore_case(argv[0], "zremrangebyscore")) return {2, 4};
+  if (!equal_ignore_case(argv[0], "zadd")) return {};
   size_t first = 2;
-  while (first < words.size() && !parse_double(words[first])) first++;  // options
-  return {first, words.size(), 2};
+  while (first < argv.size() && !parse_double(argv[first])) first++;  // options
+  return {first, argv.size(), 2};
 }
 
 // Another spelling of a score that only strtod() reads. Empty: every server reads it as it is.
@@ -65,12 +65,12 @@ bool is_of_extended_stream(Bytes command) {
 }
 
 // The record is XNACK key group FAIL RETRYCOUNT count FORCE IDS number id ...
-std::vector<Bytes> fallback_of_xnack(std::span<const Bytes> words) {
+std::vector<Bytes> fallback_of_xnack(std::span<const Bytes> argv) {
   constexpr size_t kCountAt = 5, kIdsAt = 9;
-  ASSERT_OP(words.size(), >, kIdsAt);
-  std::vector<Bytes> claim = {"XCLAIM", words[1], words[2], "", "0"};
-  claim.insert(claim.end(), words.begin() + kIdsAt, words.end());
-  claim.insert(claim.end(), {"TIME", "0", "RETRYCOUNT", words[kCountAt], "FORCE", "JUSTID"});
+  ASSERT_OP(argv.size(), >, kIdsAt);
+  std::vector<Bytes> claim = {"XCLAIM", argv[1], argv[2], "", "0"};
+  claim.insert(claim.end(), argv.begin() + kIdsAt, argv.end());
+  claim.insert(claim.end(), {"TIME", "0", "RETRYCOUNT", argv[kCountAt], "FORCE", "JUSTID"});
   return claim;
 }
 
@@ -87,11 +87,11 @@ std::string absolute_ttl_of(const Record& record) {
   return record.expiry_ms < 0 ? "0" : to_text(std::max<int64_t>(record.expiry_ms, 1));
 }
 
-struct ExpiryWords {
+struct ExpirySyntax {
   Bytes command, list;
 };
 
-ExpiryWords expiry_words(Bytes body) {
+ExpirySyntax expiry_syntax(Bytes body) {
   switch (static_cast<rdb::ValueType>(body[0])) {
     case rdb::ValueType::kHashMetadata:
       return {"HPEXPIREAT", "FIELDS"};
@@ -108,8 +108,8 @@ bool Converter::is_field_ttl_command(Bytes name) {
   return equal_ignore_case(name, "hpexpireat") || equal_ignore_case(name, "hpersist");
 }
 
-bool Converter::announces_map_ttl(std::span<const Bytes> words) {
-  return words.size() == 2 && words[1] == rdb::kMapTtlFact && equal_ignore_case(words[0], "ping");
+bool Converter::announces_map_ttl(std::span<const Bytes> argv) {
+  return argv.size() == 2 && argv[1] == rdb::kMapTtlAux && equal_ignore_case(argv[0], "ping");
 }
 
 // -- records
@@ -117,10 +117,10 @@ bool Converter::announces_map_ttl(std::span<const Bytes> words) {
 // The next record that says something to replicas. False: there is none.
 bool Converter::read(Bytes* records, Parsed* parsed) {
   while (!records->empty()) {
-    ASSERT(read_record(records, &parsed->words, &parsed->record));
+    ASSERT(read_record(records, &parsed->argv, &parsed->record));
     const Record::Kind kind = parsed->record.kind;
     if (parsed->record.is_log_only) continue;
-    if (kind == Record::Kind::kWords || kind == Record::Kind::kValue ||
+    if (kind == Record::Kind::kCommand || kind == Record::Kind::kValue ||
         kind == Record::Kind::kRename)
       return true;
   }
@@ -146,7 +146,7 @@ void Converter::convert(const Record& record, bool more) {
     in_transaction_ = true;
   }
   if (!ignores_database(record) || db_ == kNone) select(record.db);
-  if (record.has_map_ttl) command({"PING", rdb::kMapTtlFact});
+  if (record.has_map_ttl) command({"PING", rdb::kMapTtlAux});
   if (has_deadlines) {
     write_timed_value(record);
   } else if (is_value && rdb::is_extended_stream(record.value)) {
@@ -154,7 +154,7 @@ void Converter::convert(const Record& record, bool more) {
   } else if (record.kind == Record::Kind::kRename) {
     write_rename(record);
   } else {
-    is_value ? write_value(record, record.value) : write_words(record.words);
+    is_value ? write_value(record, record.value) : write_command(record.argv);
   }
   if (in_transaction_ && !more) {
     command({"EXEC"});
@@ -162,26 +162,26 @@ void Converter::convert(const Record& record, bool more) {
   }
 }
 
-void Converter::write_words(std::span<const Bytes> words) {
-  if (is_of_extended_stream(words[0])) return write_stream_words(words);
-  const bool is_field_ttl = is_field_ttl_command(words[0]);
-  if (!is_field_ttl && !is_unknown_to_redis(words[0], side_data_)) {
-    const bool is_of_zset = words[0].starts_with('z') || words[0].starts_with('Z');
-    return is_of_zset ? write_with_scores(words) : command(words);
+void Converter::write_command(std::span<const Bytes> argv) {
+  if (is_of_extended_stream(argv[0])) return write_stream_command(argv);
+  const bool is_field_ttl = is_field_ttl_command(argv[0]);
+  if (!is_field_ttl && !is_unknown_to_redis(argv[0], side_data_)) {
+    const bool is_of_zset = argv[0].starts_with('z') || argv[0].starts_with('Z');
+    return is_of_zset ? write_with_scores(argv) : command(argv);
   }
-  if (is_field_ttl && migrates_) return command(words);
-  hide(kHiddenMark, words);
+  if (is_field_ttl && migrates_) return command(argv);
+  hide(kHiddenMark, argv);
 }
 
-void Converter::hide(Bytes mark, std::span<const Bytes> words) {
-  if (mark != kHiddenMark || is_field_ttl_command(words[0])) leave_room(words[0]);
-  command({"ECHO", std::string(mark) + encode_request(words)});
+void Converter::hide(Bytes mark, std::span<const Bytes> argv) {
+  if (mark != kHiddenMark || is_field_ttl_command(argv[0])) leave_room(argv[0]);
+  command({"ECHO", std::string(mark) + encode_request(argv)});
 }
 
-void Converter::write_stream_words(std::span<const Bytes> words) {
-  if (migrates_) return command(words);
-  if (words[0] == "XNACK") hide(kFallbackMark, fallback_of_xnack(words));
-  hide(kStreamMark, words);
+void Converter::write_stream_command(std::span<const Bytes> argv) {
+  if (migrates_) return command(argv);
+  if (argv[0] == "XNACK") hide(kFallbackMark, fallback_of_xnack(argv));
+  hide(kStreamMark, argv);
 }
 
 void Converter::write_extended_stream(const Record& record) {
@@ -192,20 +192,20 @@ void Converter::write_extended_stream(const Record& record) {
   const auto restore = [&](Bytes mark, std::string body) {
     const std::string ttl = absolute_ttl_of(record);
     body += footer_of(body);
-    const Bytes words[] = {"RESTORE", record.key, ttl, body, "REPLACE", "ABSTTL"};
-    hide(mark, words);
+    const Bytes argv[] = {"RESTORE", record.key, ttl, body, "REPLACE", "ABSTTL"};
+    hide(mark, argv);
   };
   restore(kFallbackMark, rdb::stream_fallback(record.value));
-  if (record.has_map_ttl) command({"PING", rdb::kMapTtlFact});
+  if (record.has_map_ttl) command({"PING", rdb::kMapTtlAux});
   restore(kStreamMark, std::string(record.value));
 }
 
-void Converter::write_with_scores(std::span<const Bytes> words) {
-  const ScoreWords scores = score_words(words);
-  begin_command(words[0], words.size());
-  for (size_t i = 1; i < words.size(); i++) {
-    const std::string other = scores.has(i) ? respelled(words[i]) : std::string();
-    word(other.empty() ? words[i] : other);
+void Converter::write_with_scores(std::span<const Bytes> argv) {
+  const ScoreArgs scores = score_args(argv);
+  begin_command(argv[0], argv.size());
+  for (size_t i = 1; i < argv.size(); i++) {
+    const std::string other = scores.has(i) ? respelled(argv[i]) : std::string();
+    bulk(other.empty() ? argv[i] : other);
   }
 }
 
@@ -218,38 +218,38 @@ void Converter::write_rename(const Record& record) {
 
 void Converter::write_value(const Record& record, Bytes body) {
   begin_command("RESTORE", 6);
-  word(record.key);
-  word(absolute_ttl_of(record));
+  bulk(record.key);
+  bulk(absolute_ttl_of(record));
   count('$', body.size() + rdb::kFooterBytes);
   raw(body);
   raw(footer_of(body));
   raw("\r\n");
-  word("REPLACE");
-  word("ABSTTL");
+  bulk("REPLACE");
+  bulk("ABSTTL");
 }
 
 void Converter::write_timed_value(const Record& record) {
   const rdb::WithoutDeadlines value = rdb::without_deadlines(record.value);
   write_value(record, value.body);
-  const ExpiryWords names = expiry_words(record.value);
+  const ExpirySyntax names = expiry_syntax(record.value);
   for (const auto& [deadline_ms, members] : value.by_deadline) {
     const std::string time = to_text(deadline_ms), count = std::to_string(members.size());
-    std::vector<Bytes> words = {names.command, record.key, time, names.list, count};
-    words.insert(words.end(), members.begin(), members.end());
-    write_words(words);
+    std::vector<Bytes> argv = {names.command, record.key, time, names.list, count};
+    argv.insert(argv.end(), members.begin(), members.end());
+    write_command(argv);
   }
 }
 
 // -- other commands
 
-void Converter::add(std::span<const Bytes> words) {
+void Converter::add(std::span<const Bytes> argv) {
   if (db_ == kNone) select(0);
-  command(words);
+  command(argv);
   flush();
 }
 
-void Converter::add_of_link(Words words) {
-  command(words);
+void Converter::add_of_link(Argv argv) {
+  command(argv);
   flush();
 }
 
@@ -261,15 +261,15 @@ void Converter::select(int db) {
   command({"SELECT", to_text(db)});
 }
 
-void Converter::command(std::span<const Bytes> words) {
-  begin_command(words[0], words.size());
-  for (const Bytes each : words.subspan(1)) word(each);
+void Converter::command(std::span<const Bytes> argv) {
+  begin_command(argv[0], argv.size());
+  for (const Bytes each : argv.subspan(1)) bulk(each);
 }
 
-void Converter::begin_command(Bytes name, size_t words) {
+void Converter::begin_command(Bytes name, size_t argc) {
   leave_room(name);
-  count('*', words);
-  word(name);
+  count('*', argc);
+  bulk(name);
 }
 
 void Converter::leave_room(Bytes name) {
@@ -289,7 +289,7 @@ void Converter::count(char what, size_t number) {
   *end_++ = '\n';
 }
 
-void Converter::word(Bytes text) {
+void Converter::bulk(Bytes text) {
   count('$', text.size());
   raw(text);
   raw("\r\n");

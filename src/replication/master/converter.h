@@ -23,7 +23,7 @@
 //   a renamed command          its original name, after as many empty lines as the new name is
 //                              longer. translator.h needs that room.
 //   scores like 0x10           in decimal, since Valkey 9 reads no other spelling
-//   copies of the log's cycles nothing
+//   copies of the log's compactions nothing
 //
 // Memory: values with deadlines and extended streams are built anew, so one of them is in memory a
 // second time. All other long texts go to the sink as they are.
@@ -55,7 +55,7 @@ class Converter {
 
   static bool is_field_ttl_command(Bytes name);
   // Whether the request says that the next one gives the TTL of a map.
-  static bool announces_map_ttl(std::span<const Bytes> words);
+  static bool announces_map_ttl(std::span<const Bytes> argv);
 
   // `side_data`: the kinds whose records it hides; nullptr: it gets no such records.
   explicit Converter(ByteSink& to, Renames renames = {}, const SideDataList* side_data = nullptr)
@@ -63,15 +63,15 @@ class Converter {
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
-  // The records of a whole frame. REQUIRES: the collector has not written it.
+  // The records of a whole frame. REQUIRES: the compactor has not written it.
   void convert(Bytes records);
 
-  using Words = std::initializer_list<Bytes>;
+  using Argv = std::initializer_list<Bytes>;
   // A command that no record has, and that means the same in every database: PUBLISH.
-  void add(std::span<const Bytes> words);
-  void add(Words words) { add(std::span(words.begin(), words.size())); }
+  void add(std::span<const Bytes> argv);
+  void add(Argv argv) { add(std::span(argv.begin(), argv.size())); }
   // The same for one that comes from the link and not from a client: PING, REPLCONF GETACK.
-  void add_of_link(Words words);
+  void add_of_link(Argv argv);
 
   // Somebody begins to read here, who does not know what was selected before. So the next command
   // gets a SELECT.
@@ -86,26 +86,26 @@ class Converter {
   static constexpr int kNone = -1;
   struct Parsed {
     Record record;
-    std::vector<Bytes> words;
+    std::vector<Bytes> argv;
   };
 
   static bool read(Bytes* records, Parsed* parsed);
   void convert(const Record& record, bool more);
-  void write_words(std::span<const Bytes> words);
-  void write_with_scores(std::span<const Bytes> words);
+  void write_command(std::span<const Bytes> argv);
+  void write_with_scores(std::span<const Bytes> argv);
   void write_rename(const Record& record);
   void write_value(const Record& record, Bytes body);
   void write_extended_stream(const Record& record);
-  void write_stream_words(std::span<const Bytes> words);
-  void hide(Bytes mark, std::span<const Bytes> words);
+  void write_stream_command(std::span<const Bytes> argv);
+  void hide(Bytes mark, std::span<const Bytes> argv);
   void write_timed_value(const Record& record);
   void select(int db);
-  void command(std::span<const Bytes> words);
-  void command(Words words) { command(std::span(words.begin(), words.size())); }
-  void begin_command(Bytes name, size_t words);
+  void command(std::span<const Bytes> argv);
+  void command(Argv argv) { command(std::span(argv.begin(), argv.size())); }
+  void begin_command(Bytes name, size_t argc);
   void leave_room(Bytes name);
   void count(char what, size_t number);
-  void word(Bytes text);
+  void bulk(Bytes text);
   void raw(Bytes bytes);
   size_t room() const { return static_cast<size_t>(buffer_.get() + kBufferBytes - end_); }
   void flush();

@@ -15,20 +15,20 @@ using testing::KeptBytes;
 
 constexpr uint8_t kJoined = Record::kJoined;
 
-// The words of each command. Payloads stand as <bytes>, hidden commands in brackets.
+// The arguments of each command. Payloads stand as <bytes>, hidden commands in brackets.
 std::string shown(Bytes stream) {
   std::string text;
-  for_each_command(stream, [&](const std::vector<std::string>& words) {
+  for_each_command(stream, [&](const std::vector<std::string>& argv) {
     if (!text.empty()) text += "; ";
-    for (size_t i = 0; i < words.size(); i++) {
-      const Bytes word = words[i];
+    for (size_t i = 0; i < argv.size(); i++) {
+      const Bytes arg = argv[i];
       if (i > 0) text += ' ';
-      if (word.starts_with(Converter::kHiddenMark)) {
-        text += "[" + shown(word.substr(Converter::kHiddenMark.size())) + "]";
-      } else if (words[0] == "RESTORE" && i == 3) {
-        text += "<" + std::to_string(word.size()) + ">";
+      if (arg.starts_with(Converter::kHiddenMark)) {
+        text += "[" + shown(arg.substr(Converter::kHiddenMark.size())) + "]";
+      } else if (argv[0] == "RESTORE" && i == 3) {
+        text += "<" + std::to_string(arg.size()) + ">";
       } else {
-        text += word;
+        text += arg;
       }
     }
   });
@@ -42,12 +42,12 @@ struct Conversion {
   KeptBytes kept;
   Converter converter{kept};
 
-  void add(std::initializer_list<Bytes> words, int db = 0, uint8_t flags = 0,
-           uint8_t key_word = 1) {
+  void add(std::initializer_list<Bytes> argv, int db = 0, uint8_t flags = 0,
+           uint8_t key_index = 1) {
     append_record(records, {.flags = flags,
-                            .key_word = key_word,
+                            .key_index = key_index,
                             .db = static_cast<uint16_t>(db),
-                            .words = {words.begin(), words.size()}});
+                            .argv = {argv.begin(), argv.size()}});
   }
   void add_value(Bytes key, Bytes value, int64_t expiry_ms = -1, uint8_t flags = 0) {
     append_record(records, {.kind = Record::Kind::kValue,
@@ -108,7 +108,7 @@ TEST_CASE("converter: a rename is its command, without the records that only the
     append_record(to.records,
                   {.kind = Record::Kind::kRename, .db = db, .value = content_of(rename)});
     const Bytes del[] = {"DEL", rename.from};
-    append_record(to.records, {.flags = kJoined, .db = db, .is_log_only = true, .words = del});
+    append_record(to.records, {.flags = kJoined, .db = db, .is_log_only = true, .argv = del});
   };
   add(2, {kRename, 2, "a", "b"});
   add(2, {kRenamenx, 2, "b", "c"});
@@ -166,8 +166,8 @@ TEST_CASE("converter: values are payloads with the sum that Redis computes") {
   to.add_value("k", value.written());
   to.add_value("k", value.written(), 1'700'000'000'000);
   std::vector<std::vector<std::string>> commands;
-  for_each_command(to.bytes(), [&](const std::vector<std::string>& words) {
-    if (words[0] == "RESTORE") commands.push_back(words);
+  for_each_command(to.bytes(), [&](const std::vector<std::string>& argv) {
+    if (argv[0] == "RESTORE") commands.push_back(argv);
   });
   REQUIRE(commands.size() == 2);
   CHECK(commands[0][2] == "0");
@@ -230,7 +230,7 @@ TEST_CASE("converter: deadlines of members follow their value") {
 TEST_CASE("converter: long words are whole, and marks of the log say nothing") {
   Conversion to;
   const std::string text(300 << 10, 'x');
-  append_record(to.records, {.kind = Record::Kind::kCycle, .key_word = 0, .from = 12});
+  append_record(to.records, {.kind = Record::Kind::kCompaction, .key_index = 0, .from = 12});
   to.add({"set", text, text});
   to.add({"set", "k", "v"});
   CHECK(to.run() == "SELECT 0; set " + text + " " + text + "; set k v");

@@ -2,7 +2,7 @@
 
 namespace cobnut::replication {
 
-bool ShortWay::sleep(bool lends) {
+bool InlineSender::sleep(bool lends) {
   if (!prepare_sleep()) return false;
   if (!lends) return true;
   const MutexLock lock(mutex_);
@@ -10,20 +10,20 @@ bool ShortWay::sleep(bool lends) {
   return true;
 }
 
-void ShortWay::take_back() {
+void InlineSender::take_back() {
   if (!std::exchange(has_lent_, false)) return;
   const MutexLock lock(mutex_);
   is_lent_ = false;
 }
 
-void ShortWay::begin_turn() {
+void InlineSender::begin_turn() {
   take_back();
   awake();
   deliver_all();
 }
 
 // A borrower keeps the sleep protocol (I10) in the thread's place.
-void ShortWay::wake() {
+void InlineSender::wake() {
   const auto send = [this] {
     deliver_all();
     return turn_() && prepare_sleep();
@@ -31,8 +31,8 @@ void ShortWay::wake() {
   if (!borrow(send)) wake_thread_();
 }
 
-bool ShortWay::borrow(const std::function<bool()>& work) {
-  if (HeldCount::of_this_thread() != 0 || !mutex_.try_lock()) return false;  // I2
+bool InlineSender::borrow(const std::function<bool()>& work) {
+  if (LockCount::of_this_thread() != 0 || !mutex_.try_lock()) return false;  // I2
   is_lent_ = is_lent_ && work();
   const bool is_done = is_lent_;
   mutex_.unlock();

@@ -1,6 +1,6 @@
 // The port through which the change feed wakes the replication thread. While that thread sleeps, it
 // may lend its turn: then the thread that has made a change sends it to the replicas by itself,
-// once it has left its shards. That saves a wake-up, which takes longer than the sending.
+// once it has unlocked its shards. That saves a wake-up, which takes longer than the sending.
 //
 // The replication thread and a borrower never work at the same time, and each sees all that the
 // other has done. A borrower never waits: if another one is at work, it wakes the thread.
@@ -14,11 +14,11 @@
 
 namespace cobnut::replication {
 
-class ShortWay final : public LoopPort {
+class InlineSender final : public Mailbox {
  public:
   // A borrower calls `turn`, which returns false if it leaves work for the replication thread.
   // `wake_thread` makes that thread's poll return. Any thread calls it.
-  ShortWay(std::function<bool()> turn, std::function<void()> wake_thread)
+  InlineSender(std::function<bool()> turn, std::function<void()> wake_thread)
       : turn_(std::move(turn)), wake_thread_(std::move(wake_thread)) {}
 
   // -- the replication thread

@@ -13,17 +13,17 @@
 namespace cobnut::replication {
 namespace {
 
-struct CountedWay {
+struct CountedSender {
   void change() {
     way.post_call([this] { delivered++; });
   }
   bool succeeds = true;
   int turns = 0, wakes = 0, delivered = 0;
-  ShortWay way{[this] { return turns++, succeeds; }, [this] { wakes++; }};
+  InlineSender way{[this] { return turns++, succeeds; }, [this] { wakes++; }};
 };
 
 TEST_CASE("short way: a lent turn is borrowed again and again, until the thread takes it back") {
-  CountedWay port;
+  CountedSender port;
   REQUIRE(port.way.sleep(true));
   port.change();
   port.change();
@@ -40,7 +40,7 @@ TEST_CASE("short way: a lent turn is borrowed again and again, until the thread 
 }
 
 TEST_CASE("short way: the thread is woken if it does not lend, or if the borrower leaves work") {
-  CountedWay port;
+  CountedSender port;
   REQUIRE(port.way.sleep(false));
   port.change();
   CHECK(port.turns == 0);
@@ -57,13 +57,13 @@ TEST_CASE("short way: the thread is woken if it does not lend, or if the borrowe
 }
 
 TEST_CASE("short way: a borrower begins when it has left its shards") {
-  CountedWay port;
+  CountedSender port;
   ShardLock shard(0);
   REQUIRE(port.way.sleep(true));
-  REQUIRE(shard.try_enter());
+  REQUIRE(shard.try_lock());
   port.change();
   CHECK(port.turns == 0);
-  shard.leave(port.way);
+  shard.unlock(port.way);
   CHECK(port.turns == 1);
 }
 
@@ -83,7 +83,7 @@ TEST_CASE("short way: no change is missed, and no two turns overlap") {
   std::mutex mutex;
   std::condition_variable woken;
   bool is_woken = false, ends = false;
-  ShortWay way(turn, [&] {
+  InlineSender way(turn, [&] {
     const std::lock_guard lock(mutex);
     is_woken = true;
     woken.notify_one();

@@ -44,7 +44,7 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 }
 
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
-                        std::shared_ptr<const Snapshot> snapshot) {
+                        std::shared_ptr<const SyncSnapshot> snapshot) {
   if (translator_ && peer_.extended_streams != nullptr && peer_.extended_streams->were_made())
     translator_->warn_of_fallback();
   ASSERT(state_ == State::kWaits && !reader_);
@@ -63,12 +63,12 @@ void ReplicaLink::fill() {
   text_.clear();
   text_at_ = 0;
   if (snapshot_ == nullptr) return;
-  const Snapshot::State state = snapshot_->state();  // before its length is asked for
-  if (state == Snapshot::State::kFailed)
+  const SyncSnapshot::State state = snapshot_->state();  // before its length is asked for
+  if (state == SyncSnapshot::State::kFailed)
     return close("the snapshot failed: " + snapshot_->problem());
   const uint64_t bytes = snapshot_->bytes();
   if (state_ == State::kWaits) {
-    if (bytes == 0 || (mark_.empty() && state != Snapshot::State::kWhole)) return;
+    if (bytes == 0 || (mark_.empty() && state != SyncSnapshot::State::kWhole)) return;
     text_ = mark_.empty() ? "$" + std::to_string(bytes) + "\r\n" : "$EOF:" + mark_ + "\r\n";
     state_ = State::kReceives;
   } else if (snapshot_at_ < bytes) {
@@ -77,7 +77,7 @@ void ReplicaLink::fill() {
     if (!got.ok()) return close(got.error());
     text_.resize(*got);
     snapshot_at_ += *got;
-  } else if (state == Snapshot::State::kWhole) {
+  } else if (state == SyncSnapshot::State::kWhole) {
     end_snapshot();
   }
 }
@@ -138,7 +138,7 @@ bool ReplicaLink::write_some() {
 }
 
 // A TLS session changes before on_event() is called, so another thread cannot use it.
-bool ReplicaLink::is_level() const {
+bool ReplicaLink::is_caught_up() const {
   return state_ == State::kOnline && !stream_.closing() && !stream_.awaits_writable() &&
          !stream_.has_tls() && !translator_ && text_at_ == text_.size() && reader_->behind() == 0;
 }
@@ -165,11 +165,13 @@ void ReplicaLink::on_read(size_t bytes) {
 }
 
 int ReplicaLink::stop_polling() {
-  stream_.rest(true);
+  stream_.pause_reading(true);
   return stream_.fd();
 }
 
-void ReplicaLink::resume_polling() { bad_input_.empty() ? stream_.rest(false) : close(bad_input_); }
+void ReplicaLink::resume_polling() {
+  bad_input_.empty() ? stream_.pause_reading(false) : close(bad_input_);
+}
 
 bool ReplicaLink::try_read() {
   const int64_t bytes = stream_.try_read(on_room());
@@ -187,7 +189,7 @@ void ReplicaLink::take_input(size_t bytes) {
     if (outcome == RequestParser::Outcome::kError) bad_input_ = parser_.error();
     if (outcome != RequestParser::Outcome::kRequest) break;
     at += parser_.consumed();
-    if (!parser_.words().empty()) take_request(parser_.words());
+    if (!parser_.argv().empty()) take_request(parser_.argv());
     parser_.reset();
   }
   arena_.reset();
@@ -196,15 +198,15 @@ void ReplicaLink::take_input(size_t bytes) {
   if (in_size_ == kRoom && bad_input_.empty()) bad_input_ = "it sent a request that is too long";
 }
 
-void ReplicaLink::take_request(std::span<const Bytes> words) {
-  if (!equal_ignore_case(words[0], "replconf")) return refuse_request(words);
-  if (words.size() >= 3 && equal_ignore_case(words[1], "ack")) acknowledge(words.subspan(1));
+void ReplicaLink::take_request(std::span<const Bytes> argv) {
+  if (!equal_ignore_case(argv[0], "replconf")) return refuse_request(argv);
+  if (argv.size() >= 3 && equal_ignore_case(argv[1], "ack")) acknowledge(argv.subspan(1));
 }
 
 // A reply would lie in the stream of changes.
-void ReplicaLink::refuse_request(std::span<const Bytes> words) {
-  const CommandSpec* const spec = command_table().resolve(words);
-  const std::string name = spec == nullptr ? printable(words[0], 32) : std::string(spec->name);
+void ReplicaLink::refuse_request(std::span<const Bytes> argv) {
+  const CommandSpec* const spec = command_table().resolve(argv);
+  const std::string name = spec == nullptr ? printable(argv[0], 32) : std::string(spec->name);
   if (spec != nullptr && spec->route != Route::kLoop)
     log::warning("replication",
                  "== CRITICAL == This primary is sending an error to its replica: '-ERR Replica "
@@ -217,14 +219,14 @@ void ReplicaLink::refuse_request(std::span<const Bytes> words) {
 }
 
 // "ACK offset [FACK offset-on-disk]", and perhaps a CopyReport.
-void ReplicaLink::acknowledge(std::span<const Bytes> words) {
+void ReplicaLink::acknowledge(std::span<const Bytes> argv) {
   if (state_ < State::kConfirms) return;  // it cannot have the snapshot yet
   report_.token.clear();
-  for (size_t i = 0; reader_ && i + 1 < words.size(); i += 2) {
-    const auto is = [name = words[i]](Bytes other) { return equal_ignore_case(name, other); };
-    if (is("node")) report_.node = words[i + 1];
-    if (is("token")) report_.token = words[i + 1];
-    const std::optional<uint64_t> told = parse_uint(words[i + 1]);
+  for (size_t i = 0; reader_ && i + 1 < argv.size(); i += 2) {
+    const auto is = [name = argv[i]](Bytes other) { return equal_ignore_case(name, other); };
+    if (is("node")) report_.node = argv[i + 1];
+    if (is("token")) report_.token = argv[i + 1];
+    const std::optional<uint64_t> told = parse_uint(argv[i + 1]);
     if (!told) continue;
     const uint64_t offset = std::min(*told, reader_->at());
     if (is("ack")) acknowledged_ = std::max(acknowledged_.value_or(0), offset);

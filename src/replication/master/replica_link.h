@@ -59,11 +59,11 @@ class ReplicaLink final : private Stream::Owner {
   void go_on(const std::string& id, Backlog& backlog, uint64_t offset);  // without a snapshot
   // REQUIRES: the snapshot is the data at this offset, and the backlog has all bytes after it.
   void begin(const std::string& id, Backlog& backlog, uint64_t offset,
-             std::shared_ptr<const Snapshot> snapshot);
+             std::shared_ptr<const SyncSnapshot> snapshot);
 
   void send();  // what the socket takes, after the backlog or the snapshot has grown
   // Whether it has got the whole backlog, and the next bytes can go to its socket as they are.
-  bool is_level() const;
+  bool is_caught_up() const;
   // Like send(), but it leaves the loop alone, so another thread may call it. False: send() has to
   // do the rest. REQUIRES: it was level, and only the backlog has changed since.
   bool try_send();
@@ -82,7 +82,7 @@ class ReplicaLink final : private Stream::Owner {
   // Its snapshot is still being written, or has not begun.
   bool awaits_keys() const {
     return state_ == State::kWaits ||
-           (snapshot_ != nullptr && snapshot_->state() == Snapshot::State::kGrows);
+           (snapshot_ != nullptr && snapshot_->state() == SyncSnapshot::State::kGrows);
   }
   // An offset. Nothing before its first ACK: a snapshot that was sent may never be loaded.
   std::optional<uint64_t> acknowledged() const { return acknowledged_; }
@@ -103,9 +103,9 @@ class ReplicaLink final : private Stream::Owner {
   void on_closed() override { owner_.on_closed(*this); }
 
   void take_input(size_t bytes);
-  void take_request(std::span<const Bytes> words);
-  void refuse_request(std::span<const Bytes> words);
-  void acknowledge(std::span<const Bytes> words);
+  void take_request(std::span<const Bytes> argv);
+  void refuse_request(std::span<const Bytes> argv);
+  void acknowledge(std::span<const Bytes> argv);
   void fill();
   void end_snapshot();
   void close_too_slow();
@@ -122,7 +122,7 @@ class ReplicaLink final : private Stream::Owner {
 
   std::string text_;  // goes out before the stream: lines, and a piece of the snapshot
   size_t text_at_ = 0;
-  std::shared_ptr<const Snapshot> snapshot_;
+  std::shared_ptr<const SyncSnapshot> snapshot_;
   uint64_t snapshot_at_ = 0;
   std::string mark_;  // the end of the snapshot; empty: its length stands before it
   std::optional<Backlog::Reader> reader_;

@@ -15,10 +15,10 @@ constexpr int64_t kValkeyWithFieldDeadlines = 9;
 
 }  // namespace
 
-std::string ReplicaPeer::say(std::span<const Bytes> words) {
-  if (words.size() % 2 != 0) return "ERR syntax error";
-  for (size_t i = 0; i < words.size(); i += 2) {
-    if (std::string error = say_one(words[i], words[i + 1]); !error.empty()) return error;
+std::string ReplicaPeer::say(std::span<const Bytes> argv) {
+  if (argv.size() % 2 != 0) return "ERR syntax error";
+  for (size_t i = 0; i < argv.size(); i += 2) {
+    if (std::string error = say_one(argv[i], argv[i + 1]); !error.empty()) return error;
   }
   return {};
 }

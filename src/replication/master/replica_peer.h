@@ -47,9 +47,9 @@ struct ReplicaPeer {
   const ModuleKeys* module_keys = nullptr;
   const ExtendedStreams* extended_streams = nullptr;
 
-  // The words of a REPLCONF: names and values in turn, each of which is kept. Returns the error
+  // The arguments of a REPLCONF: names and values in turn, each of which is kept. Returns the error
   // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.
-  std::string say(std::span<const Bytes> words);
+  std::string say(std::span<const Bytes> argv);
 
   // Whether it has said nothing that tells its kind.
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }

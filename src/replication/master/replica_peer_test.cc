@@ -9,15 +9,15 @@ namespace {
 
 using Kind = ReplicaPeer::Kind;
 
-std::string say(ReplicaPeer& peer, const std::vector<Bytes>& words) { return peer.say(words); }
+std::string say(ReplicaPeer& peer, const std::vector<Bytes>& argv) { return peer.say(argv); }
 
 TEST_CASE("peer: the kind of a replica, by what it says") {
-  struct Row {
+  struct Case {
     std::vector<Bytes> says;
     Kind kind;
     Bytes header;
   };
-  const Row rows[] = {
+  const Case rows[] = {
       {{}, Kind::kOlder, "REDIS0010"},
       {{"capa", "eof", "capa", "psync2"}, Kind::kOlder, "REDIS0010"},
       {{"capa", "eof", "version", "8.1.0"}, Kind::kOlder, "REDIS0010"},
@@ -29,7 +29,7 @@ TEST_CASE("peer: the kind of a replica, by what it says") {
        "REDIS0012"},
       {{"version", "9.1.0", "capa", "cobnut"}, Kind::kCobnut, "REDIS0012"},
   };
-  for (const Row& row : rows) {
+  for (const Case& row : rows) {
     ReplicaPeer peer;
     CHECK(say(peer, row.says).empty());
     CHECK(peer.kind == row.kind);

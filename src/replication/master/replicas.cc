@@ -93,27 +93,27 @@ void Replicas::give_snapshots() {
       link->begin(history_.id, backlog_, sync_->reader.at(), sync_->snapshot);
       return true;
     });
-    if (sync_->snapshot->state() != Snapshot::State::kGrows) sync_.reset();
+    if (sync_->snapshot->state() != SyncSnapshot::State::kGrows) sync_.reset();
   }
-  if (sync_ || ordered_ || waiting_.empty()) return;
+  if (sync_ || requested_ || waiting_.empty()) return;
   const ReplicaPeer& first = waiting_.front()->peer();
-  ordered_ = form_of(first);
-  host_.order_snapshot({.deadlines = first.deadlines(),
-                        .header = first.header(),
-                        .with_keys = ordered_->with_keys,
-                        .with_functions = ordered_->with_functions});
+  requested_ = form_of(first);
+  host_.request_snapshot({.deadlines = first.deadlines(),
+                          .header = first.header(),
+                          .with_keys = requested_->with_keys,
+                          .with_functions = requested_->with_functions});
 }
 
 // One that has failed, or that nobody reads any more: then it need not be written to its end.
 void Replicas::drop_useless_sync() {
   if (!sync_) return;
-  const bool failed = sync_->snapshot->state() == Snapshot::State::kFailed;
+  const bool failed = sync_->snapshot->state() == SyncSnapshot::State::kFailed;
   if (failed || sync_->snapshot.use_count() == 1) sync_.reset();
 }
 
-void Replicas::begin_sync(std::shared_ptr<Snapshot> snapshot) {
-  ASSERT(ordered_ && !sync_);
-  const Form form = *std::exchange(ordered_, std::nullopt);
+void Replicas::begin_sync(std::shared_ptr<SyncSnapshot> snapshot) {
+  ASSERT(requested_ && !sync_);
+  const Form form = *std::exchange(requested_, std::nullopt);
   if (snapshot == nullptr) return;  // tick() asks again
   sync_.emplace(form, std::move(snapshot), backlog_);
   give_snapshots();
@@ -125,8 +125,8 @@ void Replicas::send() {
   for (const auto& link : links_) link->send();
 }
 
-bool Replicas::are_level() const {
-  return std::ranges::all_of(links_, [](const auto& link) { return link->is_level(); });
+bool Replicas::are_caught_up() const {
+  return std::ranges::all_of(links_, [](const auto& link) { return link->is_caught_up(); });
 }
 
 bool Replicas::try_send() {

@@ -30,8 +30,8 @@ class Replicas final : private ReplicaLink::Owner {
    public:
     virtual ~Host() = default;
     // Somebody waits for a snapshot in this form. Each call is answered once, by begin_sync(). The
-    // order has no last_facts and no on_change yet.
-    virtual void order_snapshot(const Snapshot::Order& order) = 0;
+    // order has no trailing_fields and no on_change yet.
+    virtual void request_snapshot(const SyncSnapshot::Request& order) = 0;
     // A replica's socket has something to read. Nothing has changed for it yet.
     virtual void on_event() = 0;
     // A replica has come or has gone.
@@ -51,8 +51,8 @@ class Replicas final : private ReplicaLink::Owner {
   Replicas(const Replicas&) = delete;
   Replicas& operator=(const Replicas&) = delete;
 
-  void set_history(const History& history) { history_ = history; }
-  const History& history() const { return history_; }
+  void set_history(const ReplicationIds& history) { history_ = history; }
+  const ReplicationIds& history() const { return history_; }
 
   // repl-field-ttl-replicas, for the replicas that come from now on.
   void set_field_ttl_patterns(std::vector<std::string> globs) {
@@ -60,19 +60,19 @@ class Replicas final : private ReplicaLink::Owner {
   }
   void set_xnack_patterns(std::vector<std::string> globs) { xnack_patterns_ = std::move(globs); }
 
-  // A client's connection becomes that of a replica. `request`: the words of its PSYNC or SYNC. It
-  // takes the descriptor, from which nobody else may read.
+  // A client's connection becomes that of a replica. `request`: the arguments of its PSYNC or SYNC.
+  // It takes the descriptor, from which nobody else may read.
   void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
              const std::vector<std::string>& request);
 
-  // The answer to order_snapshot(). nullptr: none can begin now, and it asks again soon. REQUIRES:
-  // the backlog ends at the position of the snapshot, and the next command in it selects its
-  // database.
-  void begin_sync(std::shared_ptr<Snapshot> snapshot);
+  // The answer to request_snapshot(). nullptr: none can begin now, and it asks again soon.
+  // REQUIRES: the backlog ends at the position of the snapshot, and the next command in it selects
+  // its database.
+  void begin_sync(std::shared_ptr<SyncSnapshot> snapshot);
 
   void send();  // the backlog or a snapshot has grown
   // Their namesakes in ReplicaLink, for all replicas.
-  bool are_level() const;
+  bool are_caught_up() const;
   bool try_send();
   // Ten times a second: repl-timeout, and the room that the disk has to keep for others.
   void tick(int64_t timeout_ms, uint64_t free_disk_least = 0);
@@ -92,10 +92,10 @@ class Replicas final : private ReplicaLink::Owner {
   };
   // A snapshot that is being written, for those who come later.
   struct Sync {
-    Sync(Form of, std::shared_ptr<Snapshot> begun, Backlog& backlog)
+    Sync(Form of, std::shared_ptr<SyncSnapshot> begun, Backlog& backlog)
         : form(of), snapshot(std::move(begun)), reader(backlog, backlog.end()) {}
     const Form form;
-    const std::shared_ptr<Snapshot> snapshot;
+    const std::shared_ptr<SyncSnapshot> snapshot;
     const Backlog::Reader reader;  // keeps the bytes since then
   };
 
@@ -114,10 +114,10 @@ class Replicas final : private ReplicaLink::Owner {
   Backlog& backlog_;
   const Renames renames_;
   std::vector<std::string> field_ttl_patterns_, xnack_patterns_;
-  History history_;
+  ReplicationIds history_;
   std::vector<std::unique_ptr<ReplicaLink>> links_;
   std::vector<ReplicaLink*> waiting_;  // for a snapshot
-  std::optional<Form> ordered_;
+  std::optional<Form> requested_;
   std::optional<Sync> sync_;
   int64_t second_ms_ = 0;  // when the links were looked at last
   Counts counts_;

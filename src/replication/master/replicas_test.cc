@@ -15,7 +15,7 @@ namespace {
 
 using testing::SnapshotFile;
 using testing::Sockets;
-using testing::TestLoop;
+using testing::ThreadedLoop;
 
 constexpr int64_t kNever = INT64_MAX / 2;  // ms
 
@@ -77,16 +77,16 @@ class Master final : private Replicas::Host {
   }
 
   const std::string id = std::string(40, 'a'), second_id = std::string(40, 'b');
-  std::vector<Snapshot::Order> orders;
+  std::vector<SyncSnapshot::Request> orders;
 
  private:
-  void order_snapshot(const Snapshot::Order& order) override { orders.push_back(order); }
+  void request_snapshot(const SyncSnapshot::Request& order) override { orders.push_back(order); }
   void on_event() override {}
   void on_replicas_changed() override {}
   void on_acknowledged() override {}
 
   const CommandTable table_{{}};  // none is known
-  TestLoop loop_;
+  ThreadedLoop loop_;
 
  public:
   Backlog backlog{{.size = 1 << 20}};
@@ -175,8 +175,8 @@ TEST_CASE("replicas: try_send() leaves to send() what the socket does not take")
   const auto try_send = [&](const std::string& text) {
     return master.holds([&] { return master.backlog.append(text), master.replicas.try_send(); });
   };
-  const auto is_level = [&] { return master.replicas.are_level(); };
-  CHECK(master.holds(is_level));
+  const auto is_caught_up = [&] { return master.replicas.are_caught_up(); };
+  CHECK(master.holds(is_caught_up));
   CHECK(try_send("678"));
   CHECK(replica.read(3) == "678");
   std::string sent;
@@ -185,10 +185,10 @@ TEST_CASE("replicas: try_send() leaves to send() what the socket does not take")
     sent += text;
     takes_all = try_send(text);
   }
-  CHECK(!master.holds(is_level));
+  CHECK(!master.holds(is_caught_up));
   master.send();
   CHECK(replica.read(sent.size()) == sent);
-  master.wait(is_level);
+  master.wait(is_caught_up);
 }
 
 TEST_CASE("replicas: one that needs a translation or a snapshot is never level") {
@@ -198,7 +198,7 @@ TEST_CASE("replicas: one that needs a translation or a snapshot is never level")
   SUBCASE("a full sync") {
     master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut", "capa", kStreamsCapability});
   }
-  CHECK(master.holds([&] { return !master.replicas.are_level(); }));
+  CHECK(master.holds([&] { return !master.replicas.are_caught_up(); }));
 }
 
 TEST_CASE("replicas: those of one kind share a snapshot, and others wait for the next one") {
@@ -247,7 +247,7 @@ TEST_CASE("replicas: a snapshot that nobody reads any more is given up") {
     master.begin_sync(file);
   }
   master.wait([&] { return master.replicas.is_empty(); });
-  std::weak_ptr<Snapshot> weak = std::exchange(file.snapshot, nullptr);
+  std::weak_ptr<SyncSnapshot> weak = std::exchange(file.snapshot, nullptr);
   master.tick();
   CHECK(weak.expired());
 }
@@ -323,7 +323,7 @@ struct WatchedMaster {
   AckWatch acks{master.replicas};
   std::atomic<bool> is_readable{false};
   SocketWatch watch{[this] { is_readable.store(true); }};
-  TestLoop loop;
+  ThreadedLoop loop;
 };
 
 TEST_CASE_FIXTURE(WatchedMaster, "replicas: a loop reads the ACKs for one sleep of the thread") {

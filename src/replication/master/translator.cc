@@ -51,11 +51,11 @@ class Translator::Scanner {
   }
 
   Head head() {
-    const uint64_t words = count('*'), size = count('$');
-    is_malformed_ |= ok() && (words == 0 || size > kCommandNameMax);
+    const uint64_t argc = count('*'), size = count('$');
+    is_malformed_ |= ok() && (argc == 0 || size > kCommandNameMax);
     const Bytes name = text(size);
     text(kLineEnd.size());
-    return {words, name};
+    return {argc, name};
   }
 
  private:
@@ -85,22 +85,22 @@ void Translator::translate(Bytes bytes, std::string& out) {
     } else if (to_drop_ > 0) {
       bytes.remove_prefix(1);
       to_drop_--;
-    } else if (words_left_ == 0 && bytes[0] == '\n') {
+    } else if (args_left_ == 0 && bytes[0] == '\n') {
       bytes.remove_prefix(1);
       empty_lines_++;
-    } else if (!(words_left_ > 0 ? take_word(bytes, out) : take_command(bytes, out))) {
+    } else if (!(args_left_ > 0 ? take_arg(bytes, out) : take_command(bytes, out))) {
       held_ = bytes;
       return;
     }
   }
 }
 
-bool Translator::take_word(Bytes& bytes, std::string& out) {
+bool Translator::take_arg(Bytes& bytes, std::string& out) {
   Scanner scanner(bytes);
   const uint64_t size = scanner.count('$');
   if (!scanner.ok()) return give_up(scanner, out);
   to_copy_ = scanner.at() + size + kLineEnd.size();
-  words_left_--;
+  args_left_--;
   return true;
 }
 
@@ -108,21 +108,21 @@ bool Translator::take_command(Bytes& bytes, std::string& out) {
   Scanner outer(bytes);
   const Head head = outer.head();
   const size_t head_bytes = outer.at();
-  const bool may_hide = head.words == 2 && head.name == "ECHO";
-  const uint64_t word_bytes = may_hide ? outer.count('$') : 0;
-  const size_t word_at = outer.at();
-  Scanner inner(outer.text(std::min<uint64_t>(word_bytes, kHiddenHeadMax)));
+  const bool may_hide = head.argc == 2 && head.name == "ECHO";
+  const uint64_t arg_bytes = may_hide ? outer.count('$') : 0;
+  const size_t arg_at = outer.at();
+  Scanner inner(outer.text(std::min<uint64_t>(arg_bytes, kHiddenHeadMax)));
   if (!outer.ok()) return give_up(outer, out);
 
   const Bytes mark = inner.text(Converter::kHiddenMark.size());
   if (const Head hidden = inner.head(); inner.ok() && unwraps(mark, hidden.name)) {
-    to_copy_ = word_bytes - inner.at();
+    to_copy_ = arg_bytes - inner.at();
     to_drop_ = kLineEnd.size();
-    write_head(hidden, word_at + inner.at() + to_drop_, out);
-    bytes.remove_prefix(word_at + inner.at());
+    write_head(hidden, arg_at + inner.at() + to_drop_, out);
+    bytes.remove_prefix(arg_at + inner.at());
     return true;
   }
-  words_left_ = head.words - 1;
+  args_left_ = head.argc - 1;
   if (empty_lines_ == 0 && target_.renames.is_empty()) {
     to_copy_ = head_bytes;
   } else {
@@ -148,7 +148,7 @@ bool Translator::give_up(const Scanner& scanner, std::string& out) {
 // Writes exactly `room` bytes, and as many more as there were empty lines.
 void Translator::write_head(const Head& head, size_t room, std::string& out) {
   const auto text_with = [&head](Bytes name) {
-    std::string text = "*" + std::to_string(head.words) + "\r\n$" + std::to_string(name.size());
+    std::string text = "*" + std::to_string(head.argc) + "\r\n$" + std::to_string(name.size());
     return text.append(kLineEnd).append(name).append(kLineEnd);
   };
   room += std::exchange(empty_lines_, 0);

@@ -51,13 +51,13 @@ class Translator {
  private:
   // "*3\r\n$3\r\nSET\r\n"
   struct Head {
-    uint64_t words;
+    uint64_t argc;
     Bytes name;
   };
   class Scanner;
 
   // Each takes something from `bytes`. False: it needs more of them.
-  bool take_word(Bytes& bytes, std::string& out);
+  bool take_arg(Bytes& bytes, std::string& out);
   bool take_command(Bytes& bytes, std::string& out);
   bool give_up(const Scanner& scanner, std::string& out);
 
@@ -66,11 +66,11 @@ class Translator {
   void warn_of_lost_ttls();
 
   const Target target_;
-  std::string held_;         // an incomplete head or length
-  size_t empty_lines_ = 0;   // bytes, before the next command
-  uint64_t to_copy_ = 0;     // bytes
-  size_t to_drop_ = 0;       // bytes, after those
-  uint64_t words_left_ = 0;  // of the command, after those
+  std::string held_;        // an incomplete head or length
+  size_t empty_lines_ = 0;  // bytes, before the next command
+  uint64_t to_copy_ = 0;    // bytes
+  size_t to_drop_ = 0;      // bytes, after those
+  uint64_t args_left_ = 0;  // of the command, after those
   bool has_warned_ = false, has_warned_of_fallback_ = false;
 };
 

@@ -8,15 +8,16 @@
 namespace cobnut::replication {
 namespace {
 
-// One line for each command: the offset at which it ends, and its words. A hidden command is "..".
+// One line for each command: the offset at which it ends, and its arguments. A hidden command is
+// "..".
 std::vector<std::string> commands_with_ends(Bytes stream) {
   std::vector<std::string> lines;
   for (Bytes rest = stream; !rest.empty();) {
     rest.remove_prefix(rest.find_first_not_of('\n'));
-    std::string words;
-    for (const std::string& word : testing::take_command(&rest))
-      words += word.starts_with(Converter::kHiddenMark) ? " .." : " " + word;
-    lines.push_back(std::to_string(stream.size() - rest.size()) + words);
+    std::string argv;
+    for (const std::string& arg : testing::take_command(&rest))
+      argv += arg.starts_with(Converter::kHiddenMark) ? " .." : " " + arg;
+    lines.push_back(std::to_string(stream.size() - rest.size()) + argv);
   }
   return lines;
 }
@@ -24,8 +25,8 @@ std::vector<std::string> commands_with_ends(Bytes stream) {
 std::string stream_of_changes(const Renames& renames) {
   testing::use_commands_of_converter();
   std::string records;
-  const auto add = [&](std::initializer_list<Bytes> words, uint8_t flags = 0) {
-    append_record(records, {.flags = flags, .key_word = 1, .words = {words.begin(), words.size()}});
+  const auto add = [&](std::initializer_list<Bytes> argv, uint8_t flags = 0) {
+    append_record(records, {.flags = flags, .key_index = 1, .argv = {argv.begin(), argv.size()}});
   };
   add({"HSET", "h", "f", "*2\r\n$4\r\nECHO\r\n"});
   add({"HPEXPIREAT", "h", "5", "FIELDS", "1", "f"}, Record::kJoined);

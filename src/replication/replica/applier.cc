@@ -26,7 +26,7 @@
 namespace cobnut::replication {
 namespace {
 
-bool is(Bytes word, Bytes name) { return equal_ignore_case(word, name); }
+bool is(Bytes arg, Bytes name) { return equal_ignore_case(arg, name); }
 
 // Alerts look for Redis's mark.
 void tell_failure(const std::string& failure) {
@@ -41,7 +41,7 @@ bool has_moving_waiter(const Shard* shard) {
 
 }  // namespace
 
-Applier::Applier(Server& server, LoopPort& home, Done done)
+Applier::Applier(Server& server, Mailbox& home, Done done)
     : server_(server), home_(home), done_(std::move(done)), replay_(server), plan_(server) {
   replay_.accept_scripts();
 }
@@ -61,16 +61,16 @@ void Applier::begin(int64_t offset, int db) {
   in_transaction_ = gives_map_ttl_ = false;
 }
 
-void Applier::apply(StreamPart part, uint64_t epoch) {
+void Applier::apply(StreamPart part, uint64_t role_epoch) {
   ASSERT(idle_);
   idle_ = false;
   part_ = std::move(part);
   plan_.read(part_, db_, in_transaction_);
   next_ = 0;
   purge_.reset();
-  epoch_ = epoch;
+  role_epoch_ = role_epoch;
   problem_.reset();
-  is_short() ? home_.enqueue(&short_run_) : server_.loops[0]->post(this);
+  is_short() ? home_.enqueue(&inline_run_) : server_.loops[0]->post(this);
 }
 
 // ---- the short way, on the replication thread
@@ -80,7 +80,7 @@ void Applier::apply(StreamPart part, uint64_t epoch) {
 bool Applier::is_short() {
   if (part_.bytes->size() > kShortBytesMax) return false;
   plan_.choose(0, part_.requests.size());
-  return plan_.reach() == ShardReach::kPlain;
+  return plan_.scope() == ShardScope::kPlain;
 }
 
 void Applier::run_here() {
@@ -96,13 +96,13 @@ void Applier::run_here() {
 // False: a shard is busy, or has blocked clients, whom a loop is to serve.
 bool Applier::try_slice_here() {
   const std::span<Shard* const> shards = plan_.shards();
-  if (!try_enter_shards(server_, shards)) return false;
+  if (!try_lock_shards(server_, shards)) return false;
   const bool nobody_waits = std::ranges::none_of(shards, &Shard::has_waiters);
   if (nobody_waits) {
-    const ReadsOptions reads(server_.options, PublishedOptions::Other::kReplication);
+    const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);
     apply_slice();
   }
-  leave_shards(server_, shards);
+  unlock_shards(server_, shards);
   return nobody_waits;
 }
 
@@ -111,7 +111,7 @@ bool Applier::try_slice_here() {
 void Applier::deliver() { server_.loops[0]->enqueue(&loop_run_); }
 
 // A tier reads ahead only within a slice, so it needs long ones.
-void Applier::run_on_loop(LoopPort& me) {
+void Applier::run_on_loop(Mailbox& me) {
   const int64_t until_us = monotonic_clock_us() + kSliceUs;
   do {
     if (tier_ != nullptr || !try_slice(me)) return submit_slice(me);
@@ -120,19 +120,19 @@ void Applier::run_on_loop(LoopPort& me) {
 }
 
 // False: a shard is busy.
-bool Applier::try_slice(LoopPort& me) {
+bool Applier::try_slice(Mailbox& me) {
   plan_.choose(next_, kSliceRequests);
   list_locks();
-  Patience none(0);
-  if (enter_in_order(locks, LockMode::kAlone, me, none) != Entering::kEntered) return false;
+  SpinBackoff none(0);
+  if (lock_in_order(locks, LockMode::kExclusive, me, none) != LockResult::kLocked) return false;
   execute(me);
-  for (Shard* shard : plan_.shards()) shard->leave(me);
+  for (Shard* shard : plan_.shards()) shard->unlock(me);
   return true;
 }
 
 // A fault of the tier may tear a transaction, and then execute() needs all shards. A tier that is
 // behind demotes from all of them.
-void Applier::submit_slice(LoopPort& me) {
+void Applier::submit_slice(Mailbox& me) {
   plan_.choose(next_, kJobRequests);
   if (tier_ != nullptr && (plan_.has_transaction() || in_transaction_ || is_torn_ || awaits_tier()))
     plan_.choose_all();
@@ -146,15 +146,16 @@ void Applier::list_locks() {
 }
 
 bool Applier::is_over() const {
-  return next_ == part_.requests.size() || problem_ || epoch_ != server_.replication.epoch.load();
+  return next_ == part_.requests.size() || problem_ ||
+         role_epoch_ != server_.replication.role_epoch.load();
 }
 
 bool Applier::awaits_tier() const { return tier_ != nullptr && tier_->is_due(); }
 
-void Applier::execute(LoopPort& me) {
+void Applier::execute(Mailbox& me) {
   apply_slice();
   // The master never had these data, so no partial resync and no election may build on them.
-  if (std::exchange(is_torn_, false) && epoch_ == server_.replication.epoch.load())
+  if (std::exchange(is_torn_, false) && role_epoch_ == server_.replication.role_epoch.load())
     server_.replication.replication->forget_history();
   if (errors_ == 0) return;
   const auto loop =
@@ -169,21 +170,21 @@ void Applier::apply_slice() {
   const std::span<Shard* const> shards = plan_.shards();
   if (is_over()) return;
   if (awaits_tier()) return tier_->demote(shards);
-  if (plan_.reach() != ShardReach::kAll && std::ranges::any_of(shards, has_moving_waiter))
+  if (plan_.scope() != ShardScope::kAll && std::ranges::any_of(shards, has_moving_waiter))
     return plan_.widen(next_);
   replay_.set_speaks_valkey(speaks_valkey());
   advance_clocks(shards);
   Effects effects;
   effects.begin(server_.change_listeners, shards);
-  effects.set_nothing_due();
+  effects.set_ignores_expiry();
   run_slice(effects.if_begun());
   if (effects.if_begun() != nullptr && !history_.empty() && !is_torn_)
-    effects.write_bookmark({history_, offset(), static_cast<uint16_t>(db_)});
+    effects.write_checkpoint({history_, offset(), static_cast<uint16_t>(db_)});
   advance_clocks(shards);
   if (std::ranges::any_of(shards, &Shard::has_waiters))
     serve_waiting(server_, shards, effects.if_begun());
   effects.finish();
-  const bool is_plain = plan_.reach() == ShardReach::kPlain && tier_ == nullptr;
+  const bool is_plain = plan_.scope() == ShardScope::kPlain && tier_ == nullptr;
   for (Shard* shard : shards) is_plain ? shard->publish_memory() : shard->publish_all_memory();
   if (tier_ != nullptr) tier_->demote(shards);
 }
@@ -198,11 +199,11 @@ void Applier::run_slice(Effects* effects) {
     if (ran % kRequestsWarmed == 1) plan_.warm(next_, kRequestsWarmed);
     const StreamPart::Request& request = part_.requests[next_];
     if (tier_ != nullptr && !in_transaction_ && !has_values()) return;
-    if (!purge_) take(replay_.with_original_name(part_.words_of(request)), effects);
+    if (!purge_) take(replay_.with_original_name(part_.argv_of(request)), effects);
     if (problem_ || (purge_ && !finish_purge(effects, until_us))) return;
     next_++;
     const uint64_t ended = std::max(ticks(), began);
-    count(part_.words_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
+    count(part_.argv_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
     offset_.store(request.end, std::memory_order_release);  // after failures_
     if (in_transaction_ || ran % kRequestsPerLook != 0) continue;
     if (monotonic_clock_us() >= until_us) return;
@@ -213,7 +214,7 @@ void Applier::run_slice(Effects* effects) {
 
 // False: the slice ends before the next transaction.
 bool Applier::has_values() {
-  using enum Problem::Cure;
+  using enum Problem::Remedy;
   const tier::Fault fault = tier_->prepare({next_, db_}, plan_.end());
   if (fault == tier::Fault::kNone) return !tier_->is_due();
   problem_ = Problem{std::string(tier::error_of(fault)),
@@ -221,9 +222,9 @@ bool Applier::has_values() {
   return false;
 }
 
-void Applier::take(std::span<const Bytes> words, Effects* effects) {
-  const Bytes name = words[0];
-  const bool gives_map_ttl = std::exchange(gives_map_ttl_, Converter::announces_map_ttl(words));
+void Applier::take(std::span<const Bytes> argv, Effects* effects) {
+  const Bytes name = argv[0];
+  const bool gives_map_ttl = std::exchange(gives_map_ttl_, Converter::announces_map_ttl(argv));
   if (is(name, "ping") || is(name, "replconf")) return;
   if (is(name, "multi")) {
     in_transaction_ = true;
@@ -231,8 +232,8 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
   } else if (is(name, "exec")) {
     if (in_transaction_ && effects != nullptr) effects->end_transaction();
     in_transaction_ = false;
-  } else if (is(name, "select") && words.size() == 2) {
-    const int64_t db = parse_int(words[1]).value_or(-1);
+  } else if (is(name, "select") && argv.size() == 2) {
+    const int64_t db = parse_int(argv[1]).value_or(-1);
     const int databases = server_.shards[0]->keyspace.databases();
     if (db < 0 || db >= databases) {
       problem_ =
@@ -240,15 +241,15 @@ void Applier::take(std::span<const Bytes> words, Effects* effects) {
     } else {
       db_ = static_cast<int>(db);
     }
-  } else if ((is(name, "publish") || is(name, "spublish")) && words.size() == 3) {
+  } else if ((is(name, "publish") || is(name, "spublish")) && argv.size() == 3) {
     const bool to_shard = is(name, "spublish");
-    replay_.publish(to_shard ? ChannelKind::kShardChannel : ChannelKind::kChannel, words[1],
-                    words[2], effects);
+    replay_.publish(to_shard ? ChannelKind::kShardChannel : ChannelKind::kChannel, argv[1], argv[2],
+                    effects);
   } else if (is(name, "echo")) {
-    with_hidden_command(words, [&](auto hidden) { repeat(hidden, effects, gives_map_ttl); });
-  } else if (purge_ = SlotPurge::of(words); !purge_) {
-    const auto others = in_known_words(words);
-    if (!others) return repeat(words, effects, gives_map_ttl);
+    with_hidden_command(argv, [&](auto hidden) { repeat(hidden, effects, gives_map_ttl); });
+  } else if (purge_ = SlotPurge::of(argv); !purge_) {
+    const auto others = translate_request(argv);
+    if (!others) return repeat(argv, effects, gives_map_ttl);
     for (const std::vector<std::string>& other : *others)
       repeat(std::vector<Bytes>(other.begin(), other.end()), effects);
   }
@@ -263,25 +264,25 @@ bool Applier::finish_purge(Effects* effects, int64_t until_us) {
   return true;
 }
 
-void Applier::repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl) {
-  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(words, db_, effects)
-                                          : replay_.run_request(words, db_, effects);
-  if (!ran.ok()) return failed(words, "-ERR " + ran.error());
+void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl) {
+  Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, db_, effects)
+                                          : replay_.run_request(argv, db_, effects);
+  if (!ran.ok()) return failed(argv, "-ERR " + ran.error());
   if (ran->empty()) return;
-  if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(words, *ran);
-  problem_ = Problem{ran->substr(1), Problem::Cure::kFullSync};
-  is_torn_ = in_transaction_ || (replayed_row(words)->flags & kRests) != 0;
+  if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(argv, *ran);
+  problem_ = Problem{ran->substr(1), Problem::Remedy::kFullSync};
+  is_torn_ = in_transaction_ || (replayed_row(argv)->flags & kMayYield) != 0;
 }
 
 // The master has carried it out, so from here on the two may differ.
-void Applier::failed(std::span<const Bytes> words, Bytes reply) {
+void Applier::failed(std::span<const Bytes> argv, Bytes reply) {
   constexpr size_t kShown = 128;  // bytes
   if (reply.starts_with('-')) reply.remove_prefix(1);
   failures_.fetch_add(1, std::memory_order_relaxed);
   error_code_ = reply.substr(0, std::min(reply.find(' '), ErrorStats::kCodeMax));
-  const std::string key = words.size() > 1 ? " " + in_quotes(words[1].substr(0, kShown)) : "";
-  std::string failure = printable(words[0], kShown) + key + ": " + printable(reply, 2 * kShown);
-  if (log::hides_user_data()) failure = printable(words[0], kShown) + ": " + printable(error_code_);
+  const std::string key = argv.size() > 1 ? " " + in_quotes(argv[1].substr(0, kShown)) : "";
+  std::string failure = printable(argv[0], kShown) + key + ": " + printable(reply, 2 * kShown);
+  if (log::hides_user_data()) failure = printable(argv[0], kShown) + ": " + printable(error_code_);
   // The clients of a writable replica may have made it differ on purpose.
   const Options& options = server_.options.current();
   if (options.propagation_error_behavior != PropagationErrors::kIgnore &&
@@ -293,9 +294,9 @@ void Applier::failed(std::span<const Bytes> words, Bytes reply) {
   if (told_.size() < kToldMax) told_.push_back(std::move(failure));
 }
 
-void Applier::count(std::span<const Bytes> words, uint64_t ns) {
+void Applier::count(std::span<const Bytes> argv, uint64_t ns) {
   LoopStats& stats = server_.stats.back();
-  const CommandSpec* const spec = replayed_row(words);
+  const CommandSpec* const spec = replayed_row(argv);
   if (spec != nullptr) {
     stats.ran(spec->number, std::min(ns, DurationHistogram::kMostNs),
               server_.options.current().latency_tracking);
@@ -306,7 +307,7 @@ void Applier::count(std::span<const Bytes> words, uint64_t ns) {
   errors_++;
 }
 
-void Applier::finished(LoopPort& me) {
+void Applier::finished(Mailbox& me) {
   if (!is_over()) return awaits_tier() ? tier_->begin_wait() : me.enqueue(&loop_run_);
   home_.post_call([this] { end_part(); });
 }

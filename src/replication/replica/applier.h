@@ -10,7 +10,7 @@
 // whose cold value cannot be read is none of these: the replica stops before it (tier_waits.h).
 //
 // Nothing is due for these commands: a replica deletes a key only when its master says so. Their
-// changes go to the data log, to notifications and to client tracking, as those of clients do.
+// changes go to the AOF, to notifications and to client tracking, as those of clients do.
 // INFO counts them with the commands of clients.
 //
 // Owner: the replication thread. It and the loops hand the part to each other.
@@ -42,14 +42,14 @@ class Applier final : private MultiShardJob {
   // Called on `home` when a part has been applied: its bytes up to that offset. They are fewer than
   // the part had if the role has changed meanwhile.
   using Done = std::function<void(Bytes bytes, int64_t end)>;
-  Applier(Server& server, LoopPort& home, Done done);
+  Applier(Server& server, Mailbox& home, Done done);
   ~Applier() override;
   Status start();  // before the first part
 
   bool is_idle() const { return idle_; }
-  // Nothing of it is applied once the role of this server is not that of `epoch` any more.
+  // Nothing of it is applied once the role of this server is not that of `role_epoch` any more.
   // REQUIRES: is_idle().
-  void apply(StreamPart part, uint64_t epoch);
+  void apply(StreamPart part, uint64_t role_epoch);
   // The offset after the last request that was applied. Exact while all shards are held.
   int64_t offset() const { return offset_.load(); }
   int database() const { return db_; }  // that is selected there. REQUIRES: the same
@@ -59,19 +59,19 @@ class Applier final : private MultiShardJob {
   // The same for a server that was a master. Its successor begins with a SELECT. REQUIRES:
   // is_idle().
   void set_offset(int64_t offset) { offset_.store(offset); }
-  // Whose offsets these are. The data log notes how far the server is in it. REQUIRES: is_idle().
+  // Whose offsets these are. The AOF notes how far the server is in it. REQUIRES: is_idle().
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
   // Why the rest of the part cannot be applied. offset() is that before it.
   struct Problem {
-    enum class Cure : uint8_t {
+    enum class Remedy : uint8_t {
       kOperator,  // there is no such database here
       kRetry,     // a cold value cannot be read now
       kFullSync,  // it is lost
     };
     std::string text;
-    Cure cure = Cure::kOperator;
+    Remedy remedy = Remedy::kOperator;
   };
   const std::optional<Problem>& problem() const { return problem_; }  // REQUIRES: is_idle()
   // Whether the stream comes from Valkey, perhaps through other replicas. It stays so after a
@@ -92,15 +92,15 @@ class Applier final : private MultiShardJob {
   static constexpr size_t kShortBytesMax = 4096;
 
   // In the run queue of the replication thread, so that apply() never calls `done` itself.
-  struct ShortRun final : Runnable {
-    explicit ShortRun(Applier& owner) : applier(owner) {}
-    void run(LoopPort&) override { applier.run_here(); }
+  struct InlineRun final : Runnable {
+    explicit InlineRun(Applier& owner) : applier(owner) {}
+    void run(Mailbox&) override { applier.run_here(); }
     Applier& applier;
   };
 
   struct LoopRun final : Runnable {
     explicit LoopRun(Applier& owner) : applier(owner) {}
-    void run(LoopPort& me) override { applier.run_on_loop(me); }
+    void run(Mailbox& me) override { applier.run_on_loop(me); }
     Applier& applier;
   };
 
@@ -109,29 +109,29 @@ class Applier final : private MultiShardJob {
   bool try_slice_here();
   void deliver() override;
   void discard() override {}
-  void run_on_loop(LoopPort& me);
-  bool try_slice(LoopPort& me);
-  void submit_slice(LoopPort& me);
+  void run_on_loop(Mailbox& me);
+  bool try_slice(Mailbox& me);
+  void submit_slice(Mailbox& me);
   void list_locks();
-  void execute(LoopPort& me) override;
-  void finished(LoopPort& me) override;
+  void execute(Mailbox& me) override;
+  void finished(Mailbox& me) override;
   bool is_over() const;
   bool awaits_tier() const;
   void end_part();
   void apply_slice();
   void run_slice(Effects* effects);
   bool has_values();
-  void take(std::span<const Bytes> words, Effects* effects);
+  void take(std::span<const Bytes> argv, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
-  void repeat(std::span<const Bytes> words, Effects* effects, bool gives_map_ttl = false);
-  void failed(std::span<const Bytes> words, Bytes reply);
-  void count(std::span<const Bytes> words, uint64_t ns);
+  void repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl = false);
+  void failed(std::span<const Bytes> argv, Bytes reply);
+  void count(std::span<const Bytes> argv, uint64_t ns);
 
   Server& server_;
-  LoopPort& home_;
+  Mailbox& home_;
   const Done done_;
   bool idle_ = true;  // replication thread
-  ShortRun short_run_{*this};
+  InlineRun inline_run_{*this};
   LoopRun loop_run_{*this};
 
   // the thread that has the part
@@ -144,7 +144,7 @@ class Applier final : private MultiShardJob {
   bool in_transaction_ = false;
   bool gives_map_ttl_ = false;      // the next request does
   std::optional<SlotPurge> purge_;  // of the request next_, which has begun
-  uint64_t epoch_ = 0;
+  uint64_t role_epoch_ = 0;
   uint64_t errors_ = 0;     // that no loop has counted yet
   std::string error_code_;  // of the request that has just run; empty: it has not failed
   std::vector<std::string> told_;

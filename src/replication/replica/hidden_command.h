@@ -19,7 +19,7 @@ void with_hidden_command(std::span<const Bytes> echo, F f) {
   Arena arena;
   const RequestParser::Outcome read = parser.next(echo[1].substr(Converter::kHiddenMark.size()),
                                                   {.bulk_bytes_max = UINT32_MAX}, arena);
-  if (read == RequestParser::Outcome::kRequest && !parser.words().empty()) f(parser.words());
+  if (read == RequestParser::Outcome::kRequest && !parser.argv().empty()) f(parser.argv());
 }
 
 }  // namespace cobnut::replication

@@ -24,7 +24,7 @@ IncomingSnapshot::~IncomingSnapshot() {
   if (file_ >= 0) close(file_);
 }
 
-Status IncomingSnapshot::begin(Bytes line, const std::string& folder, uint64_t memory_max) {
+Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_t memory_max) {
   if (line.starts_with(kMarkPrefix)) {
     mark_ = line.substr(kMarkPrefix.size());
     if (mark_.size() != kMarkBytes)
@@ -36,11 +36,11 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& folder, uint64_t m
     size_ = *size;
     whole_ = size_ == 0;
   }
-  file_ = open_unnamed_file(folder);
+  file_ = open_unnamed_file(directory);
   if (file_ >= 0) return Ok{};
   log::warning("replication",
                "cannot make a file in %s: %s; the master's snapshot is kept in memory",
-               folder.c_str(), strerror(errno));
+               directory.c_str(), strerror(errno));
   file_ = memfd_create("snapshot", MFD_CLOEXEC);
   bytes_max_ = memory_max;
   reserve_ = {};

@@ -24,9 +24,9 @@ class IncomingSnapshot {
   IncomingSnapshot(const IncomingSnapshot&) = delete;
   IncomingSnapshot& operator=(const IncomingSnapshot&) = delete;
 
-  // `line`: the first one, without its end. The file lies in `folder`. Where that can't be
+  // `line`: the first one, without its end. The file lies in `directory`. Where that can't be
   // written, up to `memory_max` bytes lie in memory.
-  Status begin(Bytes line, const std::string& folder, uint64_t memory_max = 0);
+  Status begin(Bytes line, const std::string& directory, uint64_t memory_max = 0);
   // Returns how many of the bytes belong to it. The others are the stream of changes.
   Result<size_t> add(Bytes bytes);
   bool is_whole() const { return whole_; }

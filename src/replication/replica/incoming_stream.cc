@@ -8,10 +8,10 @@ namespace cobnut::replication {
 namespace {
 
 // SHUTDOWN FAILOVER of Valkey 9 sends CLUSTER FAILOVER FORCE REPLICAID id to all replicas.
-bool names_successor(std::span<const Bytes> words) {
-  return words.size() == 5 && equal_ignore_case(words[0], "cluster") &&
-         equal_ignore_case(words[1], "failover") && equal_ignore_case(words[2], "force") &&
-         equal_ignore_case(words[3], "replicaid");
+bool names_successor(std::span<const Bytes> argv) {
+  return argv.size() == 5 && equal_ignore_case(argv[0], "cluster") &&
+         equal_ignore_case(argv[1], "failover") && equal_ignore_case(argv[2], "force") &&
+         equal_ignore_case(argv[3], "replicaid");
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ void IncomingStream::begin(int64_t offset) {
 }
 
 void IncomingStream::read_anew() {
-  words_.clear();
+  argv_.clear();
   requests_.clear();
   parser_.reset();
   parsed_ = whole_ = {};
@@ -48,33 +48,33 @@ void IncomingStream::parse() {
     if (outcome == RequestParser::Outcome::kIncomplete) return;
     if (outcome == RequestParser::Outcome::kError) {
       problem_ = parser_.error();
-    } else if (!note(parser_.words())) {
+    } else if (!note(parser_.argv())) {
       problem_ = "a request that is no array of bulk strings";
     }
     arena_.reset();
   }
 }
 
-// False: its words are not in the stream as they are, so it was a line that a person has typed.
-bool IncomingStream::note(std::span<const Bytes> words) {
-  const size_t first = words_.size();
-  for (const Bytes word : words) {
-    const auto at = static_cast<size_t>(word.data() - bytes_.data());
-    if (at > bytes_.size() || word.size() > bytes_.size() - at) return false;
-    words_.push_back({at, word.size()});
+// False: its arguments are not in the stream as they are, so it was a line that a person has typed.
+bool IncomingStream::note(std::span<const Bytes> argv) {
+  const size_t first = argv_.size();
+  for (const Bytes arg : argv) {
+    const auto at = static_cast<size_t>(arg.data() - bytes_.data());
+    if (at > bytes_.size() || arg.size() > bytes_.size() - at) return false;
+    argv_.push_back({at, arg.size()});
   }
   const int64_t before = begin_ + static_cast<int64_t>(parsed_.bytes);
   parsed_.bytes += parser_.consumed();
-  if (!words.empty()) {
-    requests_.push_back({first, words.size(), begin_ + static_cast<int64_t>(parsed_.bytes)});
-    if (equal_ignore_case(words[0], "multi")) in_transaction_ = true;
-    if (equal_ignore_case(words[0], "exec")) in_transaction_ = false;
-    const bool asks = words.size() > 1 && equal_ignore_case(words[0], "replconf") &&
-                      equal_ignore_case(words[1], "getack");
+  if (!argv.empty()) {
+    requests_.push_back({first, argv.size(), begin_ + static_cast<int64_t>(parsed_.bytes)});
+    if (equal_ignore_case(argv[0], "multi")) in_transaction_ = true;
+    if (equal_ignore_case(argv[0], "exec")) in_transaction_ = false;
+    const bool asks = argv.size() > 1 && equal_ignore_case(argv[0], "replconf") &&
+                      equal_ignore_case(argv[1], "getack");
     if (asks && !in_transaction_) asked_at_ = before;
-    if (!in_transaction_ && names_successor(words)) successor_ = words.back();
+    if (!in_transaction_ && names_successor(argv)) successor_ = argv.back();
   }
-  parsed_.words = words_.size();
+  parsed_.argc = argv_.size();
   parsed_.requests = requests_.size();
   if (!in_transaction_) whole_ = parsed_;
   return true;
@@ -86,9 +86,9 @@ std::optional<StreamPart> IncomingStream::take() {
   std::string taken = std::exchange(bytes_, bytes_.substr(whole_.bytes));
   taken.resize(whole_.bytes);  // replicas get these bytes, and no more
   part.bytes = std::make_unique<const std::string>(std::move(taken));
-  part.words.reserve(whole_.words);
-  for (size_t i = 0; i < whole_.words; i++)
-    part.words.push_back(Bytes(*part.bytes).substr(words_[i].at, words_[i].size));
+  part.argv.reserve(whole_.argc);
+  for (size_t i = 0; i < whole_.argc; i++)
+    part.argv.push_back(Bytes(*part.bytes).substr(argv_[i].at, argv_[i].size));
   requests_.resize(whole_.requests);
   part.requests = std::move(requests_);
   part.end = begin_ += static_cast<int64_t>(whole_.bytes);

@@ -21,12 +21,12 @@ namespace cobnut::replication {
 // Whole requests and whole transactions.
 struct StreamPart {
   struct Request {
-    size_t first_word, words;
+    size_t first_arg, argc;
     int64_t end;  // the offset after it
   };
-  // Of the stream. The words are views of them, so they stay in their place.
+  // Of the stream. The arguments are views of them, so they stay in their place.
   std::unique_ptr<const std::string> bytes;
-  std::vector<Bytes> words;  // of all requests
+  std::vector<Bytes> argv;  // of all requests
   std::vector<Request> requests;
   int64_t end = 0;  // the offset after the part
   // The last request asks how far this replica is: the offset before it. -1: it does not.
@@ -34,8 +34,8 @@ struct StreamPart {
   // The master stops, and asks the replica with this node id to take over. Empty: it does not.
   std::string successor;
 
-  std::span<const Bytes> words_of(const Request& request) const {
-    return std::span(words).subspan(request.first_word, request.words);
+  std::span<const Bytes> argv_of(const Request& request) const {
+    return std::span(argv).subspan(request.first_arg, request.argc);
   }
 };
 
@@ -56,22 +56,22 @@ class IncomingStream {
   const std::string& problem() const { return problem_; }
 
  private:
-  struct Word {
+  struct ArgRange {
     size_t at, size;
   };
   struct Count {
-    size_t bytes = 0, words = 0, requests = 0;
+    size_t bytes = 0, argc = 0, requests = 0;
   };
 
   void read_anew();
   void parse();
-  bool note(std::span<const Bytes> words);
+  bool note(std::span<const Bytes> argv);
 
   int64_t begin_ = 0;  // the offset of the first byte
   std::string bytes_;  // that nobody has taken yet
   RequestParser parser_;
   Arena arena_;
-  std::vector<Word> words_;
+  std::vector<ArgRange> argv_;
   std::vector<StreamPart::Request> requests_;
   Count parsed_, whole_;  // up to where requests were read, and up to where they may be taken
   bool in_transaction_ = false;

@@ -9,10 +9,10 @@
 namespace cobnut::replication {
 namespace {
 
-std::string text_of(std::initializer_list<Bytes> words) {
-  std::string text = "*" + std::to_string(words.size()) + "\r\n";
-  for (const Bytes word : words)
-    text.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
+std::string text_of(std::initializer_list<Bytes> argv) {
+  std::string text = "*" + std::to_string(argv.size()) + "\r\n";
+  for (const Bytes arg : argv)
+    text.append("$" + std::to_string(arg.size()) + "\r\n").append(arg).append("\r\n");
   return text;
 }
 
@@ -20,7 +20,7 @@ std::string text_of(std::initializer_list<Bytes> words) {
 std::string shown(const StreamPart& part) {
   std::string text;
   for (const StreamPart::Request& request : part.requests) {
-    for (const Bytes word : part.words_of(request)) text.append(word).append(" ");
+    for (const Bytes arg : part.argv_of(request)) text.append(arg).append(" ");
     text += std::to_string(request.end) + "\n";
   }
   return text;

@@ -6,45 +6,45 @@
 
 namespace cobnut::replication {
 
-void OwnKeys::Deadlines::note(Bytes key, int64_t expiry_ms) {
+void LocalExpiry::Deadlines::note(Bytes key, int64_t expiry_ms) {
   by_time.emplace(expiry_ms, by_key.emplace(key, expiry_ms).first->first);
 }
 
-void OwnKeys::Deadlines::forget(Bytes key) {
+void LocalExpiry::Deadlines::forget(Bytes key) {
   const auto noted = by_key.find(key);
   if (noted == by_key.end()) return;
   by_time.erase({noted->second, key});
   by_key.erase(noted);
 }
 
-OwnKeys::OwnKeys(Server& server)
+LocalExpiry::LocalExpiry(Server& server)
     : server_(server), shards_(server.shards.size()), may_have_keys_(server.shards.size()) {
   server.change_listeners.attach(*this);
 }
 
-void OwnKeys::begin() {
+void LocalExpiry::begin() {
   if (!listens_.exchange(true)) server_.change_listeners.listen();
 }
 
-void OwnKeys::end() {
+void LocalExpiry::end() {
   if (listens_.exchange(false)) server_.change_listeners.stop_listening();
   for (Databases& databases : shards_) databases.clear();
 }
 
 // ---- changes
 
-void OwnKeys::hear(const Effects& effects) {
+void LocalExpiry::on_changes(const Effects& effects) {
   if (!listens_.load(std::memory_order_relaxed)) return;
   for (const Effects::Change& change : effects.changes()) {
     if (change.is_whole()) {
       for (const Shard* shard : effects.shards()) hear_of_whole(change, shards_[shard->lock.id()]);
     } else if (change.kind != Mutation::Kind::kNotice) {
-      hear_of_key(change, effects.nothing_due());
+      hear_of_key(change, effects.ignores_expiry());
     }
   }
 }
 
-void OwnKeys::hear_of_key(const Effects::Change& change, bool by_master) {
+void LocalExpiry::hear_of_key(const Effects::Change& change, bool by_master) {
   const size_t shard = server_.shards.index_of(change.key.position);
   Deadlines& deadlines = shards_[shard][change.db];
   deadlines.forget(change.key.bytes);
@@ -56,7 +56,7 @@ void OwnKeys::hear_of_key(const Effects::Change& change, bool by_master) {
   if (!may_have_keys_[shard].load()) may_have_keys_[shard].store(true);
 }
 
-void OwnKeys::hear_of_whole(const Effects::Change& change, Databases& databases) {
+void LocalExpiry::hear_of_whole(const Effects::Change& change, Databases& databases) {
   using Whole = Effects::Change::Whole;
   if (change.whole == Whole::kAllFlushed) databases.clear();
   if (change.whole == Whole::kFlushed) databases.erase(change.db);
@@ -66,7 +66,7 @@ void OwnKeys::hear_of_whole(const Effects::Change& change, Databases& databases)
 
 // ---- expiry
 
-void OwnKeys::expire() {
+void LocalExpiry::expire() {
   const int64_t until_us = monotonic_clock_us() + kWorkUs;
   for (bool more = listens_.load(); more && monotonic_clock_us() < until_us;) {
     more = false;
@@ -75,12 +75,12 @@ void OwnKeys::expire() {
 }
 
 // True: more keys may be due there.
-bool OwnKeys::expire_some(size_t shard) {
+bool LocalExpiry::expire_some(size_t shard) {
   if (!may_have_keys_[shard].load()) return false;
-  const HeldShards held(server_, server_.shards.all().subspan(shard, 1), nullptr);
-  if (!held.entered() || !server_.replication.is_replica.load()) return false;
+  const ShardGuard guard(server_, server_.shards.all().subspan(shard, 1), nullptr);
+  if (!guard.locked() || !server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
-  keyspace.hold_expiry(false);
+  keyspace.leave_expiry_to_master(false);
   const bool may_expire = keyspace.upkeep().active_expire() && !keyspace.expiry_paused();
   size_t removed = 0;
   for (auto& [db, deadlines] : shards_[shard]) {
@@ -91,7 +91,7 @@ bool OwnKeys::expire_some(size_t shard) {
       deadlines.forget(key);
     }
   }
-  keyspace.hold_expiry(true);
+  keyspace.leave_expiry_to_master(true);
   std::erase_if(shards_[shard], [](const auto& of_db) { return of_db.second.by_key.empty(); });
   if (shards_[shard].empty()) may_have_keys_[shard].store(false);
   return removed == kKeysAtOnce;

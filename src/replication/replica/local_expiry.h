@@ -22,9 +22,9 @@
 
 namespace cobnut::replication {
 
-class OwnKeys final : private ChangeListener {
+class LocalExpiry final : private ChangeListener {
  public:
-  explicit OwnKeys(Server& server);  // REQUIRES: no loop runs yet
+  explicit LocalExpiry(Server& server);  // REQUIRES: no loop runs yet
 
   void begin();  // clients may write to this replica from now on. Any thread
   void end();    // this server is a master, whose keys all expire. REQUIRES: all shards are held
@@ -47,7 +47,7 @@ class OwnKeys final : private ChangeListener {
   using Databases = std::map<int, Deadlines>;
 
   bool wants_records() const override { return false; }
-  void hear(const Effects& effects) override;
+  void on_changes(const Effects& effects) override;
   void hear_of_key(const Effects::Change& change, bool by_master);
   static void hear_of_whole(const Effects::Change& change, Databases& databases);
   bool expire_some(size_t shard);

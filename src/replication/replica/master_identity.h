@@ -19,7 +19,7 @@
 
 namespace cobnut::replication {
 
-constexpr Bytes kNodeIdQuestion = "cobnut-node-id";  // an option of REPLCONF
+constexpr Bytes kNodeIdOption = "cobnut-node-id";  // an option of REPLCONF
 
 // `reached_id`: nothing while the replica does not know whom it has reached.
 constexpr bool may_sync_from(Bytes followed_id, std::optional<Bytes> reached_id) {

@@ -50,21 +50,21 @@ LinkState MasterLink::state() const {
   return stage_ < Stage::kSync ? LinkState::kHandshake : LinkState::kSync;
 }
 
-void MasterLink::tell(ReplicationStats& facts, int64_t now_ms) const {
-  facts.link = state();
-  facts.master_host = master_.host;
-  facts.master_port = master_.port;
-  facts.awaits_bus = stage_ == Stage::kAwaitsBus;
-  facts.read_offset = follows_ ? stream_.received() : facts.offset;
+void MasterLink::tell(ReplicationStats& stats, int64_t now_ms) const {
+  stats.link = state();
+  stats.master_host = master_.host;
+  stats.master_port = master_.port;
+  stats.awaits_bus = stage_ == Stage::kAwaitsBus;
+  stats.read_offset = follows_ ? stream_.received() : stats.offset;
   const bool is_up = stage_ == Stage::kStream;
-  facts.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
-  facts.down_s = is_up || broke_ms_ == 0 ? -1 : (now_ms - broke_ms_) / 1000;
+  stats.silent_s = is_up ? (now_ms - heard_ms_) / 1000 : -1;
+  stats.down_s = is_up || broke_ms_ == 0 ? -1 : (now_ms - broke_ms_) / 1000;
   if (snapshot_ != nullptr) {
-    facts.sync_bytes = snapshot_->size();
-    facts.sync_read_bytes = snapshot_->received();
-    facts.sync_silent_s = (now_ms - heard_sync_ms_) / 1000;
+    stats.sync_bytes = snapshot_->size();
+    stats.sync_read_bytes = snapshot_->received();
+    stats.sync_silent_s = (now_ms - heard_sync_ms_) / 1000;
   }
-  facts.link_errors = errors_;
+  stats.link_errors = errors_;
 }
 
 // ---- time
@@ -73,8 +73,8 @@ void MasterLink::tick(int64_t now_ms) {
   options_ = home_.options();
   watch_log();
   if (stage_ == Stage::kWaits) {
-    is_held_ |= home_.copy_keeper() != nullptr && !home_.copy_keeper()->may_follow();
-    const bool may_connect = !is_held_ && !master_.host.empty() && now_ms >= retry_ms_;
+    is_gated_ |= home_.backup_hooks() != nullptr && !home_.backup_hooks()->may_follow();
+    const bool may_connect = !is_gated_ && !master_.host.empty() && now_ms >= retry_ms_;
     if (may_connect && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
   }
@@ -97,24 +97,24 @@ void MasterLink::tick(int64_t now_ms) {
 }
 
 void MasterLink::watch_log() {
-  const bool waits = home_.is_log_full() && !home_.data_log().write_ok.load();
+  const bool waits = home_.is_log_full() && !home_.aof().write_ok.load();
   if (std::exchange(waits_for_disk_, waits) || !waits) return;
   log::warning("replication",
                "the data log cannot be written, so this replica takes no changes from its master "
                "until the disk works again");
 }
 
-bool MasterLink::obey_keeper() {
-  CopyKeeper& keeper = *home_.copy_keeper();
-  const bool was_held = std::exchange(is_held_, !keeper.may_follow());
-  if (is_held_ && stage_ != Stage::kWaits) {
+bool MasterLink::obey_gate() {
+  BackupHooks& hooks = *home_.backup_hooks();
+  const bool was_gated = std::exchange(is_gated_, !hooks.may_follow());
+  if (is_gated_ && stage_ != Stage::kWaits) {
     log::info("replication", "the link to master %s:%lld is closed until an election has ended",
               master_.host.c_str(), static_cast<long long>(master_.port));
     disconnect();
-  } else if (was_held && !is_held_) {
+  } else if (was_gated && !is_gated_) {
     retry_ms_ = 0;
     tick(monotonic_clock_ms());
-  } else if (stage_ == Stage::kStream && keeper.report() != reported_) {
+  } else if (stage_ == Stage::kStream && hooks.report() != reported_) {
     send_ack(home_.applier().offset());
   }
   return home_.applier().is_idle() && !home_.loader().runs();
@@ -150,12 +150,12 @@ void MasterLink::connect() {
   heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
             static_cast<long long>(master_.port));
-  connecting_ =
-      Connecting::begin({.host = master_.host,
-                         .port = master_.port,
-                         .from = options_.bind_source_addr,
-                         .timeout_ms = options_.repl_timeout * 1000},
-                        home_.port(), [this](Result<int> socket) { connected(std::move(socket)); });
+  connecting_ = Connecting::begin({.host = master_.host,
+                                   .port = master_.port,
+                                   .from = options_.bind_source_addr,
+                                   .timeout_ms = options_.repl_timeout * 1000},
+                                  home_.mailbox(),
+                                  [this](Result<int> socket) { connected(std::move(socket)); });
   home_.link_changed();
 }
 
@@ -206,8 +206,8 @@ void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeast
 
 // ---- the handshake
 
-void MasterLink::send(std::initializer_list<Bytes> words) {
-  socket_->send(encode_request({words.begin(), words.size()}));
+void MasterLink::send(std::initializer_list<Bytes> argv) {
+  socket_->send(encode_request({argv.begin(), argv.size()}));
 }
 
 // Sends this request, or the next one that is needed.
@@ -237,7 +237,7 @@ void MasterLink::ask(Stage stage) {
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:
       if (master_.id.empty()) return ask(Stage::kPsync);
-      return send({"REPLCONF", kNodeIdQuestion, "?"});
+      return send({"REPLCONF", kNodeIdOption, "?"});
     case Stage::kMyId:
       return send({"CLUSTER", "MYID"});
     case Stage::kOwnId:  // Valkey 9 needs it to name its successor
@@ -319,27 +319,27 @@ void MasterLink::check_id(Bytes reached_id) {
 }
 
 void MasterLink::psync_answered(const std::string& line) {
-  std::vector<std::string> words = split_words(line);
-  if (words.empty()) return fail("it answered PSYNC by blanks");
+  std::vector<std::string> argv = split_words(line);
+  if (argv.empty()) return fail("it answered PSYNC by blanks");
   if (line.starts_with('+')) {
-    const bool names_make = words.back() == kRedisMake || words.back() == kValkeyMake;
-    home_.applier().set_speaks_valkey(names_make ? words.back() == kValkeyMake : takes_version_);
-    if (names_make) words.pop_back();
+    const bool names_make = argv.back() == kRedisMake || argv.back() == kValkeyMake;
+    home_.applier().set_speaks_valkey(names_make ? argv.back() == kValkeyMake : takes_version_);
+    if (names_make) argv.pop_back();
   }
   if (master_.takes_over && !line.starts_with('+'))
     return fail("Failover target rejected psync request: " + line);
-  if (words[0] == "+FULLRESYNC" && words.size() == 3) {
-    const auto offset = parse_int(words[2]);
-    if (!rdb::Origin::is_id(words[1]) || !offset || *offset < 0) return fail("it answered " + line);
-    log::info("replication", "Full resync from master: %s:%s", words[1].c_str(), words[2].c_str());
-    sync_id_ = words[1];
+  if (argv[0] == "+FULLRESYNC" && argv.size() == 3) {
+    const auto offset = parse_int(argv[2]);
+    if (!rdb::Origin::is_id(argv[1]) || !offset || *offset < 0) return fail("it answered " + line);
+    log::info("replication", "Full resync from master: %s:%s", argv[1].c_str(), argv[2].c_str());
+    sync_id_ = argv[1];
     sync_offset_ = *offset;
     stage_ = Stage::kSync;
     // After FORCE it may have taken over without the last changes.
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
-  } else if (words[0] == "+CONTINUE") {
+  } else if (argv[0] == "+CONTINUE") {
     log::info("replication", "Successful partial resynchronization with master.");
-    if (words.size() > 1 && rdb::Origin::is_id(words[1])) home_.rename_history(words[1]);
+    if (argv.size() > 1 && rdb::Origin::is_id(argv[1])) home_.rename_history(argv[1]);
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
     begin_stream(home_.applier().offset());
   } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
@@ -413,7 +413,7 @@ void MasterLink::begin_loading() {
             static_cast<long long>(snapshot_->received()));
   const int file = snapshot_->release_file();
   snapshot_.reset();
-  const Status begun = home_.loader().begin(file, sync_id_, sync_offset_, master_.epoch);
+  const Status begun = home_.loader().begin(file, sync_id_, sync_offset_, master_.role_epoch);
   if (!begun.ok()) fail(begun.error());
 }
 
@@ -451,37 +451,38 @@ void MasterLink::begin_stream(int64_t offset) {
 
 void MasterLink::send_ack(int64_t offset) {
   if (socket_ == nullptr) return;
-  if (CopyKeeper* const keeper = home_.copy_keeper()) reported_ = keeper->report();
+  if (BackupHooks* const hooks = home_.backup_hooks()) reported_ = hooks->report();
   const int64_t on_disk = offset_on_disk();
   const std::string applied = to_text(offset), stored = to_text(on_disk);
   const std::string kept = to_text(reported_.kept);
-  std::vector<Bytes> words = {"REPLCONF", "ACK", applied};
-  if (on_disk != 0) words.insert(words.end(), {"FACK", stored});
-  if (!reported_.node.empty()) words.insert(words.end(), {"NODE", reported_.node});
-  if (reported_.kept >= 0) words.insert(words.end(), {"KEPT", kept});
-  if (!reported_.token.empty()) words.insert(words.end(), {"TOKEN", reported_.token});
-  socket_->send(encode_request(words));
+  std::vector<Bytes> argv = {"REPLCONF", "ACK", applied};
+  if (on_disk != 0) argv.insert(argv.end(), {"FACK", stored});
+  if (!reported_.node.empty()) argv.insert(argv.end(), {"NODE", reported_.node});
+  if (reported_.kept >= 0) argv.insert(argv.end(), {"KEPT", kept});
+  if (!reported_.token.empty()) argv.insert(argv.end(), {"TOKEN", reported_.token});
+  socket_->send(encode_request(argv));
 }
 
 void MasterLink::begin_reports() {
-  CopyKeeper* const keeper = home_.copy_keeper();
-  if (keeper == nullptr) return;
-  keeper->begin_stream();
-  keeper->applied(home_.applier().offset());
+  BackupHooks* const hooks = home_.backup_hooks();
+  if (hooks == nullptr) return;
+  hooks->begin_stream();
+  hooks->applied(home_.applier().offset());
 }
 
 void MasterLink::note_log() {
-  const AppendOnlyLogState& data_log = home_.data_log();
-  if (!data_log.on.load()) return log_marks_.clear();
+  const AppendOnlyLogState& aof = home_.aof();
+  if (!aof.on.load()) return log_marks_.clear();
   if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();  // one that comes later has it, too
-  log_marks_.push_back({data_log.log->appended(), home_.applier().offset()});
+  log_marks_.push_back({aof.log->appended(), home_.applier().offset()});
 }
 
-// A log that began beside the keys of a full sync does not count before its first cycle has ended.
+// A log that began beside the keys of a full sync does not count before its first compaction has
+// ended.
 int64_t MasterLink::offset_on_disk() {
-  const AppendOnlyLogState& data_log = home_.data_log();
-  if (!data_log.on.load() || !data_log.log->is_whole()) return 0;
-  while (!log_marks_.empty() && log_marks_.front().position <= data_log.durable.load()) {
+  const AppendOnlyLogState& aof = home_.aof();
+  if (!aof.on.load() || !aof.log->is_whole()) return 0;
+  while (!log_marks_.empty() && log_marks_.front().position <= aof.durable.load()) {
     on_disk_ = log_marks_.front().offset;
     log_marks_.pop_front();
   }
@@ -489,12 +490,12 @@ int64_t MasterLink::offset_on_disk() {
 }
 
 void MasterLink::apply_more() {
-  if (socket_ != nullptr) socket_->rest(stream_.is_full());
+  if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (auto part = stream_.take()) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;
-    home_.applier().apply(std::move(*part), master_.epoch);
+    home_.applier().apply(std::move(*part), master_.role_epoch);
   } else if (!stream_.problem().empty() && stage_ == Stage::kStream) {
     fail("its changes can't be read: " + stream_.problem());
   }
@@ -502,14 +503,14 @@ void MasterLink::apply_more() {
 
 void MasterLink::applied() {
   if (const std::optional<Applier::Problem>& problem = home_.applier().problem()) {
-    using enum Applier::Problem::Cure;
+    using enum Applier::Problem::Remedy;
     follows_ = false;
-    needs_full_sync_ |= problem->cure == kFullSync;
-    wait_ms_ = problem->cure == kOperator ? kRetryMostMs : kRetryLeastMs;
+    needs_full_sync_ |= problem->remedy == kFullSync;
+    wait_ms_ = problem->remedy == kOperator ? kRetryMostMs : kRetryLeastMs;
     return fail("its changes can't be applied: " + problem->text);
   }
   note_log();
-  if (CopyKeeper* const keeper = home_.copy_keeper()) keeper->applied(home_.applier().offset());
+  if (BackupHooks* const hooks = home_.backup_hooks()) hooks->applied(home_.applier().offset());
   if (stage_ == Stage::kStream && asked_at_ >= 0) send_ack(std::exchange(asked_at_, -1));
   if (!successor_.empty() && !master_.id.empty() &&
       std::exchange(successor_, "") == home_.node_id())

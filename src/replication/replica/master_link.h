@@ -8,7 +8,7 @@
 // A link that breaks begins again: at once, and then every second. What had arrived whole is
 // applied before that. So the next PSYNC asks for what comes after it.
 //
-// A replica cannot refuse a change of its master. While its data log is full it applies none, and
+// A replica cannot refuse a change of its master. While its AOF is full it applies none, and
 // soon reads none. The master keeps them, within its own limits.
 //
 // Owner: the replication thread.
@@ -38,7 +38,7 @@ class MasterLink final : private PeerSocket::Owner {
   struct Master {
     std::string host;
     int64_t port;
-    uint64_t epoch = 0;       // of the role that this link belongs to
+    uint64_t role_epoch = 0;  // of the role that this link belongs to
     bool takes_over = false;  // it is a replica, and becomes the master when it is asked
     std::string id;           // in a cluster: the node that alone may send data
   };
@@ -48,10 +48,10 @@ class MasterLink final : private PeerSocket::Owner {
     virtual ~Home() = default;
     virtual Options options() = 0;  // a copy
     virtual Loop& loop() = 0;
-    virtual LoopPort& port() = 0;
+    virtual Mailbox& mailbox() = 0;
     virtual std::shared_ptr<const TlsContext> tls() = 0;  // nullptr: the link is plain
     virtual Clients& clients() = 0;
-    virtual const AppendOnlyLogState& data_log() = 0;
+    virtual const AppendOnlyLogState& aof() = 0;
     virtual ReplicationCounts& counts() = 0;
     virtual Applier& applier() = 0;
     virtual SnapshotLoader& loader() = 0;
@@ -59,12 +59,12 @@ class MasterLink final : private PeerSocket::Owner {
     virtual std::string history() = 0;
     // The history goes on under this id.
     virtual void rename_history(const std::string& id) = 0;
-    virtual CopyKeeper* copy_keeper() = 0;  // nullptr: this server is no node of a cluster
-    virtual std::string node_id() = 0;      // REQUIRES: it is one, as for take_over()
-    virtual void take_over() = 0;           // CLUSTER FAILOVER FORCE
-    virtual bool may_apply() = 0;           // false: changes have to wait, as those of clients
-    virtual bool is_log_full() = 0;         // as much waits for the disk as the data log allows
-    virtual void link_changed() = 0;        // state()
+    virtual BackupHooks* backup_hooks() = 0;  // nullptr: this server is no node of a cluster
+    virtual std::string node_id() = 0;        // REQUIRES: it is one, as for take_over()
+    virtual void take_over() = 0;             // CLUSTER FAILOVER FORCE
+    virtual bool may_apply() = 0;             // false: changes have to wait, as those of clients
+    virtual bool is_log_full() = 0;           // as much waits for the disk as the AOF allows
+    virtual void link_changed() = 0;          // state()
     // The other server is the master now, or can't be: the link has failed.
     virtual void handed_over(bool done) = 0;
   };
@@ -79,7 +79,7 @@ class MasterLink final : private PeerSocket::Owner {
 
   // Ends the link or begins it as the keeper says, and sends its report if that is new. True:
   // nothing is being applied or loaded. REQUIRES: there is a keeper.
-  bool obey_keeper();
+  bool obey_gate();
   void master_answered(const MasterAnswer& answer);  // on the cluster bus
 
   const Master& master() const { return master_; }
@@ -87,7 +87,7 @@ class MasterLink final : private PeerSocket::Owner {
   // Since when this server has been without a master, if the link ends now; 0: it never had one.
   int64_t broke_ms(int64_t now_ms) const { return stage_ == Stage::kStream ? now_ms : broke_ms_; }
   // Everything but ids and offset().
-  void tell(ReplicationStats& facts, int64_t now_ms) const;
+  void tell(ReplicationStats& stats, int64_t now_ms) const;
 
  private:
   enum class Stage : uint8_t {
@@ -120,7 +120,7 @@ class MasterLink final : private PeerSocket::Owner {
   void disconnect();
   void wait_longer();
   void ask(Stage stage);
-  void send(std::initializer_list<Bytes> words);
+  void send(std::initializer_list<Bytes> argv);
   void send_psync();
   void send_ack(int64_t offset);
   void note_log();
@@ -157,7 +157,7 @@ class MasterLink final : private PeerSocket::Owner {
   bool follows_ = false;   // what is in stream_ follows what was applied
   int64_t asked_at_ = -1;  // StreamPart::asked_at of the part that is applied
   std::string successor_;  // and its StreamPart::successor
-  // Offsets, and positions of the data log that have all changes up to them. At most kLogMarksMax.
+  // Offsets, and positions of the AOF that have all changes up to them. At most kLogMarksMax.
   struct LogMark {
     uint64_t position;
     int64_t offset;
@@ -166,7 +166,7 @@ class MasterLink final : private PeerSocket::Owner {
   std::deque<LogMark> log_marks_;
   int64_t on_disk_ = 0;  // an offset; 0: not known
   CopyReport reported_;
-  bool is_held_ = false;         // the keeper allows no link
+  bool is_gated_ = false;        // the keeper allows no link
   bool waits_for_disk_ = false;  // the server's log has said so
 
   // monotonic ms

@@ -9,28 +9,28 @@
 namespace cobnut::replication {
 namespace {
 
-ShardReach add_keys_by_row(const Server& server, const CommandSpec* spec,
-                           std::span<const Bytes> words, std::vector<Position>& keys) {
+ShardScope add_keys_by_row(const Server& server, const CommandSpec* spec,
+                           std::span<const Bytes> argv, std::vector<Position>& keys) {
   const size_t before = keys.size();
-  if (add_replayed_keys(server, spec, words, keys))
-    return spec != nullptr && keys.size() == before + 1 ? ShardReach::kPlain : ShardReach::kKeys;
+  if (add_replayed_keys(server, spec, argv, keys))
+    return spec != nullptr && keys.size() == before + 1 ? ShardScope::kPlain : ShardScope::kKeys;
   const Bytes name = spec != nullptr ? spec->name : Bytes();
   if (name == "select" || name == "multi" || name == "exec" || name == "ping" || name == "replconf")
-    return ShardReach::kPlain;
-  if (name == "publish" || name == "spublish") return ShardReach::kKeys;
-  if (name != "echo") return ShardReach::kAll;
-  ShardReach reach = ShardReach::kKeys;
-  with_hidden_command(words, [&](std::span<const Bytes> hidden) {
-    if (!add_replayed_keys(server, replayed_row(hidden), hidden, keys)) reach = ShardReach::kAll;
+    return ShardScope::kPlain;
+  if (name == "publish" || name == "spublish") return ShardScope::kKeys;
+  if (name != "echo") return ShardScope::kAll;
+  ShardScope scope = ShardScope::kKeys;
+  with_hidden_command(argv, [&](std::span<const Bytes> hidden) {
+    if (!add_replayed_keys(server, replayed_row(hidden), hidden, keys)) scope = ShardScope::kAll;
   });
-  return reach;
+  return scope;
 }
 
 }  // namespace
 
-ShardReach add_streamed_keys(const Server& server, std::span<const Bytes> words,
+ShardScope add_streamed_keys(const Server& server, std::span<const Bytes> argv,
                              std::vector<Position>& keys) {
-  return add_keys_by_row(server, replayed_row(words), words, keys);
+  return add_keys_by_row(server, replayed_row(argv), argv, keys);
 }
 
 void SlicePlan::read(const StreamPart& part, int db, bool in_transaction) {
@@ -39,14 +39,14 @@ void SlicePlan::read(const StreamPart& part, int db, bool in_transaction) {
   needs_.reserve(part.requests.size());
   keys_.reserve(part.requests.size());
   for (const StreamPart::Request& request : part.requests) {
-    const std::span<const Bytes> words = part.words_of(request);
-    const CommandSpec* const spec = replayed_row(words);
+    const std::span<const Bytes> argv = part.argv_of(request);
+    const CommandSpec* const spec = replayed_row(argv);
     const Bytes name = spec != nullptr ? spec->name : Bytes();
     if (name == "multi" || name == "exec") in_transaction = name == "multi";
     if (name == "select")  // only warm() uses it, so a wrong one does no harm
-      db = static_cast<int>(std::clamp<int64_t>(parse_int(words.back()).value_or(0), 0, last_db));
-    const ShardReach reach = add_keys_by_row(server_, spec, words, keys_);
-    needs_.push_back({keys_.size(), db, reach, in_transaction});
+      db = static_cast<int>(std::clamp<int64_t>(parse_int(argv.back()).value_or(0), 0, last_db));
+    const ShardScope scope = add_keys_by_row(server_, spec, argv, keys_);
+    needs_.push_back({keys_.size(), db, scope, in_transaction});
   }
 }
 
@@ -63,30 +63,30 @@ std::span<const Position> SlicePlan::keys_of(size_t request) const {
 void SlicePlan::choose(size_t first, size_t count) {
   ShardSet needed(server_.shards);
   needed.add_shard(0);
-  reach_ = ShardReach::kPlain;
+  scope_ = ShardScope::kPlain;
   has_transaction_ = false;
   for (end_ = first; end_ < needs_.size();) {
     const Need& need = needs_[end_];
-    if (need.reach == ShardReach::kAll) return choose_all();
-    reach_ = std::max(reach_, need.reach);
+    if (need.scope == ShardScope::kAll) return choose_all();
+    scope_ = std::max(scope_, need.scope);
     has_transaction_ |= need.in_transaction;
     for (const Position position : keys_of(end_)) needed.add(position);
     if (++end_ - first >= count && !need.in_transaction) break;
   }
   shards_.clear();
   needed.each([this](Shard& shard) {
-    shard.prefetch_fields(LockMode::kAlone);
+    shard.prefetch_fields(LockMode::kExclusive);
     shards_.push_back(&shard);
   });
 }
 
 void SlicePlan::choose_all() {
-  reach_ = ShardReach::kAll;
+  scope_ = ShardScope::kAll;
   end_ = needs_.size();
 }
 
 std::span<Shard* const> SlicePlan::shards() const {
-  return reach_ == ShardReach::kAll ? server_.shards.all() : shards_;
+  return scope_ == ShardScope::kAll ? server_.shards.all() : shards_;
 }
 
 void SlicePlan::warm(size_t first, size_t count) {

@@ -19,14 +19,14 @@
 namespace cobnut::replication {
 
 // Which shards a request needs. Each value includes the one before it.
-enum class ShardReach : uint8_t {
+enum class ShardScope : uint8_t {
   kPlain,  // it is an ordinary command with one key, or it changes nothing, like SELECT
   kKeys,   // those of its keys
   kAll,
 };
 
 // Appends the positions of the keys of a request that another server has sent.
-ShardReach add_streamed_keys(const Server& server, std::span<const Bytes> words,
+ShardScope add_streamed_keys(const Server& server, std::span<const Bytes> argv,
                              std::vector<Position>& keys);
 
 class SlicePlan {
@@ -41,12 +41,12 @@ class SlicePlan {
   void choose(size_t first, size_t count);
   void choose_all();  // shards, and all requests that are left
   // From now on, a slice with this request gets all shards.
-  void widen(size_t request) { needs_[request].reach = ShardReach::kAll; }
+  void widen(size_t request) { needs_[request].scope = ShardScope::kAll; }
 
   // -- the chosen slice
   std::span<Shard* const> shards() const;  // in ascending order
   size_t end() const { return end_; }      // the request after it
-  ShardReach reach() const { return reach_; }
+  ShardScope scope() const { return scope_; }
   bool has_transaction() const { return has_transaction_; }
   // Fetches the keys of some of its requests into the cache. REQUIRES: its shards are held.
   void warm(size_t first, size_t count);
@@ -55,7 +55,7 @@ class SlicePlan {
   struct Need {
     size_t keys_end;  // in keys_
     int db;
-    ShardReach reach;
+    ShardScope scope;
     bool in_transaction;  // after the request
   };
   std::span<const Position> keys_of(size_t request) const;
@@ -67,7 +67,7 @@ class SlicePlan {
 
   std::vector<Shard*> shards_;
   size_t end_ = 0;
-  ShardReach reach_ = ShardReach::kAll;
+  ShardScope scope_ = ShardScope::kAll;
   bool has_transaction_ = false;
 };
 

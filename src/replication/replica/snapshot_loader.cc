@@ -26,13 +26,13 @@ class Refusing {
  public:
   explicit Refusing(Server& server) : server_(server) {
     server_.lifecycle.set_replacing(true);
-    server_.holds.begin(Hold::kReplacingKeys);
+    server_.pauses.begin(PauseReason::kReplacingKeys);
     server_.refuse_queued();
   }
   ~Refusing() {
     if (stays_) return;
     server_.lifecycle.set_replacing(false);
-    server_.holds.end(Hold::kReplacingKeys);
+    server_.pauses.end(PauseReason::kReplacingKeys);
   }
   Refusing(const Refusing&) = delete;
   Refusing& operator=(const Refusing&) = delete;
@@ -50,10 +50,10 @@ void warn_of_old_dump(const std::string& why) {
 
 }  // namespace
 
-Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t epoch) {
-  bookmark_ = {id, offset, 0};
+Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch) {
+  checkpoint_ = {id, offset, 0};
   stops_.store(false);
-  auto started = start_thread("sync-load", [this, file, epoch] { run(file, epoch); });
+  auto started = start_thread("sync-load", [this, file, role_epoch] { run(file, role_epoch); });
   if (!started.ok()) {
     close(file);
     return Error{started.error()};
@@ -69,33 +69,35 @@ void SnapshotLoader::end() {
 
 // ---- on the thread
 
-void SnapshotLoader::run(int file, uint64_t epoch) {
+void SnapshotLoader::run(int file, uint64_t role_epoch) {
   End ended;
   {
-    const ReadsOptions reads(server_.options, PublishedOptions::Other::kSync);
-    ended = load(file, epoch);
+    const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSync);
+    ended = load(file, role_epoch);
   }
   close(file);
-  home_.post_call([this, epoch, ended = std::move(ended)] {
+  home_.post_call([this, role_epoch, ended = std::move(ended)] {
     if (thread_.joinable()) thread_.join();
-    done_(epoch, ended.outcome, ended.why);
+    done_(role_epoch, ended.outcome, ended.why);
   });
 }
 
-SnapshotLoader::End SnapshotLoader::load(int file, uint64_t epoch) {
-  const auto goes_on = [&] { return !stops_.load() && server_.replication.epoch.load() == epoch; };
+SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
+  const auto goes_on = [&] {
+    return !stops_.load() && server_.replication.role_epoch.load() == role_epoch;
+  };
   const Status good = check(file, goes_on);
   if (!goes_on()) return {Outcome::kAbandoned, ""};
   if (!good.ok()) return {Outcome::kRefused, good.error()};
   const std::unique_ptr<StagedDump> dump = stage_dump(file);
-  auto* const hold = new ShardsHold(server_);
-  server_.loops[0]->post(hold);
-  while (!hold->wait(kLoaderPoll) && goes_on()) {
+  auto* const all_shards = new AllShardsLock(server_);
+  server_.loops[0]->post(all_shards);
+  while (!all_shards->wait(kLoaderPoll) && goes_on()) {
   }
   // Only who holds all shards may change the epoch, so it stays from here on.
-  const bool is_held = hold->wait(std::chrono::milliseconds(0));
+  const bool is_held = all_shards->wait(std::chrono::milliseconds(0));
   End ended = is_held && goes_on() ? replace_all(file, dump.get()) : End{Outcome::kAbandoned, ""};
-  hold->let_go();
+  all_shards->unlock();
   return ended;
 }
 
@@ -121,10 +123,11 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
   server_.saving.loaded_bytes.store(0);
-  for (Shard* shard : server_.shards) shard->keyspace.set_time({monotonic_clock_ms(), kNothingDue});
+  for (Shard* shard : server_.shards)
+    shard->keyspace.set_time({monotonic_clock_ms(), kBeforeAllExpiry});
   drop_all();
   Status loaded = load_keys(file);
-  if (loaded.ok() && server_.data_log.log != nullptr) loaded = server_.data_log.log->begin_anew();
+  if (loaded.ok() && server_.aof.log != nullptr) loaded = server_.aof.log->begin_anew();
   if (!loaded.ok()) {
     drop_all();
     refusing.stay();
@@ -132,7 +135,7 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
     if (const Status adopted = saver_.adopt(*dump); !adopted.ok())
       warn_of_old_dump(adopted.error());
   }
-  replaced_(loaded.ok() ? bookmark_ : Bookmark());
+  replaced_(loaded.ok() ? checkpoint_ : ReplicationCheckpoint());
   advance_clocks(server_.shards.all());
   for (Shard* shard : server_.shards) shard->publish_all_memory();
   Effects effects;
@@ -164,7 +167,7 @@ Status SnapshotLoader::load_keys(int file) {
                          .origin = &origin});
   if (!keys.ok()) return Error{keys.error()};
   // A master that is a replica itself goes on without a SELECT.
-  bookmark_.db = static_cast<uint16_t>(std::max(origin.db, 0));
+  checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
   log::info("replication", "the keys of the master are loaded keys=%llu ms=%lld",
             static_cast<unsigned long long>(*keys),
             static_cast<long long>(monotonic_clock_ms() - began_ms));

@@ -5,9 +5,9 @@
 //   2. All shards are held. From here on clients get -LOADING.
 //   3. The old keys are dropped, and the new ones loaded. Keys that are due stay: only the master
 //      deletes them.
-//   4. The data log begins anew, and the server takes the history of these keys. So no command
+//   4. The AOF begins anew, and the server takes the history of these keys. So no command
 //      sees the new keys with the old id. With save points the file becomes dump.rdb.
-//   5. Clients that track keys are told, and the shards are left.
+//   5. Clients that track keys are told, and the shards are unlocked.
 //
 // Owner: the replication thread.
 #pragma once
@@ -35,12 +35,12 @@ class SnapshotLoader {
     kAbandoned,  // by stop(), or because the role has changed: the old keys are still there
   };
   // Called on `home` with what has become of it, and why.
-  using Done = std::function<void(uint64_t epoch, Outcome, const std::string& why)>;
+  using Done = std::function<void(uint64_t role_epoch, Outcome, const std::string& why)>;
   // Called on the thread of the load while all shards are held: the keys are now those of this
   // history. An empty id stands for none.
-  using Replaced = std::function<void(const Bookmark&)>;
+  using Replaced = std::function<void(const ReplicationCheckpoint&)>;
 
-  SnapshotLoader(Server& server, DumpSaver& saver, LoopPort& home, Replaced replaced, Done done)
+  SnapshotLoader(Server& server, DumpSaver& saver, Mailbox& home, Replaced replaced, Done done)
       : server_(server),
         saver_(saver),
         home_(home),
@@ -49,9 +49,9 @@ class SnapshotLoader {
   ~SnapshotLoader() { end(); }
 
   bool runs() const { return thread_.joinable(); }
-  // Takes over the file, which has the keys of history `id` at `offset`. `epoch`: of the role that
-  // the server has. REQUIRES: !runs().
-  Status begin(int file, const std::string& id, int64_t offset, uint64_t epoch);
+  // Takes over the file, which has the keys of history `id` at `offset`. `role_epoch`: of the role
+  // that the server has. REQUIRES: !runs().
+  Status begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch);
   // Any thread: it ends as soon as it can, in kAbandoned or kHalf.
   void stop() { stops_.store(true); }
   void end();  // stops it, and waits for its end
@@ -61,8 +61,8 @@ class SnapshotLoader {
     Outcome outcome;
     std::string why;
   };
-  void run(int file, uint64_t epoch);
-  End load(int file, uint64_t epoch);
+  void run(int file, uint64_t role_epoch);
+  End load(int file, uint64_t role_epoch);
   Status check(int file, const std::function<bool()>& goes_on);
   std::unique_ptr<StagedDump> stage_dump(int file);
   End replace_all(int file, StagedDump* dump);
@@ -71,10 +71,10 @@ class SnapshotLoader {
 
   Server& server_;
   DumpSaver& saver_;
-  LoopPort& home_;
+  Mailbox& home_;
   const Replaced replaced_;
   const Done done_;
-  Bookmark bookmark_;  // of the file; the thread adds the database
+  ReplicationCheckpoint checkpoint_;  // of the file; the thread adds the database
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

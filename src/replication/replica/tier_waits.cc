@@ -76,26 +76,26 @@ size_t TierWaits::loaded_bytes_max() const {
 TierWaits::Cursor TierWaits::visit_transaction(Cursor at, const Visit& visit) {
   bool is_open = false;
   do {
-    const std::span<const Bytes> words =
-        replay_.with_original_name(part_.words_of(part_.requests[at.request++]));
-    const auto is = [&](Bytes name) { return equal_ignore_case(words[0], name); };
+    const std::span<const Bytes> argv =
+        replay_.with_original_name(part_.argv_of(part_.requests[at.request++]));
+    const auto is = [&](Bytes name) { return equal_ignore_case(argv[0], name); };
     if (is("multi") || is("exec")) {
       is_open = is("multi");
-    } else if (is("select") && words.size() == 2) {
-      at.db = static_cast<int>(parse_int(words[1]).value_or(-1));
+    } else if (is("select") && argv.size() == 2) {
+      at.db = static_cast<int>(parse_int(argv[1]).value_or(-1));
     } else if (is("echo")) {
-      with_hidden_command(words, [&](auto hidden) { visit_request(hidden, at.db, visit); });
+      with_hidden_command(argv, [&](auto hidden) { visit_request(hidden, at.db, visit); });
     } else {
-      visit_request(words, at.db, visit);
+      visit_request(argv, at.db, visit);
     }
   } while (is_open && at.request < part_.requests.size());
   return at;
 }
 
-void TierWaits::visit_request(std::span<const Bytes> words, int db, const Visit& visit) {
-  const CommandSpec* const spec = replayed_row(words);
-  if (spec == nullptr || (spec->flags & kPubsub) || !routable(spec, words)) return;
-  for_each_access(*spec, Args(words), db, [&](const KeyAccess& access) {
+void TierWaits::visit_request(std::span<const Bytes> argv, int db, const Visit& visit) {
+  const CommandSpec* const spec = replayed_row(argv);
+  if (spec == nullptr || (spec->flags & kPubsub) || !routable(spec, argv)) return;
+  for_each_access(*spec, Args(argv), db, [&](const KeyAccess& access) {
     if (!access.needs_value()) return;
     const Key key = access.key();
     const Keyspace& home = server_.shards.of(key.position).keyspace;

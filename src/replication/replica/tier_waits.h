@@ -50,7 +50,7 @@ class TierWaits {
   using Visit = std::function<void(const Keyspace& home, const Entry& stub)>;
   void read_ahead(Cursor from, size_t slice_end);
   Cursor visit_transaction(Cursor at, const Visit& visit);
-  void visit_request(std::span<const Bytes> words, int db, const Visit& visit);
+  void visit_request(std::span<const Bytes> argv, int db, const Visit& visit);
   size_t loaded_bytes_max() const;
   void run();
 

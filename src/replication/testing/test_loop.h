@@ -20,10 +20,10 @@
 
 namespace cobnut::replication::testing {
 
-class TestLoop final : private Loop::Hooks {
+class ThreadedLoop final : private Loop::Hooks {
  public:
-  TestLoop() : thread_([this] { loop.run(); }) {}
-  ~TestLoop() override {
+  ThreadedLoop() : thread_([this] { loop.run(); }) {}
+  ~ThreadedLoop() override {
     run([this] { loop.stop(); });
     thread_.join();
   }
@@ -106,7 +106,7 @@ struct Sockets {
 // The file of a snapshot, without a server that writes it.
 struct SnapshotFile {
   explicit SnapshotFile(std::function<void()> on_change = {})
-      : snapshot(std::make_shared<Snapshot>(std::move(on_change))),
+      : snapshot(std::make_shared<SyncSnapshot>(std::move(on_change))),
         file(memfd_create("test", MFD_CLOEXEC)) {}
   ~SnapshotFile() { ::close(file); }
   SnapshotFile(const SnapshotFile&) = delete;
@@ -117,7 +117,7 @@ struct SnapshotFile {
     bytes += text.size();
     REQUIRE(snapshot->grow(file, bytes).ok());
   }
-  std::shared_ptr<Snapshot> snapshot;
+  std::shared_ptr<SyncSnapshot> snapshot;
   int file;
   uint64_t bytes = 0;
 };

@@ -33,14 +33,14 @@ inline std::vector<std::string> take_command(Bytes* bytes) {
     bytes->remove_prefix(end + 2);
     return number;
   };
-  std::vector<std::string> words(count('*'));
-  for (std::string& word : words) {
+  std::vector<std::string> argv(count('*'));
+  for (std::string& arg : argv) {
     const size_t size = count('$');
     ASSERT(bytes->size() >= size + 2 && bytes->substr(size, 2) == "\r\n");
-    word = bytes->substr(0, size);
+    arg = bytes->substr(0, size);
     bytes->remove_prefix(size + 2);
   }
-  return words;
+  return argv;
 }
 
 inline void for_each_command(Bytes bytes,

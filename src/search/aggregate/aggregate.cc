@@ -16,7 +16,7 @@ namespace {
 // The NUMERIC field whose numbers `property` holds, or nullptr.
 const Field* numeric_field(const Property& property, const Definition& definition,
                            const Selection& selection) {
-  for (const Load& load : selection.loads) {
+  for (const LoadItem& load : selection.loads) {
     if (load.name != property.name) continue;
     const Field* const field = definition.find(load.source);
     return field != nullptr && field->type == FieldType::kNumeric ? field : nullptr;
@@ -25,12 +25,12 @@ const Field* numeric_field(const Property& property, const Definition& definitio
 }
 
 // If the first step keeps only the first rows, or the best by a number, no other keys are read.
-void narrow(Selection& selection, const Step& first, const Definition& definition) {
-  if (const Limit* const limit = std::get_if<Limit>(&first)) {
+void narrow(Selection& selection, const PipelineStep& first, const Definition& definition) {
+  if (const LimitStep* const limit = std::get_if<LimitStep>(&first)) {
     if (limit->offset + limit->count <= kRowsMax) selection.limit = limit->offset + limit->count;
     return;
   }
-  const Sort* const sort = std::get_if<Sort>(&first);
+  const SortStep* const sort = std::get_if<SortStep>(&first);
   if (sort == nullptr || sort->keys.size() != 1 || sort->kept_max > kRowsMax) return;
   const Field* const field = numeric_field(sort->keys[0], definition, selection);
   if (field == nullptr) return;
@@ -40,22 +40,23 @@ void narrow(Selection& selection, const Step& first, const Definition& definitio
   selection.limit = sort->kept_max;
 }
 
-void read_aggregate(Words& words, AggregateRequest::Plan& plan, RequestOptions& options) {
+void read_aggregate(PipelineArgs& args, AggregateRequest::Plan& plan, RequestOptions& options) {
   auto& [selection, pipeline] = plan;
-  selection.query = words.word();
-  PipelineParser parser(words, pipeline, selection, options);
-  while (!words.empty()) {
-    if (words.accept("ADDSCORES"))
+  selection.query = args.arg();
+  PipelineParser parser(args, pipeline, selection, options);
+  while (!args.empty()) {
+    if (args.accept("ADDSCORES"))
       selection.with_scores = true;
     else
       parser.clause();
   }
   if (selection.with_scores)
     pipeline.loads.insert(pipeline.loads.begin(), {kScoreProperty, kScoreProperty});
-  if (parser.is_sorted() && !parser.is_limited()) pipeline.steps.emplace_back(Limit());
+  if (parser.is_sorted() && !parser.is_limited()) pipeline.steps.emplace_back(LimitStep());
 }
 
-void order_by_names(std::span<const std::string> names, std::vector<Row>& rows, Budget& budget) {
+void order_by_names(std::span<const std::string> names, std::vector<ResultRow>& rows,
+                    Budget& budget) {
   TupleSet numbers(1, budget);
   const auto number_of = [&](Bytes name) { return numbers.insert(std::array{Value(name)}); };
   for (size_t i = 0; i < names.size() && budget.ok(); ++i) number_of(names[i]);
@@ -63,7 +64,7 @@ void order_by_names(std::span<const std::string> names, std::vector<Row>& rows, 
   for (size_t i = 0; i < rows.size() && budget.ok(); ++i)
     places.emplace_back(number_of(rows[i].key));
   const SortKey by_place{places};
-  std::vector<Row> ordered;
+  std::vector<ResultRow> ordered;
   ordered.reserve(rows.size());
   for (const RowNumber row : SortedRows({&by_place, 1}, places.size(), budget)) {
     if (budget.step(4)) ordered.push_back(std::move(rows[row]));
@@ -76,13 +77,13 @@ void order_by_names(std::span<const std::string> names, std::vector<Row>& rows, 
 
 size_t Recipe::bytes() const {
   size_t sum = sizeof(Recipe);
-  for (const std::string& word : words) sum += sizeof(std::string) + word.size();
+  for (const std::string& arg : argv) sum += sizeof(std::string) + arg.size();
   return sum;
 }
 
-Result<AggregateRequest> parse_aggregate(std::span<const Bytes> words, const Definition& definition,
+Result<AggregateRequest> parse_aggregate(std::span<const Bytes> args, const Definition& definition,
                                          const QueryOptions& defaults) {
-  return parse_recipe({.words = {words.begin(), words.end()}, .defaults = defaults}, definition);
+  return parse_recipe({.argv = {args.begin(), args.end()}, .defaults = defaults}, definition);
 }
 
 Result<AggregateRequest> parse_recipe(Recipe recipe, const Definition& definition) {
@@ -94,8 +95,8 @@ Result<AggregateRequest> parse_recipe(Recipe recipe, const Definition& definitio
   selection.with_distances = true;
 
   AggregateRequest request{{}, plan, std::move(recipe)};
-  const std::vector<Bytes> words(request.recipe.words.begin(), request.recipe.words.end());
-  aggregation::Words reader(words);
+  const std::vector<Bytes> args(request.recipe.argv.begin(), request.recipe.argv.end());
+  aggregation::PipelineArgs reader(args);
   aggregation::read_aggregate(reader, *plan, request);
   if (!reader.ok()) return reader.error();
   pipeline.names_only = request.recipe.names_only && !pipeline.has_groups();
@@ -105,7 +106,7 @@ Result<AggregateRequest> parse_recipe(Recipe recipe, const Definition& definitio
   return request;
 }
 
-Selection select_page(const AggregateRequest& request, const Table& table, size_t first,
+Selection select_page(const AggregateRequest& request, const ResultTable& table, size_t first,
                       size_t count, Budget& budget) {
   Selection page = request.plan->selection;
   page.order = Selection::Order::kAge;
@@ -116,8 +117,8 @@ Selection select_page(const AggregateRequest& request, const Table& table, size_
   return page;
 }
 
-Table rebuild_page(const AggregateRequest& request, const Definition& definition,
-                   const Selection& page, Rows rows, Budget& budget) {
+ResultTable rebuild_page(const AggregateRequest& request, const Definition& definition,
+                         const Selection& page, ResultRows rows, Budget& budget) {
   aggregation::order_by_names(*page.in_keys, rows.rows, budget);
   aggregation::Pipeline pipeline = request.plan->pipeline;
   std::erase_if(pipeline.steps, std::not_fn(aggregation::is_row_by_row));

@@ -33,7 +33,7 @@ struct RequestOptions {
 
 // A request in the form that other masters get, and that a cursor keeps.
 struct Recipe {
-  std::vector<std::string> words;
+  std::vector<std::string> argv;
   bool names_only = false;                // see Pipeline
   uint64_t table_bytes_max = UINT64_MAX;  // see PipelineRun
   QueryOptions defaults = {};
@@ -47,16 +47,16 @@ struct AggregateRequest : RequestOptions {
   Recipe recipe;
 };
 
-// `words` are those after the name of the index.
-Result<AggregateRequest> parse_aggregate(std::span<const Bytes> words, const Definition& definition,
+// `args` are those after the name of the index.
+Result<AggregateRequest> parse_aggregate(std::span<const Bytes> args, const Definition& definition,
                                          const QueryOptions& defaults);
 Result<AggregateRequest> parse_recipe(Recipe recipe, const Definition& definition);
 
 // For a table that has only names. This selects those keys of a page that still match.
-Selection select_page(const AggregateRequest& request, const Table& table, size_t first,
+Selection select_page(const AggregateRequest& request, const ResultTable& table, size_t first,
                       size_t count, Budget& budget);
 // This puts their rows into the order of the page, and runs APPLY and FILTER. The total stays.
-Table rebuild_page(const AggregateRequest& request, const Definition& definition,
-                   const Selection& page, Rows rows, Budget& budget);
+ResultTable rebuild_page(const AggregateRequest& request, const Definition& definition,
+                         const Selection& page, ResultRows rows, Budget& budget);
 
 }  // namespace cobnut::search

@@ -11,7 +11,7 @@ void try_request(Bytes line, size_t room) {
   aggregation::FruitFinder finder;
   Budget budget;
   budget.take(Budget::kBytesMax - room);
-  const Table table = aggregation::table_of(line, finder, budget);
+  const ResultTable table = aggregation::table_of(line, finder, budget);
   ASSERT(budget.ok() || table.size() == 0);
   ASSERT(budget.error().find_first_of("\r\n") == Bytes::npos);
   reply_text(3, [&](Reply& reply) { write_table(reply, table, budget); });
@@ -22,17 +22,18 @@ void try_parts(Bytes line, Bytes damage, size_t room) {
   aggregation::FruitFinder finder;
   Budget budget;
   budget.take(Budget::kBytesMax - room);
-  const Table table = table_of_parts(line, 2, finder, budget, [&](aggregation::Part& part) {
-    for (size_t i = 0; i + 1 < damage.size() && !part.batches.empty(); i += 2)
-      part.batches[0][static_cast<uint8_t>(damage[i]) % part.batches[0].size()] = damage[i + 1];
-  });
+  const ResultTable table =
+      table_of_parts(line, 2, finder, budget, [&](aggregation::PartialResult& part) {
+        for (size_t i = 0; i + 1 < damage.size() && !part.batches.empty(); i += 2)
+          part.batches[0][static_cast<uint8_t>(damage[i]) % part.batches[0].size()] = damage[i + 1];
+      });
   reply_text(3, [&](Reply& reply) { write_table(reply, table, budget); });
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const std::vector<Bytes> kWords = aggregation::words_of(
+  static const std::vector<Bytes> kWords = aggregation::argv_of(
       "LOAD APPLY FILTER SORTBY LIMIT GROUPBY REDUCE AS MAX BY DESC TOLIST FIRST_VALUE WITHCURSOR "
       "KNN K RANGE RADIUS COMBINE RRF LINEAR WINDOW YIELD_SCORE_AS POLICY * 0 1 2 @price @color");
   constexpr Bytes kSteps[] = {" LOAD *",
@@ -53,12 +54,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
                               " GROUPBY 0 REDUCE FIRST_VALUE 3 @color BY @price AS color"};
   const Bytes input(reinterpret_cast<const char*>(data), size);
   constexpr size_t kPlenty = 1 << 20;
-  std::string words;
-  for (const uint8_t byte : input) (words += ' ') += kWords[byte % kWords.size()];
+  std::string args;
+  for (const uint8_t byte : input) (args += ' ') += kWords[byte % kWords.size()];
   const std::string steps = json::spelled(input.substr(0, 5), kSteps);
   for (const std::string start : {"apple", "SEARCH apple YIELD_SCORE_AS s VSIM @v ab"}) {
     try_request(start + ' ' + std::string(input), kPlenty);
-    try_request(start + words, kPlenty);
+    try_request(start + args, kPlenty);
     try_request(start + steps, kPlenty);
     if (size > 0) try_request(start + steps, data[size - 1] * 32);
   }

@@ -27,7 +27,7 @@ std::string in_short(Bytes reply) { return take_reply(reply); }
 std::string answer(Bytes line, int resp = 2, size_t first = 0, size_t count = SIZE_MAX) {
   FruitFinder finder;
   Budget budget;
-  const Table table = table_of(line, finder, budget);
+  const ResultTable table = table_of(line, finder, budget);
   if (!budget.ok()) return budget.error();
   return in_short(
       reply_text(resp, [&](Reply& to) { write_table(to, table, first, count, budget); }));
@@ -112,7 +112,7 @@ TEST_CASE("the parts of an aggregation give the result of the whole") {
         "* GROUPBY 1 @color REDUCE TOLIST 1 name REDUCE COUNT_DISTINCT 1 price"}) {
     CAPTURE(line);
     Budget budget;
-    const auto text_of = [&](const Table& table) {
+    const auto text_of = [&](const ResultTable& table) {
       return in_short(reply_text(2, [&](Reply& to) { write_table(to, table, budget); }));
     };
     const std::string whole = text_of(table_of(line, finder, budget));
@@ -126,8 +126,8 @@ TEST_CASE("a sample of two parts draws from each by its size") {
   FruitFinder finder;
   finder.size = 2000;
   Budget budget;
-  const Table table = table_of_parts("* ADDSCORES GROUPBY 0 REDUCE RANDOM_SAMPLE 2 __score 400",
-                                     500, finder, budget);
+  const ResultTable table = table_of_parts(
+      "* ADDSCORES GROUPBY 0 REDUCE RANDOM_SAMPLE 2 __score 400", 500, finder, budget);
   std::set<double> scores;
   for (const Value score : table.frame().columns[0].values[0].list()) scores.insert(score.number());
   CHECK(scores.size() == 400);
@@ -200,7 +200,7 @@ TEST_CASE("an aggregation can end at any checkpoint, and keeps only the memory o
   for (size_t checkpoints = 0;; ++checkpoints) {
     Deadline budget;
     budget.left = checkpoints;
-    const Table table = table_of(
+    const ResultTable table = table_of(
         "* APPLY split(@color,'e') AS c SORTBY 1 @name GROUPBY 1 @c REDUCE COUNT_DISTINCT 1 @__key",
         finder, budget);
     CHECK(table.size() == (budget.ok() ? 5 : 0));

@@ -12,10 +12,10 @@ namespace cobnut::search::aggregation {
 namespace {
 
 // A sort needs to order only the rows that the LIMIT after it takes.
-void shorten_sorts(std::span<Step> steps) {
+void shorten_sorts(std::span<PipelineStep> steps) {
   for (size_t i = 1; i < steps.size(); ++i) {
-    Sort* const sort = std::get_if<Sort>(&steps[i - 1]);
-    const Limit* const limit = std::get_if<Limit>(&steps[i]);
+    SortStep* const sort = std::get_if<SortStep>(&steps[i - 1]);
+    const LimitStep* const limit = std::get_if<LimitStep>(&steps[i]);
     if (sort && limit) sort->kept_max = std::min(sort->kept_max, limit->offset + limit->count);
   }
 }
@@ -29,25 +29,25 @@ class Binder {
     selection_.load_all = pipeline_.load_all && !pipeline_.names_only;
     const bool shows_arrays = definition_.on == KeyType::kJson && !pipeline_.has_groups() &&
                               selection_.options.dialect >= kDialectOfArrays;
-    for (const Load& item : pipeline_.loads) {
+    for (const LoadItem& item : pipeline_.loads) {
       if (pipeline_.names_only) {
         on_demand_.emplace(item.name, item);
       } else if (!columns_.contains(item.name)) {
         load(item, Source::kValue);
         if (shows_arrays && item.source != kKeyProperty && !is_score(item.source))
-          on_demand_.emplace(item.name, Load{item.source, "first()" + item.name});
+          on_demand_.emplace(item.name, LoadItem{item.source, "first()" + item.name});
       }
     }
-    for (Step& step : pipeline_.steps) std::visit([&](auto& kind) { bind(kind); }, step);
+    for (PipelineStep& step : pipeline_.steps) std::visit([&](auto& kind) { bind(kind); }, step);
     shorten_sorts(pipeline_.steps);
-    for (Load& item : selection_.loads)
+    for (LoadItem& item : selection_.loads)
       item.as_array = selection_.options.dialect >= kDialectOfArrays && !read_.contains(item.name);
     if (!error_.empty()) return Error{error_};
     return Ok{};
   }
 
  private:
-  using Source = Input::Source;
+  using Source = PipelineInput::Source;
   enum class Reader : uint8_t { kExpression, kStep };
 
   void bind(Property& property) { property.column = column_of(property.name, Reader::kStep); }
@@ -55,18 +55,18 @@ class Binder {
     for (const std::string& name : formula.expression.properties())
       formula.columns.push_back(column_of(name, Reader::kExpression));
   }
-  void bind(Apply& apply) {
+  void bind(ApplyStep& apply) {
     bind(apply.formula);
     on_demand_.erase(apply.result.name);
     if (!columns_.contains(apply.result.name)) add(apply.result.name, Source::kValue);
     bind(apply.result);
   }
-  void bind(Filter& filter) { bind(filter.formula); }
-  void bind(Limit&) {}
-  void bind(Sort& sort) {
+  void bind(FilterStep& filter) { bind(filter.formula); }
+  void bind(LimitStep&) {}
+  void bind(SortStep& sort) {
     for (Property& key : sort.keys) bind(key);
   }
-  void bind(GroupBy& step) {
+  void bind(GroupByStep& step) {
     for (Property& key : step.keys) bind(key);
     for (Reduction& reduction : step.reductions) {
       if (reduction.of) bind(*reduction.of);
@@ -117,7 +117,7 @@ class Binder {
 
   bool is_score(Bytes name) const { return name == kScoreProperty && selection_.with_scores; }
 
-  void load(const Load& item, Source source) {
+  void load(const LoadItem& item, Source source) {
     if (item.source == kKeyProperty) return add(item.name, Source::kKey);
     if (is_score(item.source)) return add(item.name, Source::kScore);
     selection_.loads.push_back(item);
@@ -141,7 +141,7 @@ class Binder {
   std::unordered_map<std::string, size_t, KeyedHash> columns_;
   std::unordered_set<std::string, KeyedHash> read_;  // steps read the first value of a JSON path
   // What a step gets for an item of LOAD that the rows do not show, or show as an array.
-  std::unordered_map<std::string, Load, KeyedHash> on_demand_;
+  std::unordered_map<std::string, LoadItem, KeyedHash> on_demand_;
   bool is_grouped_ = false;
   std::string error_;
 };
@@ -150,7 +150,7 @@ class Binder {
 
 bool Pipeline::has_groups() const {
   return std::ranges::any_of(
-      steps, [](const Step& step) { return std::holds_alternative<GroupBy>(step); });
+      steps, [](const PipelineStep& step) { return std::holds_alternative<GroupByStep>(step); });
 }
 
 Status bind_pipeline(Pipeline& pipeline, const Definition& definition, Selection& selection) {

@@ -3,7 +3,7 @@
 namespace cobnut::search::aggregation {
 
 // It grows in steps, since copying a long column at once would hold the loop.
-void Column::append(Value value, Budget& budget) {
+void FrameColumn::append(Value value, Budget& budget) {
   if (values.size() == values.capacity()) {
     const size_t capacity = values.size() + values.size() / 2 + 16;
     if (!budget.take(capacity * sizeof(Value))) return;
@@ -18,26 +18,26 @@ void Column::append(Value value, Budget& budget) {
 
 void Frame::keep(std::span<const RowNumber> rows, Budget& budget) {
   size = rows.size();
-  for (Column& column : columns)
+  for (FrameColumn& column : columns)
     column.fill(size, budget, [&](size_t row) { return column.values[rows[row]]; });
 }
 
 void Frame::compact(Budget& budget) {
   ValuePool old = std::exchange(pool, {});
-  for (Column& column : columns)
+  for (FrameColumn& column : columns)
     column.fill(size, budget, [&](size_t row) { return pool.copy(column.values[row], budget); });
   old.clear(budget);
 }
 
 void Frame::clear(Budget& budget) {
-  for (const Column& column : std::exchange(columns, {})) budget.give_back(column.bytes());
+  for (const FrameColumn& column : std::exchange(columns, {})) budget.give_back(column.bytes());
   pool.clear(budget);
 }
 
-std::vector<Column> Frame::empty_columns() const {
-  std::vector<Column> empty;
+std::vector<FrameColumn> Frame::empty_columns() const {
+  std::vector<FrameColumn> empty;
   empty.reserve(columns.size());
-  for (const Column& column : columns) empty.push_back({column.name, column.role});
+  for (const FrameColumn& column : columns) empty.push_back({column.name, column.role});
   return empty;
 }
 

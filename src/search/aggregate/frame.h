@@ -29,7 +29,7 @@ class Scratch : public std::vector<T> {
   Budget& budget_;
 };
 
-struct Column {
+struct FrameColumn {
   enum class Role : uint8_t {
     kShown,
     kHidden,
@@ -55,7 +55,7 @@ struct Column {
 };
 
 struct Frame {
-  std::vector<Column> columns;
+  std::vector<FrameColumn> columns;
   ValuePool pool;
   size_t size = 0;
   uint64_t total = 0;  // the rows that there would be without LIMIT and MAX
@@ -66,7 +66,7 @@ struct Frame {
   void compact(Budget& budget);
   // Frees the columns and the pool. The size and the total stay.
   void clear(Budget& budget);
-  std::vector<Column> empty_columns() const;
+  std::vector<FrameColumn> empty_columns() const;
 };
 
 }  // namespace cobnut::search::aggregation

@@ -20,14 +20,14 @@ Value view_of_row_value(const RowValue& value) {
 FrameBuilder::FrameBuilder(const Pipeline& pipeline, std::vector<std::string> yielded,
                            Budget& budget)
     : pipeline_(pipeline), yielded_(std::move(yielded)), budget_(budget) {
-  using enum Column::Role;
+  using enum FrameColumn::Role;
   if (yielded_.size() > kPropertiesMax) budget.fail("ERR the query yields too many names");
   if (!budget.ok()) return;
   for (const auto& [name, source] : pipeline.inputs) {
-    if (source == Input::Source::kYielded && std::ranges::count(yielded_, name) == 0)
+    if (source == PipelineInput::Source::kYielded && std::ranges::count(yielded_, name) == 0)
       budget.fail(unknown_property(name));
     numbers_.emplace(name, columns_.size());
-    columns_.push_back({name, source == Input::Source::kHidden ? kHidden : kShown});
+    columns_.push_back({name, source == PipelineInput::Source::kHidden ? kHidden : kShown});
   }
   for (const std::string& name : yielded_) {
     if (numbers_.emplace(name, columns_.size()).second) columns_.push_back({name});
@@ -37,10 +37,10 @@ FrameBuilder::FrameBuilder(const Pipeline& pipeline, std::vector<std::string> yi
   columns_.push_back({"", kKey});
 }
 
-Frame FrameBuilder::build(std::span<const Row> rows) {
+Frame FrameBuilder::build(std::span<const ResultRow> rows) {
   constexpr size_t kRowSteps = 10;
   Frame frame{columns_, {}, rows.size()};
-  for (Column& column : frame.columns) {
+  for (FrameColumn& column : frame.columns) {
     if (budget_.take(rows.size() * sizeof(Value))) column.values.reserve(rows.size());
   }
   for (size_t i = 0; i < rows.size() && budget_.step(kRowSteps + columns_.size()); ++i)
@@ -48,19 +48,19 @@ Frame FrameBuilder::build(std::span<const Row> rows) {
   return frame;
 }
 
-void FrameBuilder::add_row(const Row& row, Frame& frame) {
+void FrameBuilder::add_row(const ResultRow& row, Frame& frame) {
   constexpr size_t kValueSteps = 4;
-  for (Column& column : frame.columns) column.values.emplace_back();
+  for (FrameColumn& column : frame.columns) column.values.emplace_back();
   pairs_.clear();
   for (const auto& [name, value] : row.values) {
     if (budget_.step(kValueSteps)) add_value(name, view_of_row_value(value), frame);
   }
   for (size_t i = 0; i < columns_.size(); ++i) {
     Value& value = frame.columns[i].values.back();
-    if (is(i, Input::Source::kKey) || columns_[i].role == Column::Role::kKey)
+    if (is(i, PipelineInput::Source::kKey) || columns_[i].role == FrameColumn::Role::kKey)
       value = Value(row.key);
-    if (is(i, Input::Source::kScore)) value = Value(row.score);
-    if (columns_[i].role == Column::Role::kPairs) value = pairs_in(frame.pool);
+    if (is(i, PipelineInput::Source::kScore)) value = Value(row.score);
+    if (columns_[i].role == FrameColumn::Role::kPairs) value = pairs_in(frame.pool);
   }
 }
 
@@ -70,7 +70,7 @@ void FrameBuilder::add_value(Bytes name, Value value, Frame& frame) {
     pairs_.insert(pairs_.end(), {Value(name), value});
     return;
   }
-  if (is(found->second, Input::Source::kLowered) && value.is_string())
+  if (is(found->second, PipelineInput::Source::kLowered) && value.is_string())
     value = frame.pool.copy(Value(lowered(value.string())), budget_);
   frame.columns[found->second].values.back() = value;
 }
@@ -81,7 +81,7 @@ Value FrameBuilder::pairs_in(ValuePool& pool) {
   return Value(list);
 }
 
-bool FrameBuilder::is(size_t column, Input::Source source) const {
+bool FrameBuilder::is(size_t column, PipelineInput::Source source) const {
   return column < pipeline_.inputs.size() && pipeline_.inputs[column].source == source;
 }
 

@@ -14,19 +14,19 @@ class FrameBuilder {
   // An input that the query should yield, and does not, fails the budget.
   FrameBuilder(const Pipeline& pipeline, std::vector<std::string> yielded, Budget& budget);
 
-  Frame build(std::span<const Row> rows);  // The frame views the rows.
+  Frame build(std::span<const ResultRow> rows);  // The frame views the rows.
   std::span<const std::string> yielded() const { return yielded_; }
 
  private:
-  void add_row(const Row& row, Frame& frame);
+  void add_row(const ResultRow& row, Frame& frame);
   void add_value(Bytes name, Value value, Frame& frame);
   Value pairs_in(ValuePool& pool);
-  bool is(size_t column, Input::Source source) const;
+  bool is(size_t column, PipelineInput::Source source) const;
 
   const Pipeline& pipeline_;
   const std::vector<std::string> yielded_;
   Budget& budget_;
-  std::vector<Column> columns_;
+  std::vector<FrameColumn> columns_;
   std::unordered_map<Bytes, size_t, KeyedHash> numbers_;  // of the columns
   std::vector<Value> pairs_;
 };

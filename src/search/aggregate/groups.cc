@@ -16,7 +16,7 @@ std::span<const Value> group_keys(const Value& value) {
 
 class Groups final : public Sink {
  public:
-  Groups(const GroupBy& step, Budget& budget)
+  Groups(const GroupByStep& step, Budget& budget)
       : step_(step),
         budget_(budget),
         keys_(step.keys.size(), budget),
@@ -59,7 +59,7 @@ class Groups final : public Sink {
   Frame partial() override {
     Frame frame = frame_of_keys();
     for (const std::unique_ptr<Accumulator>& accumulator : accumulators_) {
-      Column values, extras;
+      FrameColumn values, extras;
       values.fill(frame.size, budget_, [&](size_t group) {
         const Accumulator::Item state = accumulator->state(group, frame.pool);
         extras.append(state.extra, budget_);
@@ -71,8 +71,8 @@ class Groups final : public Sink {
     return frame;
   }
 
-  std::vector<Column> partial_columns() const override {
-    return std::vector<Column>(step_.keys.size() + 2 * step_.reductions.size());
+  std::vector<FrameColumn> partial_columns() const override {
+    return std::vector<FrameColumn>(step_.keys.size() + 2 * step_.reductions.size());
   }
 
   void merge(const Frame& batch) override {
@@ -115,7 +115,7 @@ class Groups final : public Sink {
     return frame;
   }
 
-  const GroupBy& step_;
+  const GroupByStep& step_;
   Budget& budget_;
   TupleSet keys_;  // numbers the groups
   std::vector<std::unique_ptr<Accumulator>> accumulators_;
@@ -125,7 +125,7 @@ class Groups final : public Sink {
 
 }  // namespace
 
-std::unique_ptr<Sink> keep_groups(const GroupBy& step, Budget& budget) {
+std::unique_ptr<Sink> keep_groups(const GroupByStep& step, Budget& budget) {
   return std::make_unique<Groups>(step, budget);
 }
 

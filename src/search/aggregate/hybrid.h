@@ -11,17 +11,17 @@ struct HybridRequest : RequestOptions {
   std::shared_ptr<const Plan> plan;
 };
 
-// `words` are those after the name of the index.
-Result<HybridRequest> parse_hybrid(std::span<const Bytes> words, const Definition& definition,
+// `args` are those after the name of the index.
+Result<HybridRequest> parse_hybrid(std::span<const Bytes> args, const Definition& definition,
                                    const QueryOptions& defaults);
 // It calls the finder twice.
-Table run_hybrid(const HybridRequest& request, const Definition& definition, Finder& finder,
-                 Budget& budget);
-void write_hybrid(Reply& reply, const Table& table, double elapsed_ms, Budget& budget);
+ResultTable run_hybrid(const HybridRequest& request, const Definition& definition, Finder& finder,
+                       Budget& budget);
+void write_hybrid(Reply& reply, const ResultTable& table, double elapsed_ms, Budget& budget);
 
 // WITHCURSOR fuses nothing: each of the two queries gets a cursor over its keys and scores.
 struct HybridSides {
-  Table search, vsim;
+  ResultTable search, vsim;
 };
 HybridSides run_hybrid_sides(const HybridRequest& request, Finder& finder, Budget& budget);
 void write_hybrid_cursors(Reply& reply, int64_t search_cursor, int64_t vsim_cursor);

@@ -22,28 +22,28 @@ std::string escaped_name(Bytes name) {
 
 class HybridParser {
  public:
-  HybridParser(std::span<const Bytes> words, const Definition& definition)
-      : definition_(definition), words_(words) {}
+  HybridParser(std::span<const Bytes> args, const Definition& definition)
+      : definition_(definition), args_(args) {}
 
   Result<HybridRequest> run(const QueryOptions& defaults) {
     Selection& selection = plan_.search.selection;
     selection.options = defaults;
     selection.options.dialect = std::max(defaults.dialect, 2);
     selection.with_scores = true;
-    words_.accept("2");  // the number of queries is optional
+    args_.accept("2");  // the number of queries is optional
     search();
     vsim();
-    while (!words_.empty()) {
-      if (words_.accept("NOSORT"))
+    while (!args_.empty()) {
+      if (args_.accept("NOSORT"))
         plan_.is_ranked = false;
-      else if (!is_combined_ && words_.accept("COMBINE"))
+      else if (!is_combined_ && args_.accept("COMBINE"))
         combine();
       else
         clauses_.clause();
     }
-    if (selection.options.dialect < 2) words_.fail("FT.HYBRID needs DIALECT 2 or higher");
+    if (selection.options.dialect < 2) args_.fail("FT.HYBRID needs DIALECT 2 or higher");
     complete_pipeline();
-    if (!words_.ok()) return words_.error();
+    if (!args_.ok()) return args_.error();
     if (const Status bound = bind_pipeline(plan_.pipeline, definition_, selection); !bound)
       return Error{bound.error()};
     selection.limit = window_ > kRowsMax ? Selection::kAll : window_;
@@ -54,80 +54,80 @@ class HybridParser {
  private:
   using Plan = HybridRequest::Plan;
 
-  static bool take_score_name(Words& words, std::string& name) {
-    if (!words.accept("YIELD_SCORE_AS")) return false;
-    name = words.word();
+  static bool take_score_name(PipelineArgs& args, std::string& name) {
+    if (!args.accept("YIELD_SCORE_AS")) return false;
+    name = args.arg();
     return true;
   }
 
   void search() {
-    words_.expect("SEARCH");
-    plan_.search.selection.query = words_.word();
-    while (!words_.empty()) {
-      if (equal_ignore_case(words_.peek(), "SCORER"))
+    args_.expect("SEARCH");
+    plan_.search.selection.query = args_.arg();
+    while (!args_.empty()) {
+      if (equal_ignore_case(args_.peek(), "SCORER"))
         clauses_.query_option();
-      else if (!take_score_name(words_, plan_.search.score_name))
+      else if (!take_score_name(args_, plan_.search.score_name))
         return;
     }
   }
 
   void vsim() {
-    words_.expect("VSIM");
-    const std::string name = words_.property();
+    args_.expect("VSIM");
+    const std::string name = args_.property();
     field_ = definition_.find(name);
     if (field_ == nullptr || field_->type != FieldType::kVector)
-      return words_.fail("Expected a VECTOR field at " + quoted_name(name));
-    vector_ = words_.word();
-    if (words_.accept("KNN"))
-      knn(words_.part());
-    else if (words_.accept("RANGE"))
-      range(words_.part());
-    take_score_name(words_, plan_.vsim.score_name);
-    if (words_.accept("FILTER")) filter();
-    take_score_name(words_, plan_.vsim.score_name);
+      return args_.fail("Expected a VECTOR field at " + quoted_name(name));
+    vector_ = args_.arg();
+    if (args_.accept("KNN"))
+      knn(args_.part());
+    else if (args_.accept("RANGE"))
+      range(args_.part());
+    take_score_name(args_, plan_.vsim.score_name);
+    if (args_.accept("FILTER")) filter();
+    take_score_name(args_, plan_.vsim.score_name);
   }
 
-  void knn(Words words) {
-    while (!words.empty()) {
-      if (words.accept("K"))
-        k_ = words.count(1);
-      else if (words.accept("EF_RUNTIME"))
-        add_graph_attribute("EF_RUNTIME", words.count(1));
-      else if (words.accept("SHARD_K_RATIO"))
-        words.real(DBL_MIN, 1);  // a hint: nodes return all K
-      else if (!take_score_name(words, plan_.vsim.score_name))
-        words.expect_end();
+  void knn(PipelineArgs args) {
+    while (!args.empty()) {
+      if (args.accept("K"))
+        k_ = args.count(1);
+      else if (args.accept("EF_RUNTIME"))
+        add_graph_attribute("EF_RUNTIME", args.count(1));
+      else if (args.accept("SHARD_K_RATIO"))
+        args.real(DBL_MIN, 1);  // a hint: nodes return all K
+      else if (!take_score_name(args, plan_.vsim.score_name))
+        args.expect_end();
     }
   }
 
-  void range(Words words) {
-    while (!words.empty()) {
-      if (words.accept("RADIUS"))
-        radius_ = words.real(0, DBL_MAX);
-      else if (words.accept("EPSILON"))
-        add_graph_attribute("EPSILON", words.real(DBL_MIN, DBL_MAX));
-      else if (!take_score_name(words, plan_.vsim.score_name))
-        words.expect_end();
+  void range(PipelineArgs args) {
+    while (!args.empty()) {
+      if (args.accept("RADIUS"))
+        radius_ = args.real(0, DBL_MAX);
+      else if (args.accept("EPSILON"))
+        add_graph_attribute("EPSILON", args.real(DBL_MIN, DBL_MAX));
+      else if (!take_score_name(args, plan_.vsim.score_name))
+        args.expect_end();
     }
-    if (!radius_) words.expect("RADIUS");
+    if (!radius_) args.expect("RADIUS");
   }
 
   // The count is optional.
   void filter() {
-    if (!parse_uint(words_.peek())) return filter_arguments(words_);
-    Words words = words_.part();
-    filter_arguments(words);
-    words.expect_end();
+    if (!parse_uint(args_.peek())) return filter_arguments(args_);
+    PipelineArgs args = args_.part();
+    filter_arguments(args);
+    args.expect_end();
   }
 
-  void filter_arguments(Words& words) {
-    filter_ = words.word();
-    if (words.accept("POLICY")) {
-      const bool scans = words.accept("ADHOC") || words.accept("ADHOC_BF");
-      if (!scans) words.expect("BATCHES");
+  void filter_arguments(PipelineArgs& args) {
+    filter_ = args.arg();
+    if (args.accept("POLICY")) {
+      const bool scans = args.accept("ADHOC") || args.accept("ADHOC_BF");
+      if (!scans) args.expect("BATCHES");
       attributes_ += scans ? "; $HYBRID_POLICY: ADHOC_BF" : "; $HYBRID_POLICY: BATCHES";
     }
-    if (words.accept("BATCH_SIZE")) attributes_ += "; $BATCH_SIZE: " + to_text(words.count(1));
+    if (args.accept("BATCH_SIZE")) attributes_ += "; $BATCH_SIZE: " + to_text(args.count(1));
   }
 
   // RedisVL sends these for FLAT too, which is exact anyway.
@@ -138,21 +138,21 @@ class HybridParser {
 
   void combine() {
     is_combined_ = true;
-    const bool is_linear = plan_.is_linear = words_.accept("LINEAR");
-    if (!is_linear && !words_.accept("RRF")) return words_.fail_argument("Expected RRF or LINEAR");
-    for (Words words = words_.part(); !words.empty();) {
-      if (words.accept("WINDOW"))
-        window_ = words.count(1);
-      else if (!is_linear && words.accept("CONSTANT"))
-        plan_.rank_constant = words.real(0, DBL_MAX);
-      else if (is_linear && words.accept("ALPHA"))
-        plan_.search.weight = words.real(-DBL_MAX, DBL_MAX);
-      else if (is_linear && words.accept("BETA"))
-        plan_.vsim.weight = words.real(-DBL_MAX, DBL_MAX);
-      else if (!take_score_name(words, score_name_))
-        words.expect_end();
+    const bool is_linear = plan_.is_linear = args_.accept("LINEAR");
+    if (!is_linear && !args_.accept("RRF")) return args_.fail_argument("Expected RRF or LINEAR");
+    for (PipelineArgs args = args_.part(); !args.empty();) {
+      if (args.accept("WINDOW"))
+        window_ = args.count(1);
+      else if (!is_linear && args.accept("CONSTANT"))
+        plan_.rank_constant = args.real(0, DBL_MAX);
+      else if (is_linear && args.accept("ALPHA"))
+        plan_.search.weight = args.real(-DBL_MAX, DBL_MAX);
+      else if (is_linear && args.accept("BETA"))
+        plan_.vsim.weight = args.real(-DBL_MAX, DBL_MAX);
+      else if (!take_score_name(args, score_name_))
+        args.expect_end();
     }
-    take_score_name(words_, score_name_);
+    take_score_name(args_, score_name_);
   }
 
   // Without LOAD, a row has its key and its score.
@@ -160,7 +160,7 @@ class HybridParser {
     Pipeline& pipeline = plan_.pipeline;
     const bool has_load = pipeline.load_all || !pipeline.loads.empty();
     if (options_.cursor && (has_load || !pipeline.steps.empty()))
-      return words_.fail(not_supported("WITHCURSOR with LOAD or steps in FT.HYBRID"));
+      return args_.fail(not_supported("WITHCURSOR with LOAD or steps in FT.HYBRID"));
     if (!has_load) pipeline.loads.push_back({kKeyProperty, kKeyProperty});
     if (!has_load && score_name_.empty()) score_name_ = kScoreProperty;
     const std::string* const names[] = {&score_name_, &plan_.search.score_name,
@@ -168,13 +168,13 @@ class HybridParser {
     for (size_t i = 0; i < std::size(names); ++i) {
       const std::string& name = *names[i];
       if (!name.empty() && (name == *names[(i + 1) % std::size(names)] || definition_.find(name)))
-        return words_.fail("Property " + quoted_name(name) + " already exists");
+        return args_.fail("Property " + quoted_name(name) + " already exists");
     }
     if (!score_name_.empty()) {
-      std::erase_if(pipeline.loads, [&](const Load& load) { return load.name == score_name_; });
+      std::erase_if(pipeline.loads, [&](const LoadItem& load) { return load.name == score_name_; });
       pipeline.loads.push_back({kScoreProperty, score_name_});
     }
-    if (!clauses_.is_limited()) pipeline.steps.emplace_back(Limit());
+    if (!clauses_.is_limited()) pipeline.steps.emplace_back(LimitStep());
   }
 
   Status make_vector_selection() {
@@ -211,10 +211,10 @@ class HybridParser {
   }
 
   const Definition& definition_;
-  Words words_;
+  PipelineArgs args_;
   Plan plan_;
   RequestOptions options_;
-  PipelineParser clauses_{words_, plan_.pipeline, plan_.search.selection, options_};
+  PipelineParser clauses_{args_, plan_.pipeline, plan_.search.selection, options_};
 
   const Field* field_ = nullptr;
   Bytes vector_;
@@ -227,9 +227,9 @@ class HybridParser {
 }  // namespace
 }  // namespace aggregation
 
-Result<HybridRequest> parse_hybrid(std::span<const Bytes> words, const Definition& definition,
+Result<HybridRequest> parse_hybrid(std::span<const Bytes> args, const Definition& definition,
                                    const QueryOptions& defaults) {
-  return aggregation::HybridParser(words, definition).run(defaults);
+  return aggregation::HybridParser(args, definition).run(defaults);
 }
 
 }  // namespace cobnut::search

@@ -17,7 +17,7 @@ struct HybridRequest::Plan {
   };
 
   Side search{{}, {}, 0.3}, vsim{{}, {}, 0.7};
-  Metric metric = Metric::kL2;
+  DistanceMetric metric = DistanceMetric::kL2;
   bool is_linear = false;  // else reciprocal rank fusion
   double rank_constant = 60;
   bool is_ranked = true;  // NOSORT clears it

@@ -9,7 +9,7 @@ namespace {
 
 class KeptRows final : public Sink {
  public:
-  KeptRows(Sort sort, size_t bytes_max, Budget& budget)
+  KeptRows(SortStep sort, size_t bytes_max, Budget& budget)
       : sort_(std::move(sort)), bytes_max_(bytes_max), budget_(budget) {}
   ~KeptRows() override { names_.clear(budget_); }
 
@@ -24,7 +24,7 @@ class KeptRows final : public Sink {
   }
 
   Frame finish() override {
-    for (Column& column : kept_.columns)  // gives the spare room back
+    for (FrameColumn& column : kept_.columns)  // gives the spare room back
       column.fill(kept_.size, budget_, [&](size_t row) { return column.values[row]; });
     return std::move(kept_);
   }
@@ -33,7 +33,7 @@ class KeptRows final : public Sink {
     if (kept_.size > sort_.kept_max) run_step(sort_, kept_, budget_);
     return std::move(kept_);
   }
-  std::vector<Column> partial_columns() const override { return kept_.empty_columns(); }
+  std::vector<FrameColumn> partial_columns() const override { return kept_.empty_columns(); }
   void merge(const Frame& batch) override { add(batch); }
 
  private:
@@ -51,8 +51,8 @@ class KeptRows final : public Sink {
 
   void append(const Frame& batch, size_t row) {
     for (size_t i = 0; i < kept_.columns.size(); ++i) {
-      Column& column = kept_.columns[i];
-      ValuePool& pool = column.role == Column::Role::kKey ? names_ : kept_.pool;
+      FrameColumn& column = kept_.columns[i];
+      ValuePool& pool = column.role == FrameColumn::Role::kKey ? names_ : kept_.pool;
       column.append(pool.copy(batch.columns[i].values[row], budget_), budget_);
     }
     kept_.size++;
@@ -65,17 +65,17 @@ class KeptRows final : public Sink {
     is_pruned_ = true;
   }
 
-  const Sort sort_;
+  const SortStep sort_;
   const size_t bytes_max_;
   Budget& budget_;
   Frame kept_;
-  ValuePool names_;         // A Table keeps the names of keys apart from its frame.
+  ValuePool names_;         // A ResultTable keeps the names of keys apart from its frame.
   bool is_pruned_ = false;  // The first `kept_max` rows are sorted.
 };
 
 }  // namespace
 
-std::unique_ptr<Sink> keep_rows(Sort sort, size_t bytes_max, Budget& budget) {
+std::unique_ptr<Sink> keep_rows(SortStep sort, size_t bytes_max, Budget& budget) {
   return std::make_unique<KeptRows>(std::move(sort), bytes_max, budget);
 }
 

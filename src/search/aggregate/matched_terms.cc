@@ -18,10 +18,10 @@ struct TermCollector {
   Budget& budget;
   std::vector<Value> found = {};
 
-  void collect(const Node& node) {
-    if (node.kind == Node::Kind::kNot || !budget.step()) return;
-    for (const Node& child : node.children) collect(child);
-    if (node.kind != Node::Kind::kTerm && node.kind != Node::Kind::kTermPattern) return;
+  void collect(const QueryNode& node) {
+    if (node.kind == QueryNode::Kind::kNot || !budget.step()) return;
+    for (const QueryNode& child : node.children) collect(child);
+    if (node.kind != QueryNode::Kind::kTerm && node.kind != QueryNode::Kind::kTermPattern) return;
     for (const FieldNumber field : node.fields) {
       const Value text = texts[field][row];
       if (budget.step(text.cost()) && text.is_string())
@@ -29,7 +29,7 @@ struct TermCollector {
     }
   }
 
-  void scan(const Node& term, const Field& field, Bytes text) {
+  void scan(const QueryNode& term, const Field& field, Bytes text) {
     Tokenizer words(text, field, definition.stop_words, definition.language);
     while (found.size() < kTermsMax && budget.step(kWordSteps + found.size()) && words.next()) {
       const bool is_by_variant = !words.variant().empty() && matches(term, words.variant());
@@ -39,8 +39,8 @@ struct TermCollector {
     }
   }
 
-  bool matches(const Node& term, Bytes word) {
-    if (term.kind == Node::Kind::kTermPattern) return term.pattern.matches(word, budget);
+  bool matches(const QueryNode& term, Bytes word) {
+    if (term.kind == QueryNode::Kind::kTermPattern) return term.pattern.matches(word, budget);
     return !word.empty() && term.term == word;
   }
 
@@ -56,7 +56,7 @@ void find_matched_terms(const Query& query, const Definition& definition, Frame&
                         Budget& budget) {
   size_t column = 0;
   while (frame.columns[column].name != Expression::kMatchedTerms) ++column;
-  Column& result = frame.columns[column];
+  FrameColumn& result = frame.columns[column];
   std::vector<std::span<const Value>> texts(definition.fields.size());
   for (const Field& field : definition.fields) {
     if (field.type == FieldType::kText) texts[field.number] = frame.columns[++column].values;

@@ -36,11 +36,11 @@ class BatchReader {
 
   void read_rows() {
     for (; !left_.empty() && require(raw<uint16_t>() == frame_.columns.size()); frame_.size++) {
-      for (Column& column : frame_.columns) {
+      for (FrameColumn& column : frame_.columns) {
         const auto kind = raw<Value::Kind>();
         const Value value = kind == Value::Kind::kList ? list() : scalar(kind);
-        if (column.role == Column::Role::kKey) require(value.is_string());
-        if (column.role == Column::Role::kPairs)
+        if (column.role == FrameColumn::Role::kKey) require(value.is_string());
+        if (column.role == FrameColumn::Role::kPairs)
           require(value.is_list() && value.list().size() % 2 == 0);
         column.append(value, budget_);
       }
@@ -88,13 +88,14 @@ class BatchReader {
 
 }  // namespace
 
-Part write_part(Frame frame, Budget& budget) {
+PartialResult write_part(Frame frame, Budget& budget) {
   constexpr size_t kBatchBytes = 64 << 10;
-  Part part{frame.total};
+  PartialResult part{frame.total};
   std::string batch;
   for (size_t row = 0; row < frame.size && budget.step(); ++row) {
     append_raw<uint16_t>(batch, frame.columns.size());
-    for (const Column& column : frame.columns) append_to_batch(batch, column.values[row], budget);
+    for (const FrameColumn& column : frame.columns)
+      append_to_batch(batch, column.values[row], budget);
     if (batch.size() < kBatchBytes && row + 1 < frame.size) continue;
     part.batches.push_back(batch);  // the copy has no spare room
     batch.clear();

@@ -13,13 +13,13 @@
 
 namespace cobnut::search::aggregation {
 
-struct Part {
+struct PartialResult {
   uint64_t total = 0;  // Frame::total
   std::vector<std::string> batches = {};
 };
 
 // It gives the frame back to the budget, and takes nothing for the batches.
-Part write_part(Frame frame, Budget& budget);
+PartialResult write_part(Frame frame, Budget& budget);
 // Appends rows that view `batch`. Bytes that do not fit the frame's columns fail the budget.
 void read_batch(Bytes batch, Frame& frame, Budget& budget);
 

@@ -1,5 +1,5 @@
-// What FT.AGGREGATE and FT.HYBRID do with the rows of a Finder. A pipeline is read from words by a
-// PipelineParser, completed by bind_pipeline(), and run by a PipelineRun.
+// What FT.AGGREGATE and FT.HYBRID do with the rows of a Finder. A pipeline is read from arguments
+// by a PipelineParser, completed by bind_pipeline(), and run by a PipelineRun.
 // Plain data; any thread.
 #pragma once
 
@@ -14,7 +14,7 @@ constexpr char kScoreProperty[] = "__score";
 constexpr size_t kPropertiesMax = 2048;
 
 // A column of the first frame.
-struct Input {
+struct PipelineInput {
   enum class Source : uint8_t {
     kKey,
     kScore,
@@ -29,13 +29,13 @@ struct Input {
 };
 
 struct Pipeline {
-  std::vector<Load> loads;
+  std::vector<LoadItem> loads;
   bool load_all = false;
-  std::vector<Step> steps;
+  std::vector<PipelineStep> steps;
   bool names_only = false;  // The table gets only the names of its keys. REQUIRES: no GROUPBY
 
   // -- set by bind_pipeline()
-  std::vector<Input> inputs;
+  std::vector<PipelineInput> inputs;
   std::optional<Selection> terms;  // has the query, if an expression calls matched_terms()
 
   bool has_groups() const;

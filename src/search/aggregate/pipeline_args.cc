@@ -2,20 +2,20 @@
 
 namespace cobnut::search::aggregation {
 
-Words::~Words() {
+PipelineArgs::~PipelineArgs() {
   if (whole_ != nullptr && !ok()) whole_->fail(error().message);
 }
 
-void Words::expect(Bytes keyword) {
+void PipelineArgs::expect(Bytes keyword) {
   if (!accept(keyword)) fail("Missing required argument " + std::string(keyword));
 }
 
-void Words::expect_end() {
+void PipelineArgs::expect_end() {
   if (!empty()) fail("Unknown argument " + quoted_name(peek()));
 }
 
-std::string Words::property() {
-  const Bytes name = word();
+std::string PipelineArgs::property() {
+  const Bytes name = arg();
   return std::string(name.substr(name.starts_with('@') ? 1 : 0));
 }
 

@@ -1,16 +1,16 @@
-// A WordReader for pipelines, whose arguments are properties and counted parts. Owner: one thread.
+// An ArgReader for pipelines, whose arguments are properties and counted parts. Owner: one thread.
 #pragma once
 
 #include "search/schema/arg_reader.h"
 
 namespace cobnut::search::aggregation {
 
-class Words : public WordReader {
+class PipelineArgs : public ArgReader {
  public:
-  explicit Words(std::span<const Bytes> words, Words* whole = nullptr)
-      : WordReader(words), all_(words), whole_(whole) {}
-  Words(const Words&) = delete;
-  ~Words();
+  explicit PipelineArgs(std::span<const Bytes> args, PipelineArgs* whole = nullptr)
+      : ArgReader(args), all_(args), whole_(whole) {}
+  PipelineArgs(const PipelineArgs&) = delete;
+  ~PipelineArgs();
 
   bool empty() const { return left() == 0; }
   std::span<const Bytes> rest() const { return all_.last(left()); }
@@ -19,14 +19,14 @@ class Words : public WordReader {
   void expect_end();
   std::string property();  // without its "@"
   uint64_t count(int64_t min = 0) { return integer(min, INT64_MAX); }
-  // Takes a count and that many words. When the part ends, it hands its error to this reader.
-  Words part() { return Words(list(kPartWordsMax), this); }
+  // Takes a count and that many arguments. When the part ends, it hands its error to this reader.
+  PipelineArgs part() { return PipelineArgs(list(kPartArgsMax), this); }
 
  private:
-  static constexpr size_t kPartWordsMax = 8192;
+  static constexpr size_t kPartArgsMax = 8192;
 
   const std::span<const Bytes> all_;
-  Words* const whole_;
+  PipelineArgs* const whole_;
 };
 
 inline std::string quoted_name(Bytes name) { return '`' + shown(name) + '`'; }

@@ -6,11 +6,11 @@
 namespace cobnut::search::aggregation {
 namespace {
 
-Property sort_property(Words& words) {
-  return {.name = words.property(), .descending = !words.accept("ASC") && words.accept("DESC")};
+Property sort_property(PipelineArgs& args) {
+  return {.name = args.property(), .descending = !args.accept("ASC") && args.accept("DESC")};
 }
 
-std::string generated_alias(const Reducer& reducer, Words arguments) {
+std::string generated_alias(const Reducer& reducer, PipelineArgs arguments) {
   std::string name = "__generated_alias" + std::string(reducer.name);
   while (!arguments.empty()) {
     name += to_lower(arguments.property());
@@ -19,17 +19,17 @@ std::string generated_alias(const Reducer& reducer, Words arguments) {
   return name;
 }
 
-Reduction reduction_of(const Reducer& reducer, Words words) {
+Reduction reduction_of(const Reducer& reducer, PipelineArgs args) {
   using Arguments = Reducer::Arguments;
   Reduction reduction;
   reduction.reducer = &reducer;
-  reduction.name = generated_alias(reducer, Words(words.rest()));
-  if (reducer.arguments != Arguments::kNone) reduction.of = Property{words.property()};
-  if (reducer.arguments == Arguments::kFraction) reduction.parameter = words.real(0, 1);
-  if (reducer.arguments == Arguments::kCount) reduction.parameter = words.integer(0, kRowsMax);
-  if (reducer.arguments == Arguments::kOrder && words.accept("BY"))
-    reduction.by = sort_property(words);
-  words.expect_end();
+  reduction.name = generated_alias(reducer, PipelineArgs(args.rest()));
+  if (reducer.arguments != Arguments::kNone) reduction.of = Property{args.property()};
+  if (reducer.arguments == Arguments::kFraction) reduction.parameter = args.real(0, 1);
+  if (reducer.arguments == Arguments::kCount) reduction.parameter = args.integer(0, kRowsMax);
+  if (reducer.arguments == Arguments::kOrder && args.accept("BY"))
+    reduction.by = sort_property(args);
+  args.expect_end();
   return reduction;
 }
 
@@ -42,39 +42,39 @@ Kind* last_step(Pipeline& pipeline) {
 
 void PipelineParser::clause() {
   for (const Bytes name : {"WITHSCHEMA", "FORMAT", "EXPLAINSCORE"}) {
-    if (words_.accept(name)) return words_.fail(not_supported(name));
+    if (args_.accept(name)) return args_.fail(not_supported(name));
   }
-  if (words_.accept("WITHCOUNT") || words_.accept("WITHOUTCOUNT"))
+  if (args_.accept("WITHCOUNT") || args_.accept("WITHOUTCOUNT"))
     return;  // the total is always exact
-  if (words_.accept("WITHCURSOR")) return cursor();
-  const std::span<const Bytes> before = words_.rest();
+  if (args_.accept("WITHCURSOR")) return cursor();
+  const std::span<const Bytes> before = args_.rest();
   if (!step()) return query_option();
-  for (const Bytes word : before.first(before.size() - words_.rest().size()))
-    bytes_ += word.size() + 1;
-  if (bytes_ > kBytesMax) words_.fail("ERR the steps of the pipeline are longer than 256 KiB");
+  for (const Bytes arg : before.first(before.size() - args_.rest().size()))
+    bytes_ += arg.size() + 1;
+  if (bytes_ > kBytesMax) args_.fail("ERR the steps of the pipeline are longer than 256 KiB");
 }
 
 void PipelineParser::query_option() {
-  Result<size_t> taken = parse_query_option(words_.rest(), selection_, options_.timeout_ms);
-  if (!taken) return words_.fail(taken.error());
-  if (*taken == 0) words_.expect_end();
-  for (size_t i = 0; i < *taken; ++i) words_.word();
+  Result<size_t> taken = parse_query_option(args_.rest(), selection_, options_.timeout_ms);
+  if (!taken) return args_.fail(taken.error());
+  if (*taken == 0) args_.expect_end();
+  for (size_t i = 0; i < *taken; ++i) args_.arg();
 }
 
 bool PipelineParser::step() {
-  if (words_.accept("LOAD"))
+  if (args_.accept("LOAD"))
     load();
-  else if (words_.accept("APPLY"))
+  else if (args_.accept("APPLY"))
     apply();
-  else if (words_.accept("FILTER"))
-    pipeline_.steps.emplace_back(Filter{formula(words_.word())});
-  else if (words_.accept("SORTBY"))
+  else if (args_.accept("FILTER"))
+    pipeline_.steps.emplace_back(FilterStep{formula(args_.arg())});
+  else if (args_.accept("SORTBY"))
     sort_by();
-  else if (words_.accept("LIMIT"))
+  else if (args_.accept("LIMIT"))
     limit();
-  else if (words_.accept("GROUPBY"))
+  else if (args_.accept("GROUPBY"))
     group_by();
-  else if (last_step<GroupBy>(pipeline_) != nullptr && words_.accept("REDUCE"))
+  else if (last_step<GroupByStep>(pipeline_) != nullptr && args_.accept("REDUCE"))
     reduce();
   else
     return false;
@@ -82,68 +82,68 @@ bool PipelineParser::step() {
 }
 
 void PipelineParser::load() {
-  if (is_grouped_) return words_.fail("LOAD cannot be applied after GROUPBY");
-  if (words_.accept("*")) {
+  if (is_grouped_) return args_.fail("LOAD cannot be applied after GROUPBY");
+  if (args_.accept("*")) {
     pipeline_.load_all = true;
     return;
   }
-  for (Words items = words_.part(); !items.empty();) {
+  for (PipelineArgs items = args_.part(); !items.empty();) {
     const std::string source = items.property();
-    pipeline_.loads.push_back({source, items.accept("AS") ? std::string(items.word()) : source});
+    pipeline_.loads.push_back({source, items.accept("AS") ? std::string(items.arg()) : source});
   }
 }
 
 void PipelineParser::apply() {
-  const Bytes text = words_.word();
-  const Bytes name = words_.accept("AS") ? words_.word() : text;
-  pipeline_.steps.emplace_back(Apply{formula(text), {std::string(name)}});
+  const Bytes text = args_.arg();
+  const Bytes name = args_.accept("AS") ? args_.arg() : text;
+  pipeline_.steps.emplace_back(ApplyStep{formula(text), {std::string(name)}});
 }
 
 // A LIMIT right before SORTBY cuts the sorted rows, as in the syntax of FT.HYBRID.
 void PipelineParser::sort_by() {
-  Sort sort;
-  for (Words keys = words_.part(); !keys.empty();) sort.keys.push_back(sort_property(keys));
-  if (const uint64_t max = words_.accept("MAX") ? words_.count() : 0; max > 0) {
+  SortStep sort;
+  for (PipelineArgs keys = args_.part(); !keys.empty();) sort.keys.push_back(sort_property(keys));
+  if (const uint64_t max = args_.accept("MAX") ? args_.count() : 0; max > 0) {
     sort.kept_max = max;
     is_limited_ = true;
   }
   if (sort.keys.empty() && sort.kept_max == UINT64_MAX) return;
-  const bool follows_limit = !is_sorted_ && last_step<Limit>(pipeline_) != nullptr;
+  const bool follows_limit = !is_sorted_ && last_step<LimitStep>(pipeline_) != nullptr;
   pipeline_.steps.emplace(pipeline_.steps.end() - (follows_limit ? 1 : 0), std::move(sort));
   is_sorted_ = true;
 }
 
 // A LIMIT right after SORTBY replaces its MAX, as in Redis.
 void PipelineParser::limit() {
-  if (Sort* const sort = last_step<Sort>(pipeline_)) sort->kept_max = UINT64_MAX;
-  pipeline_.steps.emplace_back(Limit{.offset = words_.count(), .count = words_.count()});
+  if (SortStep* const sort = last_step<SortStep>(pipeline_)) sort->kept_max = UINT64_MAX;
+  pipeline_.steps.emplace_back(LimitStep{.offset = args_.count(), .count = args_.count()});
   is_limited_ = true;
 }
 
 void PipelineParser::group_by() {
-  GroupBy group;
-  for (Words keys = words_.part(); !keys.empty();) group.keys.push_back({keys.property()});
+  GroupByStep group;
+  for (PipelineArgs keys = args_.part(); !keys.empty();) group.keys.push_back({keys.property()});
   pipeline_.steps.emplace_back(std::move(group));
   is_grouped_ = true;
   is_sorted_ = is_limited_ = false;
 }
 
 void PipelineParser::reduce() {
-  if (words_.accept("COLLECT")) return words_.fail(not_supported("COLLECT"));
-  const Bytes name = words_.word();
+  if (args_.accept("COLLECT")) return args_.fail(not_supported("COLLECT"));
+  const Bytes name = args_.arg();
   const Reducer* const reducer = find_reducer(name);
-  if (reducer == nullptr) return words_.fail("No such reducer " + quoted_name(name));
-  Reduction reduction = reduction_of(*reducer, words_.part());
-  if (words_.accept("AS")) reduction.name = words_.word();
-  std::get<GroupBy>(pipeline_.steps.back()).reductions.push_back(std::move(reduction));
+  if (reducer == nullptr) return args_.fail("No such reducer " + quoted_name(name));
+  Reduction reduction = reduction_of(*reducer, args_.part());
+  if (args_.accept("AS")) reduction.name = args_.arg();
+  std::get<GroupByStep>(pipeline_.steps.back()).reductions.push_back(std::move(reduction));
 }
 
 void PipelineParser::cursor() {
   for (CursorOptions& options = options_.cursor.emplace();;) {
-    if (words_.accept("COUNT"))
-      options.count = words_.count(1);
-    else if (words_.accept("MAXIDLE"))
-      options.idle_ms_max = words_.real(1, UINT32_MAX);  // redis-py sends "1000.0"
+    if (args_.accept("COUNT"))
+      options.count = args_.count(1);
+    else if (args_.accept("MAXIDLE"))
+      options.idle_ms_max = args_.real(1, UINT32_MAX);  // redis-py sends "1000.0"
     else
       return;
   }
@@ -152,7 +152,7 @@ void PipelineParser::cursor() {
 Formula PipelineParser::formula(Bytes text) {
   Result<Expression> expression = Expression::parse(text);
   if (expression) return {std::move(*expression)};
-  words_.fail(expression.error());
+  args_.fail(expression.error());
   return {};
 }
 

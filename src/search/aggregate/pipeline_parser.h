@@ -12,10 +12,11 @@ class PipelineParser {
   // Parsing never rests, so all steps together are no longer than one expression may be.
   static constexpr size_t kBytesMax = Expression::kBytesMax;
 
-  PipelineParser(Words& words, Pipeline& pipeline, Selection& selection, RequestOptions& options)
-      : words_(words), pipeline_(pipeline), selection_(selection), options_(options) {}
+  PipelineParser(PipelineArgs& args, Pipeline& pipeline, Selection& selection,
+                 RequestOptions& options)
+      : args_(args), pipeline_(pipeline), selection_(selection), options_(options) {}
 
-  void clause();  // a step or an option; any other word is an error
+  void clause();  // a step or an option; any other argument is an error
   void query_option();
 
   // These two are about the steps since the last GROUPBY.
@@ -33,7 +34,7 @@ class PipelineParser {
   void cursor();
   Formula formula(Bytes text);
 
-  Words& words_;
+  PipelineArgs& args_;
   Pipeline& pipeline_;
   Selection& selection_;
   RequestOptions& options_;

@@ -9,7 +9,7 @@ namespace {
 
 // Removes the column of the keys, which is the last one.
 KeyNames take_key_names(Frame& frame, Budget& budget) {
-  const Column keys = std::move(frame.columns.back());
+  const FrameColumn keys = std::move(frame.columns.back());
   frame.columns.pop_back();
   KeyNames names(keys.values, budget);
   budget.give_back(keys.bytes());
@@ -20,7 +20,7 @@ void move_to_front(std::span<const std::string> names, Frame& frame) {
   auto front = frame.columns.begin();
   for (const std::string& name : names) {
     const auto found = std::find_if(front, frame.columns.end(),
-                                    [&](const Column& column) { return column.name == name; });
+                                    [&](const FrameColumn& column) { return column.name == name; });
     if (found != frame.columns.end()) std::rotate(front++, found, found + 1);
   }
 }
@@ -35,12 +35,12 @@ PipelineRun::PipelineRun(const Pipeline& pipeline, const Definition& definition,
   later_steps_ = {later, pipeline.steps.end()};
   if (later_steps_.empty()) {
     sink_ = keep_rows({}, table_bytes_max, budget);
-  } else if (const Sort* const sort = std::get_if<Sort>(&*later)) {
+  } else if (const SortStep* const sort = std::get_if<SortStep>(&*later)) {
     sink_ = keep_rows(*sort, SIZE_MAX, budget);
-  } else if (const Limit* const limit = std::get_if<Limit>(&*later)) {
+  } else if (const LimitStep* const limit = std::get_if<LimitStep>(&*later)) {
     sink_ = keep_rows({{}, limit->offset + limit->count}, SIZE_MAX, budget);
   } else {
-    sink_ = keep_groups(std::get<GroupBy>(*later), budget);
+    sink_ = keep_groups(std::get<GroupByStep>(*later), budget);
     later_steps_ = later_steps_.subspan(1);
   }
   if (!pipeline.terms) return;
@@ -52,30 +52,30 @@ PipelineRun::PipelineRun(const Pipeline& pipeline, const Definition& definition,
     budget.fail(query.error());
 }
 
-void PipelineRun::add(Rows rows) {
+void PipelineRun::add(ResultRows rows) {
   if (!builder_) builder_.emplace(pipeline_, std::move(rows.distance_names), budget_);
-  std::span<Row> left = rows.rows;
+  std::span<ResultRow> left = rows.rows;
   do {
     size_t count = 0, bytes = 0;
     while (count < std::min(left.size(), kBatchRowsMax) && bytes < kBatchRowBytes)
       bytes += left[count++].bytes();
     add_batch(left.first(count), std::exchange(rows.total, 0));
-    for (Row& row : left.first(count)) std::exchange(row, {});  // frees it between two steps
+    for (ResultRow& row : left.first(count)) std::exchange(row, {});  // frees it between two steps
     budget_.give_back(std::min(bytes, budget_.bytes()));
     left = left.subspan(count);
   } while (!left.empty() && budget_.ok());
 }
 
-void PipelineRun::add_batch(std::span<const Row> rows, uint64_t total) {
+void PipelineRun::add_batch(std::span<const ResultRow> rows, uint64_t total) {
   Frame batch = builder_->build(rows);
   batch.total = total;
   if (terms_ && budget_.ok()) find_matched_terms(*terms_, definition_, batch, budget_);
-  for (const Step& step : leading_steps_) run_step(step, batch, budget_);
+  for (const PipelineStep& step : leading_steps_) run_step(step, batch, budget_);
   if (budget_.ok()) sink_->add(batch);
   batch.clear(budget_);
 }
 
-void PipelineRun::merge(Part part) {
+void PipelineRun::merge(PartialResult part) {
   if (part.batches.empty()) part.batches.emplace_back();  // for the total
   for (size_t i = 0; i < part.batches.size() && budget_.ok(); ++i) {
     const std::string bytes = std::move(part.batches[i]);
@@ -87,10 +87,10 @@ void PipelineRun::merge(Part part) {
   }
 }
 
-Table PipelineRun::finish(std::optional<uint64_t> total) {
+ResultTable PipelineRun::finish(std::optional<uint64_t> total) {
   if (!budget_.ok()) return {};
   Frame frame = sink_->finish();
-  for (const Step& step : later_steps_) run_step(step, frame, budget_);
+  for (const PipelineStep& step : later_steps_) run_step(step, frame, budget_);
   if (frame.size > kRowsMax && !pipeline_.names_only) budget_.fail(kTooManyRows);
   if (!budget_.ok()) return {};
   frame.total = total.value_or(frame.total);
@@ -103,20 +103,20 @@ Table PipelineRun::finish(std::optional<uint64_t> total) {
   // The budget bounds the reply too: each row repeats the names, and now has its own strings.
   if (leading_steps_.size() < pipeline_.steps.size()) frame.compact(budget_);
   sink_.reset();
-  for (const Column& column : frame.columns) budget_.take(column.name.size() * frame.size);
-  return budget_.ok() ? Table(std::move(frame), std::move(names)) : Table();
+  for (const FrameColumn& column : frame.columns) budget_.take(column.name.size() * frame.size);
+  return budget_.ok() ? ResultTable(std::move(frame), std::move(names)) : ResultTable();
 }
 
-Part PipelineRun::finish_part() {
+PartialResult PipelineRun::finish_part() {
   if (!budget_.ok()) return {};
-  Part part = write_part(sink_->partial(), budget_);
+  PartialResult part = write_part(sink_->partial(), budget_);
   sink_.reset();
   for (const std::string& batch : part.batches) budget_.take(batch.size());
   return part;
 }
 
-Table run_pipeline(const Pipeline& pipeline, const Definition& definition, Rows rows,
-                   Budget& budget) {
+ResultTable run_pipeline(const Pipeline& pipeline, const Definition& definition, ResultRows rows,
+                         Budget& budget) {
   PipelineRun run(pipeline, definition, budget);
   run.add(std::move(rows));
   return run.finish();

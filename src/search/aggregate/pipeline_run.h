@@ -19,26 +19,27 @@ class PipelineRun {
               size_t table_bytes_max = SIZE_MAX);
 
   // The totals add up. It gives the bytes of the rows back to the budget.
-  void add(Rows rows);
+  void add(ResultRows rows);
 
   // -- REQUIRES: add() was called, if only to name the distances, or the budget has failed
-  void merge(Part part);
-  Table finish(std::optional<uint64_t> total = {});  // A total replaces the one that was counted.
-  Part finish_part();
+  void merge(PartialResult part);
+  ResultTable finish(
+      std::optional<uint64_t> total = {});  // A total replaces the one that was counted.
+  PartialResult finish_part();
 
  private:
-  void add_batch(std::span<const Row> rows, uint64_t total);
+  void add_batch(std::span<const ResultRow> rows, uint64_t total);
 
   const Pipeline& pipeline_;
   const Definition& definition_;
   Budget& budget_;
-  std::span<const Step> leading_steps_, later_steps_;
+  std::span<const PipelineStep> leading_steps_, later_steps_;
   std::optional<Query> terms_;  // for matched_terms()
   std::optional<FrameBuilder> builder_;
   std::unique_ptr<Sink> sink_;
 };
 
-Table run_pipeline(const Pipeline& pipeline, const Definition& definition, Rows rows,
-                   Budget& budget);
+ResultTable run_pipeline(const Pipeline& pipeline, const Definition& definition, ResultRows rows,
+                         Budget& budget);
 
 }  // namespace cobnut::search::aggregation

@@ -18,9 +18,9 @@ void write_value(Reply& reply, Value value, Budget& budget) {
   for (const Value element : value.list()) write_value(reply, element, budget);
 }
 
-size_t properties_in(const Column& column, size_t row) {
-  if (column.role == Column::Role::kPairs) return column.values[row].list().size() / 2;
-  return column.role == Column::Role::kShown && !column.values[row].is_missing() ? 1 : 0;
+size_t properties_in(const FrameColumn& column, size_t row) {
+  if (column.role == FrameColumn::Role::kPairs) return column.values[row].list().size() / 2;
+  return column.role == FrameColumn::Role::kShown && !column.values[row].is_missing() ? 1 : 0;
 }
 
 }  // namespace
@@ -40,31 +40,33 @@ Bytes KeyNames::operator[](size_t row) const {
   return Bytes(text_).substr(0, ends_[row]).substr(row == 0 ? 0 : ends_[row - 1]);
 }
 
-Table::Table() : Table({}, {}) {}
-Table::Table(aggregation::Frame frame, KeyNames names)
+ResultTable::ResultTable() : ResultTable({}, {}) {}
+ResultTable::ResultTable(aggregation::Frame frame, KeyNames names)
     : frame_(std::make_shared<const aggregation::Frame>(std::move(frame))),
       names_(std::make_shared<const KeyNames>(std::move(names))) {}
 
-void Table::drop_values() { frame_ = Table({{}, {}, frame_->size, frame_->total}, {}).frame_; }
-void Table::drop_names() { names_ = std::make_shared<const KeyNames>(); }
+void ResultTable::drop_values() {
+  frame_ = ResultTable({{}, {}, frame_->size, frame_->total}, {}).frame_;
+}
+void ResultTable::drop_names() { names_ = std::make_shared<const KeyNames>(); }
 
-size_t Table::size() const { return frame_->size; }
+size_t ResultTable::size() const { return frame_->size; }
 
-size_t Table::bytes() const {
+size_t ResultTable::bytes() const {
   size_t bytes = sizeof(*frame_) + frame_->pool.bytes();
   for (const auto& column : frame_->columns)
     bytes += sizeof(column) + column.name.size() + column.bytes();
   return bytes;
 }
 
-void write_properties(Reply& reply, const Table& table, size_t row, Budget& budget) {
+void write_properties(Reply& reply, const ResultTable& table, size_t row, Budget& budget) {
   const auto& columns = table.frame().columns;
   budget.step(1 + columns.size());
   size_t count = 0;
   for (const auto& column : columns) count += aggregation::properties_in(column, row);
   reply.map(count);
   for (const auto& column : columns) {
-    if (column.role == aggregation::Column::Role::kPairs) {
+    if (column.role == aggregation::FrameColumn::Role::kPairs) {
       for (const Value value : column.values[row].list())
         aggregation::write_value(reply, value, budget);
     } else if (aggregation::properties_in(column, row) > 0) {
@@ -74,11 +76,12 @@ void write_properties(Reply& reply, const Table& table, size_t row, Budget& budg
   }
 }
 
-void write_table(Reply& reply, const Table& table, Budget& budget) {
+void write_table(Reply& reply, const ResultTable& table, Budget& budget) {
   write_table(reply, table, 0, table.size(), budget);
 }
 
-void write_table(Reply& reply, const Table& table, size_t first, size_t count, Budget& budget) {
+void write_table(Reply& reply, const ResultTable& table, size_t first, size_t count,
+                 Budget& budget) {
   count = std::min(count, beyond(table.size(), first));
   const uint64_t total = first > 0 && count == 0 ? 0 : table.frame().total;
   if (reply.resp() == 2) {

@@ -1,5 +1,5 @@
-// The result of an aggregation. A Table owns all its bytes and never changes, so a cursor can keep
-// it, and any thread can write it. Copies share the rows.
+// The result of an aggregation. A ResultTable owns all its bytes and never changes, so a cursor can
+// keep it, and any thread can write it. Copies share the rows.
 #pragma once
 
 #include <cstddef>
@@ -33,10 +33,10 @@ class KeyNames {
   std::vector<uint32_t> ends_;
 };
 
-class Table {
+class ResultTable {
  public:
-  Table();  // without rows
-  Table(aggregation::Frame frame, KeyNames names);
+  ResultTable();  // without rows
+  ResultTable(aggregation::Frame frame, KeyNames names);
 
   size_t size() const;   // in rows
   size_t bytes() const;  // without the names
@@ -52,11 +52,12 @@ class Table {
 };
 
 // Writes the reply of FT.AGGREGATE. The reply is whole even if the budget fails meanwhile.
-void write_table(Reply& reply, const Table& table, Budget& budget);
+void write_table(Reply& reply, const ResultTable& table, Budget& budget);
 // The same for up to `count` rows from `first` on. It is the first of the two elements of a
 // cursor's reply.
-void write_table(Reply& reply, const Table& table, size_t first, size_t count, Budget& budget);
+void write_table(Reply& reply, const ResultTable& table, size_t first, size_t count,
+                 Budget& budget);
 // Writes one row as a map from names to values.
-void write_properties(Reply& reply, const Table& table, size_t row, Budget& budget);
+void write_properties(Reply& reply, const ResultTable& table, size_t row, Budget& budget);
 
 }  // namespace cobnut::search

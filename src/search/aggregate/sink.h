@@ -20,14 +20,14 @@ class Sink {
 
   // partial() is called in place of finish(). Another sink merges its rows, in any batches.
   virtual Frame partial() = 0;
-  virtual std::vector<Column> partial_columns() const = 0;  // without values
+  virtual std::vector<FrameColumn> partial_columns() const = 0;  // without values
   virtual void merge(const Frame& batch) = 0;
 };
 
 // Keeps the rows that may be among the first of the sort, and leaves their sorting to the caller.
 // It fails with Budget::kTooLarge when their values take more than `bytes_max`.
-std::unique_ptr<Sink> keep_rows(Sort sort, size_t bytes_max, Budget& budget);
+std::unique_ptr<Sink> keep_rows(SortStep sort, size_t bytes_max, Budget& budget);
 // Gives the result of the step, which must outlive it.
-std::unique_ptr<Sink> keep_groups(const GroupBy& step, Budget& budget);
+std::unique_ptr<Sink> keep_groups(const GroupByStep& step, Budget& budget);
 
 }  // namespace cobnut::search::aggregation

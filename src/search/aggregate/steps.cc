@@ -30,14 +30,14 @@ class RowEvaluator {
   std::vector<Value> values_;
 };
 
-void run(const Apply& apply, Frame& frame, Budget& budget) {
+void run(const ApplyStep& apply, Frame& frame, Budget& budget) {
   if (apply.result.column == frame.columns.size()) frame.columns.push_back({apply.result.name});
   RowEvaluator evaluate(apply.formula, frame, budget);
   frame.columns[apply.result.column].fill(
       frame.size, budget, [&](size_t row) { return frame.pool.copy(evaluate(row), budget); });
 }
 
-void run(const Filter& filter, Frame& frame, Budget& budget) {
+void run(const FilterStep& filter, Frame& frame, Budget& budget) {
   RowEvaluator evaluate(filter.formula, frame, budget);
   Scratch<RowNumber> passed(frame.size, budget);
   for (RowNumber row = 0; row < frame.size && budget.ok(); ++row) {
@@ -51,18 +51,18 @@ SortKey sort_key(const Property& property, const Frame& frame) {
   return {frame.columns[property.column].values, property.descending};
 }
 
-void run(const Sort& sort, Frame& frame, Budget& budget) {
+void run(const SortStep& sort, Frame& frame, Budget& budget) {
   std::vector<SortKey> keys(sort.keys.size());
   for (size_t i = 0; i < keys.size(); ++i) keys[i] = sort_key(sort.keys[i], frame);
   frame.keep(SortedRows(keys, frame.size, budget, sort.kept_max), budget);
 }
 
-void run(const Limit& limit, Frame& frame, Budget& budget) {
+void run(const LimitStep& limit, Frame& frame, Budget& budget) {
   const SortedRows rows({}, frame.size, budget, limit.offset + limit.count);
   frame.keep(std::span(rows).subspan(std::min(limit.offset, rows.size())), budget);
 }
 
-void run(const GroupBy& step, Frame& frame, Budget& budget) {
+void run(const GroupByStep& step, Frame& frame, Budget& budget) {
   const std::unique_ptr<Sink> groups = keep_groups(step, budget);
   groups->add(frame);
   frame.clear(budget);
@@ -72,7 +72,7 @@ void run(const GroupBy& step, Frame& frame, Budget& budget) {
 
 }  // namespace
 
-void run_step(const Step& step, Frame& frame, Budget& budget) {
+void run_step(const PipelineStep& step, Frame& frame, Budget& budget) {
   if (budget.step(frame.columns.size()))
     std::visit([&](const auto& kind) { run(kind, frame, budget); }, step);
 }

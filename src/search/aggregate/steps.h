@@ -21,21 +21,21 @@ struct Formula {
   std::vector<size_t> columns = {};  // of its properties
 };
 
-struct Apply {
+struct ApplyStep {
   Formula formula;
   Property result;
 };
 
-struct Filter {
+struct FilterStep {
   Formula formula;
 };
 
-struct Sort {
+struct SortStep {
   std::vector<Property> keys;
   uint64_t kept_max = UINT64_MAX;
 };
 
-struct Limit {
+struct LimitStep {
   uint64_t offset = 0, count = 10;
 };
 
@@ -47,17 +47,17 @@ struct Reduction {
 };
 
 // Its frame has a column for each key, and then one for each reduction.
-struct GroupBy {
+struct GroupByStep {
   std::vector<Property> keys;
   std::vector<Reduction> reductions;
 };
 
-using Step = std::variant<Apply, Filter, Sort, Limit, GroupBy>;
+using PipelineStep = std::variant<ApplyStep, FilterStep, SortStep, LimitStep, GroupByStep>;
 
-inline bool is_row_by_row(const Step& step) {
-  return std::holds_alternative<Apply>(step) || std::holds_alternative<Filter>(step);
+inline bool is_row_by_row(const PipelineStep& step) {
+  return std::holds_alternative<ApplyStep>(step) || std::holds_alternative<FilterStep>(step);
 }
 
-void run_step(const Step& step, Frame& frame, Budget& budget);
+void run_step(const PipelineStep& step, Frame& frame, Budget& budget);
 
 }  // namespace cobnut::search::aggregation

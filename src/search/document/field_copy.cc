@@ -19,7 +19,7 @@ Bytes without_blanks(Bytes text) {
 }
 
 // A comma or a blank stands between the longitude and the latitude.
-std::optional<geo::Position> parse_point(Bytes text) {
+std::optional<geo::Coordinates> parse_point(Bytes text) {
   text = without_blanks(text);
   size_t middle = text.find(',');
   if (middle == Bytes::npos) middle = text.find(' ');
@@ -27,7 +27,7 @@ std::optional<geo::Position> parse_point(Bytes text) {
   const std::optional<double> longitude = parse_double(without_blanks(text.substr(0, middle)));
   const std::optional<double> latitude = parse_double(without_blanks(text.substr(middle + 1)));
   if (!longitude || !latitude || !geo::is_valid({*longitude, *latitude})) return std::nullopt;
-  return geo::Position{*longitude, *latitude};
+  return geo::Coordinates{*longitude, *latitude};
 }
 
 // Each function returns false after it has set `error`.
@@ -42,8 +42,8 @@ struct FieldCopy {
   }
 
   bool from_json(KeyContent& content, const Locator& locator) {
-    for (const json::Place* place : content.select(locator)) {
-      if (!add_selected(place->value)) return false;
+    for (const json::Location* location : content.select(locator)) {
+      if (!add_selected(location->value)) return false;
     }
     return !content.failed() || fail("The path takes too many steps");
   }
@@ -96,7 +96,7 @@ struct FieldCopy {
   }
 
   bool add_point(Bytes text) {
-    const std::optional<geo::Position> point = parse_point(text);
+    const std::optional<geo::Coordinates> point = parse_point(text);
     if (!point) return fail("Invalid geo string");
     values.add_point(field.number, point->longitude, point->latitude);
     return has_room_for(0);

@@ -61,8 +61,8 @@ std::optional<Bytes> KeyContent::first_text(const Locator& locator) {
     text = value.is(json::Kind::kString) ? value.text() : work_.keep(json::text_of(value));
     return false;
   };
-  for (const json::Place* place : select(locator)) {
-    if (!each_element(place->value, look_at)) break;
+  for (const json::Location* location : select(locator)) {
+    if (!each_element(location->value, look_at)) break;
   }
   return text;
 }

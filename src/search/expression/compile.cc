@@ -132,7 +132,7 @@ class Compiler {
   }
 
   void call(Bytes name) {
-    const Function* const function = find_function(name);
+    const Builtin* const function = find_function(name);
     if (function == nullptr) return fail_about("Unknown function name", name);
     uint32_t count = 0;
     for (; !take(")"); ++count) {

@@ -38,7 +38,7 @@ bool Expression::accepts(std::span<const Value> values) const {
   return evaluator.evaluate(values).is_true();
 }
 
-Value Evaluator::call(const expressions::Function& function, std::span<Value> arguments) {
+Value Evaluator::call(const expressions::Builtin& function, std::span<Value> arguments) {
   if (takes_missing_as_null_ || std::ranges::none_of(arguments, &Value::is_missing))
     return function.call(arguments, scratch_, budget_);
   constexpr Bytes kTests[] = {"==", "!=", "<", "<=", ">", ">=", "!!", "exists"};

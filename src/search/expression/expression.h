@@ -14,7 +14,7 @@
 namespace cobnut::search {
 
 namespace expressions {
-struct Function;
+struct Builtin;
 struct Program;
 }  // namespace expressions
 
@@ -53,7 +53,7 @@ class Evaluator {
  private:
   friend class Expression;
 
-  Value call(const expressions::Function& function, std::span<Value> arguments);
+  Value call(const expressions::Builtin& function, std::span<Value> arguments);
 
   bool takes_missing_as_null_ = true;
   const expressions::Program& program_;

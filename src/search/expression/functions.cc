@@ -14,16 +14,18 @@ namespace {
 constexpr double kNan = std::numeric_limits<double>::quiet_NaN();
 
 template <typename Operation>
-Value arithmetic(const Call& call) {
+Value arithmetic(const BuiltinCall& call) {
   return Value(Operation()(call[0].number(), call[1].number()));
 }
 
-Value divide(const Call& call) {
+Value divide(const BuiltinCall& call) {
   return Value(call[1].number() == 0 ? kNan : call[0].number() / call[1].number());
 }
 
-Value modulo(const Call& call) { return Value(std::fmod(call[0].number(), call[1].number())); }
-Value power(const Call& call) { return Value(std::pow(call[0].number(), call[1].number())); }
+Value modulo(const BuiltinCall& call) {
+  return Value(std::fmod(call[0].number(), call[1].number()));
+}
+Value power(const BuiltinCall& call) { return Value(std::pow(call[0].number(), call[1].number())); }
 
 // Beside a number, a string counts as the number that it spells.
 bool are_equal(Value a, Value b) {
@@ -32,7 +34,7 @@ bool are_equal(Value a, Value b) {
 }
 
 template <typename Holds>
-Value comparison(const Call& call) {
+Value comparison(const BuiltinCall& call) {
   const Value a = call[0], b = call[1];
   if (a.is_nothing() || b.is_nothing()) return Value::boolean(false);
   if (a.kind() == b.kind() && !a.is_number())
@@ -43,12 +45,12 @@ Value comparison(const Call& call) {
 }
 
 template <double (*compute)(double)>
-Value math(const Call& call) {
+Value math(const BuiltinCall& call) {
   return Value(compute(call[0].to_number().value_or(kNan)));
 }
 
 // A point is "longitude,latitude", or two arguments.
-std::optional<geo::Position> take_point(std::span<const Value>& arguments) {
+std::optional<geo::Coordinates> take_point(std::span<const Value>& arguments) {
   if (arguments.empty()) return std::nullopt;
   std::optional<double> longitude, latitude;
   const Bytes text = arguments[0].is_string() ? arguments[0].string() : "";
@@ -63,17 +65,17 @@ std::optional<geo::Position> take_point(std::span<const Value>& arguments) {
     arguments = arguments.subspan(2);
   }
   if (!longitude || !latitude) return std::nullopt;
-  return geo::Position{*longitude, *latitude};
+  return geo::Coordinates{*longitude, *latitude};
 }
 
-Value geodistance(const Call& call) {
+Value geodistance(const BuiltinCall& call) {
   std::span<const Value> rest = call.arguments;
-  const std::optional<geo::Position> from = take_point(rest), to = take_point(rest);
+  const std::optional<geo::Coordinates> from = take_point(rest), to = take_point(rest);
   if (!from || !to || !rest.empty()) return Value(kNan);
   return Value(std::round(geo::distance_m(*from, *to) * 100) / 100);
 }
 
-Value matched_terms(const Call& call) {
+Value matched_terms(const BuiltinCall& call) {
   const Value terms = call.arguments.back();  // which the parser has added
   if (!terms.is_list()) return Value::null();
   const double limit = call[0].to_number().value_or(0);
@@ -81,7 +83,7 @@ Value matched_terms(const Call& call) {
   return terms;
 }
 
-constexpr Function kBasicFunctions[] = {
+constexpr Builtin kBasicFunctions[] = {
     {"+", 2, 2, "nn", arithmetic<std::plus<>>},
     {"-", 2, 2, "nn", arithmetic<std::minus<>>},
     {"*", 2, 2, "nn", arithmetic<std::multiplies<>>},
@@ -92,12 +94,15 @@ constexpr Function kBasicFunctions[] = {
     {"<=", 2, 2, "", comparison<std::less_equal<>>},
     {">", 2, 2, "", comparison<std::greater<>>},
     {">=", 2, 2, "", comparison<std::greater_equal<>>},
-    {"==", 2, 2, "", [](const Call& call) { return Value::boolean(are_equal(call[0], call[1])); }},
-    {"!=", 2, 2, "", [](const Call& call) { return Value::boolean(!are_equal(call[0], call[1])); }},
-    {"!", 1, 1, "", [](const Call& call) { return Value::boolean(!call[0].is_true()); }},
-    {"!!", 1, 1, "", [](const Call& call) { return Value::boolean(call[0].is_true()); }},
-    {"exists", 1, 1, "", [](const Call& call) { return Value::boolean(!call[0].is_nothing()); }},
-    {"to_number", 1, 1, "n", [](const Call& call) { return call[0]; }},
+    {"==", 2, 2, "",
+     [](const BuiltinCall& call) { return Value::boolean(are_equal(call[0], call[1])); }},
+    {"!=", 2, 2, "",
+     [](const BuiltinCall& call) { return Value::boolean(!are_equal(call[0], call[1])); }},
+    {"!", 1, 1, "", [](const BuiltinCall& call) { return Value::boolean(!call[0].is_true()); }},
+    {"!!", 1, 1, "", [](const BuiltinCall& call) { return Value::boolean(call[0].is_true()); }},
+    {"exists", 1, 1, "",
+     [](const BuiltinCall& call) { return Value::boolean(!call[0].is_nothing()); }},
+    {"to_number", 1, 1, "n", [](const BuiltinCall& call) { return call[0]; }},
     {"abs", 1, 1, "", math<std::fabs>},
     {"ceil", 1, 1, "", math<std::ceil>},
     {"floor", 1, 1, "", math<std::floor>},
@@ -111,8 +116,8 @@ constexpr Function kBasicFunctions[] = {
 
 }  // namespace
 
-Value Function::call(std::span<Value> arguments, ValuePool& pool, Budget& budget) const {
-  const Call checked{arguments, pool, budget};
+Value Builtin::call(std::span<Value> arguments, ValuePool& pool, Budget& budget) const {
+  const BuiltinCall checked{arguments, pool, budget};
   for (size_t i = 0; i < arguments.size(); ++i) {
     Value& argument = arguments[i];
     if (!budget.step(argument.cost())) return Value::null();
@@ -130,10 +135,10 @@ Value Function::call(std::span<Value> arguments, ValuePool& pool, Budget& budget
   return body(checked);
 }
 
-const Function* find_function(Bytes name) {
-  const std::span<const Function> basic = kBasicFunctions;
+const Builtin* find_function(Bytes name) {
+  const std::span<const Builtin> basic = kBasicFunctions;
   for (const auto table : {basic, string_functions(), time_functions()}) {
-    for (const Function& function : table) {
+    for (const Builtin& function : table) {
       if (equal_ignore_case(function.name, name)) return &function;
     }
   }

@@ -9,7 +9,7 @@
 
 namespace cobnut::search::expressions {
 
-struct Call {
+struct BuiltinCall {
   std::span<const Value> arguments;
   ValuePool& pool;  // for the result
   Budget& budget;
@@ -25,20 +25,20 @@ struct Call {
   }
 };
 
-struct Function {
+struct Builtin {
   Bytes name;
   size_t arguments_min, arguments_max;
   // A letter for each of the first arguments: 's' is a string, 'n' a number or a string that spells
   // one, and '.' anything. Null for an 's' or an 'n' makes the result null. Other kinds are errors.
   Bytes kinds;
-  Value (*body)(const Call&);
+  Value (*body)(const BuiltinCall&);
 
   Value call(std::span<Value> arguments, ValuePool& pool, Budget& budget) const;
 };
 
-const Function* find_function(Bytes name);  // or operator; nullptr: there is none
+const Builtin* find_function(Bytes name);  // or operator; nullptr: there is none
 
-std::span<const Function> string_functions();
-std::span<const Function> time_functions();
+std::span<const Builtin> string_functions();
+std::span<const Builtin> time_functions();
 
 }  // namespace cobnut::search::expressions

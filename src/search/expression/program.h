@@ -23,7 +23,7 @@ struct Instruction {
 
   Code code;
   uint32_t operand = 0;
-  const Function* function = nullptr;
+  const Builtin* function = nullptr;
   Value constant = {};
 };
 

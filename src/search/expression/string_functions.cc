@@ -12,27 +12,27 @@ namespace {
 
 constexpr size_t kStringBytesMax = 8 << 20;
 
-bool may_make(const Call& call, size_t bytes) {
+bool may_make(const BuiltinCall& call, size_t bytes) {
   if (bytes > kStringBytesMax) call.fail("ERR an expression makes a string of more than 8 MiB");
   return call.budget.ok();
 }
 
 template <std::string (*convert)(Bytes)>
-Value change_case(const Call& call) {
+Value change_case(const BuiltinCall& call) {
   if (!call[0].is_string() || !may_make(call, call[0].string().size())) return Value::null();
   return call.copy(convert(call[0].string()));
 }
 
-Value string_length(const Call& call) {
+Value string_length(const BuiltinCall& call) {
   return Value(static_cast<double>(call[0].string().size()));
 }
 
-Value starts_with(const Call& call) {
+Value starts_with(const BuiltinCall& call) {
   return Value::boolean(call[0].string().starts_with(call[1].string()));
 }
 
 // Occurrences may overlap. memmem() finds the next one in linear time, unlike find().
-Value contains(const Call& call) {
+Value contains(const BuiltinCall& call) {
   Bytes text = call[0].string();
   const Bytes part = call[1].string();
   if (part.empty()) return Value(text.size() + 1.0);
@@ -47,7 +47,7 @@ Value contains(const Call& call) {
 }
 
 // A negative count leaves out that many bytes at the end. Redis does so, against its manual.
-Value substring(const Call& call) {
+Value substring(const BuiltinCall& call) {
   const Bytes text = call[0].string();
   double offset = std::trunc(call[1].number()), count = std::trunc(call[2].number());
   if (offset < 0) offset += text.size();
@@ -58,7 +58,7 @@ Value substring(const Call& call) {
   return Value("");
 }
 
-void append_value(const Call& call, std::string& out, Value value) {
+void append_value(const BuiltinCall& call, std::string& out, Value value) {
   if (value.is_nothing()) {
     out += "(null)";
   } else if (value.is_number()) {
@@ -74,13 +74,13 @@ void append_value(const Call& call, std::string& out, Value value) {
   }
 }
 
-Value to_str(const Call& call) {
+Value to_str(const BuiltinCall& call) {
   std::string out;
   append_value(call, out, call[0]);
   return call.copy(out);
 }
 
-Value format(const Call& call) {
+Value format(const BuiltinCall& call) {
   const Bytes pattern = call[0].string();
   std::string out;
   size_t next = 1;
@@ -103,7 +103,7 @@ std::bitset<256> byte_set(Bytes bytes) {
 }
 
 // Stores as many of the pieces as `list` has room for, and counts all. No piece is empty.
-size_t split_into(const Call& call, std::span<Value> list) {
+size_t split_into(const BuiltinCall& call, std::span<Value> list) {
   const Bytes text = call[0].string();
   const auto separators = byte_set(call.string_or(1, ","));
   const auto stripped = byte_set(call.string_or(2, " "));
@@ -122,13 +122,13 @@ size_t split_into(const Call& call, std::span<Value> list) {
   return count;
 }
 
-Value split(const Call& call) {
+Value split(const BuiltinCall& call) {
   const std::span<Value> list = call.pool.make_list(split_into(call, {}), call.budget);
   split_into(call, list);
   return Value(list);
 }
 
-constexpr Function kStringFunctions[] = {
+constexpr Builtin kStringFunctions[] = {
     {"lower", 1, 1, "", change_case<to_lower>},
     {"upper", 1, 1, "", change_case<to_upper>},
     {"strlen", 1, 1, "s", string_length},
@@ -142,6 +142,6 @@ constexpr Function kStringFunctions[] = {
 
 }  // namespace
 
-std::span<const Function> string_functions() { return kStringFunctions; }
+std::span<const Builtin> string_functions() { return kStringFunctions; }
 
 }  // namespace cobnut::search::expressions

@@ -17,7 +17,7 @@ struct CalendarTime {
   tm date;
 };
 
-std::optional<CalendarTime> moment_of(const Call& call, double seconds_min) {
+std::optional<CalendarTime> moment_of(const BuiltinCall& call, double seconds_min) {
   const std::optional<double> seconds = call[0].to_number();
   if (!seconds || !(*seconds >= seconds_min && *seconds <= kSecondsMax)) return std::nullopt;
   CalendarTime moment{static_cast<time_t>(*seconds), {}};
@@ -27,24 +27,24 @@ std::optional<CalendarTime> moment_of(const Call& call, double seconds_min) {
 }
 
 template <int tm::*part, int base = 0>
-Value date_part(const Call& call) {
+Value date_part(const BuiltinCall& call) {
   const std::optional<CalendarTime> moment = moment_of(call, 0);
   return moment ? Value(moment->date.*part + base) : Value::null();
 }
 
 template <int period>
-Value start_of(const Call& call) {
+Value start_of(const BuiltinCall& call) {
   const std::optional<CalendarTime> moment = moment_of(call, 0);
   return moment ? Value(moment->seconds - moment->seconds % period) : Value::null();
 }
 
-Value start_of_month(const Call& call) {
+Value start_of_month(const BuiltinCall& call) {
   const std::optional<CalendarTime> moment = moment_of(call, 0);
   if (!moment) return Value::null();
   return Value(moment->seconds - moment->seconds % kDay - (moment->date.tm_mday - 1) * kDay);
 }
 
-Value format_time(const Call& call) {
+Value format_time(const BuiltinCall& call) {
   const std::optional<CalendarTime> moment = moment_of(call, -kSecondsMax);
   const Bytes pattern = call.string_or(1, "%FT%TZ");
   if (!moment || pattern.size() > kTimeTextBytesMax) return Value::null();
@@ -54,7 +54,7 @@ Value format_time(const Call& call) {
   return size == 0 ? Value::null() : call.copy({text, size});
 }
 
-Value parse_time(const Call& call) {
+Value parse_time(const BuiltinCall& call) {
   const Bytes text = call[0].string(), pattern = call[1].string();
   if (text.size() > kTimeTextBytesMax || pattern.size() > kTimeTextBytesMax) return Value::null();
   call.budget.step(kCalendarSteps + pattern.size());
@@ -65,7 +65,7 @@ Value parse_time(const Call& call) {
   return Value(timegm(&date) - zone_seconds);
 }
 
-constexpr Function kTimeFunctions[] = {
+constexpr Builtin kTimeFunctions[] = {
     {"timefmt", 1, 2, ".s", format_time},
     {"parsetime", 2, 2, "ss", parse_time},
     {"minute", 1, 1, "", start_of<kMinute>},
@@ -81,6 +81,6 @@ constexpr Function kTimeFunctions[] = {
 
 }  // namespace
 
-std::span<const Function> time_functions() { return kTimeFunctions; }
+std::span<const Builtin> time_functions() { return kTimeFunctions; }
 
 }  // namespace cobnut::search::expressions

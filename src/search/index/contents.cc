@@ -8,16 +8,16 @@
 
 namespace cobnut::search {
 
-Part::Part(std::shared_ptr<Segment> numbered)
+LiveSegment::LiveSegment(std::shared_ptr<Segment> numbered)
     : segment(std::move(numbered)), first_serial(segment->records.front().serial) {}
 
-void Part::count_dead(Ordinal ordinal) {
+void LiveSegment::count_dead(DocId doc_id) {
   ASSERT(!is_all_dead());
   dead++;
-  dead_weight += segment->records[ordinal].weight();
+  dead_weight += segment->records[doc_id].weight();
 }
 
-size_t Part::dead_bytes() const {
+size_t LiveSegment::dead_bytes() const {
   return dead == 0 ? 0 : segment->bytes() * dead_weight / segment->weight;
 }
 
@@ -25,17 +25,18 @@ bool Contents::hides(const DocumentRecord& record) const {
   return record.serial <= last_published && replaced.contains(record.id());
 }
 
-std::optional<Location> Contents::locate(Serial serial) const {
-  const auto later = std::partition_point(
-      parts.begin(), parts.end(), [&](const Part& part) { return part.first_serial <= serial; });
+std::optional<DocAddress> Contents::locate(Serial serial) const {
+  const auto later = std::partition_point(parts.begin(), parts.end(), [&](const LiveSegment& part) {
+    return part.first_serial <= serial;
+  });
   if (later == parts.begin()) return std::nullopt;
-  const Ordinal ordinal = later[-1].segment->find(serial);
-  if (ordinal == kNoOrdinal) return std::nullopt;
-  return Location{static_cast<uint32_t>(later - parts.begin() - 1), ordinal};
+  const DocId doc_id = later[-1].segment->find(serial);
+  if (doc_id == kNoDocId) return std::nullopt;
+  return DocAddress{static_cast<uint32_t>(later - parts.begin() - 1), doc_id};
 }
 
-std::optional<Location> Contents::locate(KeyId id, const KeyTable& keys) const {
-  std::optional<Location> at;
+std::optional<DocAddress> Contents::locate(KeyId id, const KeyTable& keys) const {
+  std::optional<DocAddress> at;
   const bool found = keys.find(id, [&](Serial serial) {
     at = locate(serial);
     return at && record_at(*at).id() == id;
@@ -48,7 +49,7 @@ IndexStats Contents::stats() const {
                  .last_serial = last_serial,
                  .segments = parts.size(),
                  .key_bytes = key_bytes};
-  for (const Part& part : parts) {
+  for (const LiveSegment& part : parts) {
     const Segment& segment = *part.segment;
     sum.terms += segment.terms.words();
     sum.records += segment.entries;
@@ -69,25 +70,25 @@ IndexStats Contents::stats() const {
 }
 
 void Contents::add(std::shared_ptr<Segment> segment) {
-  for (Ordinal ordinal = 0; ordinal < segment->size(); ordinal++) {
-    DocumentRecord& record = segment->records[ordinal];
+  for (DocId doc_id = 0; doc_id < segment->size(); doc_id++) {
+    DocumentRecord& record = segment->records[doc_id];
     record.serial = last_serial + 1;
-    last_serial += segment->serials_of(ordinal);
+    last_serial += segment->serials_of(doc_id);
     documents += record.failed ? 0 : 1;
   }
   for (const Norms& norms : segment->norms) length += norms.length;
   parts.emplace_back(std::move(segment));
 }
 
-void Contents::count_dead(Location at) {
-  Part& part = parts[at.part];
-  part.count_dead(at.ordinal);
+void Contents::count_dead(DocAddress at) {
+  LiveSegment& part = parts[at.part];
+  part.count_dead(at.doc_id);
   documents -= record_at(at).failed ? 0 : 1;
-  length -= part.segment->norms_of(at.ordinal).length;
+  length -= part.segment->norms_of(at.doc_id).length;
 }
 
 void Contents::drop_dead_parts() {
-  std::erase_if(parts, [](const Part& part) { return part.is_all_dead() && !part.merge; });
+  std::erase_if(parts, [](const LiveSegment& part) { return part.is_all_dead() && !part.merge; });
 }
 
 }  // namespace cobnut::search

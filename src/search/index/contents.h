@@ -18,10 +18,10 @@ class KeyTable;
 class Merge;
 
 // A segment, and how much of it is dead in this snapshot.
-struct Part {
-  explicit Part(std::shared_ptr<Segment> numbered);
+struct LiveSegment {
+  explicit LiveSegment(std::shared_ptr<Segment> numbered);
 
-  void count_dead(Ordinal ordinal);
+  void count_dead(DocId doc_id);
   bool is_all_dead() const { return dead == segment->size(); }
   size_t dead_bytes() const;
   size_t live_bytes() const { return segment->bytes() - dead_bytes(); }
@@ -33,9 +33,9 @@ struct Part {
   Merge* merge = nullptr;  // which is reading it; valid only in the index's latest contents
 };
 
-struct Location {
+struct DocAddress {
   uint32_t part;
-  Ordinal ordinal;
+  DocId doc_id;
 };
 
 using Renewals = std::map<KeyId, int64_t>;  // new expiry times of documents that stay
@@ -46,10 +46,10 @@ struct Contents {
     VectorPin pin;
   };
 
-  const DocumentRecord& record_at(Location at) const {
-    return parts[at.part].segment->records[at.ordinal];
+  const DocumentRecord& record_at(DocAddress at) const {
+    return parts[at.part].segment->records[at.doc_id];
   }
-  uint32_t serials_at(Location at) const { return parts[at.part].segment->serials_of(at.ordinal); }
+  uint32_t serials_at(DocAddress at) const { return parts[at.part].segment->serials_of(at.doc_id); }
   bool is_live(const DocumentRecord& record) const {
     return !record.is_dead_at(version) && (replaced.empty() || !hides(record));
   }
@@ -58,19 +58,19 @@ struct Contents {
     const auto renewal = renewals.empty() ? renewals.end() : renewals.find(record.id());
     return renewal == renewals.end() ? record.expiry_ms.get() : renewal->second;
   }
-  std::optional<Location> locate(Serial serial) const;
-  std::optional<Location> locate(KeyId id, const KeyTable& keys) const;
+  std::optional<DocAddress> locate(Serial serial) const;
+  std::optional<DocAddress> locate(KeyId id, const KeyTable& keys) const;
   IndexStats stats() const;
 
   // -- before it is installed
   void add(std::shared_ptr<Segment> segment);  // gives its documents the next serials
-  void count_dead(Location at);
+  void count_dead(DocAddress at);
   void drop_dead_parts();
 
-  std::shared_ptr<const Layout> layout;
+  std::shared_ptr<const SegmentLayout> layout;
   uint64_t version = 0;
-  std::vector<Part> parts = {};       // by serial
-  std::vector<Vectors> vectors = {};  // as Layout::vectors
+  std::vector<LiveSegment> parts = {};  // by serial
+  std::vector<Vectors> vectors = {};    // as SegmentLayout::vectors
   // An overlay cannot mark shared records as dead. It notes the keys that it has changed, each with
   // the serial of its private document, or 0.
   std::map<KeyId, Serial> replaced = {};

@@ -13,7 +13,7 @@ namespace cobnut::search {
 
 Index::Index(std::shared_ptr<const Definition> definition)
     : keys_(std::make_unique<KeyTable>()), ticket_(std::make_shared<char>()) {
-  Contents empty{.layout = std::make_shared<const Layout>(std::move(definition))};
+  Contents empty{.layout = std::make_shared<const SegmentLayout>(std::move(definition))};
   for (const Field* field : empty.layout->vectors) {
     const auto store = std::make_shared<VectorStore>(field->vector);
     empty.vectors.push_back({store, store->commit()});
@@ -25,8 +25,8 @@ Index::Index(std::shared_ptr<const Definition> definition)
 
 Index::~Index() = default;
 
-Built Index::build(std::span<const Document> documents, Budget& budget) {
-  Built batch = std::make_shared<Batch>();
+BuiltBatch Index::build(std::span<const Document> documents, Budget& budget) {
+  BuiltBatch batch = std::make_shared<IndexBatch>();
   batch->ticket = ticket_;
   while (urgency_ == Urgency::kOverdue && budget.ok()) merge(Urgency::kOverdue, budget);
 
@@ -49,9 +49,9 @@ Built Index::build(std::span<const Document> documents, Budget& budget) {
   return budget.ok() ? batch : nullptr;
 }
 
-void Index::publish(const Built& built) {
+void Index::publish(const BuiltBatch& built) {
   ASSERT(built != nullptr && built->ticket == ticket_);
-  Snapshot old;
+  IndexSnapshot old;
   const MutexLock lock(mutex_, MutexLock::Spinning{});
   Contents next = *latest_;
   built->apply(next, *keys_);
@@ -59,12 +59,12 @@ void Index::publish(const Built& built) {
   old = install(std::move(next));
 }
 
-Snapshot Index::snapshot() const {
+IndexSnapshot Index::snapshot() const {
   const MutexLock lock(snapshot_mutex_, MutexLock::Spinning{});
   return snapshot_;
 }
 
-std::optional<Location> Index::locate(KeyId id, const Contents& contents) const {
+std::optional<DocAddress> Index::locate(KeyId id, const Contents& contents) const {
   const MutexLock lock(mutex_);
   return contents.locate(id, *keys_);
 }
@@ -85,12 +85,13 @@ bool Index::maintain(Budget& budget) {
 }
 
 bool Index::may_shrink_by(size_t bytes) const {
-  std::vector<Part> parts = snapshot()->parts;
+  std::vector<LiveSegment> parts = snapshot()->parts;
   return !choose_shrinking_merge(parts, bytes).empty();
 }
 
 bool Index::shrink_by(size_t bytes, Budget& budget) {
-  return merge([&](std::span<Part> all) { return choose_shrinking_merge(all, bytes); }, budget);
+  return merge([&](std::span<LiveSegment> all) { return choose_shrinking_merge(all, bytes); },
+               budget);
 }
 
 bool Index::lacks_floats() const {
@@ -105,7 +106,7 @@ void Index::refine(const Document& document) {
   const auto at = latest_->locate(document.id, *keys_);
   if (!at || !latest_->record_at(*at).has_values(document.hash)) return;
   std::vector<Serial> serials(stores_.size(), Serial{latest_->record_at(*at).serial});
-  const Layout& layout = *latest_->layout;  // all versions share it
+  const SegmentLayout& layout = *latest_->layout;  // all versions share it
   lock.unlock();
   for (const FieldValue value : document.values) {
     const Field& field = layout.definition->fields[value.field];
@@ -131,14 +132,14 @@ bool Index::is_unchanged(const Document& document) const {
 }
 
 bool Index::merge(Urgency urgency, Budget& budget) {
-  return merge([&](std::span<Part> all) { return choose_merge(all, urgency); }, budget);
+  return merge([&](std::span<LiveSegment> all) { return choose_merge(all, urgency); }, budget);
 }
 
 bool Index::merge(const ChooseParts& choose, Budget& budget) {
   MutexLock lock(mutex_);
   Contents next = *latest_;
-  const std::span<Part> parts = choose(next.parts);
-  const auto is_taken = [](const Part& part) { return part.merge != nullptr; };
+  const std::span<LiveSegment> parts = choose(next.parts);
+  const auto is_taken = [](const LiveSegment& part) { return part.merge != nullptr; };
   if (parts.empty() || std::ranges::any_of(parts, is_taken)) return false;
   Merge work(parts, next.version);
   install(std::move(next));
@@ -154,10 +155,10 @@ bool Index::merge(const ChooseParts& choose, Budget& budget) {
   return true;
 }
 
-Snapshot Index::install(Contents next) {
+IndexSnapshot Index::install(Contents next) {
   next.key_bytes = keys_->bytes();
   urgency_ = urgency_of(next.parts);
-  Snapshot installed = std::make_shared<const Contents>(std::move(next));
+  IndexSnapshot installed = std::make_shared<const Contents>(std::move(next));
   latest_ = installed.get();
   const MutexLock lock(snapshot_mutex_, MutexLock::Spinning{});
   return std::exchange(snapshot_, std::move(installed));

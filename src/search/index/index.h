@@ -23,18 +23,18 @@
 
 namespace cobnut::search {
 
-class Batch;
+class IndexBatch;
 class KeyTable;
 class VectorStore;
 struct Contents;
-struct Location;
-struct Part;
+struct DocAddress;
+struct LiveSegment;
 enum class Urgency : uint8_t;
 
 // match/matcher.h reads it, without a lock. It may outlive its index.
-using Snapshot = std::shared_ptr<const Contents>;
+using IndexSnapshot = std::shared_ptr<const Contents>;
 // It owns all that it needs. It may be dropped without being published.
-using Built = std::shared_ptr<Batch>;
+using BuiltBatch = std::shared_ptr<IndexBatch>;
 
 class Index {
  public:
@@ -43,13 +43,13 @@ class Index {
 
   // Several may run at once. The last document of a key wins. If maintain() has fallen behind, a
   // build merges first, which bounds the number of segments. Null: the budget has failed.
-  Built build(std::span<const Document> documents, Budget& budget);
+  BuiltBatch build(std::span<const Document> documents, Budget& budget);
   // REQUIRES: batches are published one at a time, in the order of their writes.
-  void publish(const Built& built);
+  void publish(const BuiltBatch& built);
 
-  Snapshot snapshot() const;
+  IndexSnapshot snapshot() const;
   // Where a snapshot has the key's latest document.
-  std::optional<Location> locate(KeyId id, const Contents& contents) const;
+  std::optional<DocAddress> locate(KeyId id, const Contents& contents) const;
 
   bool needs_maintenance() const;  // False also while other threads do all that is due.
   // Does one merge, and a stretch of work on each graph. False: there was nothing to do. If the
@@ -69,20 +69,20 @@ class Index {
   IndexStats stats() const;
 
  private:
-  using ChooseParts = std::function<std::span<Part>(std::span<Part>)>;
+  using ChooseParts = std::function<std::span<LiveSegment>(std::span<LiveSegment>)>;
 
   bool is_unchanged(const Document& document) const;
   bool merge(Urgency urgency, Budget& budget);
   bool merge(const ChooseParts& choose, Budget& budget);
   // Returns the old contents, so that the caller frees their segments outside of the mutex.
-  Snapshot install(Contents next) NEEDS(mutex_);
+  IndexSnapshot install(Contents next) NEEDS(mutex_);
 
   mutable Mutex mutex_;  // orders all changes
   const std::unique_ptr<KeyTable> keys_ GUARDED_BY(mutex_);
   const Contents* latest_ GUARDED_BY(mutex_) = nullptr;  // what snapshot_ points to
 
   mutable Mutex snapshot_mutex_;  // held only to copy the pointer
-  Snapshot snapshot_ GUARDED_BY(snapshot_mutex_);
+  IndexSnapshot snapshot_ GUARDED_BY(snapshot_mutex_);
 
   std::atomic<Urgency> urgency_{};
   std::vector<VectorStore*> stores_;          // fixed; the contents own them

@@ -19,7 +19,7 @@ void add_renewals(std::span<const Document> documents, Renewals& renewals, Budge
 }
 
 // Keeps the records, the table of keys and the vector stores in step.
-class Batch::Editor {
+class IndexBatch::Editor {
  public:
   Editor(Contents& next, KeyTable& keys) : next_(next), keys_(keys) {}
 
@@ -38,18 +38,18 @@ class Batch::Editor {
   }
 
   void add(const std::shared_ptr<Segment>& segment, std::span<const Addition> additions) {
-    constexpr Ordinal kPrefetchAhead = 4;
+    constexpr DocId kPrefetchAhead = 4;
     const uint32_t part = next_.parts.size();
     next_.add(segment);
-    for (Ordinal ordinal = 0; ordinal < segment->size(); ordinal++) {
-      const Ordinal ahead = ordinal + kPrefetchAhead;
+    for (DocId doc_id = 0; doc_id < segment->size(); doc_id++) {
+      const DocId ahead = doc_id + kPrefetchAhead;
       if (ahead < segment->size()) keys_.prefetch_for(segment->records[ahead].id());
-      add({part, ordinal}, additions[ordinal]);
+      add({part, doc_id}, additions[doc_id]);
     }
   }
 
  private:
-  void add(Location at, const Addition& addition) {
+  void add(DocAddress at, const Addition& addition) {
     const DocumentRecord& record = next_.record_at(at);
     if (const auto old = next_.locate(record.id(), keys_)) {
       const bool may_stay = !addition.is_rewrite && !record.failed;
@@ -62,13 +62,13 @@ class Batch::Editor {
     }
   }
 
-  bool renew(Location at, uint64_t hash, int64_t expiry_ms) {
+  bool renew(DocAddress at, uint64_t hash, int64_t expiry_ms) {
     if (!next_.record_at(at).has_values(hash)) return false;
     edit(at).expiry_ms.set(expiry_ms);
     return true;
   }
 
-  void remove(Location at) {
+  void remove(DocAddress at) {
     const DocumentRecord& record = next_.record_at(at);
     keys_.remove(record.id(), record.serial);
     for (const Contents::Vectors& field : next_.vectors) {
@@ -77,23 +77,24 @@ class Batch::Editor {
     kill(at);
   }
 
-  void kill(Location at) {
+  void kill(DocAddress at) {
     edit(at).died.set(next_.version);
     next_.count_dead(at);
   }
 
-  DocumentRecord& edit(Location at) {
-    const Part& part = next_.parts[at.part];
-    if (part.merge != nullptr) part.merge->note_change(*part.segment, at.ordinal);
-    return part.segment->records[at.ordinal];
+  DocumentRecord& edit(DocAddress at) {
+    const LiveSegment& part = next_.parts[at.part];
+    if (part.merge != nullptr) part.merge->note_change(*part.segment, at.doc_id);
+    return part.segment->records[at.doc_id];
   }
 
   Contents& next_;
   KeyTable& keys_;
 };
 
-void Batch::build(const Contents& contents, std::span<const KeyChange> changes, Budget& budget) {
-  const Layout& layout = *contents.layout;
+void IndexBatch::build(const Contents& contents, std::span<const KeyChange> changes,
+                       Budget& budget) {
+  const SegmentLayout& layout = *contents.layout;
   for (auto& segment : build_segments(layout, changes, budget)) {
     segments_.push_back(std::move(segment));
   }
@@ -114,7 +115,7 @@ void Batch::build(const Contents& contents, std::span<const KeyChange> changes, 
   }
 }
 
-void Batch::apply(Contents& next, KeyTable& keys) {
+void IndexBatch::apply(Contents& next, KeyTable& keys) {
   next.version++;
   Editor editor(next, keys);
   for (const KeyId id : removals_) editor.remove(id);

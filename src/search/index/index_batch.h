@@ -21,7 +21,7 @@ constexpr size_t kStepsPerKeyLookup = 20;
 // Notes the documents of Kind::kRenewed. Any later document of a key ends its renewal.
 void add_renewals(std::span<const Document> documents, Renewals& renewals, Budget& budget);
 
-class Batch {
+class IndexBatch {
  public:
   void add_removal(KeyId id) { removals_.push_back(id); }
   void add_unchanged(const Document& document) { unchanged_.push_back(document); }

@@ -155,7 +155,7 @@ class Comparison {
     }
   }
 
-  void check(const Snapshot& snapshot, Strictness strictness) {
+  void check(const IndexSnapshot& snapshot, Strictness strictness) {
     const std::string text = random_.below(10) == 0 ? "*" : random_.query(random_.below(4));
     CAPTURE(text);
     const Query query = index_.parse('(' + text + ")=>[KNN 1 @v $v]", random_.vector());
@@ -197,7 +197,7 @@ class Comparison {
     return NAN;
   }
 
-  void ask_model(const Node& root) {
+  void ask_model(const QueryNode& root) {
     const Model model(*index_.definition, documents_);
     const auto& keys = options_.keys;
     for (const auto& document : documents_) {
@@ -242,7 +242,7 @@ class Comparison {
     }
   }
 
-  void check_listings(const Snapshot& snapshot) const {
+  void check_listings(const IndexSnapshot& snapshot) const {
     std::set<std::string> tags;
     std::vector<KeyId> failed;
     for (const auto& document : documents_) {
@@ -293,12 +293,12 @@ class Simulation {
       batch = random_.batch();
       documents_ = changed(documents_, batch, *index_.definition);
     }
-    std::vector<Built> built(batches.size());
+    std::vector<BuiltBatch> built(batches.size());
     for (size_t i = 0; i < built.size(); i++) {
       const size_t at = builds_out_of_order_ ? built.size() - 1 - i : i;
       built[at] = index_.build(batches[at], budget_);
     }
-    for (const Built& batch : built) index_.publish(batch);
+    for (const BuiltBatch& batch : built) index_.publish(batch);
   }
 
   void maintain() {
@@ -317,7 +317,7 @@ class Simulation {
     for (uint32_t left = random_.below(5) == 0 ? 20 : 2; left > 0; left--) {
       const std::vector<Document> batch = random_.batch();
       Budget budget;
-      const Snapshot snapshot = overlay.add(batch, budget);
+      const IndexSnapshot snapshot = overlay.add(batch, budget);
       documents = changed(documents, batch, *index_.definition);
       if (left <= 2) compare(documents).check(snapshot, Comparison::kScores);
     }
@@ -338,7 +338,7 @@ class Simulation {
   Budget budget_;
   IndexFixture index_{kSchema};
   ModelDocuments documents_, old_documents_;
-  Snapshot old_ = index_.snapshot();
+  IndexSnapshot old_ = index_.snapshot();
 };
 
 }  // namespace
@@ -366,12 +366,12 @@ TEST_CASE("threads build, publish, merge and query one search index") {
     Generator own(seed);
     Budget budget;
     for (uint32_t at = taken++; at < batches.size(); at = taken++) {
-      const Built built = index.build(batches[at], budget);
+      const BuiltBatch built = index.build(batches[at], budget);
       for (uint32_t seen = published; seen != at; seen = published) published.wait(seen);
       index.publish(built);
       published++;
       published.notify_all();
-      const Snapshot snapshot = index.snapshot();
+      const IndexSnapshot snapshot = index.snapshot();
       if (index.needs_maintenance()) index.maintain(budget);
       Comparison(index, versions[snapshot->version], own, 0).check(snapshot, Comparison::kScores);
       CHECK(index.stats().documents <= kKeys);

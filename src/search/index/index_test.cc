@@ -63,7 +63,7 @@ TEST_CASE("a renewal changes the expiry of the document before it, and privately
   const std::vector<Document> changes = {renewal(0), renewal(1), all[1],
                                          all[3],     renewal(3), renewal(9)};
   Budget budget;
-  const Snapshot overlay = Overlay(index, index.snapshot()).add(changes, budget);
+  const IndexSnapshot overlay = Overlay(index, index.snapshot()).add(changes, budget);
   std::set<KeyId> left;
   Matcher(overlay, index.parse("*").root, {6}, budget).for_each([&](const Match& match) {
     left.insert(match.id());
@@ -80,7 +80,7 @@ TEST_CASE("a document that seemed unchanged is indexed if an earlier batch repla
   IndexFixture index("t TAG");
   Budget budget;
   index.write(tagged(0, 2));
-  const Built later = index.build(tagged(0, 2), budget);
+  const BuiltBatch later = index.build(tagged(0, 2), budget);
   index.write({IndexFixture::document(0, {"other"}), IndexFixture::removal(1)});
   index.publish(later);
   CHECK(count(index, "@t:{all}") == 2);
@@ -135,7 +135,7 @@ TEST_CASE("a large batch is built in steps, as several segments, and may be aban
   const std::vector<Document> documents = tagged(0, 10'000);
   int rests = 0;
   InterruptedBudget patient([&](Budget&) { rests++; });
-  const Built built = index.build(documents, patient);
+  const BuiltBatch built = index.build(documents, patient);
   CHECK(rests > 100);
   for (int left : {1, rests / 2, rests - 1}) {
     InterruptedBudget budget([&](Budget& self) {

@@ -10,8 +10,8 @@ namespace {
 
 // The terms of one source that have not been merged yet.
 struct TermStream {
-  TermStream(const Terms& terms, const Renumbering& new_ordinals)
-      : reader(terms), renumbering(&new_ordinals) {
+  TermStream(const Terms& terms, const Renumbering& new_doc_ids)
+      : reader(terms), renumbering(&new_doc_ids) {
     note_head();
   }
 
@@ -20,8 +20,8 @@ struct TermStream {
   void copy_postings(TermsWriter& writer, Budget& budget) const {
     PostingsReader postings(reader.postings(), TermSpace::is_word(reader.term()));
     for (; !postings.ended() && budget.step(); postings.next()) {
-      const Ordinal ordinal = (*renumbering)[postings.ordinal()];
-      if (ordinal != kNoOrdinal) writer.add_posting(ordinal, postings.occurrences());
+      const DocId doc_id = (*renumbering)[postings.doc_id()];
+      if (doc_id != kNoDocId) writer.add_posting(doc_id, postings.occurrences());
     }
   }
 
@@ -47,13 +47,13 @@ bool find_least(std::span<TermStream> streams, std::vector<TermStream*>& least) 
 
 }  // namespace
 
-Merge::Merge(std::span<Part> parts, uint64_t version) : version_(version) {
+Merge::Merge(std::span<LiveSegment> parts, uint64_t version) : version_(version) {
   sources_.reserve(parts.size());
-  for (Part& part : parts) {
+  for (LiveSegment& part : parts) {
     ASSERT(part.merge == nullptr && !part.is_all_dead());
     part.merge = this;
     documents_ += part.segment->size() - part.dead;
-    sources_.push_back({part.segment, OrdinalSet(part.segment->size())});
+    sources_.push_back({part.segment, DocIdSet(part.segment->size())});
   }
 }
 
@@ -65,19 +65,19 @@ void Merge::run(Budget& budget) {
   if (!budget.ok()) merged_ = nullptr;
 }
 
-void Merge::note_change(const Segment& segment, Ordinal ordinal) {
+void Merge::note_change(const Segment& segment, DocId doc_id) {
   for (Source& source : sources_) {
-    if (source.segment.get() == &segment) source.changed.add(ordinal);
+    if (source.segment.get() == &segment) source.changed.add(doc_id);
   }
 }
 
 void Merge::end(Contents& next) {
   const auto first = std::find_if(next.parts.begin(), next.parts.end(),
-                                  [this](const Part& part) { return part.merge == this; });
-  for (Part& part : std::span(first, sources_.size())) part.merge = nullptr;
+                                  [this](const LiveSegment& part) { return part.merge == this; });
+  for (LiveSegment& part : std::span(first, sources_.size())) part.merge = nullptr;
   if (merged_ != nullptr) {
     ASSERT_EQ(merged_->size(), documents_);
-    *first = Part(merged_);
+    *first = LiveSegment(merged_);
     for (const Source& source : sources_) repeat_changes(source, *first);
     next.parts.erase(first + 1, first + sources_.size());
   }
@@ -86,14 +86,14 @@ void Merge::end(Contents& next) {
 
 void Merge::copy_documents(Source& source, Budget& budget) {
   const Segment& from = *source.segment;
-  source.renumbering.assign(from.size(), kNoOrdinal);
-  for (Ordinal ordinal = 0; ordinal < from.size() && budget.step(2); ordinal++) {
-    const DocumentRecord& record = from.records[ordinal];
+  source.renumbering.assign(from.size(), kNoDocId);
+  for (DocId doc_id = 0; doc_id < from.size() && budget.step(2); doc_id++) {
+    const DocumentRecord& record = from.records[doc_id];
     if (record.is_dead_at(version_)) continue;
-    source.renumbering[ordinal] = merged_->size();
+    source.renumbering[doc_id] = merged_->size();
     merged_->records.push_back(record);
     merged_->weight += record.weight();
-    if (!from.norms.empty()) merged_->norms.push_back(from.norms[ordinal]);
+    if (!from.norms.empty()) merged_->norms.push_back(from.norms[doc_id]);
   }
   merged_->serial_counts.append(from.serial_counts, source.renumbering, budget);
   for (size_t i = 0; i < from.numbers.size(); i++) {
@@ -126,15 +126,15 @@ Terms Merge::merge_terms(Budget& budget) const {
 }
 
 // A document that changed was live after the merge began, so the new segment has it.
-void Merge::repeat_changes(const Source& source, Part& merged) {
-  for (Ordinal at = source.changed.seek(0); at != kNoOrdinal; at = source.changed.seek(at + 1)) {
-    const Ordinal ordinal = source.renumbering[at];
-    ASSERT(ordinal != kNoOrdinal);
+void Merge::repeat_changes(const Source& source, LiveSegment& merged) {
+  for (DocId at = source.changed.seek(0); at != kNoDocId; at = source.changed.seek(at + 1)) {
+    const DocId doc_id = source.renumbering[at];
+    ASSERT(doc_id != kNoDocId);
     const DocumentRecord& original = source.segment->records[at];
-    DocumentRecord& copy = merged.segment->records[ordinal];
+    DocumentRecord& copy = merged.segment->records[doc_id];
     copy.expiry_ms.set(original.expiry_ms.get());
     copy.died.set(original.died.get());
-    if (copy.died.get() != DocumentRecord::kAlive) merged.count_dead(ordinal);
+    if (copy.died.get() != DocumentRecord::kAlive) merged.count_dead(doc_id);
   }
 }
 

@@ -15,24 +15,24 @@ namespace cobnut::search {
 
 class Merge {
  public:
-  Merge(std::span<Part> parts, uint64_t version);  // marks the parts as its own
+  Merge(std::span<LiveSegment> parts, uint64_t version);  // marks the parts as its own
   Merge(const Merge&) = delete;
 
   void run(Budget& budget);
-  void note_change(const Segment& segment, Ordinal ordinal);
+  void note_change(const Segment& segment, DocId doc_id);
   // Replaces its parts by the new segment. If the budget has failed, it only releases them.
   void end(Contents& next);
 
  private:
   struct Source {
     std::shared_ptr<const Segment> segment;
-    OrdinalSet changed;
+    DocIdSet changed;
     Renumbering renumbering = {};
   };
 
   void copy_documents(Source& source, Budget& budget);
   Terms merge_terms(Budget& budget) const;
-  static void repeat_changes(const Source& source, Part& merged);
+  static void repeat_changes(const Source& source, LiveSegment& merged);
 
   std::vector<Source> sources_;
   uint64_t version_;

@@ -19,11 +19,11 @@ enum class Urgency : uint8_t {
 };
 
 // The cheapest merge of that urgency. Empty: there is none.
-std::span<Part> choose_merge(std::span<Part> parts, Urgency urgency);
-Urgency urgency_of(std::span<Part> parts);
+std::span<LiveSegment> choose_merge(std::span<LiveSegment> parts, Urgency urgency);
+Urgency urgency_of(std::span<LiveSegment> parts);
 
 // Each segment has a dictionary of its own, so a merge saves memory: at best all but the largest
 // segment. Returns the first neighbours for which that exceeds `bytes`. They may be in a merge.
-std::span<Part> choose_shrinking_merge(std::span<Part> parts, size_t bytes);
+std::span<LiveSegment> choose_shrinking_merge(std::span<LiveSegment> parts, size_t bytes);
 
 }  // namespace cobnut::search

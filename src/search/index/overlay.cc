@@ -10,12 +10,12 @@
 
 namespace cobnut::search {
 
-Overlay::Overlay(const Index& index, const Snapshot& base)
+Overlay::Overlay(const Index& index, const IndexSnapshot& base)
     : index_(index), contents_(std::make_shared<Contents>(*base)) {
-  for (Part& part : contents_->parts) part.merge = nullptr;
+  for (LiveSegment& part : contents_->parts) part.merge = nullptr;
 }
 
-Snapshot Overlay::add(std::span<const Document> documents, Budget& budget) {
+IndexSnapshot Overlay::add(std::span<const Document> documents, Budget& budget) {
   ASSERT(!is_in_use());
   add_renewals(documents, contents_->renewals, budget);
   std::vector<KeyChange> changes = net_changes(documents, budget);
@@ -24,7 +24,7 @@ Snapshot Overlay::add(std::span<const Document> documents, Budget& budget) {
   }
   contents_->drop_dead_parts();
   merge(budget);
-  for (const Part& part : own_parts()) budget.take(part.live_bytes());
+  for (const LiveSegment& part : own_parts()) budget.take(part.live_bytes());
 
   std::erase_if(changes, [](const KeyChange& change) { return change.is_removal(); });
   for (const auto& segment : build_segments(*contents_->layout, changes, budget)) {
@@ -42,14 +42,14 @@ void Overlay::hide(KeyId id) {
     // The index may be ahead of the base, and miss the old document. That only shifts scores a bit.
     if (const auto old = index_.locate(id, *contents_)) contents_->count_dead(*old);
   } else if (const auto own = contents_->locate(std::exchange(entry->second, 0))) {
-    contents_->parts[own->part].segment->records[own->ordinal].died.set(contents_->version);
+    contents_->parts[own->part].segment->records[own->doc_id].died.set(contents_->version);
     contents_->count_dead(*own);
   }
 }
 
 void Overlay::merge(Budget& budget) {
   while (budget.ok()) {
-    const std::span<Part> parts = choose_merge(own_parts(), Urgency::kDue);
+    const std::span<LiveSegment> parts = choose_merge(own_parts(), Urgency::kDue);
     if (parts.empty()) return;
     Merge work(parts, contents_->version);
     work.run(budget);
@@ -57,8 +57,8 @@ void Overlay::merge(Budget& budget) {
   }
 }
 
-std::span<Part> Overlay::own_parts() {
-  const auto is_shared = [&](const Part& part) {
+std::span<LiveSegment> Overlay::own_parts() {
+  const auto is_shared = [&](const LiveSegment& part) {
     return part.first_serial <= contents_->last_published;
   };
   return {std::ranges::partition_point(contents_->parts, is_shared), contents_->parts.end()};

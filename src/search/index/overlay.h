@@ -11,22 +11,22 @@
 
 namespace cobnut::search {
 
-struct Part;
+struct LiveSegment;
 
 class Overlay {
  public:
   // `base` is a snapshot of `index`, which must outlive the overlay.
-  Overlay(const Index& index, const Snapshot& base);
+  Overlay(const Index& index, const IndexSnapshot& base);
 
   // Returns the base with all changes so far, whose memory stays counted in the budget. If that
   // fails, the overlay is void. REQUIRES: !is_in_use()
-  Snapshot add(std::span<const Document> documents, Budget& budget);
+  IndexSnapshot add(std::span<const Document> documents, Budget& budget);
   bool is_in_use() const { return contents_.use_count() > 1; }  // a result of add() still exists
 
  private:
   void hide(KeyId id);
   void merge(Budget& budget);
-  std::span<Part> own_parts();
+  std::span<LiveSegment> own_parts();
 
   const Index& index_;
   std::shared_ptr<Contents> contents_;

@@ -20,23 +20,23 @@ class Lookup {
       : contents_(contents), scoring_(scoring), memory_(memory), budget_(budget) {}
 
   void fill(Clause& clause) {
-    const Node& node = *clause.node;
+    const QueryNode& node = *clause.node;
     if (!budget_.step() || !memory_.take(sizeof(Clause) + kCursorBytes)) return;
     clause.children.reserve(node.children.size());
-    for (const Node& child : node.children) {
+    for (const QueryNode& child : node.children) {
       clause.children.push_back({&child});
       fill(clause.children.back());
     }
     switch (node.kind) {
-      case Node::Kind::kTerm:
+      case QueryNode::Kind::kTerm:
         return find_term(clause, TermSpace::words(), node.term);
-      case Node::Kind::kTag:
+      case QueryNode::Kind::kTag:
         return find_term(clause, TermSpace::tags(node.field), node.term);
-      case Node::Kind::kMissing:
+      case QueryNode::Kind::kMissing:
         return find_term(clause, TermSpace::missing(node.field), {});
-      case Node::Kind::kTermPattern:
+      case QueryNode::Kind::kTermPattern:
         return expand(clause, TermSpace::words());
-      case Node::Kind::kTagPattern:
+      case QueryNode::Kind::kTagPattern:
         return expand(clause, TermSpace::tags(node.field));
       default:
         return;
@@ -49,7 +49,7 @@ class Lookup {
   void find_term(Clause& clause, TermSpace space, Bytes text) {
     const std::string term = space.term(text);
     const uint64_t hash = keyed_hash(term);
-    for (const Part& part : contents_.parts) part.segment->terms.prefetch_for(hash);
+    for (const LiveSegment& part : contents_.parts) part.segment->terms.prefetch_for(hash);
     for (uint32_t part = 0; part < contents_.parts.size(); part++) {
       const Bytes postings = contents_.parts[part].segment->terms.find(term, hash);
       if (!postings.empty()) add_list(clause, {postings, part, 0});
@@ -60,9 +60,9 @@ class Lookup {
   }
 
   bool has_variants(const Clause& clause, uint32_t part) const {
-    const Node::Kind kind = clause.node->kind;
+    const QueryNode::Kind kind = clause.node->kind;
     return contents_.parts[part].segment->terms.has_tag_variants() &&
-           (kind == Node::Kind::kTag || kind == Node::Kind::kTagPattern);
+           (kind == QueryNode::Kind::kTag || kind == QueryNode::Kind::kTagPattern);
   }
 
   void find_variant(Clause& clause, uint32_t part) {
@@ -117,13 +117,13 @@ class Lookup {
     }
   }
 
-  double count_live(const Part& part, PostingsReader postings) {
+  double count_live(const LiveSegment& part, PostingsReader postings) {
     if (part.dead == 0 || postings.count() > kCountedPostingsMax) {
       return postings.count() * (1 - static_cast<double>(part.dead) / part.segment->size());
     }
     uint32_t live = 0;
     for (; !postings.ended() && budget_.step(2); postings.next()) {
-      live += contents_.is_live(part.segment->records[postings.ordinal()]) ? 1 : 0;
+      live += contents_.is_live(part.segment->records[postings.doc_id()]) ? 1 : 0;
     }
     return live;
   }
@@ -136,7 +136,7 @@ class Lookup {
 
 }  // namespace
 
-Clause look_up(const Node& root, const Contents& contents, const Scoring& scoring,
+Clause look_up(const QueryNode& root, const Contents& contents, const Scoring& scoring,
                Reservation& memory, Budget& budget) {
   Clause clause{&root};
   Lookup(contents, scoring, memory, budget).fill(clause);

@@ -24,10 +24,10 @@ struct Clause {
   };
 
   bool has_words() const {
-    return node->kind == Node::Kind::kTerm || node->kind == Node::Kind::kTermPattern;
+    return node->kind == QueryNode::Kind::kTerm || node->kind == QueryNode::Kind::kTermPattern;
   }
 
-  const Node* node;
+  const QueryNode* node;
   std::vector<Clause> children = {};
   std::vector<List> lists = {};   // by part
   std::vector<double> idfs = {};  // empty: the score needs none
@@ -35,7 +35,7 @@ struct Clause {
   std::optional<std::vector<Neighbour>> neighbours = {};
 };
 
-Clause look_up(const Node& root, const Contents& contents, const Scoring& scoring,
+Clause look_up(const QueryNode& root, const Contents& contents, const Scoring& scoring,
                Reservation& memory, Budget& budget);
 
 }  // namespace cobnut::search

@@ -9,44 +9,44 @@
 namespace cobnut::search {
 namespace {
 
-class AllWalker final : public Walker {
+class AllIterator final : public DocIterator {
  public:
-  explicit AllWalker(const WalkContext& context) : context_(context) {
-    estimate = context.segment.size();
+  explicit AllIterator(const IteratorContext& context) : context_(context) {
+    size_hint = context.segment.size();
   }
 
-  Ordinal seek(Ordinal target) override { return target < estimate ? target : kNoOrdinal; }
-  bool contains(Ordinal) override { return true; }
+  DocId seek(DocId target) override { return target < size_hint ? target : kNoDocId; }
+  bool contains(DocId) override { return true; }
 
  private:
-  double unweighted_score(Ordinal ordinal) override {
-    return context_.scoring.of_term(1, 1, context_.segment.norms_of(ordinal));
+  double unweighted_score(DocId doc_id) override {
+    return context_.scoring.of_term(1, 1, context_.segment.norms_of(doc_id));
   }
 
-  const WalkContext& context_;
+  const IteratorContext& context_;
 };
 
-class PostingsWalker final : public Walker {
+class PostingsIterator final : public DocIterator {
  public:
-  PostingsWalker(const Clause& clause, const Clause::List& list, const WalkContext& context)
+  PostingsIterator(const Clause& clause, const Clause::List& list, const IteratorContext& context)
       : context_(context),
         clause_(clause),
         postings_(list.postings, clause.has_words()),
         idf_(clause.idfs.empty() ? 1 : clause.idfs[list.term]),
         takes_any_field_(!clause.has_words() ||
                          clause.node->fields.size() == context.segment.layout.texts.size()) {
-    estimate = postings_.count();
+    size_hint = postings_.count();
   }
 
-  Ordinal seek(Ordinal target) override {
+  DocId seek(DocId target) override {
     context_.budget.step(postings_.seek(target) / 2);
     while (!postings_.ended() && !is_in_fields()) postings_.next();
-    return postings_.ordinal();
+    return postings_.doc_id();
   }
 
-  bool contains(Ordinal ordinal) override {
-    context_.budget.step(postings_.seek(ordinal) / 2);
-    return postings_.ordinal() == ordinal && is_in_fields();
+  bool contains(DocId doc_id) override {
+    context_.budget.step(postings_.seek(doc_id) / 2);
+    return postings_.doc_id() == doc_id && is_in_fields();
   }
 
   void add_positions(Positions& positions) override {
@@ -57,11 +57,11 @@ class PostingsWalker final : public Walker {
 
  private:
   // As in Redis, the frequency counts all fields, also those that the query does not name.
-  double unweighted_score(Ordinal ordinal) override {
+  double unweighted_score(DocId doc_id) override {
     if (!clause_.has_words()) return context_.scoring.of_filter();
     double frequency = 0;
     for_each_occurrence([&](const Field& field, uint32_t) { frequency += field.weight; });
-    return context_.scoring.of_term(idf_, frequency, context_.segment.norms_of(ordinal));
+    return context_.scoring.of_term(idf_, frequency, context_.segment.norms_of(doc_id));
   }
 
   bool takes(const Field& field) const {
@@ -85,7 +85,7 @@ class PostingsWalker final : public Walker {
                                                 });
   }
 
-  const WalkContext& context_;
+  const IteratorContext& context_;
   const Clause& clause_;
   PostingsReader postings_;
   double idf_;
@@ -93,14 +93,14 @@ class PostingsWalker final : public Walker {
 };
 
 // To lead, it collects the documents of its runs of sorted values. A probe reads the column.
-class NumbersWalker final : public Walker {
+class NumbersIterator final : public DocIterator {
  public:
-  NumbersWalker(const Node& node, const WalkContext& context)
+  NumbersIterator(const QueryNode& node, const IteratorContext& context)
       : context_(context),
         node_(node),
         column_(context.segment.numbers_of(node.field)),
         memory_(context.budget) {
-    if (node.kind == Node::Kind::kNumbers) {
+    if (node.kind == QueryNode::Kind::kNumbers) {
       add_run(node.numbers.min, node.numbers.max);
       return;
     }
@@ -109,30 +109,30 @@ class NumbersWalker final : public Walker {
     }
   }
 
-  Ordinal seek(Ordinal target) override {
-    if (!members_ && !collect()) return kNoOrdinal;
+  DocId seek(DocId target) override {
+    if (!members_ && !collect()) return kNoDocId;
     return members_->seek(target);
   }
 
-  bool contains(Ordinal ordinal) override {
-    const std::span<const double> values = column_.of(ordinal);
+  bool contains(DocId doc_id) override {
+    const std::span<const double> values = column_.of(doc_id);
     return std::any_of(values.begin(), values.end(), [this](double value) { return takes(value); });
   }
 
  private:
   static constexpr size_t kStepsPerRun = 50, kStepsPerDistance = 8;
 
-  double unweighted_score(Ordinal) override { return context_.scoring.of_filter(); }
-  geo::Position center() const { return {node_.circle.longitude, node_.circle.latitude}; }
+  double unweighted_score(DocId) override { return context_.scoring.of_filter(); }
+  geo::Coordinates center() const { return {node_.circle.longitude, node_.circle.latitude}; }
 
   void add_run(double min, double max) {
     runs_.push_back(column_.between(min, max));
-    estimate += runs_.back().size();
+    size_hint += runs_.back().size();
     context_.budget.step(kStepsPerRun);
   }
 
   bool takes(double value) const {
-    if (node_.kind == Node::Kind::kNumbers) {
+    if (node_.kind == QueryNode::Kind::kNumbers) {
       return context_.budget.step() && node_.numbers.contains(value);
     }
     return context_.budget.step(kStepsPerDistance) &&
@@ -140,7 +140,7 @@ class NumbersWalker final : public Walker {
   }
 
   bool collect() {
-    const Ordinal size = context_.segment.size();
+    const DocId size = context_.segment.size();
     if (!memory_.take(size / 8) || !context_.budget.step(size / 512)) return false;
     members_.emplace(size);
     for (const std::span<const uint32_t> run : runs_) {
@@ -151,50 +151,53 @@ class NumbersWalker final : public Walker {
     return true;
   }
 
-  const WalkContext& context_;
-  const Node& node_;
+  const IteratorContext& context_;
+  const QueryNode& node_;
   const NumberColumn& column_;
   std::vector<std::span<const uint32_t>> runs_;
-  std::optional<OrdinalSet> members_;
+  std::optional<DocIdSet> members_;
   Reservation memory_;
 };
 
-class NeighboursWalker final : public Walker {
+class NeighboursIterator final : public DocIterator {
  public:
-  NeighboursWalker(std::span<const Neighbour> neighbours, const WalkContext& context)
+  NeighboursIterator(std::span<const Neighbour> neighbours, const IteratorContext& context)
       : context_(context), rest_(neighbours) {
-    estimate = neighbours.size();
+    size_hint = neighbours.size();
   }
 
-  Ordinal seek(Ordinal target) override {
+  DocId seek(DocId target) override {
     for (; !rest_.empty() && context_.budget.step(); rest_ = rest_.subspan(1)) {
-      if (rest_.front().match.ordinal >= target) return rest_.front().match.ordinal;
+      if (rest_.front().match.doc_id >= target) return rest_.front().match.doc_id;
     }
-    return kNoOrdinal;
+    return kNoDocId;
   }
-  bool contains(Ordinal ordinal) override { return seek(ordinal) == ordinal; }
+  bool contains(DocId doc_id) override { return seek(doc_id) == doc_id; }
 
  private:
-  double unweighted_score(Ordinal) override { return context_.scoring.of_filter(); }
+  double unweighted_score(DocId) override { return context_.scoring.of_filter(); }
 
-  const WalkContext& context_;
+  const IteratorContext& context_;
   std::span<const Neighbour> rest_;
 };
 
 }  // namespace
 
-WalkerPtr walk_all(const WalkContext& context) { return std::make_unique<AllWalker>(context); }
-
-WalkerPtr walk_postings(const Clause& clause, const Clause::List& list,
-                        const WalkContext& context) {
-  return std::make_unique<PostingsWalker>(clause, list, context);
+DocIteratorPtr iterate_all(const IteratorContext& context) {
+  return std::make_unique<AllIterator>(context);
 }
 
-WalkerPtr walk_numbers(const Node& node, const WalkContext& context) {
-  return std::make_unique<NumbersWalker>(node, context);
+DocIteratorPtr iterate_postings(const Clause& clause, const Clause::List& list,
+                                const IteratorContext& context) {
+  return std::make_unique<PostingsIterator>(clause, list, context);
 }
 
-WalkerPtr walk_neighbours(std::span<const Neighbour> by_serial, const WalkContext& context) {
+DocIteratorPtr iterate_numbers(const QueryNode& node, const IteratorContext& context) {
+  return std::make_unique<NumbersIterator>(node, context);
+}
+
+DocIteratorPtr iterate_neighbours(std::span<const Neighbour> by_serial,
+                                  const IteratorContext& context) {
   const Serial first_serial = context.segment.records.front().serial;
   const auto first = std::partition_point(by_serial.begin(), by_serial.end(), [&](auto& neighbour) {
     return neighbour.match.serial() < first_serial;
@@ -202,7 +205,7 @@ WalkerPtr walk_neighbours(std::span<const Neighbour> by_serial, const WalkContex
   const auto end = std::partition_point(first, by_serial.end(), [&](auto& neighbour) {
     return neighbour.match.segment == &context.segment;
   });
-  return std::make_unique<NeighboursWalker>(std::span(first, end), context);
+  return std::make_unique<NeighboursIterator>(std::span(first, end), context);
 }
 
 }  // namespace cobnut::search

@@ -1,13 +1,16 @@
-// The walkers that read a segment. Those of doc_iterator.cc combine them.
+// The iterators that read a segment. Those of doc_iterator.cc combine them.
 #pragma once
 
 #include "search/match/doc_iterator.h"
 
 namespace cobnut::search {
 
-WalkerPtr walk_all(const WalkContext& context);
-WalkerPtr walk_postings(const Clause& clause, const Clause::List& list, const WalkContext& context);
-WalkerPtr walk_numbers(const Node& node, const WalkContext& context);  // a range or a circle
-WalkerPtr walk_neighbours(std::span<const Neighbour> by_serial, const WalkContext& context);
+DocIteratorPtr iterate_all(const IteratorContext& context);
+DocIteratorPtr iterate_postings(const Clause& clause, const Clause::List& list,
+                                const IteratorContext& context);
+DocIteratorPtr iterate_numbers(const QueryNode& node,
+                               const IteratorContext& context);  // a range or a circle
+DocIteratorPtr iterate_neighbours(std::span<const Neighbour> by_serial,
+                                  const IteratorContext& context);
 
 }  // namespace cobnut::search

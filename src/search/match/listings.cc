@@ -9,20 +9,20 @@ namespace {
 
 bool has_visible(const Segment& segment, Bytes list, const Visibility& visibility, Budget& budget) {
   for (PostingsReader postings(list, false); !postings.ended() && budget.step(2); postings.next()) {
-    if (visibility.admits(segment.records[postings.ordinal()])) return true;
+    if (visibility.admits(segment.records[postings.doc_id()])) return true;
   }
   return false;
 }
 
 }  // namespace
 
-std::vector<std::string> tag_values(const Snapshot& snapshot, FieldNumber field, int64_t now_ms,
-                                    const Slots* slots, Budget& budget) {
+std::vector<std::string> tag_values(const IndexSnapshot& snapshot, FieldNumber field,
+                                    int64_t now_ms, const Slots* slots, Budget& budget) {
   const Visibility visibility{*snapshot, now_ms, slots};
   const TermSpace space = TermSpace::tags(field);
   std::vector<TermsReader> readers;  // one for each part
   readers.reserve(snapshot->parts.size());
-  for (const Part& part : snapshot->parts)
+  for (const LiveSegment& part : snapshot->parts)
     readers.emplace_back(part.segment->terms, space.prefix());
   const auto is_before = [](const TermsReader& a, const TermsReader& b) {
     return !a.ended() && (b.ended() || a.term() < b.term());
@@ -45,15 +45,15 @@ std::vector<std::string> tag_values(const Snapshot& snapshot, FieldNumber field,
   return tags;
 }
 
-std::vector<KeyId> failed_documents(const Snapshot& snapshot, int64_t now_ms, Budget& budget) {
+std::vector<KeyId> failed_documents(const IndexSnapshot& snapshot, int64_t now_ms, Budget& budget) {
   const Visibility visibility{*snapshot, now_ms, nullptr};
   const std::string term = TermSpace::failed().term({});
   std::vector<KeyId> ids;
-  for (const Part& part : snapshot->parts) {
+  for (const LiveSegment& part : snapshot->parts) {
     const Bytes list = part.segment->terms.find(term, keyed_hash(term));
     if (list.empty()) continue;
     for (PostingsReader failed(list, false); !failed.ended() && budget.step(2); failed.next()) {
-      const DocumentRecord& record = part.segment->records[failed.ordinal()];
+      const DocumentRecord& record = part.segment->records[failed.doc_id()];
       if (visibility.has(record) && budget.take(sizeof(KeyId))) ids.push_back(record.id());
     }
   }

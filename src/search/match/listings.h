@@ -11,10 +11,10 @@
 namespace cobnut::search {
 
 // Each tag of the field once, in ascending order. With `slots`, only keys of these count.
-std::vector<std::string> tag_values(const Snapshot& snapshot, FieldNumber field, int64_t now_ms,
-                                    const Slots* slots, Budget& budget);
+std::vector<std::string> tag_values(const IndexSnapshot& snapshot, FieldNumber field,
+                                    int64_t now_ms, const Slots* slots, Budget& budget);
 
 // The keys whose Document was kFailed, the oldest first.
-std::vector<KeyId> failed_documents(const Snapshot& snapshot, int64_t now_ms, Budget& budget);
+std::vector<KeyId> failed_documents(const IndexSnapshot& snapshot, int64_t now_ms, Budget& budget);
 
 }  // namespace cobnut::search

@@ -14,7 +14,7 @@ struct Segment;
 
 struct Match {
   const Segment* segment = nullptr;
-  uint32_t ordinal = 0;  // in the segment
+  uint32_t doc_id = 0;  // in the segment
   double score = 0;
 
   KeyId id() const;

@@ -13,7 +13,7 @@ namespace cobnut::search {
 
 class Matcher::Search {
  public:
-  Search(Snapshot snapshot, const Node& root, MatchOptions options, Budget& budget)
+  Search(IndexSnapshot snapshot, const QueryNode& root, MatchOptions options, Budget& budget)
       : snapshot_(std::move(snapshot)),
         options_(std::move(options)),
         budget_(budget),
@@ -32,17 +32,17 @@ class Matcher::Search {
   }
 
   void for_each(const Visit& visit) {
-    for_each_walker([&](Walker& walker, const WalkContext& context) {
-      for_each_ordinal(walker, context, [&](Ordinal ordinal) {
-        if (!visibility_.admits(context.segment.records[ordinal])) return;
-        visit({&context.segment, ordinal, score(walker, context.segment, ordinal)});
+    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
+      for_each_doc_id(iterator, context, [&](DocId doc_id) {
+        if (!visibility_.admits(context.segment.records[doc_id])) return;
+        visit({&context.segment, doc_id, score(iterator, context.segment, doc_id)});
       });
     });
   }
 
   std::vector<Neighbour> nearest(const VectorQuery& knn, uint64_t k) {
     Reservation memory(budget_);
-    const bool is_filtered = root_.node->kind != Node::Kind::kAll || options_.keys;
+    const bool is_filtered = root_.node->kind != QueryNode::Kind::kAll || options_.keys;
     std::vector<Neighbour> found = search_for(knn, is_filtered, memory).nearest(k);
     if (!scoring_.is_zero()) add_scores(found);
     if (!budget_.ok()) return {};
@@ -84,18 +84,18 @@ class Matcher::Search {
   }
 
   template <typename Use>
-  void for_each_walker(Use use) {
+  void for_each_iterator(Use use) {
     for (uint32_t part = 0; part < snapshot_->parts.size(); part++) {
-      const WalkContext context{part, *snapshot_->parts[part].segment, scoring_, budget_};
-      if (const WalkerPtr walker = walk(root_, context)) use(*walker, context);
+      const IteratorContext context{part, *snapshot_->parts[part].segment, scoring_, budget_};
+      if (const DocIteratorPtr iterator = iterate(root_, context)) use(*iterator, context);
     }
   }
 
   template <typename Use>
-  void for_each_ordinal(Walker& walker, const WalkContext& context, Use use) {
-    Ordinal ordinal = walker.seek(0);
-    for (; ordinal != kNoOrdinal && budget_.step(2); ordinal = walker.seek(ordinal + 1)) {
-      if (!options_.keys || is_listed(context.segment.records[ordinal].id())) use(ordinal);
+  void for_each_doc_id(DocIterator& iterator, const IteratorContext& context, Use use) {
+    DocId doc_id = iterator.seek(0);
+    for (; doc_id != kNoDocId && budget_.step(2); doc_id = iterator.seek(doc_id + 1)) {
+      if (!options_.keys || is_listed(context.segment.records[doc_id].id())) use(doc_id);
     }
   }
 
@@ -103,11 +103,11 @@ class Matcher::Search {
     return !options_.keys || std::binary_search(options_.keys->begin(), options_.keys->end(), id);
   }
 
-  double score(Walker& walker, const Segment& segment, Ordinal ordinal) const {
+  double score(DocIterator& iterator, const Segment& segment, DocId doc_id) const {
     if (scoring_.is_zero()) return 0;
-    double total = scoring_.of_document(walker.score(ordinal), segment.records[ordinal].score,
-                                        segment.norms_of(ordinal));
-    if (scoring_.penalizes_distance()) total /= walker.distance_penalty();
+    double total = scoring_.of_document(iterator.score(doc_id), segment.records[doc_id].score,
+                                        segment.norms_of(doc_id));
+    if (scoring_.penalizes_distance()) total /= iterator.distance_penalty();
     if (best_score_ > 0) total /= best_score_;
     return std::isnan(total) ? 0 : total;  // infinite weights must not break the order of rows
   }
@@ -121,23 +121,23 @@ class Matcher::Search {
   void add_scores(std::vector<Neighbour>& neighbours) {
     std::sort(neighbours.begin(), neighbours.end(), stepping(budget_, is_older));
     auto next = neighbours.begin();
-    for_each_walker([&](Walker& walker, const WalkContext& context) {
+    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
       for (; next != neighbours.end() && next->match.segment == &context.segment; ++next) {
         Match& match = next->match;
-        if (!budget_.step(2) || !walker.contains(match.ordinal)) return;
-        match.score = score(walker, context.segment, match.ordinal);
+        if (!budget_.step(2) || !iterator.contains(match.doc_id)) return;
+        match.score = score(iterator, context.segment, match.doc_id);
       }
     });
   }
 
   // Ranges that only intersections lead to are put into `required` instead.
   void resolve_ranges(Clause& clause, std::vector<Clause*>* required) {
-    const Node::Kind kind = clause.node->kind;
-    if (kind == Node::Kind::kVectorRange) {
+    const QueryNode::Kind kind = clause.node->kind;
+    if (kind == QueryNode::Kind::kVectorRange) {
       required != nullptr ? required->push_back(&clause) : resolve_range(clause, false);
     }
     for (Clause& child : clause.children) {
-      resolve_ranges(child, kind == Node::Kind::kAnd ? required : nullptr);
+      resolve_ranges(child, kind == QueryNode::Kind::kAnd ? required : nullptr);
     }
   }
 
@@ -160,18 +160,18 @@ class Matcher::Search {
   Prefilter prefilter(Reservation& memory) {
     Prefilter passed;
     passed.parts.resize(snapshot_->parts.size());
-    for_each_walker([&](Walker& walker, const WalkContext& context) {
+    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
       if (!memory.take(context.segment.size() / 8)) return;
-      OrdinalSet& set = passed.parts[context.part].emplace(context.segment.size());
-      for_each_ordinal(walker, context, [&](Ordinal ordinal) {
-        set.add(ordinal);
+      DocIdSet& set = passed.parts[context.part].emplace(context.segment.size());
+      for_each_doc_id(iterator, context, [&](DocId doc_id) {
+        set.add(doc_id);
         passed.count++;
       });
     });
     return passed;
   }
 
-  const Snapshot snapshot_;
+  const IndexSnapshot snapshot_;
   MatchOptions options_;
   Budget& budget_;
   Reservation memory_;
@@ -182,7 +182,8 @@ class Matcher::Search {
   double best_score_ = 0;  // only for BM25STD.NORM
 };
 
-Matcher::Matcher(Snapshot snapshot, const Node& root, MatchOptions options, Budget& budget)
+Matcher::Matcher(IndexSnapshot snapshot, const QueryNode& root, MatchOptions options,
+                 Budget& budget)
     : search_(std::make_unique<Search>(std::move(snapshot), root, std::move(options), budget)) {}
 
 Matcher::~Matcher() = default;

@@ -40,7 +40,7 @@ class Matcher {
 
   // Looks up the terms, and measures the candidates of each VECTOR_RANGE.
   // `root` and `budget` must outlive the matcher.
-  Matcher(Snapshot snapshot, const Node& root, MatchOptions options, Budget& budget);
+  Matcher(IndexSnapshot snapshot, const QueryNode& root, MatchOptions options, Budget& budget);
   ~Matcher();
 
   // -- each may be called any number of times

@@ -110,7 +110,9 @@ std::vector<VectorCandidate> NeighbourSearch::candidates(size_t count,
 // Keeps the first candidate of each document. Returns how many it has dropped.
 size_t NeighbourSearch::drop_repeats(std::vector<VectorCandidate>& candidates) const {
   constexpr size_t kBytesPerSeen = 32;
-  const auto may_repeat = [](const Part& part) { return part.segment->serial_counts.size() > 0; };
+  const auto may_repeat = [](const LiveSegment& part) {
+    return part.segment->serial_counts.size() > 0;
+  };
   if (std::none_of(contents_.parts.begin(), contents_.parts.end(), may_repeat)) return 0;
   Reservation memory(budget_);
   std::unordered_set<Serial> seen;
@@ -121,24 +123,24 @@ size_t NeighbourSearch::drop_repeats(std::vector<VectorCandidate>& candidates) c
 }
 
 bool NeighbourSearch::admits(Serial serial) const {
-  const std::optional<Location> at = contents_.locate(serial);
+  const std::optional<DocAddress> at = contents_.locate(serial);
   if (!at || !visibility_.admits(contents_.record_at(*at))) return false;
   if (!prefilter_) return true;
-  const std::optional<OrdinalSet>& passed = prefilter_->parts[at->part];
-  return passed && passed->contains(at->ordinal);
+  const std::optional<DocIdSet>& passed = prefilter_->parts[at->part];
+  return passed && passed->contains(at->doc_id);
 }
 
 std::vector<Serial> NeighbourSearch::list_matches() const {
   std::vector<Serial> serials;
   serials.reserve(prefilter_->count);
   for (uint32_t part = 0; part < contents_.parts.size(); part++) {
-    const std::optional<OrdinalSet>& passed = prefilter_->parts[part];
+    const std::optional<DocIdSet>& passed = prefilter_->parts[part];
     if (!passed || contents_.parts[part].first_serial > contents_.last_published) continue;
-    Ordinal ordinal = passed->seek(0);
-    for (; ordinal != kNoOrdinal && budget_.step(); ordinal = passed->seek(ordinal + 1)) {
-      const DocumentRecord& record = contents_.record_at({part, ordinal});
+    DocId doc_id = passed->seek(0);
+    for (; doc_id != kNoDocId && budget_.step(); doc_id = passed->seek(doc_id + 1)) {
+      const DocumentRecord& record = contents_.record_at({part, doc_id});
       if (!visibility_.admits(record)) continue;
-      const uint32_t count = contents_.serials_at({part, ordinal});
+      const uint32_t count = contents_.serials_at({part, doc_id});
       if (!budget_.take(count * sizeof(Serial))) break;
       for (uint32_t i = 0; i < count; i++) serials.push_back(record.serial + i);
     }
@@ -148,8 +150,8 @@ std::vector<Serial> NeighbourSearch::list_matches() const {
 
 Neighbour NeighbourSearch::neighbour(Serial serial, double distance) const {
   budget_.step(kStepsPerSerial);
-  const Location at = *contents_.locate(serial);
-  return {{contents_.parts[at.part].segment.get(), at.ordinal}, distance};
+  const DocAddress at = *contents_.locate(serial);
+  return {{contents_.parts[at.part].segment.get(), at.doc_id}, distance};
 }
 
 // Adds those that have a vector. Returns how many are gone, or farther than the store has promised.

@@ -14,7 +14,7 @@ namespace cobnut::search {
 
 // The documents that pass the conditions of a query. Dead ones may be among them.
 struct Prefilter {
-  std::vector<std::optional<OrdinalSet>> parts;
+  std::vector<std::optional<DocIdSet>> parts;
   size_t count = 0;
 };
 

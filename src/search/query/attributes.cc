@@ -66,12 +66,12 @@ void read_attributes(TokenReader& in, const std::function<void(const Attribute&)
   }
 }
 
-void apply_attribute(TokenReader& in, const Attribute& attribute, Node& node) {
+void apply_attribute(TokenReader& in, const Attribute& attribute, QueryNode& node) {
   if (attribute.is("weight")) {
     node.weight = attribute.real();
   } else if (attribute.is("slop")) {
     const int64_t slop = attribute.integer(-1, INT32_MAX);
-    node.slop = slop < 0 ? Node::kAnySlop : slop;
+    node.slop = slop < 0 ? QueryNode::kAnySlop : slop;
   } else if (attribute.is("inorder")) {
     node.in_order = attribute.boolean();
   } else if (attribute.is("phonetic")) {

@@ -34,6 +34,6 @@ class Attribute {
 void read_attributes(TokenReader& in, const std::function<void(const Attribute&)>& apply);
 
 // Applies $weight, $slop, $inorder or $phonetic. Any other attribute is an error.
-void apply_attribute(TokenReader& in, const Attribute& attribute, Node& node);
+void apply_attribute(TokenReader& in, const Attribute& attribute, QueryNode& node);
 
 }  // namespace cobnut::search

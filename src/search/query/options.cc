@@ -7,16 +7,16 @@
 namespace cobnut::search {
 namespace {
 
-void read_parameters(WordReader& reader, QueryOptions& options) {
-  const std::span<const Bytes> words = reader.list(2 * kParametersMax);
+void read_parameters(ArgReader& reader, QueryOptions& options) {
+  const std::span<const Bytes> args = reader.list(2 * kParametersMax);
   auto& parameters = options.parameters;
   if (!parameters.empty()) {
     return reader.fail("Multiple PARAMS are not allowed. Parameters can be defined only once");
   }
-  if (words.empty() || words.size() % 2 != 0) {
+  if (args.empty() || args.size() % 2 != 0) {
     return reader.fail("Parameters must be specified in PARAM VALUE pairs");
   }
-  for (size_t i = 0; i < words.size(); i += 2) parameters.emplace_back(words[i], words[i + 1]);
+  for (size_t i = 0; i < args.size(); i += 2) parameters.emplace_back(args[i], args[i + 1]);
   std::sort(parameters.begin(), parameters.end());
   for (size_t i = 1; i < parameters.size(); ++i) {
     if (parameters[i - 1].first != parameters[i].first) continue;
@@ -26,8 +26,8 @@ void read_parameters(WordReader& reader, QueryOptions& options) {
 
 }  // namespace
 
-Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& options) {
-  WordReader reader(words);
+Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& options) {
+  ArgReader reader(args);
   if (reader.accept("DIALECT")) {
     options.dialect = reader.integer(1, kDialectMax);
     if (!reader.ok()) return Error{"DIALECT requires a non negative integer >=1 and <= 4"};
@@ -40,7 +40,7 @@ Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& op
     options.language = reader.language("No such language");
   } else if (reader.accept("SLOP")) {
     const int64_t slop = reader.integer(-1, INT32_MAX);
-    options.slop = slop < 0 ? Node::kAnySlop : slop;
+    options.slop = slop < 0 ? QueryNode::kAnySlop : slop;
   } else if (reader.accept("INORDER")) {
     options.in_order = true;
   } else if (reader.accept("VERBATIM")) {
@@ -49,7 +49,7 @@ Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& op
     options.no_stop_words = true;
   }
   if (!reader.ok()) return reader.error();
-  return words.size() - reader.left();
+  return args.size() - reader.left();
 }
 
 }  // namespace cobnut::search

@@ -25,10 +25,10 @@
 namespace cobnut::search {
 namespace {
 
-using Kind = Node::Kind;
-using Subquery = std::optional<Node>;  // absent if it has only stop words
+using Kind = QueryNode::Kind;
+using Subquery = std::optional<QueryNode>;  // absent if it has only stop words
 
-void add(std::vector<Node>& nodes, Subquery part) {
+void add(std::vector<QueryNode>& nodes, Subquery part) {
   if (part) nodes.push_back(std::move(*part));
 }
 
@@ -62,7 +62,7 @@ class Parser {
   Subquery expression() { return in_.is_first_dialect() ? intersection() : alternatives(); }
 
   Subquery alternatives() {
-    std::vector<Node> nodes;
+    std::vector<QueryNode> nodes;
     do {
       Subquery part = in_.is_first_dialect() ? unary() : intersection();
       if (nodes.empty() && !in_.peek().is("|")) return part;
@@ -73,7 +73,7 @@ class Parser {
 
   // A repeated negation changes no result, but would cost its matches again.
   Subquery intersection() {
-    std::vector<Node> nodes;
+    std::vector<QueryNode> nodes;
     std::set<Bytes> negations;
     do {
       Bytes text = in_.unread();
@@ -88,10 +88,10 @@ class Parser {
 
   // If the first or else the second operand is a group of the same operator, its parentheses go.
   // Slops and distances apply among siblings, and Redis's replies show these siblings.
-  Subquery join_flat(Kind kind, std::vector<Node> nodes) {
+  Subquery join_flat(Kind kind, std::vector<QueryNode> nodes) {
     for (size_t i = 0; i < 2 && i < nodes.size(); ++i) {
       if (nodes[i].kind != kind || !is_plain_group(nodes[i])) continue;
-      std::vector<Node> inner = std::move(nodes[i].children);
+      std::vector<QueryNode> inner = std::move(nodes[i].children);
       in_.step(inner.size() * TokenReader::kNodeUnits);
       nodes.insert(nodes.erase(nodes.begin() + i), std::move_iterator(inner.begin()),
                    std::move_iterator(inner.end()));
@@ -100,7 +100,7 @@ class Parser {
     return in_.join(kind, std::move(nodes));
   }
 
-  bool is_plain_group(const Node& node) const {
+  bool is_plain_group(const QueryNode& node) const {
     if (node.weight != 1) return false;
     if (node.kind == Kind::kOr) return !node.children[1].term.starts_with(kStemMark);
     return node.slop == in_.options().slop && node.in_order == in_.options().in_order;
@@ -125,14 +125,14 @@ class Parser {
   }
 
   Subquery prefixed() {
-    Node node = in_.make(in_.take().is("-") ? Kind::kNot : Kind::kOptional);
+    QueryNode node = in_.make(in_.take().is("-") ? Kind::kNot : Kind::kOptional);
     add(node.children, unary());
     return node.children.empty() ? Subquery() : Subquery(std::move(node));
   }
 
   Subquery with_attributes(Subquery part) {
-    Node dropped;
-    Node& node = part ? *part : dropped;
+    QueryNode dropped;
+    QueryNode& node = part ? *part : dropped;
     read_attributes(in_, [&](const Attribute& attribute) {
       if (node.vector && apply_vector_attribute(attribute, *node.vector)) return;
       apply_attribute(in_, attribute, node);
@@ -157,7 +157,7 @@ class Parser {
   }
 
   Subquery run_of_words() {
-    std::vector<Node> nodes;
+    std::vector<QueryNode> nodes;
     while (in_.sees(Token::Kind::kWord)) add(nodes, read_text(in_, *scope_));
     return in_.join(Kind::kAnd, std::move(nodes));
   }
@@ -215,7 +215,7 @@ class Parser {
   Subquery text_within(std::vector<FieldNumber> numbers) {
     const TextScope inner = make_scope(in_.definition(), std::move(numbers));
     const TextScope* outer = std::exchange(scope_, &inner);
-    std::vector<Node> nodes;
+    std::vector<QueryNode> nodes;
     do {
       add(nodes, unary());
     } while (in_.is_first_dialect() && sees_alternative_text() && in_.accept("|"));
@@ -247,9 +247,9 @@ void check_distance_name(TokenReader& in, Bytes name, std::set<Bytes>& names) {
     in.fail("Property `" + shown(name) + "` specified more than once");
 }
 
-void check_distance_names(TokenReader& in, const Node& node, std::set<Bytes>& names) {
+void check_distance_names(TokenReader& in, const QueryNode& node, std::set<Bytes>& names) {
   if (node.vector) check_distance_name(in, node.vector->distance_name, names);
-  for (const Node& child : node.children) check_distance_names(in, child, names);
+  for (const QueryNode& child : node.children) check_distance_names(in, child, names);
 }
 
 }  // namespace

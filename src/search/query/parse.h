@@ -29,7 +29,7 @@ struct QueryOptions {
   std::vector<std::pair<std::string, std::string>> parameters;  // names without "$", and values
   std::vector<std::string> in_fields;                           // empty: all
   std::optional<Language> language;                             // else the index's
-  uint32_t slop = Node::kAnySlop;
+  uint32_t slop = QueryNode::kAnySlop;
   bool in_order = false;
   bool verbatim = false;
   bool no_stop_words = false;
@@ -38,7 +38,7 @@ struct QueryOptions {
 
 // Reads one of DIALECT, PARAMS, INFIELDS, LANGUAGE, SLOP, INORDER, VERBATIM and NOSTOPWORDS from
 // the front of `words`. Returns how many words it took, or 0 for any other option.
-Result<size_t> parse_query_option(std::span<const Bytes> words, QueryOptions& options);
+Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& options);
 
 // With a budget, a long query may rest.
 Result<Query> parse_query(Bytes text, const Definition& definition, const QueryOptions& options,

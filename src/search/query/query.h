@@ -61,7 +61,7 @@ class TextFields {
   std::shared_ptr<const std::vector<FieldNumber>> numbers_;
 };
 
-struct Node {
+struct QueryNode {
   // Each kind uses `weight`, and the members that it names.
   enum class Kind : uint8_t {
     kNothing,
@@ -91,7 +91,7 @@ struct Node {
   bool in_order = false;
   uint32_t slop = kAnySlop;
   double weight = 1;  // multiplies the score
-  std::vector<Node> children;
+  std::vector<QueryNode> children;
 
   FieldNumber field = 0;
   TextFields fields;
@@ -103,7 +103,7 @@ struct Node {
 };
 
 struct Query {
-  Node root;  // with `knn`, its filter
+  QueryNode root;  // with `knn`, its filter
   std::optional<VectorQuery> knn;
 };
 

@@ -50,8 +50,8 @@ constexpr Bytes kWords[] = {" ",
                             "=>{$yield_distance_as:d}",
                             "ismissing(@c)"};
 
-void check(const Definition& definition, const Node& node) {
-  using Kind = Node::Kind;
+void check(const Definition& definition, const QueryNode& node) {
+  using Kind = QueryNode::Kind;
   const auto check_field = [&](FieldNumber number, FieldType type) {
     ASSERT(definition.fields.at(number).type == type && !definition.fields[number].no_index);
   };
@@ -70,7 +70,7 @@ void check(const Definition& definition, const Node& node) {
   }
   Budget budget;
   ASSERT(!node.pattern.matches("cats", budget) || Bytes("cats").starts_with(node.pattern.prefix()));
-  for (const Node& child : node.children) check(definition, child);
+  for (const QueryNode& child : node.children) check(definition, child);
 }
 
 void try_query(Bytes text) {

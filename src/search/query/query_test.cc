@@ -28,16 +28,16 @@ std::string text_of(std::initializer_list<double> numbers) {
   return text + "]";
 }
 
-std::string text_of(const Node& node);
+std::string text_of(const QueryNode& node);
 
-std::string without_attributes(const Node& node) {
-  using Kind = Node::Kind;
+std::string without_attributes(const QueryNode& node) {
+  using Kind = QueryNode::Kind;
   const std::string field = schema().fields[node.field].name + ":";
   const auto scope = [&] {
     return node.fields.size() == 1 ? schema().fields[*node.fields.begin()].name + ":" : "";
   };
   std::string children;
-  for (const Node& child : node.children) {
+  for (const QueryNode& child : node.children) {
     if (!children.empty()) children += node.kind == Kind::kOr ? '|' : ' ';
     children += text_of(child);
   }
@@ -76,9 +76,9 @@ std::string without_attributes(const Node& node) {
 }
 
 // After a node, "/" gives its slop, ">" says that it is in order, and "^" gives its weight.
-std::string text_of(const Node& node) {
+std::string text_of(const QueryNode& node) {
   std::string text = without_attributes(node);
-  if (node.slop != Node::kAnySlop) text += "/" + to_text(node.slop);
+  if (node.slop != QueryNode::kAnySlop) text += "/" + to_text(node.slop);
   if (node.in_order) text += ">";
   if (node.weight != 1) text += "^" + format_double(node.weight);
   std::replace(text.begin(), text.end(), kStemMark, '+');

@@ -52,22 +52,23 @@ Result<GeoCircle> make_circle(double longitude, double latitude, double radius, 
   return GeoCircle{longitude, latitude, radius * *meters};
 }
 
-Node node_for(TokenReader& in, const Token& name, FieldType type, Node::Kind kind) {
+QueryNode node_for(TokenReader& in, const Token& name, FieldType type, QueryNode::Kind kind) {
   const Field* field = in.field(name, type);
-  return field ? in.make(kind, field->number) : in.make(Node::Kind::kNothing);
+  return field ? in.make(kind, field->number) : in.make(QueryNode::Kind::kNothing);
 }
 
-Node numbers_node(TokenReader& in, const Token& name, Bound min, Bound max) {
-  Node node = node_for(in, name, FieldType::kNumeric, Node::Kind::kNumbers);
+QueryNode numbers_node(TokenReader& in, const Token& name, Bound min, Bound max) {
+  QueryNode node = node_for(in, name, FieldType::kNumeric, QueryNode::Kind::kNumbers);
   node.numbers = between(min, max);
   return node;
 }
 
-Node read_rest_of_circle(TokenReader& in, const Token& name, double longitude, double latitude) {
+QueryNode read_rest_of_circle(TokenReader& in, const Token& name, double longitude,
+                              double latitude) {
   const double radius = in.number();
   const Bytes unit = in.text_of(in.expect(Token::Kind::kWord));
   in.expect("]");
-  Node node = node_for(in, name, FieldType::kGeo, Node::Kind::kGeo);
+  QueryNode node = node_for(in, name, FieldType::kGeo, QueryNode::Kind::kGeo);
   if (Result<GeoCircle> circle = make_circle(longitude, latitude, radius, unit)) {
     node.circle = *circle;
   } else {
@@ -78,7 +79,7 @@ Node read_rest_of_circle(TokenReader& in, const Token& name, double longitude, d
 
 }  // namespace
 
-Node read_range(TokenReader& in, const Token& name) {
+QueryNode read_range(TokenReader& in, const Token& name) {
   for (const Bytes relation : {"WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"}) {
     if (in.sees_keyword(relation)) in.fail(not_supported("GEOSHAPE"));
   }
@@ -90,14 +91,14 @@ Node read_range(TokenReader& in, const Token& name) {
   return read_rest_of_circle(in, name, first.value, second.value);
 }
 
-Node read_comparison(TokenReader& in, const Token& name) {
+QueryNode read_comparison(TokenReader& in, const Token& name) {
   const Bytes sign = in.take().text;
   const Bound bound{in.number(), !sign.ends_with('=')};
   if (sign[0] == '<') return numbers_node(in, name, {-kInfinity}, bound);
   if (sign[0] == '>') return numbers_node(in, name, bound, {kInfinity});
-  Node equal = numbers_node(in, name, bound, bound);
+  QueryNode equal = numbers_node(in, name, bound, bound);
   if (sign == "==") return equal;
-  Node unequal = in.make(Node::Kind::kNot);
+  QueryNode unequal = in.make(QueryNode::Kind::kNot);
   unequal.children.push_back(std::move(equal));
   return unequal;
 }

@@ -5,7 +5,7 @@
 
 namespace cobnut::search {
 
-Node read_range(TokenReader& in, const Token& name);       // reads what follows "@name:["
-Node read_comparison(TokenReader& in, const Token& name);  // reads what follows "@name"
+QueryNode read_range(TokenReader& in, const Token& name);       // reads what follows "@name:["
+QueryNode read_comparison(TokenReader& in, const Token& name);  // reads what follows "@name"
 
 }  // namespace cobnut::search

@@ -10,7 +10,7 @@
 namespace cobnut::search {
 namespace {
 
-using Kind = Node::Kind;
+using Kind = QueryNode::Kind;
 
 constexpr char kNeedsIndexEmpty[] =
     "Use `INDEXEMPTY` in field creation in order to index and query for empty strings";
@@ -37,19 +37,19 @@ std::optional<TermPattern> pattern_of(const TokenReader& in, const Token& token,
   return TermPattern{.kind = token.pattern, .text = keeps_case ? std::string(text) : lowered(text)};
 }
 
-Node either_node(TokenReader& in, Node first, std::optional<Node> second) {
+QueryNode either_node(TokenReader& in, QueryNode first, std::optional<QueryNode> second) {
   if (!second) return first;
-  Node node = in.make(Kind::kOr);
+  QueryNode node = in.make(Kind::kOr);
   node.children.push_back(std::move(first));
   node.children.push_back(std::move(*second));
   return node;
 }
 
 // Folding changes the number of characters, so a pattern is tried in both forms.
-Node with_folded_pattern(TokenReader& in, Node node) {
+QueryNode with_folded_pattern(TokenReader& in, QueryNode node) {
   std::string text = case_folded(node.pattern.text);
   if (text == node.pattern.text) return node;
-  Node variant = node;
+  QueryNode variant = node;
   variant.pattern.text = std::move(text);
   return either_node(in, std::move(node), std::move(variant));
 }
@@ -62,23 +62,24 @@ TermPattern read_fuzzy(TokenReader& in) {
   return pattern;
 }
 
-Node pattern_node(TokenReader& in, const TextScope& scope, std::optional<TermPattern> pattern) {
+QueryNode pattern_node(TokenReader& in, const TextScope& scope,
+                       std::optional<TermPattern> pattern) {
   if (!pattern || !scope.all) return in.make(Kind::kNothing);
-  Node node = in.make(Kind::kTermPattern);
+  QueryNode node = in.make(Kind::kTermPattern);
   node.fields = *scope.all;
   node.pattern = std::move(*pattern);
   return with_folded_pattern(in, std::move(node));
 }
 
-Node term_node(TokenReader& in, const std::optional<TextFields>& fields, Bytes term) {
+QueryNode term_node(TokenReader& in, const std::optional<TextFields>& fields, Bytes term) {
   if (!fields) return in.make(Kind::kNothing);
-  Node node = in.make(Kind::kTerm);
+  QueryNode node = in.make(Kind::kTerm);
   node.fields = *fields;
   node.term = case_folded(term);
   return node;
 }
 
-Node empty_text_node(TokenReader& in, const TextScope& scope) {
+QueryNode empty_text_node(TokenReader& in, const TextScope& scope) {
   if (scope.all && !scope.with_empty) in.fail(kNeedsIndexEmpty);
   return term_node(in, scope.with_empty, "");
 }
@@ -90,7 +91,7 @@ void require_stemmer(TokenReader& in, Language language) {
           "; add VERBATIM to the query, or NOSTEM to the TEXT fields");
 }
 
-Node word_node(TokenReader& in, const TextScope& scope, Bytes word) {
+QueryNode word_node(TokenReader& in, const TextScope& scope, Bytes word) {
   if (in.options().verbatim || !scope.with_stems) return term_node(in, scope.all, word);
 
   const Language language = in.options().language.value_or(in.definition().language);
@@ -99,7 +100,7 @@ Node word_node(TokenReader& in, const TextScope& scope, Bytes word) {
   std::string marked(1, kStemMark);
   append_stem(marked, word, language);
   const Bytes stem = Bytes(marked).substr(1);
-  std::vector<Node> forms;
+  std::vector<QueryNode> forms;
   forms.reserve(3);
   forms.push_back(term_node(in, scope.all, word));
   forms.push_back(term_node(in, scope.with_stems, marked));
@@ -107,8 +108,8 @@ Node word_node(TokenReader& in, const TextScope& scope, Bytes word) {
   return *in.join(Kind::kOr, std::move(forms));
 }
 
-std::optional<Node> phrase_node(TokenReader& in, std::vector<Node> terms) {
-  std::optional<Node> node = in.join(Kind::kAnd, std::move(terms));
+std::optional<QueryNode> phrase_node(TokenReader& in, std::vector<QueryNode> terms) {
+  std::optional<QueryNode> node = in.join(Kind::kAnd, std::move(terms));
   if (node && node->kind == Kind::kAnd) {
     node->is_phrase = true;
     node->slop = 0;
@@ -125,8 +126,8 @@ Tokenizer tokenizer_for(const TokenReader& in, Bytes text) {
 }
 
 // All parts of the text must occur. A run of CJK characters is a phrase of its pairs.
-std::optional<Node> parts_node(TokenReader& in, const TextScope& scope, Bytes text) {
-  std::vector<Node> parts, pairs;
+std::optional<QueryNode> parts_node(TokenReader& in, const TextScope& scope, Bytes text) {
+  std::vector<QueryNode> parts, pairs;
   for (Tokenizer words = tokenizer_for(in, text); in.ok() && words.next();) {
     in.step(words.word().size());
     if (words.has_pair()) {
@@ -140,24 +141,24 @@ std::optional<Node> parts_node(TokenReader& in, const TextScope& scope, Bytes te
   return in.join(Kind::kAnd, std::move(parts));
 }
 
-std::optional<Node> read_word(TokenReader& in, const TextScope& scope) {
+std::optional<QueryNode> read_word(TokenReader& in, const TextScope& scope) {
   const Token token = in.expect(Token::Kind::kWord);
   const Bytes text = in.text_of(token);
   const std::string word = lowered(unescaped(text));
   if (word.empty()) return empty_text_node(in, scope);
   if (word[0] == kStemMark) return in.make(Kind::kNothing);  // A parameter may hold any byte.
   if (stop_words_of(in).contains(word)) return std::nullopt;
-  Node whole = word_node(in, scope, word);
+  QueryNode whole = word_node(in, scope, word);
   const bool has_several = token.is_parameter && word_size(text) < text.size();
   if (!has_several && !is_compound(word)) return whole;
-  std::optional<Node> parts = parts_node(in, scope, text);
+  std::optional<QueryNode> parts = parts_node(in, scope, text);
   if (parts && parts->term == word) return whole;  // It is one pair.
   whole.is_filler = !parts && !token.is_parameter;
   return either_node(in, std::move(whole), std::move(parts));
 }
 
 void add_phrase_terms(TokenReader& in, const TextScope& scope, Bytes text,
-                      std::vector<Node>& terms) {
+                      std::vector<QueryNode>& terms) {
   for (Tokenizer words = tokenizer_for(in, text); in.ok() && words.next();) {
     if (words.role() == Tokenizer::Role::kCompound) continue;
     terms.push_back(term_node(in, scope.all, words.has_pair() ? words.variant() : words.word()));
@@ -166,29 +167,29 @@ void add_phrase_terms(TokenReader& in, const TextScope& scope, Bytes text,
 }
 
 // A CJK word may begin and end at any character. So an affix also matches as a phrase.
-Node read_text_pattern(TokenReader& in, const TextScope& scope) {
+QueryNode read_text_pattern(TokenReader& in, const TextScope& scope) {
   const Token token = in.take();
   const Bytes text = in.text_of(token);
   if (token.pattern == TermPattern::Kind::kWildcard)
     return pattern_node(in, scope, pattern_of(in, token, text, false));
-  std::vector<Node> terms;
+  std::vector<QueryNode> terms;
   if (is_compound(text)) add_phrase_terms(in, scope, text, terms);
   return either_node(in, pattern_node(in, scope, pattern_of(in, token, unescaped(text), false)),
                      phrase_node(in, std::move(terms)));
 }
 
 // From dialect 2 on, a phrase is cut into words as a document is.
-std::optional<Node> read_quoted(TokenReader& in, const TextScope& scope) {
+std::optional<QueryNode> read_quoted(TokenReader& in, const TextScope& scope) {
   const Bytes text = in.take().text;
   if (text.empty()) return empty_text_node(in, scope);
-  std::vector<Node> terms;
+  std::vector<QueryNode> terms;
   add_phrase_terms(in, scope, text, terms);
   return phrase_node(in, std::move(terms));
 }
 
 // In dialect 1, a phrase holds only words. Redis OM expects the error for a leading stop word.
-std::optional<Node> read_phrase(TokenReader& in, const TextScope& scope) {
-  std::vector<Node> terms;
+std::optional<QueryNode> read_phrase(TokenReader& in, const TextScope& scope) {
+  std::vector<QueryNode> terms;
   do {
     const Token token = in.expect(Token::Kind::kWord);
     const std::string word = word_of(in, token);
@@ -230,25 +231,25 @@ TagReadings read_tag_text(TokenReader& in) {
   return text;
 }
 
-Node tag_node(TokenReader& in, const Field& field, const Token& token, Bytes text) {
+QueryNode tag_node(TokenReader& in, const Field& field, const Token& token, Bytes text) {
   if (token.kind == Token::Kind::kPattern) {
     std::optional<TermPattern> pattern = pattern_of(in, token, text, field.case_sensitive);
-    Node node = in.make(pattern ? Kind::kTagPattern : Kind::kNothing, field.number);
+    QueryNode node = in.make(pattern ? Kind::kTagPattern : Kind::kNothing, field.number);
     if (pattern) node.pattern = std::move(*pattern);
     return field.case_sensitive ? node : with_folded_pattern(in, node);
   }
-  Node node = in.make(Kind::kTag, field.number);
+  QueryNode node = in.make(Kind::kTag, field.number);
   node.term = field.case_sensitive ? std::string(text) : case_folded(lowered(text));
   if (text.empty() && !field.index_empty) in.fail(kNeedsIndexEmpty);
   return node;
 }
 
-Node read_tag(TokenReader& in, const Field& field) {
+QueryNode read_tag(TokenReader& in, const Field& field) {
   const Token token = in.peek();
   if (token.pattern == TermPattern::Kind::kWildcard)
     return tag_node(in, field, token, in.text_of(in.take()));
   const TagReadings text = read_tag_text(in);
-  Node node = tag_node(in, field, token, text.exact);
+  QueryNode node = tag_node(in, field, token, text.exact);
   if (text.as_in_redis == text.exact) return node;
   return either_node(in, std::move(node), tag_node(in, field, token, text.as_in_redis));
 }
@@ -267,7 +268,7 @@ TextScope make_scope(const Definition& definition, std::vector<FieldNumber> numb
           unless_empty(std::move(with_empty))};
 }
 
-std::optional<Node> read_text(TokenReader& in, const TextScope& scope) {
+std::optional<QueryNode> read_text(TokenReader& in, const TextScope& scope) {
   if (in.sees(Token::Kind::kQuoted)) return read_quoted(in, scope);
   if (in.sees(Token::Kind::kPattern)) return read_text_pattern(in, scope);
   if (in.peek().is("%")) return pattern_node(in, scope, read_fuzzy(in));
@@ -275,10 +276,10 @@ std::optional<Node> read_text(TokenReader& in, const TextScope& scope) {
   return read_word(in, scope);
 }
 
-Node read_tags(TokenReader& in, const Token& name) {
+QueryNode read_tags(TokenReader& in, const Token& name) {
   static const Field kAbsent;
   const Field* field = in.field(name, FieldType::kTag);
-  std::vector<Node> tags;
+  std::vector<QueryNode> tags;
   do {
     tags.push_back(read_tag(in, field ? *field : kAbsent));
   } while (in.accept("|"));

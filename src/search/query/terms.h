@@ -15,9 +15,9 @@ struct TextScope {
 TextScope make_scope(const Definition& definition, std::vector<FieldNumber> numbers);
 
 // Reads a word, a phrase, a pattern or a fuzzy word. Stop words give no node.
-std::optional<Node> read_text(TokenReader& in, const TextScope& scope);
+std::optional<QueryNode> read_text(TokenReader& in, const TextScope& scope);
 
 // Reads what follows "@name:{".
-Node read_tags(TokenReader& in, const Token& name);
+QueryNode read_tags(TokenReader& in, const Token& name);
 
 }  // namespace cobnut::search

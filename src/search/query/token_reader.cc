@@ -101,19 +101,19 @@ const Field* TokenReader::field(const Token& name, FieldType type) {
   return nullptr;
 }
 
-Node TokenReader::make(Node::Kind kind, FieldNumber field) {
+QueryNode TokenReader::make(QueryNode::Kind kind, FieldNumber field) {
   count_node();
   return {.kind = kind, .field = field};
 }
 
-std::optional<Node> TokenReader::join(Node::Kind kind, std::vector<Node> children) {
-  if (kind == Node::Kind::kAnd && !std::ranges::all_of(children, &Node::is_filler))
-    std::erase_if(children, [](const Node& child) { return child.is_filler; });
+std::optional<QueryNode> TokenReader::join(QueryNode::Kind kind, std::vector<QueryNode> children) {
+  if (kind == QueryNode::Kind::kAnd && !std::ranges::all_of(children, &QueryNode::is_filler))
+    std::erase_if(children, [](const QueryNode& child) { return child.is_filler; });
   if (children.empty()) return std::nullopt;
   if (children.size() == 1) return std::move(children[0]);
-  Node node = make(kind);
+  QueryNode node = make(kind);
   node.children = std::move(children);
-  if (kind == Node::Kind::kAnd) {
+  if (kind == QueryNode::Kind::kAnd) {
     node.slop = options_.slop;
     node.in_order = options_.in_order;
   }

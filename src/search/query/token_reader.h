@@ -40,9 +40,9 @@ class TokenReader {
   const Field* field(const Token& name);
   const Field* field(const Token& name, FieldType type);
 
-  Node make(Node::Kind kind, FieldNumber field = 0);
+  QueryNode make(QueryNode::Kind kind, FieldNumber field = 0);
   // A kAnd or a kOr. One child stands for itself, and none gives none.
-  std::optional<Node> join(Node::Kind kind, std::vector<Node> children);
+  std::optional<QueryNode> join(QueryNode::Kind kind, std::vector<QueryNode> children);
 
   void step(size_t units);
   void fail(std::string error);

@@ -46,7 +46,7 @@ VectorQuery read_knn(TokenReader& in) {
   return query;
 }
 
-Node read_vector_range(TokenReader& in, const Token& name) {
+QueryNode read_vector_range(TokenReader& in, const Token& name) {
   const double radius = in.number();
   if (radius < 0) {
     in.fail("Error parsing vector similarity query: negative radius (" + format_double(radius) +
@@ -55,7 +55,7 @@ Node read_vector_range(TokenReader& in, const Token& name) {
   VectorQuery query = read_vector(in, name);
   query.radius = radius;
   in.expect("]");
-  Node node = in.make(Node::Kind::kVectorRange, query.field);
+  QueryNode node = in.make(QueryNode::Kind::kVectorRange, query.field);
   node.vector = std::make_shared<VectorQuery>(std::move(query));
   return node;
 }

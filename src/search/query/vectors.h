@@ -10,7 +10,7 @@ namespace cobnut::search {
 VectorQuery read_knn(TokenReader& in);
 
 // Reads what follows "@name:[VECTOR_RANGE", without its attributes.
-Node read_vector_range(TokenReader& in, const Token& name);
+QueryNode read_vector_range(TokenReader& in, const Token& name);
 
 // False: the attribute is not about vectors.
 bool apply_vector_attribute(const Attribute& attribute, VectorQuery& query);

@@ -20,20 +20,20 @@ bool may_be_decimal(Bytes text) {
 }
 
 // A query that matches at least the documents whose field equals `value`.
-std::optional<Node> equality_node(const Field& field, Bytes value) {
-  Node node;
+std::optional<QueryNode> equality_node(const Field& field, Bytes value) {
+  QueryNode node;
   node.field = field.number;
   if (field.type == FieldType::kNumeric) {
     const std::optional<double> number = parse_double(value);
     if (!number) return std::nullopt;
-    node.kind = Node::Kind::kNumbers;
+    node.kind = QueryNode::Kind::kNumbers;
     node.numbers = {*number, *number};
     return node;
   }
   if (field.type != FieldType::kTag || may_be_decimal(value)) return std::nullopt;
   TagSplitter tags(value, field);
   if (!tags.next()) return std::nullopt;
-  node.kind = Node::Kind::kTag;
+  node.kind = QueryNode::Kind::kTag;
   node.term = tags.tag();
   if (tags.next()) return std::nullopt;
   return node;
@@ -52,10 +52,10 @@ std::optional<uint16_t> field_for_equality(const Definition& definition, Bytes h
   return std::nullopt;
 }
 
-std::vector<KeyId> equality_candidates(const Definition& definition, const Snapshot& snapshot,
+std::vector<KeyId> equality_candidates(const Definition& definition, const IndexSnapshot& snapshot,
                                        uint16_t field, Bytes value, int64_t now_ms,
                                        Budget& budget) {
-  const std::optional<Node> node = equality_node(definition.fields[field], value);
+  const std::optional<QueryNode> node = equality_node(definition.fields[field], value);
   ASSERT(node.has_value());
   std::vector<KeyId> ids = failed_documents(snapshot, now_ms, budget);
   Matcher(snapshot, *node, {.now_ms = now_ms}, budget).for_each([&](const Match& match) {

@@ -21,7 +21,7 @@ std::optional<uint16_t> field_for_equality(const Definition& definition, Bytes h
 
 // Those hashes and the failed documents, in ascending order.
 // REQUIRES: field_for_equality() has returned `field` for `value`.
-std::vector<KeyId> equality_candidates(const Definition& definition, const Snapshot& snapshot,
+std::vector<KeyId> equality_candidates(const Definition& definition, const IndexSnapshot& snapshot,
                                        uint16_t field, Bytes value, int64_t now_ms, Budget& budget);
 
 }  // namespace cobnut::search

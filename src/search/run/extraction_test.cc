@@ -82,7 +82,7 @@ TEST_CASE("extraction: FILTER reads the schema, other fields and the key") {
               {{R"({"age":10})", "n=10;"}, {R"({"age":9})", "removed"}});
   for (const Bytes bad : {"i FILTER @n> SCHEMA n TAG", "i ON JSON SCHEMA $[ TAG",
                           "i ON JSON SCORE_FIELD $[ SCHEMA $.a TAG"})
-    CHECK(!Extractor::make(*parse_create(TestIndex::words_of(bad))).ok());
+    CHECK(!Extractor::make(*parse_create(TestIndex::argv_of(bad))).ok());
 }
 
 TEST_CASE("extraction: in FILTER, a missing field is not null") {
@@ -109,7 +109,7 @@ TEST_CASE("extraction: the hash covers values, score and language, but not the e
 
   const Key key("key");
   REQUIRE(index.keyspace.set_expiry(0, key, index.keyspace.edit(0, key), TestIndex::kNow + 5,
-                                    Event::kExpire) == Written::kOk);
+                                    Event::kExpire) == WriteResult::kOk);
   CHECK(index.extract("key").expiry_ms == TestIndex::kNow + 5);
   CHECK(index.extract("key").hash == plain.hash);
 }

@@ -19,12 +19,12 @@
 namespace cobnut::search {
 namespace {
 
-constexpr size_t kBatchKeys = 64;  // that one call of Keys::read() gets
+constexpr size_t kBatchKeys = 64;  // that one call of KeyReader::read() gets
 constexpr size_t kStepsPerKey = 20;
 
 // A match whose key is being read.
 struct MatchRead {
-  std::optional<Row> row;           // none: the key has left the index
+  std::optional<ResultRow> row;     // none: the key has left the index
   std::optional<Document> changed;  // what has to be tested again
 };
 
@@ -44,7 +44,7 @@ class Finding {
     found_.distance_names = query.distance_names;
   }
 
-  Rows run() {
+  ResultRows run() {
     for (uint64_t spare = 0; budget_.ok() && !run_round(spare);)
       spare = std::min(8 * spare + kBatchKeys, kRowsMax);
     if (budget_.ok() && may_be_unsorted_) sort_rows(selection_, found_, budget_);
@@ -74,7 +74,7 @@ class Finding {
     hand_over();
   }
 
-  Rows retest() {
+  ResultRows retest() {
     if (!selection_.in_keys || selection_.with_scores || query_.has_vectors || !wants_all_by_age())
       return run();
     std::vector<KeyId> ids;
@@ -199,7 +199,7 @@ class Finding {
 
   void rank_batch_by_keys(std::span<const Match> batch, Ranking& ranking) {
     std::vector<RowValue> values(batch.size());
-    read_keys(batch, std::identity(), Keys::Purpose::kLook,
+    read_keys(batch, std::identity(), KeyReader::Purpose::kPeek,
               [&](size_t i, const StoredKey& key, bool) {
                 KeyContent content(key);
                 values[i] = loader_.sort_value(content);
@@ -215,7 +215,7 @@ class Finding {
   void measure(const VectorQuery& query, std::span<Neighbour> candidates) {
     const size_t bytes_per_step = source_.definition.on == KeyType::kJson ? 4 : 64;
     read_keys(
-        candidates, &Neighbour::match, Keys::Purpose::kLook,
+        candidates, &Neighbour::match, KeyReader::Purpose::kPeek,
         [&](size_t i, const StoredKey& key, bool) {
           if (!was_read(candidates[i].match) && budget_.step(query.vector.size() / bytes_per_step))
             candidates[i].distance = source_.extractor.distance(query, key);
@@ -244,7 +244,7 @@ class Finding {
 
   // Visits the keys of the items, if they exist and have the index's type.
   template <typename Item, typename MatchOf, typename Visit>
-  void read_keys(std::span<Item> items, MatchOf match_of, Keys::Purpose purpose, Visit visit) {
+  void read_keys(std::span<Item> items, MatchOf match_of, KeyReader::Purpose purpose, Visit visit) {
     std::array<KeyId, kBatchKeys> ids;
     for (size_t first = 0; first < items.size() && budget_.ok(); first += kBatchKeys) {
       const size_t count = std::min(kBatchKeys, items.size() - first);
@@ -267,7 +267,7 @@ class Finding {
       page = page.subspan(batch.size());
       std::vector<MatchRead> readings(batch.size());
       read_keys(batch, &Ranked::match,
-                loader_.needs_value() ? Keys::Purpose::kUse : Keys::Purpose::kName,
+                loader_.needs_value() ? KeyReader::Purpose::kUse : KeyReader::Purpose::kName,
                 [&](size_t i, const StoredKey& key, bool may_differ) {
                   read_row(batch[i], key, may_differ, readings[i]);
                 });
@@ -301,14 +301,14 @@ class Finding {
 
   void retest_batch(std::span<const KeyId> ids) {
     std::vector<MatchRead> readings(ids.size());
-    source_.keys.read(ids, Keys::Purpose::kUse, [&](size_t i, const StoredKey& key, bool) {
+    source_.keys.read(ids, KeyReader::Purpose::kUse, [&](size_t i, const StoredKey& key, bool) {
       if (!budget_.ok() || !has_type(key, source_.definition.on)) return;
       Document document = source_.extractor.extract(key);
       budget_.step(document.bytes() / 16);
       if (document.kind != Document::Kind::kIndexed) return;
       KeyContent content(key);
       readings[i].row = loader_.load(content, {});
-      if (query_.root.kind != Node::Kind::kAll && budget_.take(document.bytes()))
+      if (query_.root.kind != QueryNode::Kind::kAll && budget_.take(document.bytes()))
         readings[i].changed = std::move(document);
     });
     found_.total += ids.size();
@@ -338,7 +338,7 @@ class Finding {
 
   std::vector<Neighbour> neighbours_;  // of this round, by Ranked::arrival
   std::vector<double> distances_;      // of the row that is being read
-  Rows found_;
+  ResultRows found_;
   bool may_be_unsorted_ = false;
 };
 
@@ -354,8 +354,8 @@ void with_finding(const LocalFinder::Source& source, const Selection& selection,
 
 }  // namespace
 
-Rows LocalFinder::find(const Selection& selection, Budget& budget) {
-  Rows rows;
+ResultRows LocalFinder::find(const Selection& selection, Budget& budget) {
+  ResultRows rows;
   with_finding(source_, selection, budget, [&](Finding& finding) { rows = finding.run(); });
   return rows;
 }
@@ -364,8 +364,8 @@ void LocalFinder::stream(const Selection& selection, Budget& budget, const Consu
   with_finding(source_, selection, budget, [&](Finding& finding) { finding.stream(consume); });
 }
 
-Rows LocalFinder::retest(const Selection& selection, Budget& budget) {
-  Rows rows;
+ResultRows LocalFinder::retest(const Selection& selection, Budget& budget) {
+  ResultRows rows;
   with_finding(source_, selection, budget, [&](Finding& finding) { rows = finding.retest(); });
   return rows;
 }

@@ -21,25 +21,25 @@ namespace cobnut::search {
 class LocalFinder final : public Finder {
  public:
   // `slots`: only keys of these match. With nullptr all do.
-  LocalFinder(const Definition& definition, const Extractor& extractor, Snapshot snapshot,
-              Keys& keys, int64_t now_ms, const Slots* slots)
+  LocalFinder(const Definition& definition, const Extractor& extractor, IndexSnapshot snapshot,
+              KeyReader& keys, int64_t now_ms, const Slots* slots)
       : source_{definition, extractor, std::move(snapshot), keys, now_ms, slots} {}
 
-  Rows find(const Selection& selection, Budget& budget) override;
+  ResultRows find(const Selection& selection, Budget& budget) override;
   // Hands the same rows over in one or more batches, whose totals add up. The first one names the
   // distances. If the selection wants all matches by age, it holds only one batch at a time, and
   // their number has no limit.
-  using Consume = std::function<void(Rows)>;
+  using Consume = std::function<void(ResultRows)>;
   void stream(const Selection& selection, Budget& budget, const Consume& consume);
   // As find(), but in any order. Unless scores or vectors need the index, it tests the keys of
   // `in_keys` by themselves, so its time does not depend on the size of the index.
-  Rows retest(const Selection& selection, Budget& budget);
+  ResultRows retest(const Selection& selection, Budget& budget);
 
   struct Source {
     const Definition& definition;
     const Extractor& extractor;
-    Snapshot snapshot;
-    Keys& keys;
+    IndexSnapshot snapshot;
+    KeyReader& keys;
     int64_t now_ms;
     const Slots* slots;
   };

@@ -1,4 +1,5 @@
-// FT.SEARCH from its words to its reply. A vector has one byte here, so "a" and "c" are 4 apart.
+// FT.SEARCH from its arguments to its reply. A vector has one byte here, so "a" and "c" are 4
+// apart.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -20,14 +21,14 @@ constexpr char kSchema[] =
 
 Result<SearchRequest> request_of(const TestIndex& index, const std::string& line) {
   Result<SearchRequest> request =
-      parse_search(TestIndex::words_of(line), index.definition, {.dialect = 2});
+      parse_search(TestIndex::argv_of(line), index.definition, {.dialect = 2});
   if (request) request->selection.options.verbatim |= !has_stemmer(Language::kEnglish);
   return request;
 }
 
-std::string text_of(const Rows& found) {
+std::string text_of(const ResultRows& found) {
   std::string text = std::to_string(found.total);
-  for (const Row& row : found.rows) {
+  for (const ResultRow& row : found.rows) {
     text += " " + row.key;
     for (const NamedValue& named : row.values) text += "," + named.name + "=" + named.value.text;
   }
@@ -39,7 +40,7 @@ std::string answer(TestIndex& index, const std::string& line) {
   if (!request) return request.error();
   request->selection.options.parameters.emplace_back("a", "a");
   Budget budget;
-  const Rows found = index.find(request->selection, budget);
+  const ResultRows found = index.find(request->selection, budget);
   return budget.ok() ? text_of(found) : budget.error();
 }
 
@@ -128,7 +129,7 @@ TEST_CASE("finder: replies in both protocols") {
   const SearchRequest request =
       *request_of(index, "fig WITHSCORES SCORER DOCSCORE WITHSORTKEYS SORTBY n RETURN 1 t");
   Budget budget;
-  const Rows rows = index.find(request.selection, budget);
+  const ResultRows rows = index.find(request.selection, budget);
   const auto written = [&](int resp) {
     std::string text =
         reply_text(resp, [&](Reply& reply) { write_search(reply, request, rows, budget); });
@@ -167,7 +168,7 @@ TEST_CASE("finder: only returned rows count as used, and they count in the budge
   index.publish();
   const Selection selection = request_of(index, "@c:{big} SORTBY c")->selection;
   Budget budget;
-  const Rows found = index.find(selection, budget);
+  const ResultRows found = index.find(selection, budget);
   CHECK(budget.bytes() == found.rows.at(0).bytes());
   budget.take(Budget::kBytesMax - 150'000);
   index.find(selection, budget);
@@ -229,7 +230,7 @@ TEST_CASE("finder: the merged rows of three nodes equal those of one") {
       const Selection whole = request_of(index, line + " PARAMS 2 a a LIMIT " + page)->selection;
       Selection part = whole;
       part.is_part = true;
-      std::vector<Rows> parts;
+      std::vector<ResultRows> parts;
       for (const Slots& slots : nodes) parts.push_back(index.find(part, budget, &slots));
       if (whole.limit == 200) parts.push_back(parts[0]);
       CHECK(text_of(merge_rows(whole, parts, budget)) == text_of(index.find(whole, budget)));

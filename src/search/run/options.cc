@@ -4,9 +4,9 @@
 
 namespace cobnut::search {
 
-bool is_wholeness_option(Bytes word) {
+bool is_wholeness_option(Bytes arg) {
   constexpr Bytes kWords[] = {"ALLSHARDS", "SOMESHARDS", "CONSISTENT", "INCONSISTENT"};
-  return find_name(kWords, word).has_value();
+  return find_name(kWords, arg).has_value();
 }
 
 // Only the grammar decides. Redis OM expects the error of dialect 1 for a stop word in a phrase.
@@ -15,26 +15,26 @@ bool fits_first_dialect(Bytes query, const Definition& definition, Budget& budge
   return parse_query(query, definition, options, &budget).ok();
 }
 
-Result<size_t> parse_query_option(std::span<const Bytes> words, Selection& selection,
+Result<size_t> parse_query_option(std::span<const Bytes> args, Selection& selection,
                                   std::optional<uint64_t>& timeout_ms) {
   constexpr int64_t kTanhFactorMax = 10'000;
-  WordReader reader(words);
+  ArgReader reader(args);
   if (reader.accept("INKEYS")) {
     const std::span<const Bytes> keys = reader.list(kRowsMax);
     selection.in_keys.emplace(keys.begin(), keys.end());
   } else if (reader.accept("TIMEOUT")) {
     timeout_ms = reader.integer(0, INT64_MAX);
   } else if (reader.accept("SCORER")) {
-    selection.scorer = reader.word();
+    selection.scorer = reader.arg();
   } else if (reader.accept("BM25STD_TANH_FACTOR")) {
     selection.tanh_factor = static_cast<double>(reader.integer(1, kTanhFactorMax));
   } else if (is_wholeness_option(reader.peek())) {
-    reader.word();
+    reader.arg();
   } else {
-    return parse_query_option(words, selection.options);
+    return parse_query_option(args, selection.options);
   }
   if (!reader.ok()) return reader.error();
-  return words.size() - reader.left();
+  return args.size() - reader.left();
 }
 
 }  // namespace cobnut::search

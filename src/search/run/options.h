@@ -12,15 +12,16 @@
 
 namespace cobnut::search {
 
-// With these words valkey-search demands a whole result, or allows a partial one. Ours are whole.
-bool is_wholeness_option(Bytes word);
+// With these arguments valkey-search demands a whole result, or allows a partial one. Ours are
+// whole.
+bool is_wholeness_option(Bytes arg);
 
 // Whether a query without DIALECT can have dialect 1. Valkey's clients name none, and mean 2.
 bool fits_first_dialect(Bytes query, const Definition& definition, Budget& budget);
 
 // Reads TIMEOUT, SCORER, BM25STD_TANH_FACTOR, INKEYS, a wholeness option or one of query/parse.h
-// from the start of `words`. Returns how many words it has, or 0 if it is none of these.
-Result<size_t> parse_query_option(std::span<const Bytes> words, Selection& selection,
+// from the start of `args`. Returns how many arguments it has, or 0 if it is none of these.
+Result<size_t> parse_query_option(std::span<const Bytes> args, Selection& selection,
                                   std::optional<uint64_t>& timeout_ms);
 
 }  // namespace cobnut::search

@@ -21,32 +21,32 @@ Result<Query> query_of(const Selection& selection, const Definition& definition,
   return parse_query(selection.query, definition, selection.options, &budget);
 }
 
-Node node_of(const FieldFilter& filter, const Definition& definition) {
-  Node node;
+QueryNode node_of(const FieldFilter& filter, const Definition& definition) {
+  QueryNode node;
   if (filter.field >= definition.fields.size()) return node;
   const Field& field = definition.fields[filter.field];
   if (field.no_index) return node;
-  if (field.type == FieldType::kNumeric) node.kind = Node::Kind::kNumbers;
-  if (field.type == FieldType::kGeo) node.kind = Node::Kind::kGeo;
+  if (field.type == FieldType::kNumeric) node.kind = QueryNode::Kind::kNumbers;
+  if (field.type == FieldType::kGeo) node.kind = QueryNode::Kind::kGeo;
   node.field = filter.field;
   node.numbers = filter.numbers;
   node.circle = filter.circle;
   return node;
 }
 
-void add_filters(const Selection& selection, const Definition& definition, Node& root) {
+void add_filters(const Selection& selection, const Definition& definition, QueryNode& root) {
   if (selection.filters.empty()) return;
-  Node all;
-  all.kind = Node::Kind::kAnd;
+  QueryNode all;
+  all.kind = QueryNode::Kind::kAnd;
   all.children.push_back(std::move(root));
   for (const FieldFilter& filter : selection.filters)
     all.children.push_back(node_of(filter, definition));
   root = std::move(all);
 }
 
-void note_ranges(const Node& node, PreparedQuery& query) {
-  for (const Node& child : node.children) note_ranges(child, query);
-  if (node.kind != Node::Kind::kVectorRange) return;
+void note_ranges(const QueryNode& node, PreparedQuery& query) {
+  for (const QueryNode& child : node.children) note_ranges(child, query);
+  if (node.kind != QueryNode::Kind::kVectorRange) return;
   query.has_vectors = true;
   if (node.vector->distance_name.empty()) return;
   query.named_ranges.push_back(node.vector.get());

@@ -43,7 +43,7 @@ std::optional<RowValue> distance_value(double distance, Budget& budget) {
   return number_value(distance, NumberText(Value(distance)).bytes(), budget);
 }
 
-RowValue printed(std::span<const json::Place* const> places, bool as_array, Budget& budget) {
+RowValue printed(std::span<const json::Location* const> places, bool as_array, Budget& budget) {
   json::Buffer text(beyond(Budget::kBytesMax, budget.bytes()));
   if (as_array) text.append('[');
   for (size_t i = 0; i < places.size() && !text.failed(); i++) {
@@ -74,7 +74,7 @@ RowLoader::RowLoader(const Definition& definition, const Selection& selection,
   for (const std::string& name : distance_names) {
     if (selection.with_distances || is_loaded(name)) add_column(name, name, false);
   }
-  for (const Load& load : selection.loads) add_column(load.source, load.name, load.as_array);
+  for (const LoadItem& load : selection.loads) add_column(load.source, load.name, load.as_array);
   if (selection.load_all && definition.on == KeyType::kJson)
     add_column("$", "$", selection.options.dialect >= kDialectOfArrays);
   if (selection.order == Selection::Order::kField) set_sort();
@@ -98,9 +98,9 @@ RowValue RowLoader::sort_value(KeyContent& content) const {
   return is_lowered ? text_value(lowered(*text), budget_) : text_value(*text, budget_);
 }
 
-Row RowLoader::load(KeyContent& content, std::span<const double> distances) const {
-  Row row;
-  budget_.take(sizeof(Row));
+ResultRow RowLoader::load(KeyContent& content, std::span<const double> distances) const {
+  ResultRow row;
+  budget_.take(sizeof(ResultRow));
   row.key = text_value(content.key().key.bytes, budget_).text;
   if (sort_field_ != nullptr) row.sort_value = sort_value(content);
   if (sort_distance_)
@@ -124,7 +124,7 @@ std::optional<size_t> RowLoader::find_distance(Bytes name) const {
 // As in Redis, a distance leads the row unless it is returned under another name.
 bool RowLoader::is_loaded(Bytes distance_name) const {
   if (!budget_.step(selection_.loads.size())) return false;
-  const auto load = std::ranges::find(selection_.loads, distance_name, &Load::name);
+  const auto load = std::ranges::find(selection_.loads, distance_name, &LoadItem::name);
   return load != selection_.loads.end() && load->source == distance_name;
 }
 
@@ -181,7 +181,7 @@ std::optional<RowValue> RowLoader::read_json(const Column& column, KeyContent& c
   return scalar_value(places[0]->value, budget_);
 }
 
-void RowLoader::add_hash_fields(const StoredKey& key, Row& row) const {
+void RowLoader::add_hash_fields(const StoredKey& key, ResultRow& row) const {
   const HashView hash(key.entry, key.now_ms);
   const size_t room = hash.size() * sizeof(NamedValue);
   if (!budget_.take(room)) return;
@@ -199,7 +199,7 @@ void RowLoader::add_hash_fields(const StoredKey& key, Row& row) const {
   });
 }
 
-void RowLoader::add_value(Bytes name, RowValue value, Row& row) const {
+void RowLoader::add_value(Bytes name, RowValue value, ResultRow& row) const {
   if (budget_.take(sizeof(NamedValue) + name.size()))
     row.values.emplace_back(NamedValue{std::string(name), std::move(value)});
 }

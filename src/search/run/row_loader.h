@@ -30,8 +30,8 @@ class RowLoader {
   // REQUIRES: sort_field(). ENSURES: the text's size is taken from the budget.
   RowValue sort_value(KeyContent& content) const;
   // `distances` belong to the constructor's names; NaN stands for none.
-  // ENSURES: Row::bytes() is taken from the budget.
-  Row load(KeyContent& content, std::span<const double> distances) const;
+  // ENSURES: ResultRow::bytes() is taken from the budget.
+  ResultRow load(KeyContent& content, std::span<const double> distances) const;
 
  private:
   struct Column {
@@ -52,8 +52,8 @@ class RowLoader {
                                std::span<const double> distances) const;
   std::optional<RowValue> read_hash(const Column& column, KeyContent& content) const;
   std::optional<RowValue> read_json(const Column& column, KeyContent& content) const;
-  void add_hash_fields(const StoredKey& key, Row& row) const;
-  void add_value(Bytes name, RowValue value, Row& row) const;
+  void add_hash_fields(const StoredKey& key, ResultRow& row) const;
+  void add_value(Bytes name, RowValue value, ResultRow& row) const;
   void charge_path(const Locator& locator, const KeyContent& content) const;
 
   const Definition& definition_;

@@ -25,11 +25,12 @@ struct SearchRequest {
   bool has_raw_sort_keys = false;  // numbers are marked as texts
 };
 
-// `words` follow the index's name. The query's text is checked by the Finder.
-Result<SearchRequest> parse_search(std::span<const Bytes> words, const Definition& definition,
+// `args` follow the index's name. The query's text is checked by the Finder.
+Result<SearchRequest> parse_search(std::span<const Bytes> args, const Definition& definition,
                                    const QueryOptions& defaults);
 
 // It calls Budget::step() between rows, and writes the whole reply even if that fails.
-void write_search(Reply& reply, const SearchRequest& request, const Rows& rows, Budget& budget);
+void write_search(Reply& reply, const SearchRequest& request, const ResultRows& rows,
+                  Budget& budget);
 
 }  // namespace cobnut::search

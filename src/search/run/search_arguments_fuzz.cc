@@ -68,10 +68,10 @@ struct Indexes {
 
 std::string error_of_search(TestIndex& index, Bytes line) {
   Result<SearchRequest> request =
-      parse_search(TestIndex::words_of(line), index.definition, {.dialect = 2});
+      parse_search(TestIndex::argv_of(line), index.definition, {.dialect = 2});
   if (!request) return request.error();
   Budget budget;
-  const Rows found = index.find(request->selection, budget);
+  const ResultRows found = index.find(request->selection, budget);
   if (!budget.ok()) return budget.error();
   ASSERT(found.total <= 3 && found.rows.size() <= std::min(found.total, request->selection.limit));
   for (const int resp : {2, 3})

@@ -14,7 +14,7 @@ void write_sort_key(Reply& reply, const SearchRequest& request, const RowValue& 
   reply.bulk((is_number ? '#' : '$') + value.text);
 }
 
-void write_values(Reply& reply, const Row& row) {
+void write_values(Reply& reply, const ResultRow& row) {
   reply.map(row.values.size());
   for (const auto& [name, value] : row.values) {
     reply.bulk(name);
@@ -30,7 +30,7 @@ size_t parts_per_row(const SearchRequest& request) {
 }
 
 // RESP3 has the parts of a row in a map. RESP2 has them bare.
-void write_row(Reply& reply, const SearchRequest& request, const Row& row) {
+void write_row(Reply& reply, const SearchRequest& request, const ResultRow& row) {
   const bool is_map = reply.resp() == 3;
   const auto begin_part = [&](bool is_wanted, Bytes name) {
     if (is_wanted && is_map) reply.simple(name);
@@ -44,8 +44,9 @@ void write_row(Reply& reply, const SearchRequest& request, const Row& row) {
   if (begin_part(is_map, "values")) reply.array(0);
 }
 
-void write_rows(Reply& reply, const SearchRequest& request, const Rows& rows, Budget& budget) {
-  for (const Row& row : rows.rows) {
+void write_rows(Reply& reply, const SearchRequest& request, const ResultRows& rows,
+                Budget& budget) {
+  for (const ResultRow& row : rows.rows) {
     write_row(reply, request, row);
     budget.step(kStepsPerReplyRow + row.bytes() / kReplyBytesPerStep);
   }
@@ -53,7 +54,8 @@ void write_rows(Reply& reply, const SearchRequest& request, const Rows& rows, Bu
 
 }  // namespace
 
-void write_search(Reply& reply, const SearchRequest& request, const Rows& rows, Budget& budget) {
+void write_search(Reply& reply, const SearchRequest& request, const ResultRows& rows,
+                  Budget& budget) {
   if (reply.resp() == 2) {
     reply.array(1 + rows.rows.size() * parts_per_row(request));
     reply.integer(static_cast<int64_t>(rows.total));

@@ -12,16 +12,16 @@ namespace {
 
 constexpr size_t kStepsPerRow = 10;
 
-using KeyOfRow = RankKey (*)(const Row&);
+using KeyOfRow = RankKey (*)(const ResultRow&);
 
-RankKey by_distance(const Row& row) { return {row.distance}; }
-RankKey by_score(const Row& row) { return {-row.score}; }
-RankKey by_sort_value(const Row& row) { return RankKey::of(row.sort_value); }
+RankKey by_distance(const ResultRow& row) { return {row.distance}; }
+RankKey by_score(const ResultRow& row) { return {-row.score}; }
+RankKey by_sort_value(const ResultRow& row) { return RankKey::of(row.sort_value); }
 
-void sort_by(KeyOfRow key_of, bool descends, std::vector<Row>& rows, Budget& budget) {
+void sort_by(KeyOfRow key_of, bool descends, std::vector<ResultRow>& rows, Budget& budget) {
   Ranking ranking(rows.size(), {.keys_descend = descends}, budget);
   for (size_t i = 0; i < rows.size() && budget.step(); i++) ranking.add(key_of(rows[i]));
-  std::vector<Row> sorted;
+  std::vector<ResultRow> sorted;
   sorted.reserve(rows.size());
   for (const Ranked& ranked : ranking.finish()) {
     if (!budget.step(kStepsPerRow)) return;
@@ -30,26 +30,26 @@ void sort_by(KeyOfRow key_of, bool descends, std::vector<Row>& rows, Budget& bud
   rows = std::move(sorted);
 }
 
-void cut_page(uint64_t offset, uint64_t limit, std::vector<Row>& rows, Budget& budget) {
+void cut_page(uint64_t offset, uint64_t limit, std::vector<ResultRow>& rows, Budget& budget) {
   size_t kept = 0;
   for (size_t i = 0; i < rows.size() && budget.step(kStepsPerRow); i++) {
-    Row row = std::move(rows[i]);
+    ResultRow row = std::move(rows[i]);
     if (i >= offset && kept < limit) rows[kept++] = std::move(row);
   }
   rows.resize(kept);
 }
 
 // A key that is being migrated may be on two nodes.
-Rows join_without_duplicates(std::vector<Rows>& parts, Budget& budget) {
+ResultRows join_without_duplicates(std::vector<ResultRows>& parts, Budget& budget) {
   size_t count = 0;
-  for (const Rows& part : parts) count += part.rows.size();
-  Rows joined{0, {}, parts.front().knn_k, std::move(parts.front().distance_names)};
+  for (const ResultRows& part : parts) count += part.rows.size();
+  ResultRows joined{0, {}, parts.front().knn_k, std::move(parts.front().distance_names)};
   joined.rows.reserve(count);
-  std::vector<const Row*> table(std::bit_ceil(2 * count));  // with linear probing
+  std::vector<const ResultRow*> table(std::bit_ceil(2 * count));  // with linear probing
   const size_t mask = table.size() - 1;
-  for (Rows& part : parts) {
+  for (ResultRows& part : parts) {
     joined.total += std::max<uint64_t>(part.total, part.rows.size());
-    for (Row& row : std::exchange(part.rows, {})) {
+    for (ResultRow& row : std::exchange(part.rows, {})) {
       if (!budget.step(kStepsPerRow)) return joined;
       size_t at = keyed_hash(row.key) & mask;
       while (table[at] != nullptr && table[at]->key != row.key) at = (at + 1) & mask;
@@ -64,14 +64,14 @@ Rows join_without_duplicates(std::vector<Rows>& parts, Budget& budget) {
 
 }  // namespace
 
-size_t Row::bytes() const {
-  size_t sum = sizeof(Row) + key.size() + sort_value.text.size();
+size_t ResultRow::bytes() const {
+  size_t sum = sizeof(ResultRow) + key.size() + sort_value.text.size();
   for (const NamedValue& named : values)
     sum += sizeof(NamedValue) + named.name.size() + named.value.text.size();
   return sum;
 }
 
-void sort_rows(const Selection& selection, Rows& found, Budget& budget) {
+void sort_rows(const Selection& selection, ResultRows& found, Budget& budget) {
   if (selection.order == Selection::Order::kField)
     sort_by(by_sort_value, selection.descending, found.rows, budget);
   else if (found.knn_k)
@@ -80,9 +80,9 @@ void sort_rows(const Selection& selection, Rows& found, Budget& budget) {
     sort_by(by_score, false, found.rows, budget);
 }
 
-Rows merge_rows(const Selection& selection, std::vector<Rows> parts, Budget& budget) {
+ResultRows merge_rows(const Selection& selection, std::vector<ResultRows> parts, Budget& budget) {
   if (parts.empty()) return {};
-  Rows merged = join_without_duplicates(parts, budget);
+  ResultRows merged = join_without_duplicates(parts, budget);
   if (merged.knn_k) {
     merged.total = std::min(merged.total, *merged.knn_k);
     sort_by(by_distance, false, merged.rows, budget);

@@ -26,7 +26,7 @@ constexpr size_t kBatchRowsMax = 128, kBatchRowBytes = 256 << 10;
 constexpr int kDialectOfArrays = 3;  // from it on, a JSON path returns all its values
 
 // An item of RETURN or LOAD.
-struct Load {
+struct LoadItem {
   std::string source;  // without "@": a field of the schema or the hash, a JSON path, or a distance
   std::string name;    // in the row
   bool as_array = false;  // all values at a JSON path, as the text of one array
@@ -64,9 +64,9 @@ struct Selection {
   bool is_part = false;  // the rows are one node's input to merge_rows(), which cuts the page
 
   // -- what a row has. Its values stand in this order, each name once; what is absent is left out
-  bool with_scores = false;     // else Row::score may be 0
+  bool with_scores = false;     // else ResultRow::score may be 0
   bool with_distances = false;  // all that the query names
-  std::vector<Load> loads;
+  std::vector<LoadItem> loads;
   bool load_all = false;  // the fields of a hash, or a JSON document as "$"
 
   std::shared_ptr<const ParsedAhead> parsed;  // of parse_ahead(); other nodes do not get it
@@ -86,7 +86,7 @@ struct NamedValue {
   RowValue value;
 };
 
-struct Row {
+struct ResultRow {
   std::string key;
   double score = 0;
   double distance = 0;  // of KNN
@@ -96,9 +96,9 @@ struct Row {
   size_t bytes() const;  // what a Finder has taken from the Budget for it
 };
 
-struct Rows {
+struct ResultRows {
   uint64_t total = 0;  // of all matches, whatever the offset and the limit
-  std::vector<Row> rows;
+  std::vector<ResultRow> rows;
   std::optional<uint64_t> knn_k;            // if the query has KNN
   std::vector<std::string> distance_names;  // all that the query names, that of KNN first
 };
@@ -107,14 +107,14 @@ class Finder {
  public:
   virtual ~Finder() = default;
   // Every error, also one in the query's text, fails the budget.
-  virtual Rows find(const Selection& selection, Budget& budget) = 0;
+  virtual ResultRows find(const Selection& selection, Budget& budget) = 0;
 };
 
 // Sorts rows by the selection's order. Ties keep their places.
-void sort_rows(const Selection& selection, Rows& found, Budget& budget);
+void sort_rows(const Selection& selection, ResultRows& found, Budget& budget);
 
 // The answer to `selection`, from what the nodes have found for it with `is_part`. Of two rows with
 // one key it keeps the first. Ties keep the order in which they are given.
-Rows merge_rows(const Selection& selection, std::vector<Rows> parts, Budget& budget);
+ResultRows merge_rows(const Selection& selection, std::vector<ResultRows> parts, Budget& budget);
 
 }  // namespace cobnut::search

@@ -10,10 +10,10 @@ constexpr size_t kShownBytesMax = 100;
 constexpr Bytes kMissing = "Expected an argument, but none provided";
 
 template <typename Number>
-Number within(WordReader& words, std::optional<Number> number, Number min, Number max) {
+Number within(ArgReader& args, std::optional<Number> number, Number min, Number max) {
   if (number && min <= *number && *number <= max) return *number;
-  words.fail_argument(number ? "Value is outside acceptable bounds"
-                             : "Could not convert argument to expected type");
+  args.fail_argument(number ? "Value is outside acceptable bounds"
+                            : "Could not convert argument to expected type");
   return min;
 }
 
@@ -25,70 +25,70 @@ std::string shown(Bytes text) {
 
 std::string not_supported(Bytes what) { return "ERR " + shown(what) + " is not supported"; }
 
-std::optional<size_t> find_name(std::span<const Bytes> names, Bytes word) {
+std::optional<size_t> find_name(std::span<const Bytes> names, Bytes arg) {
   for (size_t i = 0; i < names.size(); ++i) {
-    if (equal_ignore_case(names[i], word)) return i;
+    if (equal_ignore_case(names[i], arg)) return i;
   }
   return std::nullopt;
 }
 
-bool WordReader::accept(Bytes keyword) {
+bool ArgReader::accept(Bytes keyword) {
   if (!equal_ignore_case(peek(), keyword)) return false;
   keyword_ = keyword;
-  word();
+  arg();
   return true;
 }
 
-Bytes WordReader::word() {
+Bytes ArgReader::arg() {
   const Bytes first = peek();
-  if (words_.empty()) {
+  if (args_.empty()) {
     fail_argument(kMissing);
   } else {
-    words_ = words_.subspan(1);
+    args_ = args_.subspan(1);
   }
   return first;
 }
 
-int64_t WordReader::integer(int64_t min, int64_t max) {
-  return within(*this, parse_int(word()), min, max);
+int64_t ArgReader::integer(int64_t min, int64_t max) {
+  return within(*this, parse_int(arg()), min, max);
 }
 
-double WordReader::real(double min, double max) {
-  return within(*this, parse_double(word()), min, max);
+double ArgReader::real(double min, double max) {
+  return within(*this, parse_double(arg()), min, max);
 }
 
-size_t WordReader::choice(std::span<const Bytes> names) {
-  const std::optional<size_t> found = find_name(names, word());
+size_t ArgReader::choice(std::span<const Bytes> names) {
+  const std::optional<size_t> found = find_name(names, arg());
   if (!found) fail_argument("Unknown argument");
   return found.value_or(0);
 }
 
-std::span<const Bytes> WordReader::list(size_t size_max) {
+std::span<const Bytes> ArgReader::list(size_t size_max) {
   const size_t size = integer(0, size_max);
   if (size > left()) {
     fail_argument(kMissing);
     return {};
   }
-  return std::exchange(words_, words_.subspan(size)).first(size);
+  return std::exchange(args_, args_.subspan(size)).first(size);
 }
 
-Language WordReader::language(Bytes error) {
+Language ArgReader::language(Bytes error) {
   // Redis has a stemmer of its own for it, and libstemmer has none.
   if (accept("tagalog")) fail(not_supported("LANGUAGE tagalog"));
-  const Bytes name = word();
+  const Bytes name = arg();
   const std::optional<Language> found = find_language(name);
   if (equal_ignore_case(name, "chinese")) fail(not_supported("LANGUAGE chinese"));
   if (!found) fail(std::string(error));
   return found.value_or(Language::kEnglish);
 }
 
-void WordReader::fail_argument(Bytes reason) {
+void ArgReader::fail_argument(Bytes reason) {
   fail("Bad arguments for " + std::string(keyword_) + ": " + std::string(reason));
 }
 
-void WordReader::fail(std::string error) {
+void ArgReader::fail(std::string error) {
   if (ok()) error_ = std::move(error);
-  words_ = {};
+  args_ = {};
 }
 
 }  // namespace cobnut::search

@@ -1,5 +1,5 @@
-// Reads the arguments of a command from left to right. The first error is kept, and ends the words.
-// So a parser reads on without checks, and asks ok() once. Owner: one thread.
+// Reads the arguments of a command from left to right. The first error is kept, and ends the
+// arguments. So a parser reads on without checks, and asks ok() once. Owner: one thread.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,23 @@ namespace cobnut::search {
 std::string shown(Bytes text);  // a client's text in an error: short, and on one line
 std::string not_supported(Bytes what);
 
-// The position of `word` among `names`, in any case.
-std::optional<size_t> find_name(std::span<const Bytes> names, Bytes word);
+// The position of `arg` among `names`, in any case.
+std::optional<size_t> find_name(std::span<const Bytes> names, Bytes arg);
 
-class WordReader {
+class ArgReader {
  public:
-  explicit WordReader(std::span<const Bytes> words) : words_(words) {}
+  explicit ArgReader(std::span<const Bytes> args) : args_(args) {}
 
-  size_t left() const { return words_.size(); }
-  Bytes peek(size_t ahead = 0) const { return ahead < left() ? words_[ahead] : ""; }
-  bool accept(Bytes keyword);  // takes the next word if it is this one, in any case
+  size_t left() const { return args_.size(); }
+  Bytes peek(size_t ahead = 0) const { return ahead < left() ? args_[ahead] : ""; }
+  bool accept(Bytes keyword);  // takes the next argument if it is this one, in any case
 
   // The errors of these name the keyword that was last accepted.
-  Bytes word();
+  Bytes arg();
   int64_t integer(int64_t min, int64_t max);
   double real(double min, double max);
   size_t choice(std::span<const Bytes> names);
-  std::span<const Bytes> list(size_t size_max);  // a count, then as many words
+  std::span<const Bytes> list(size_t size_max);  // a count, then as many arguments
   Language language(Bytes error);
   void fail_argument(Bytes reason);
 
@@ -41,7 +41,7 @@ class WordReader {
   Error error() const { return {error_}; }
 
  private:
-  std::span<const Bytes> words_;
+  std::span<const Bytes> args_;
   Bytes keyword_ = "the command";
   std::string error_;
 };

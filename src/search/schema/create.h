@@ -12,13 +12,13 @@
 
 namespace cobnut::search {
 
-// `words` begin with the name of the index.
-Result<Definition> parse_create(std::span<const Bytes> words);
+// `args` begin with the name of the index.
+Result<Definition> parse_create(std::span<const Bytes> args);
 
-// `words` follow the name of the index. The old fields keep their numbers.
-Result<Definition> parse_alter(const Definition& definition, std::span<const Bytes> words);
+// `args` follow the name of the index. The old fields keep their numbers.
+Result<Definition> parse_alter(const Definition& definition, std::span<const Bytes> args);
 
 // ENSURES: parse_create() makes an equal definition of them.
-std::vector<std::string> canonical_words(const Definition& definition);
+std::vector<std::string> canonical_argv(const Definition& definition);
 
 }  // namespace cobnut::search

@@ -1,4 +1,4 @@
-// Every definition that is accepted comes back from its canonical words. An error is one line.
+// Every definition that is accepted comes back from its canonical arguments. An error is one line.
 #include "search/testing/test_schema.h"
 #include "types/json/testing/test_json.h"
 

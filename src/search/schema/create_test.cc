@@ -10,12 +10,12 @@ struct Example {
   const char *line, *outcome;
 };
 
-// The error, or the canonical words that follow `after`.
+// The error, or the canonical arguments that follow `after`.
 std::string outcome_of(Result<Definition> definition, Bytes after = "SCHEMA") {
   if (!definition) return definition.error();
   CHECK(survives_round_trip(*definition));
   std::string line;
-  for (const std::string& word : canonical_words(*definition)) line += ' ' + word;
+  for (const std::string& arg : canonical_argv(*definition)) line += ' ' + arg;
   return line.substr(line.find(after) + after.size() + 1);
 }
 

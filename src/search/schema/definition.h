@@ -43,7 +43,7 @@ struct Field {
 struct Definition {
   static constexpr size_t kFieldsMax = 1024;
   static constexpr size_t kPrefixesMax = 1024;
-  static constexpr size_t kBytesMax = size_t{256} << 10;  // of all its words
+  static constexpr size_t kBytesMax = size_t{256} << 10;  // of all its arguments
 
   std::string name;
   KeyType on = KeyType::kHash;

@@ -20,7 +20,7 @@ constexpr Bytes name_of(KeyType type) { return kKeyTypeNames[static_cast<int>(ty
 constexpr Bytes name_of(FieldType type) { return kFieldTypeNames[static_cast<int>(type)]; }
 constexpr Bytes name_of(VectorAlgorithm kind) { return kAlgorithmNames[static_cast<int>(kind)]; }
 constexpr Bytes name_of(VectorType type) { return kVectorTypeNames[static_cast<int>(type)]; }
-constexpr Bytes name_of(Metric metric) { return kMetricNames[static_cast<int>(metric)]; }
+constexpr Bytes name_of(DistanceMetric metric) { return kMetricNames[static_cast<int>(metric)]; }
 
 struct IndexFlag {
   Bytes name;

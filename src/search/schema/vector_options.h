@@ -8,7 +8,7 @@ namespace cobnut::search {
 
 enum class VectorAlgorithm : uint8_t { kFlat, kHnsw };
 enum class VectorType : uint8_t { kFloat32, kFloat64, kFloat16, kBfloat16, kInt8, kUint8 };
-enum class Metric : uint8_t { kL2, kIp, kCosine };
+enum class DistanceMetric : uint8_t { kL2, kIp, kCosine };
 
 constexpr size_t element_bytes(VectorType type) {
   constexpr uint8_t kBytes[] = {4, 8, 2, 2, 1, 1};
@@ -22,7 +22,7 @@ struct VectorOptions {
 
   VectorAlgorithm algorithm = VectorAlgorithm::kFlat;
   VectorType type = VectorType::kFloat32;
-  Metric metric = Metric::kL2;
+  DistanceMetric metric = DistanceMetric::kL2;
   uint32_t dimensions = 0;
 
   // Only for HNSW.

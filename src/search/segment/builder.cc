@@ -21,7 +21,7 @@ constexpr size_t kStepsPerTerm = 15;
 
 class SegmentBuilder {
  public:
-  SegmentBuilder(const Layout& layout, size_t documents, Budget& budget)
+  SegmentBuilder(const SegmentLayout& layout, size_t documents, Budget& budget)
       : layout_(layout),
         budget_(budget),
         segment_(std::make_shared<Segment>(layout, documents)),
@@ -29,9 +29,9 @@ class SegmentBuilder {
 
   void add(const Document& document) {
     ASSERT(document.kind != Document::Kind::kRemoved);
-    current_ = {.ordinal = segment_->size(), .language = static_cast<Language>(document.language)};
+    current_ = {.doc_id = segment_->size(), .language = static_cast<Language>(document.language)};
     if (document.kind == Document::Kind::kFailed) {
-      inverter_.add(TermSpace::failed(), {}, current_.ordinal);
+      inverter_.add(TermSpace::failed(), {}, current_.doc_id);
     } else {
       for (const FieldValue value : document.values) {
         if (budget_.step(2) && !value.is_null) add_value(value);
@@ -58,9 +58,9 @@ class SegmentBuilder {
     }
     current_.bytes += value.bytes.size();
     if (field.type == FieldType::kNumeric) {
-      segment_->numbers[column].add(current_.ordinal, value.number());
+      segment_->numbers[column].add(current_.doc_id, value.number());
     } else if (field.type == FieldType::kGeo) {
-      segment_->numbers[column].add(current_.ordinal,
+      segment_->numbers[column].add(current_.doc_id,
                                     geohash_of({value.longitude(), value.latitude()}));
     } else {
       if (field.sortable) add_sortable(field, value.bytes, segment_->strings[column]);
@@ -71,25 +71,25 @@ class SegmentBuilder {
 
   void add_sortable(const Field& field, Bytes text, StringColumn& column) {
     if (field.unnormalized || field.case_sensitive) {
-      column.add(current_.ordinal, text);
+      column.add(current_.doc_id, text);
     } else {
-      column.add(current_.ordinal, lowered(text));
+      column.add(current_.doc_id, lowered(text));
     }
     budget_.step(text.size() / 8);
   }
 
   void add_tags(const Field& field, Bytes text) {
     for (TagSplitter tags(text, field); tags.next() && step_over(tags.tag());) {
-      inverter_.add(TermSpace::tags(field.number), tags.tag(), current_.ordinal);
+      inverter_.add(TermSpace::tags(field.number), tags.tag(), current_.doc_id);
       if (!tags.variant().empty())
-        inverter_.add(TermSpace::tag_variants(field.number), tags.variant(), current_.ordinal);
+        inverter_.add(TermSpace::tag_variants(field.number), tags.variant(), current_.doc_id);
     }
   }
 
   void add_words(const Field& field, Bytes text) {
     if (current_.values > 1) current_.position += kPositionsBetweenValues;
     const auto add_term = [&](Bytes term) {
-      inverter_.add(TermSpace::words(), term, current_.ordinal, field.number, current_.position);
+      inverter_.add(TermSpace::words(), term, current_.doc_id, field.number, current_.position);
     };
     Tokenizer words(text, field, layout_.definition->stop_words, current_.language);
     while (words.next() && step_over(words.word())) {
@@ -111,7 +111,7 @@ class SegmentBuilder {
     for (const FieldNumber field : layout_.index_missing) {
       while (value != values.end() && (*value).field < field) ++value;
       if (value != values.end() && (*value).field == field) continue;
-      inverter_.add(TermSpace::missing(field), {}, current_.ordinal);
+      inverter_.add(TermSpace::missing(field), {}, current_.doc_id);
       budget_.step(kStepsPerTerm);
     }
   }
@@ -126,16 +126,16 @@ class SegmentBuilder {
     record.score = document.score;
     record.hash = document.hash;
     segment_->weight += record.weight();
-    if (current_.serials > 1) segment_->serial_counts.add(current_.ordinal, current_.serials);
+    if (current_.serials > 1) segment_->serial_counts.add(current_.doc_id, current_.serials);
     if (!layout_.texts.empty()) segment_->norms.push_back({.length = Norms::cut(current_.length)});
   }
 
-  const Layout& layout_;
+  const SegmentLayout& layout_;
   Budget& budget_;
   std::shared_ptr<Segment> segment_;
   Inverter inverter_;
   struct {
-    Ordinal ordinal = 0;
+    DocId doc_id = 0;
     Language language = {};
     const Field* field = nullptr;
     uint32_t values = 0;  // of that field, so far
@@ -176,7 +176,7 @@ std::vector<KeyChange> net_changes(std::span<const Document> documents, Budget& 
   return changes;
 }
 
-std::vector<std::shared_ptr<Segment>> build_segments(const Layout& layout,
+std::vector<std::shared_ptr<Segment>> build_segments(const SegmentLayout& layout,
                                                      std::span<const KeyChange> changes,
                                                      Budget& budget) {
   std::vector<std::shared_ptr<Segment>> segments;

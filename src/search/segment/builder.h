@@ -26,7 +26,7 @@ std::vector<KeyChange> net_changes(std::span<const Document> documents, Budget& 
 
 // The segments have a record for each change, in order, and no serials yet. Vectors are left to the
 // caller. REQUIRES: no change is a removal.
-std::vector<std::shared_ptr<Segment>> build_segments(const Layout& layout,
+std::vector<std::shared_ptr<Segment>> build_segments(const SegmentLayout& layout,
                                                      std::span<const KeyChange> changes,
                                                      Budget& budget);
 

@@ -6,7 +6,7 @@ namespace cobnut::search {
 namespace {
 
 // Where the values of a document begin. Mostly each document has one, which needs no search.
-size_t first_index(const std::vector<Ordinal>& owners, Ordinal owner) {
+size_t first_index(const std::vector<DocId>& owners, DocId owner) {
   if (owner < owners.size() && owners[owner] == owner &&
       (owner == 0 || owners[owner - 1] != owner)) {
     return owner;
@@ -21,7 +21,7 @@ auto NumberColumn::by_value(Budget& budget) const {
   return stepping(budget, [this](uint32_t a, uint32_t b) { return values_[a] < values_[b]; });
 }
 
-void NumberColumn::add(Ordinal owner, double value) {
+void NumberColumn::add(DocId owner, double value) {
   owners_.push_back(owner);
   values_.push_back(value);
 }
@@ -31,8 +31,8 @@ void NumberColumn::append(const NumberColumn& other, const Renumbering& renumber
   constexpr uint32_t kLeftOut = UINT32_MAX;
   std::vector<uint32_t> new_indexes(other.size(), kLeftOut);
   for (size_t i = 0; i < other.size() && budget.step(); i++) {
-    const Ordinal owner = renumbering[other.owners_[i]];
-    if (owner == kNoOrdinal) continue;
+    const DocId owner = renumbering[other.owners_[i]];
+    if (owner == kNoDocId) continue;
     new_indexes[i] = static_cast<uint32_t>(size());
     add(owner, other.values_[i]);
   }
@@ -59,7 +59,7 @@ void NumberColumn::finish(Budget& budget) {
   shrink(sorted_, budget);
 }
 
-std::span<const double> NumberColumn::of(Ordinal owner) const {
+std::span<const double> NumberColumn::of(DocId owner) const {
   const size_t first = first_index(owners_, owner);
   size_t end = first;
   while (end < size() && owners_[end] == owner) end++;
@@ -74,7 +74,7 @@ std::span<const uint32_t> NumberColumn::between(double min, double max) const {
   return {first, end};
 }
 
-void StringColumn::add(Ordinal owner, Bytes value) {
+void StringColumn::add(DocId owner, Bytes value) {
   if (!owners_.empty() && owners_.back() == owner) return;
   owners_.push_back(owner);
   values_ += value;
@@ -84,10 +84,10 @@ void StringColumn::add(Ordinal owner, Bytes value) {
 void StringColumn::append(const StringColumn& other, const Renumbering& renumbering,
                           Budget& budget) {
   for (size_t i = 0; i < other.owners_.size(); i++) {
-    const Ordinal owner = renumbering[other.owners_[i]];
+    const DocId owner = renumbering[other.owners_[i]];
     const Bytes value = other.value_at(i);
     if (!budget.step(2 + value.size() / 32)) return;
-    if (owner != kNoOrdinal) add(owner, value);
+    if (owner != kNoDocId) add(owner, value);
   }
 }
 
@@ -97,7 +97,7 @@ void StringColumn::finish(Budget& budget) {
   shrink(values_, budget);
 }
 
-std::optional<Bytes> StringColumn::of(Ordinal owner) const {
+std::optional<Bytes> StringColumn::of(DocId owner) const {
   const size_t index = first_index(owners_, owner);
   if (index == owners_.size() || owners_[index] != owner) return std::nullopt;
   return value_at(index);

@@ -9,22 +9,22 @@
 
 namespace cobnut::search {
 
-class OrdinalSet {
+class DocIdSet {
  public:
-  explicit OrdinalSet(Ordinal size) : words_(size / 64 + 1) {}
+  explicit DocIdSet(DocId size) : words_(size / 64 + 1) {}
 
-  void add(Ordinal ordinal) { words_[ordinal / 64] |= uint64_t{1} << ordinal % 64; }
-  bool contains(Ordinal ordinal) const { return (words_[ordinal / 64] >> ordinal % 64 & 1) != 0; }
+  void add(DocId doc_id) { words_[doc_id / 64] |= uint64_t{1} << doc_id % 64; }
+  bool contains(DocId doc_id) const { return (words_[doc_id / 64] >> doc_id % 64 & 1) != 0; }
 
-  // The first member from `target` on, or kNoOrdinal. REQUIRES: target <= size
-  Ordinal seek(Ordinal target) const {
+  // The first member from `target` on, or kNoDocId. REQUIRES: target <= size
+  DocId seek(DocId target) const {
     size_t at = target / 64;
     uint64_t word = words_[at] & ~uint64_t{0} << target % 64;
     while (word == 0) {
-      if (++at == words_.size()) return kNoOrdinal;
+      if (++at == words_.size()) return kNoDocId;
       word = words_[at];
     }
-    return static_cast<Ordinal>(at * 64) + static_cast<Ordinal>(std::countr_zero(word));
+    return static_cast<DocId>(at * 64) + static_cast<DocId>(std::countr_zero(word));
   }
 
  private:

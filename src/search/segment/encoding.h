@@ -12,8 +12,8 @@
 
 namespace cobnut::search {
 
-using Ordinal = uint32_t;  // the number of a document in its segment
-constexpr Ordinal kNoOrdinal = UINT32_MAX;
+using DocId = uint32_t;  // the number of a document in its segment
+constexpr DocId kNoDocId = UINT32_MAX;
 using Serial = uint64_t;  // the number of a document in its index, from 1 on
 
 inline void put_varint(std::string& out, uint64_t number) {

@@ -7,7 +7,7 @@
 
 namespace cobnut::search {
 
-Inverter::Inverter(const Layout& layout, Budget& budget) : layout_(layout), budget_(budget) {
+Inverter::Inverter(const SegmentLayout& layout, Budget& budget) : layout_(layout), budget_(budget) {
   const size_t terms_expected = layout.texts.empty() ? 16 : 128;  // in one document
   texts_.reserve(16 * terms_expected);
   terms_.reserve(terms_expected);
@@ -15,10 +15,10 @@ Inverter::Inverter(const Layout& layout, Budget& budget) : layout_(layout), budg
   table_.assign(2 * terms_expected, kNone);
 }
 
-void Inverter::add(TermSpace space, Bytes text, Ordinal ordinal, FieldNumber field,
+void Inverter::add(TermSpace space, Bytes text, DocId doc_id, FieldNumber field,
                    uint32_t position) {
   const auto occurrence = static_cast<uint32_t>(occurrences_.size());
-  occurrences_.push_back({ordinal, position, kNone, field});
+  occurrences_.push_back({doc_id, position, kNone, field});
 
   const auto offset = static_cast<uint32_t>(texts_.size());
   texts_.append(space.prefix()).append(text);
@@ -71,10 +71,10 @@ void Inverter::grow_table() {
 }
 
 void Inverter::write_tag(const Term& term, TermsWriter& writer) {
-  Ordinal last = kNoOrdinal;
+  DocId last = kNoDocId;
   for (uint32_t at = term.first; at != kNone && budget_.step(); at = occurrences_[at].next) {
-    if (occurrences_[at].ordinal == last) continue;
-    last = occurrences_[at].ordinal;
+    if (occurrences_[at].doc_id == last) continue;
+    last = occurrences_[at].doc_id;
     writer.add_posting(last, {});
   }
 }
@@ -84,19 +84,19 @@ void Inverter::write_word(const Term& term, TermsWriter& writer, std::span<Norms
   const bool only_marks_positions = word == kJoinedTerm || word == kFillerTerm;
   std::string encoded;
   for (uint32_t at = term.first; at != kNone; encoded.clear()) {
-    const Ordinal ordinal = occurrences_[at].ordinal;
+    const DocId doc_id = occurrences_[at].doc_id;
     uint32_t position = 0;
     double frequency = 0;
-    for (; at != kNone && occurrences_[at].ordinal == ordinal; at = occurrences_[at].next) {
+    for (; at != kNone && occurrences_[at].doc_id == doc_id; at = occurrences_[at].next) {
       const Occurrence& occurrence = occurrences_[at];
       layout_.put_occurrence(encoded, occurrence.position - position, occurrence.field);
       position = occurrence.position;
       frequency += layout_.definition->fields[occurrence.field].weight;
       budget_.step();
     }
-    writer.add_posting(ordinal, encoded);
+    writer.add_posting(doc_id, encoded);
     if (only_marks_positions) continue;
-    norms[ordinal].frequency_max = std::max(norms[ordinal].frequency_max, Norms::cut(frequency));
+    norms[doc_id].frequency_max = std::max(norms[doc_id].frequency_max, Norms::cut(frequency));
   }
 }
 

@@ -13,11 +13,10 @@ namespace cobnut::search {
 
 class Inverter {
  public:
-  Inverter(const Layout& layout, Budget& budget);
+  Inverter(const SegmentLayout& layout, Budget& budget);
 
   // Documents ascend, and so do the positions in each. Only words have a field and a position.
-  void add(TermSpace space, Bytes text, Ordinal ordinal, FieldNumber field = 0,
-           uint32_t position = 0);
+  void add(TermSpace space, Bytes text, DocId doc_id, FieldNumber field = 0, uint32_t position = 0);
   Terms finish(std::span<Norms> norms);  // also sets each `frequency_max`
 
  private:
@@ -30,7 +29,7 @@ class Inverter {
     uint32_t first, last;  // in occurrences_
   };
   struct Occurrence {
-    Ordinal ordinal;
+    DocId doc_id;
     uint32_t position;
     uint32_t next;  // of the same term
     FieldNumber field;
@@ -42,7 +41,7 @@ class Inverter {
   void write_tag(const Term& term, TermsWriter& writer);
   void write_word(const Term& term, TermsWriter& writer, std::span<Norms> norms);
 
-  const Layout& layout_;
+  const SegmentLayout& layout_;
   Budget& budget_;
   std::string texts_;
   std::vector<Term> terms_;

@@ -4,7 +4,7 @@
 
 namespace cobnut::search {
 
-Layout::Layout(std::shared_ptr<const Definition> index_definition)
+SegmentLayout::SegmentLayout(std::shared_ptr<const Definition> index_definition)
     : definition(std::move(index_definition)) {
   for (const Field& field : definition->fields) {
     text_of.push_back(static_cast<uint16_t>(texts.size()));

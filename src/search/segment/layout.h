@@ -11,8 +11,8 @@
 
 namespace cobnut::search {
 
-struct Layout {
-  explicit Layout(std::shared_ptr<const Definition> index_definition);
+struct SegmentLayout {
+  explicit SegmentLayout(std::shared_ptr<const Definition> index_definition);
 
   // Positions count the words of all TEXT fields of a document. An occurrence is one varint: the
   // gap to the term's previous position, and in the low bits the field's index in `texts`.

@@ -6,7 +6,7 @@
 
 namespace cobnut::search {
 
-double geohash_of(geo::Position point) {
+double geohash_of(geo::Coordinates point) {
   constexpr double kInset = 1e-9;  // degrees; the northern and eastern edges belong to no cell
   return geo::score_of(
       {std::min(point.longitude, geo::kLongitudeMax - kInset),
@@ -15,7 +15,7 @@ double geohash_of(geo::Position point) {
 
 // Takes the cells at the corners and middles of the circle's bounding box. A cell is at least half
 // as large as the box, so none lies between these.
-std::vector<geo::ScoreRange> cells_around(geo::Position center, double radius_meters) {
+std::vector<geo::ScoreRange> cells_around(geo::Coordinates center, double radius_meters) {
   constexpr double kMetersPerDegree = 111'000;  // rounded down, which widens the box
   const double up = std::min((radius_meters + 1) / kMetersPerDegree, 180.0);
   const double nearest_pole = std::min(std::abs(center.latitude) + up, 90.0);

@@ -10,9 +10,9 @@
 
 namespace cobnut::search {
 
-double geohash_of(geo::Position point);  // A point beyond the map moves to its edge.
+double geohash_of(geo::Coordinates point);  // A point beyond the map moves to its edge.
 
 // Up to nine cells that hold every point of the circle.
-std::vector<geo::ScoreRange> cells_around(geo::Position center, double radius_meters);
+std::vector<geo::ScoreRange> cells_around(geo::Coordinates center, double radius_meters);
 
 }  // namespace cobnut::search

@@ -13,13 +13,13 @@ bool is_one_varint(Bytes bytes) {
 
 }  // namespace
 
-void PostingsWriter::add(Ordinal ordinal, Bytes occurrences) {
-  ASSERT(count_ == 0 || ordinal > last_);
+void PostingsWriter::add(DocId doc_id, Bytes occurrences) {
+  ASSERT(count_ == 0 || doc_id > last_);
   if (count_ > 0 && count_ % SkipEntry::kPostings == 0) {
     const SkipEntry skip{last_, static_cast<uint32_t>(postings_.size())};
     skips_.append(reinterpret_cast<const char*>(&skip), sizeof(skip));
   }
-  const Ordinal gap = ordinal - last_;
+  const DocId gap = doc_id - last_;
   if (occurrences.empty()) {
     put_varint(postings_, gap);
   } else if (is_one_varint(occurrences)) {
@@ -29,7 +29,7 @@ void PostingsWriter::add(Ordinal ordinal, Bytes occurrences) {
     put_varint(postings_, 2 * gap + 1);
     put_sized(postings_, occurrences);
   }
-  last_ = ordinal;
+  last_ = doc_id;
   count_++;
 }
 
@@ -46,7 +46,7 @@ void PostingsWriter::move_to(std::string& out) {
   count_ = last_ = 0;
 }
 
-void PostingsReader::skip_towards(Ordinal target) {
+void PostingsReader::skip_towards(DocId target) {
   const auto entry_of = [&](uint32_t block) {
     return load_as<SkipEntry>(skips_ + (block - 1) * sizeof(SkipEntry));
   };
@@ -60,7 +60,7 @@ void PostingsReader::skip_towards(Ordinal target) {
     stride = before ? stride * 2 : stride / 2;
   }
   if (block == current) return;
-  ordinal_ = entry_of(block).previous;
+  doc_id_ = entry_of(block).previous;
   at_ = first_posting() + entry_of(block).offset;
   taken_ = block * SkipEntry::kPostings;
 }

@@ -19,20 +19,20 @@ namespace cobnut::search {
 struct SkipEntry {
   static constexpr uint32_t kPostings = 128;
 
-  Ordinal previous;  // the last document before the block
-  uint32_t offset;   // of the block, from the first posting
+  DocId previous;   // the last document before the block
+  uint32_t offset;  // of the block, from the first posting
 };
 
 class PostingsWriter {
  public:
-  void add(Ordinal ordinal, Bytes occurrences);  // a tag has no occurrences
+  void add(DocId doc_id, Bytes occurrences);  // a tag has no occurrences
   uint32_t count() const { return count_; }
   void move_to(std::string& out);  // Appends the list as put_sized() does, and begins the next.
 
  private:
   std::string skips_, postings_;
   uint32_t count_ = 0;
-  Ordinal last_ = 0;
+  DocId last_ = 0;
 };
 
 // It begins at the first posting.
@@ -47,19 +47,19 @@ class PostingsReader {
   }
 
   uint32_t count() const { return count_; }
-  bool ended() const { return ordinal_ == kNoOrdinal; }
-  Ordinal ordinal() const { return ordinal_; }
+  bool ended() const { return doc_id_ == kNoDocId; }
+  DocId doc_id() const { return doc_id_; }
   Bytes occurrences() const { return {occurrences_, at_}; }
 
   void next() {
     if (taken_ == count_) {
-      ordinal_ = kNoOrdinal;
+      doc_id_ = kNoDocId;
       return;
     }
     taken_++;
     const auto head = static_cast<uint32_t>(take_varint(at_));
     occurrences_ = at_;
-    ordinal_ += has_occurrences_ ? head / 2 : head;
+    doc_id_ += has_occurrences_ ? head / 2 : head;
     if (!has_occurrences_) return;
     if (head % 2 == 0) {
       take_varint(at_);
@@ -69,21 +69,21 @@ class PostingsReader {
   }
 
   // Moves on to the first document from `target` on. Returns how many postings it has decoded.
-  size_t seek(Ordinal target) {
-    if (target > ordinal_ && target - ordinal_ > SkipEntry::kPostings) skip_towards(target);
+  size_t seek(DocId target) {
+    if (target > doc_id_ && target - doc_id_ > SkipEntry::kPostings) skip_towards(target);
     const uint32_t before = taken_;
-    while (ordinal_ < target) next();
+    while (doc_id_ < target) next();
     return taken_ - before;
   }
 
  private:
   uint32_t skip_count() const { return (count_ - 1) / SkipEntry::kPostings; }
   const char* first_posting() const { return skips_ + skip_count() * sizeof(SkipEntry); }
-  void skip_towards(Ordinal target);
+  void skip_towards(DocId target);
 
   const char* skips_;
   uint32_t count_, taken_ = 0;
-  Ordinal ordinal_ = 0;
+  DocId doc_id_ = 0;
   bool has_occurrences_;
   const char* at_;
   const char* occurrences_ = nullptr;

@@ -62,20 +62,20 @@ struct Norms {
 };
 
 struct Segment {
-  Segment(const Layout& index_layout, size_t documents);
+  Segment(const SegmentLayout& index_layout, size_t documents);
   void finish(Budget& budget);  // ends the columns, and counts the sizes
 
-  Ordinal size() const { return static_cast<Ordinal>(records.size()); }
+  DocId size() const { return static_cast<DocId>(records.size()); }
   // A document with several vectors in one field takes a serial for each. Its record has the first.
-  uint32_t serials_of(Ordinal ordinal) const;
-  Ordinal find(Serial serial) const;  // or kNoOrdinal. REQUIRES: it is not before the first
-  Norms norms_of(Ordinal ordinal) const { return norms.empty() ? Norms{} : norms[ordinal]; }
+  uint32_t serials_of(DocId doc_id) const;
+  DocId find(Serial serial) const;  // or kNoDocId. REQUIRES: it is not before the first
+  Norms norms_of(DocId doc_id) const { return norms.empty() ? Norms{} : norms[doc_id]; }
   const NumberColumn& numbers_of(FieldNumber field) const {
     return numbers[layout.column_of[field]];
   }
   size_t bytes() const { return document_bytes + term_bytes + column_bytes; }
 
-  const Layout& layout;
+  const SegmentLayout& layout;
   std::vector<DocumentRecord> records;
   std::vector<Norms> norms;  // empty in an index without text
   Terms terms;

@@ -97,7 +97,7 @@ class TermsWriter {
   explicit TermsWriter(size_t bytes_expected);
 
   // Terms ascend. The caller adds the postings of a term, and then ends it.
-  void add_posting(Ordinal ordinal, Bytes occurrences) { postings_.add(ordinal, occurrences); }
+  void add_posting(DocId doc_id, Bytes occurrences) { postings_.add(doc_id, occurrences); }
   void end_term(Bytes term);  // A term without postings is left out.
   Terms finish(Budget& budget);
 

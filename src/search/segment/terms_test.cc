@@ -10,26 +10,26 @@
 namespace cobnut::search {
 
 TEST_CASE("a reader of postings seeks across skip entries") {
-  const auto occurrences_of = [](Ordinal ordinal) { return std::string(1 + ordinal % 3, '\7'); };
+  const auto occurrences_of = [](DocId doc_id) { return std::string(1 + doc_id % 3, '\7'); };
   std::minstd_rand random(1);
   for (const size_t count : {1, 128, 129, 256, 257, 5000}) {
-    std::set<Ordinal> ordinals;
-    while (ordinals.size() < count) ordinals.insert(random() % (4 * count));
+    std::set<DocId> doc_ids;
+    while (doc_ids.size() < count) doc_ids.insert(random() % (4 * count));
     PostingsWriter writer;
-    for (const Ordinal ordinal : ordinals) writer.add(ordinal, occurrences_of(ordinal));
+    for (const DocId doc_id : doc_ids) writer.add(doc_id, occurrences_of(doc_id));
     std::string bytes;
     writer.move_to(bytes);
     const char* at = bytes.data();
     const Bytes list = take_sized(at);
     CHECK(at == bytes.data() + bytes.size());
 
-    ordinals.insert(kNoOrdinal);
-    for (Ordinal stride = 1; stride < 20'000; stride += 1 + stride / 8) {
+    doc_ids.insert(kNoDocId);
+    for (DocId stride = 1; stride < 20'000; stride += 1 + stride / 8) {
       PostingsReader reader(list, true);
-      for (Ordinal target = 0; !reader.ended(); target += stride) {
-        REQUIRE(reader.occurrences().compare(occurrences_of(reader.ordinal())) == 0);
+      for (DocId target = 0; !reader.ended(); target += stride) {
+        REQUIRE(reader.occurrences().compare(occurrences_of(reader.doc_id())) == 0);
         REQUIRE(reader.seek(target) <= SkipEntry::kPostings);
-        REQUIRE(reader.ordinal() == *ordinals.lower_bound(target));
+        REQUIRE(reader.doc_id() == *doc_ids.lower_bound(target));
       }
     }
   }
@@ -56,7 +56,7 @@ TEST_CASE("a segment's dictionary finds each term and each prefix, and no other"
       const std::string term = any_term();
       const Bytes found = terms.find(term, keyed_hash(term));
       REQUIRE(found.empty() != all.contains(term));
-      if (!found.empty()) REQUIRE(PostingsReader(found, false).ordinal() == crc16(term));
+      if (!found.empty()) REQUIRE(PostingsReader(found, false).doc_id() == crc16(term));
       TermsReader reader(terms, term);
       for (auto next = all.lower_bound(term); next != all.end() && next->starts_with(term);
            ++next) {

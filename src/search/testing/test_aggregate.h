@@ -17,19 +17,19 @@
 
 namespace cobnut::search::aggregation {
 
-inline std::vector<Bytes> words_of(Bytes line) {
-  std::vector<Bytes> words;
+inline std::vector<Bytes> argv_of(Bytes line) {
+  std::vector<Bytes> args;
   while (!line.empty()) {
-    words.push_back(line.substr(0, line.find(' ')));
-    line.remove_prefix(std::min(line.size(), words.back().size() + 1));
+    args.push_back(line.substr(0, line.find(' ')));
+    line.remove_prefix(std::min(line.size(), args.back().size() + 1));
   }
-  return words;
+  return args;
 }
 
 inline const Definition& fruit_index() {
   static const Definition definition =
-      *parse_create(words_of("fruit SCHEMA name TEXT color TAG SORTABLE price NUMERIC SORTABLE "
-                             "v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"));
+      *parse_create(argv_of("fruit SCHEMA name TEXT color TAG SORTABLE price NUMERIC SORTABLE "
+                            "v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"));
   return definition;
 }
 
@@ -40,14 +40,14 @@ class FruitFinder final : public Finder {
   size_t size = 5;  // beyond five, the fruits repeat
   Selection asked;
 
-  Rows find(const Selection& selection, Budget& budget) override {
+  ResultRows find(const Selection& selection, Budget& budget) override {
     asked = selection;
     QueryOptions options = selection.options;
     options.verbatim |= !has_stemmer(Language::kEnglish);
     Result<Query> query = parse_query(selection.query, fruit_index(), options);
     if (!query) budget.fail(query.error());
     if (!budget.ok()) return {};
-    Rows found;
+    ResultRows found;
     found.total = size;
     if (query->knn) {
       found.knn_k = found.total = std::min(size, query->knn->k);
@@ -62,14 +62,14 @@ class FruitFinder final : public Finder {
   }
 
  private:
-  Row row(size_t i, std::span<const std::string> distance_names) const {
+  ResultRow row(size_t i, std::span<const std::string> distance_names) const {
     static constexpr const char* kFields[] = {"name", "color", "price", "tags"};
     static constexpr const char* kFruits[][4] = {{"sweet apples", "Red", "3", "a,b"},
                                                  {"banana", "yellow", "1", "b"},
                                                  {"cherry", "red", "8"},
                                                  {"date", nullptr, "0.12345678901234"},
                                                  {"lemon", "yellow"}};
-    Row made;
+    ResultRow made;
     made.key = "k" + to_text(i);
     made.score = 5.0 - i;
     for (const std::string& name : distance_names)
@@ -81,7 +81,7 @@ class FruitFinder final : public Finder {
       const RowValue value{number ? RowValue::Kind::kNumber : RowValue::Kind::kText,
                            number.value_or(0), text};
       if (asked.load_all) made.values.push_back({kFields[field], value});
-      for (const Load& load : asked.loads) {
+      for (const LoadItem& load : asked.loads) {
         if (load.source == kFields[field]) made.values.push_back({load.name, value});
       }
     }
@@ -89,32 +89,32 @@ class FruitFinder final : public Finder {
   }
 };
 
-inline Table run_aggregate(const AggregateRequest& request, const Definition& definition,
-                           Finder& finder, Budget& budget) {
+inline ResultTable run_aggregate(const AggregateRequest& request, const Definition& definition,
+                                 Finder& finder, Budget& budget) {
   const auto& [selection, pipeline] = *request.plan;
   return run_pipeline(pipeline, definition, finder.find(selection, budget), budget);
 }
 
 // As on two masters, of which the first has `split` rows. `edit` may change their parts.
-inline Table table_of_parts(Bytes line, size_t split, Finder& finder, Budget& budget,
-                            const std::function<void(Part&)>& edit = {}) {
-  const std::vector<Bytes> words = words_of(line);
-  Result<AggregateRequest> request = parse_recipe({{words.begin(), words.end()}}, fruit_index());
+inline ResultTable table_of_parts(Bytes line, size_t split, Finder& finder, Budget& budget,
+                                  const std::function<void(PartialResult&)>& edit = {}) {
+  const std::vector<Bytes> args = argv_of(line);
+  Result<AggregateRequest> request = parse_recipe({{args.begin(), args.end()}}, fruit_index());
   if (!request) budget.fail(request.error());
   if (!budget.ok()) return {};
   const auto& [selection, pipeline] = *request->plan;
-  Rows shares[2];
-  for (Row& row : finder.find(selection, budget).rows) {
-    Rows& share = shares[shares[0].total < split ? 0 : 1];
+  ResultRows shares[2];
+  for (ResultRow& row : finder.find(selection, budget).rows) {
+    ResultRows& share = shares[shares[0].total < split ? 0 : 1];
     share.rows.push_back(std::move(row));
     share.total++;
   }
   PipelineRun whole(pipeline, fruit_index(), budget);
   whole.add({});
-  for (Rows& share : shares) {
+  for (ResultRows& share : shares) {
     PipelineRun run(pipeline, fruit_index(), budget);
     run.add(std::move(share));
-    Part part = run.finish_part();
+    PartialResult part = run.finish_part();
     if (edit) edit(part);
     whole.merge(std::move(part));
   }
@@ -122,15 +122,15 @@ inline Table table_of_parts(Bytes line, size_t split, Finder& finder, Budget& bu
 }
 
 // Runs FT.HYBRID if the line begins with SEARCH, and else FT.AGGREGATE.
-inline Table table_of(Bytes line, Finder& finder, Budget& budget) {
+inline ResultTable table_of(Bytes line, Finder& finder, Budget& budget) {
   const auto run = [&](auto request, auto run_request) {
     if (request) return run_request(*request, fruit_index(), finder, budget);
     budget.fail(request.error());
-    return Table();
+    return ResultTable();
   };
   if (line.starts_with("SEARCH"))
-    return run(parse_hybrid(words_of(line), fruit_index(), {.dialect = 2}), run_hybrid);
-  return run(parse_aggregate(words_of(line), fruit_index(), {.dialect = 2}), run_aggregate);
+    return run(parse_hybrid(argv_of(line), fruit_index(), {.dialect = 2}), run_hybrid);
+  return run(parse_aggregate(argv_of(line), fruit_index(), {.dialect = 2}), run_aggregate);
 }
 
 }  // namespace cobnut::search::aggregation

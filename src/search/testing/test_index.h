@@ -18,24 +18,24 @@
 
 namespace cobnut::search {
 
-class TestIndex final : public Keys {
+class TestIndex final : public KeyReader {
  public:
   static constexpr int64_t kNow = 1'700'000'000'000;
 
-  // Blanks separate the words, except between two ` marks.
-  static std::vector<Bytes> words_of(Bytes line) {
-    std::vector<Bytes> words;
+  // Blanks separate the arguments, except between two ` marks.
+  static std::vector<Bytes> argv_of(Bytes line) {
+    std::vector<Bytes> args;
     while (!line.empty()) {
       const size_t quotes = line.starts_with('`') ? 1 : 0;
       line.remove_prefix(quotes);
-      words.push_back(line.substr(0, line.find(quotes == 1 ? '`' : ' ')));
-      line.remove_prefix(std::min(line.size(), words.back().size() + quotes + 1));
+      args.push_back(line.substr(0, line.find(quotes == 1 ? '`' : ' ')));
+      line.remove_prefix(std::min(line.size(), args.back().size() + quotes + 1));
     }
-    return words;
+    return args;
   }
 
   explicit TestIndex(const std::string& options)
-      : definition(*parse_create(words_of("index " + options))),
+      : definition(*parse_create(argv_of("index " + options))),
         extractor(*Extractor::make(definition)),
         index(std::make_shared<const Definition>(definition)) {}
 
@@ -53,12 +53,12 @@ class TestIndex final : public Keys {
     if (content.starts_with('{')) {
       const std::string packed = json::packed(content);
       ASSERT(keyspace.put(0, key, keyspace.edit(0, key), json::value_of(packed, keyspace.heap()),
-                          kNoExpiry, Event::kSet) == Written::kOk);
+                          kNoExpiry, Event::kSet) == WriteResult::kOk);
       return;
     }
-    const std::vector<Bytes> words = words_of(content);
+    const std::vector<Bytes> args = argv_of(content);
     HashEdit hash(keyspace, 0, key, keyspace.edit(0, key), {128, 64});
-    for (size_t i = 0; i < words.size(); i += 2) hash.set(words[i], words[i + 1]);
+    for (size_t i = 0; i < args.size(); i += 2) hash.set(args[i], args[i + 1]);
     ASSERT(hash.committed(Event::kSet));
   }
 
@@ -77,7 +77,7 @@ class TestIndex final : public Keys {
     index.publish(index.build(documents, budget));
   }
 
-  Rows find(const Selection& selection, Budget& budget, const Slots* slots = nullptr) {
+  ResultRows find(const Selection& selection, Budget& budget, const Slots* slots = nullptr) {
     return LocalFinder(definition, extractor, index.snapshot(), *this, kNow, slots)
         .find(selection, budget);
   }
@@ -85,7 +85,7 @@ class TestIndex final : public Keys {
   void read(std::span<const KeyId> ids, Purpose purpose, const Visit& visit) override {
     for (size_t i = ids.size(); i-- > 0;) {
       const Key key(names_.at(ids[i]));
-      (purpose != Purpose::kLook ? uses : looks)++;
+      (purpose != Purpose::kPeek ? uses : looks)++;
       if (const Found found = keyspace.peek(0, key))
         visit(i, {key, *found.entry, kNow}, !changed_.empty());
     }

@@ -65,16 +65,16 @@ class Model {
     }
   }
 
-  std::optional<Hit> test(const Node& node, const ModelDocument& document) const {
+  std::optional<Hit> test(const QueryNode& node, const ModelDocument& document) const {
     std::optional<Hit> hit = unweighted(node, document);
     if (hit) hit->score *= node.weight;
     return hit;
   }
 
  private:
-  using Kind = Node::Kind;
+  using Kind = QueryNode::Kind;
 
-  std::optional<Hit> unweighted(const Node& node, const ModelDocument& document) const {
+  std::optional<Hit> unweighted(const QueryNode& node, const ModelDocument& document) const {
     if (node.kind == Kind::kAll) return Hit{bm25(1, 1, document)};
     if (node.kind == Kind::kAnd || node.kind == Kind::kOr) return group(node, document);
     if (node.kind == Kind::kOptional) return test(node.children[0], document).value_or(Hit{});
@@ -82,7 +82,7 @@ class Model {
     return passes(node, document) ? std::optional(Hit{}) : std::nullopt;
   }
 
-  bool passes(const Node& node, const ModelDocument& document) const {
+  bool passes(const QueryNode& node, const ModelDocument& document) const {
     if (node.kind == Kind::kNot) return !test(node.children[0], document);
     if (node.kind == Kind::kVectorRange) {
       return distance_of(definition_, *node.vector, document) <= node.vector->radius;
@@ -107,13 +107,13 @@ class Model {
     return geo::distance_m({circle.longitude, circle.latitude}, stored) <= circle.radius_meters;
   }
 
-  static bool names(const Node& node, Bytes term) {
+  static bool names(const QueryNode& node, Bytes term) {
     if (node.kind == Kind::kTerm || node.kind == Kind::kTag) return term == node.term;
     Budget budget;
     return !term.empty() && term[0] != kStemMark && node.pattern.matches(term, budget);
   }
 
-  std::optional<Hit> word(const Node& node, const ModelDocument& document) const {
+  std::optional<Hit> word(const QueryNode& node, const ModelDocument& document) const {
     Hit hit;
     for (const auto& [text, field, position] : document.words) {
       if (!names(node, text) || !node.fields.contains(field->number)) continue;
@@ -129,10 +129,10 @@ class Model {
     return idf * frequency * 2.2 / (frequency + 0.3 + 0.9 * document.length * count_ / length_);
   }
 
-  std::optional<Hit> group(const Node& node, const ModelDocument& document) const {
+  std::optional<Hit> group(const QueryNode& node, const ModelDocument& document) const {
     std::optional<Hit> sum;
     std::vector<std::vector<int>> operands;
-    for (const Node& child : node.children) {
+    for (const QueryNode& child : node.children) {
       const std::optional<Hit> hit = test(child, document);
       if (!hit && node.kind == Kind::kAnd) return std::nullopt;
       if (!hit) continue;
@@ -141,12 +141,13 @@ class Model {
       sum->positions.insert(sum->positions.end(), hit->positions.begin(), hit->positions.end());
       if (!hit->positions.empty()) operands.push_back(hit->positions);
     }
-    const bool is_free = node.kind == Kind::kOr || (!node.in_order && node.slop == Node::kAnySlop);
+    const bool is_free =
+        node.kind == Kind::kOr || (!node.in_order && node.slop == QueryNode::kAnySlop);
     return is_free || operands.size() < 2 || can_place(node, operands, {}) ? sum : std::nullopt;
   }
 
   // Tries every choice of one position for each operand.
-  static bool can_place(const Node& node, std::span<const std::vector<int>> rest,
+  static bool can_place(const QueryNode& node, std::span<const std::vector<int>> rest,
                         std::vector<int> chosen) {
     if (rest.empty()) {
       const auto [first, last] = std::minmax_element(chosen.begin(), chosen.end());

@@ -1,4 +1,4 @@
-// For tests: the words of a command and the definition of an index, from one line.
+// For tests: the arguments of a command and the definition of an index, from one line.
 #pragma once
 
 #include <algorithm>
@@ -9,19 +9,19 @@
 namespace cobnut::search {
 
 inline std::vector<Bytes> split_at_blanks(Bytes line) {
-  std::vector<Bytes> words;
+  std::vector<Bytes> args;
   while (!line.empty()) {
-    words.push_back(line.substr(0, line.find(' ')));
-    line.remove_prefix(std::min(line.size(), words.back().size() + 1));
+    args.push_back(line.substr(0, line.find(' ')));
+    line.remove_prefix(std::min(line.size(), args.back().size() + 1));
   }
-  return words;
+  return args;
 }
 
 inline Definition defined_by(Bytes line) { return *parse_create(split_at_blanks(line)); }
 
 inline bool survives_round_trip(const Definition& definition) {
-  const std::vector<std::string> words = canonical_words(definition);
-  Result<Definition> again = parse_create(std::vector<Bytes>(words.begin(), words.end()));
+  const std::vector<std::string> args = canonical_argv(definition);
+  Result<Definition> again = parse_create(std::vector<Bytes>(args.begin(), args.end()));
   return again && *again == definition;
 }
 

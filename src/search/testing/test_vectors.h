@@ -1,4 +1,4 @@
-// Seeded vectors for the tests of this folder.
+// Seeded vectors for the tests of this directory.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +19,10 @@ inline std::string vector_of(VectorType type, const std::vector<double>& numbers
 }
 
 // While it lives, the hash seed is fixed too. Rounding and the heights of nodes depend on that.
-class VectorDice {
+class RandomVectors {
  public:
-  VectorDice() { set_hash_seed(1); }
-  ~VectorDice() { set_hash_seed(old_seed_); }
+  RandomVectors() { set_hash_seed(1); }
+  ~RandomVectors() { set_hash_seed(old_seed_); }
 
   size_t below(size_t end) {
     state_ = state_ * 6364136223846793005u + 1442695040888963407u;

@@ -12,8 +12,8 @@ class AuditSample {
   explicit AuditSample(const char* code) : code_(code) {}
 
   // Equal vectors count once, because floats would not tell them apart either.
-  void compare(const Coder& coder, const char* other) {
-    const float estimate = coder.estimate(code_, other);
+  void compare(const Quantizer& quantizer, const char* other) {
+    const float estimate = quantizer.estimate(code_, other);
     if (nearest_.size() == kFarRank && estimate >= nearest_.back().estimate) return;
     const auto place = std::ranges::lower_bound(nearest_, estimate, {}, &Compared::estimate);
     if (place != nearest_.end() && place->estimate == estimate) return;
@@ -21,10 +21,10 @@ class AuditSample {
     if (nearest_.size() > kFarRank) nearest_.pop_back();
   }
 
-  bool is_blurred(const Coder& coder) const {
-    if (nearest_.size() < kFarRank || !Coder::is_rounded(code_)) return false;
+  bool is_blurred(const Quantizer& quantizer) const {
+    if (nearest_.size() < kFarRank || !Quantizer::is_rounded(code_)) return false;
     const auto [estimate, other] = nearest_.back();
-    return estimate - nearest_[kNearRank - 1].estimate < coder.margin(code_, other, estimate);
+    return estimate - nearest_[kNearRank - 1].estimate < quantizer.margin(code_, other, estimate);
   }
 
  private:
@@ -56,16 +56,16 @@ void visit_some_codes(const Generation::View& view, size_t count, Budget& budget
 
 // Floats make each scan slower. For FLAT they pay off only if a query reads about one key in 64,
 // and a subset of the vectors shows that.
-double share_of_blurred(const Coder& coder, const Generation::View& view, Budget& budget) {
+double share_of_blurred(const Quantizer& quantizer, const Generation::View& view, Budget& budget) {
   constexpr size_t kSamples = 64, kFlatSubset = 4096;
   std::vector<AuditSample> samples;
   visit_some_codes(view, kSamples, budget, [&](const char* code) { samples.emplace_back(code); });
   if (samples.empty()) return 0;
   visit_some_codes(view, view.graph ? view.size : kFlatSubset, budget, [&](const char* code) {
-    for (AuditSample& sample : samples) sample.compare(coder, code);
-    budget.step(samples.size() * coder.estimate_cost() / 4);  // these hit the cache
+    for (AuditSample& sample : samples) sample.compare(quantizer, code);
+    budget.step(samples.size() * quantizer.estimate_cost() / 4);  // these hit the cache
   });
-  const auto is_blurred = [&](const AuditSample& sample) { return sample.is_blurred(coder); };
+  const auto is_blurred = [&](const AuditSample& sample) { return sample.is_blurred(quantizer); };
   return static_cast<double>(std::ranges::count_if(samples, is_blurred)) / samples.size();
 }
 

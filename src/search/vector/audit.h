@@ -15,7 +15,7 @@
 namespace cobnut::search::ann {
 
 // From 0 to 1. REQUIRES: the codes have bytes.
-double share_of_blurred(const Coder& coder, const Generation::View& view, Budget& budget);
+double share_of_blurred(const Quantizer& quantizer, const Generation::View& view, Budget& budget);
 
 // Spaces the audits, so that they cost a small part of the work that has led to them.
 class AuditSchedule {

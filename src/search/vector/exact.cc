@@ -77,9 +77,9 @@ struct ElementSums {
     for (size_t i = 0; i < count; i += kStep) {
       const Lanes x0{a[i], a[i + 1]}, x1{a[i + 2], a[i + 3]};
       const Lanes y0{b[i], b[i + 1]}, y1{b[i + 2], b[i + 3]};
-      main +=
-          metric == Metric::kL2 ? (x0 - y0) * (x0 - y0) + (x1 - y1) * (x1 - y1) : x0 * y0 + x1 * y1;
-      if (metric != Metric::kCosine) continue;
+      main += metric == DistanceMetric::kL2 ? (x0 - y0) * (x0 - y0) + (x1 - y1) * (x1 - y1)
+                                            : x0 * y0 + x1 * y1;
+      if (metric != DistanceMetric::kCosine) continue;
       squares_a += x0 * x0 + x1 * x1;
       squares_b += y0 * y0 + y1 * y1;
     }
@@ -87,13 +87,13 @@ struct ElementSums {
 
   double result() const {
     const double sum = main[0] + main[1];
-    if (metric != Metric::kCosine) return sum;
+    if (metric != DistanceMetric::kCosine) return sum;
     const double a = squares_a[0] + squares_a[1], b = squares_b[0] + squares_b[1];
     if (a < kSquaresMin || b < kSquaresMin) return 0;
     return std::clamp(sum / (a == b ? a : std::sqrt(a) * std::sqrt(b)), -1.0, 1.0);
   }
 
-  Metric metric;
+  DistanceMetric metric;
   Lanes main{}, squares_a{}, squares_b{};
 };
 
@@ -167,7 +167,9 @@ double exact_distance(const VectorOptions& options, Bytes a, Bytes b) {
     for (; count % ElementSums::kStep != 0; count++) x[count] = y[count] = 0;
     sums.add(x, y, count);
   }
-  const auto distance = [&](auto sum) { return options.metric == Metric::kL2 ? sum : 1 - sum; };
+  const auto distance = [&](auto sum) {
+    return options.metric == DistanceMetric::kL2 ? sum : 1 - sum;
+  };
   if (options.type == VectorType::kFloat64) return distance(sums.result());
   return distance(static_cast<float>(sums.result()));
 }

@@ -13,7 +13,7 @@
 namespace cobnut::search {
 
 // It has the field's size, and each element is a number of at most 1e150, so that no sum of squares
-// overflows. All other functions of this folder require valid vectors.
+// overflows. All other functions of this directory require valid vectors.
 bool is_valid_vector(const VectorOptions& options, Bytes vector);
 
 // Appends a number of a JSON array, rounded to the type. False: the type cannot hold it.

@@ -8,18 +8,19 @@
 
 namespace cobnut::search::ann {
 
-Generation::Generation(const VectorOptions& options, const Coder& coder)
-    : coder_(coder),
-      records_(options.algorithm == VectorAlgorithm::kHnsw ? Nodes::record_bytes(coder, options.m)
-                                                           : coder.code_bytes()) {
+Generation::Generation(const VectorOptions& options, const Quantizer& quantizer)
+    : quantizer_(quantizer),
+      records_(options.algorithm == VectorAlgorithm::kHnsw
+                   ? GraphNodes::record_bytes(quantizer, options.m)
+                   : quantizer.code_bytes()) {
   if (options.algorithm != VectorAlgorithm::kHnsw) return;
   ASSERT_OP(options.m, >=, 2u);
-  nodes_.emplace(coder, options.m, records_);
+  nodes_.emplace(quantizer, options.m, records_);
   graph_.emplace(*nodes_, options.ef_construction);
 }
 
 void Generation::add(uint64_t serial, Bytes code) {
-  ASSERT_EQ(code.size(), coder_.code_bytes());
+  ASSERT_EQ(code.size(), quantizer_.code_bytes());
   Slot slot = nodes_ ? nodes_->find(code) : kNoSlot;
   if (slot != kNoSlot) {
     retire(nodes_->add_owner(slot, serial));
@@ -48,7 +49,7 @@ void Generation::remove(uint64_t serial) {
 }
 
 void Generation::stage(uint64_t serial, Bytes code) {
-  ASSERT_EQ(code.size(), coder_.code_bytes());
+  ASSERT_EQ(code.size(), quantizer_.code_bytes());
   if (serial >= directory_.end() && !staged_.contains(serial)) staged_[serial] = make_record(code);
 }
 
@@ -59,7 +60,7 @@ bool Generation::copy_from(const Generation& other, size_t most) {
     if (!can_copy(other, serial)) break;
     const char* code =
         staged_.empty() ? other.records_.at(cursor.slot()) : records_.at(staged_[serial]);
-    add(serial, {code, coder_.code_bytes()});
+    add(serial, {code, quantizer_.code_bytes()});
     unstage(serial);
   }
   return !cursor.at_end();
@@ -148,7 +149,7 @@ bool Generation::unstage(uint64_t serial) {
   return true;
 }
 
-void Generation::retire(Nodes::OldOwners owners) {
+void Generation::retire(GraphNodes::OldOwners owners) {
   if (owners) retired_.push({kNoSlot, std::move(owners)});
 }
 

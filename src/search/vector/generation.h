@@ -43,11 +43,11 @@ class Generation {
 
     std::shared_ptr<const void> pin;
     Graph* graph;
-    Sweep* sweep;
+    GraphSweep* sweep;
     Slot slot;
   };
 
-  Generation(const VectorOptions& options, const Coder& coder);
+  Generation(const VectorOptions& options, const Quantizer& quantizer);
 
   void add(uint64_t serial, Bytes code);
   void remove(uint64_t serial);
@@ -55,7 +55,7 @@ class Generation {
   // order, and repeatedly. REQUIRES: no View or Job was handed out.
   void stage(uint64_t serial, Bytes code);
   bool can_copy(const Generation& other, uint64_t serial) const {
-    return &other.coder_ == &coder_ || staged_.contains(serial);
+    return &other.quantizer_ == &quantizer_ || staged_.contains(serial);
   }
   // Adds up to `most` of the other's vectors that are newer than all here. False: none are left.
   bool copy_from(const Generation& other, size_t most);
@@ -67,7 +67,7 @@ class Generation {
   std::optional<Job> take_job();
   void finish(const Job& job);
 
-  const Coder& coder() const { return coder_; }
+  const Quantizer& quantizer() const { return quantizer_; }
   const Directory& directory() const { return directory_; }
   size_t vectors() const { return directory_.size() + staged_.size(); }
   size_t tail() const { return tail_; }
@@ -79,7 +79,7 @@ class Generation {
  private:
   struct Retired {
     Slot slot;
-    Nodes::OldOwners owners;
+    GraphNodes::OldOwners owners;
   };
   struct Linking {
     uint64_t serial;
@@ -89,13 +89,13 @@ class Generation {
 
   Slot make_record(Bytes code);
   bool unstage(uint64_t serial);  // false: it was not staged
-  void retire(Nodes::OldOwners owners);
+  void retire(GraphNodes::OldOwners owners);
   void bury(Slot slot);
   bool can_sweep() const;
   Slot take_from_tail();
   std::vector<Linking>::iterator find_linking(Slot slot);
 
-  const Coder& coder_;
+  const Quantizer& quantizer_;
   Records records_;
   Directory directory_;
   std::map<uint64_t, Slot> staged_;
@@ -103,13 +103,13 @@ class Generation {
   size_t live_ = 0;  // records
 
   // Only for HNSW.
-  std::optional<Nodes> nodes_;
+  std::optional<GraphNodes> nodes_;
   std::optional<Graph> graph_;
   uint64_t waiting_from_ = 0;     // no lower serial has a node at kWaiting
   std::vector<Linking> linking_;  // the jobs that run, by rising serial
   size_t tail_ = 0;               // nodes
   std::vector<Slot> dead_;        // still linked, and not part of the sweep
-  std::optional<Sweep> sweep_;
+  std::optional<GraphSweep> sweep_;
   bool is_sweep_taken_ = false;
 };
 

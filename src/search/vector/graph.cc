@@ -11,7 +11,7 @@ bool has_slot(const std::vector<Slot>& slots, Slot slot) {
 
 }  // namespace
 
-Graph::Graph(const Nodes& nodes, size_t ef_construction)
+Graph::Graph(const GraphNodes& nodes, size_t ef_construction)
     : nodes_(nodes), ef_construction_(std::max(ef_construction, nodes.m())) {}
 
 void Graph::connect(Slot slot, Budget& budget) {
@@ -37,11 +37,11 @@ void Graph::connect(Slot slot, Budget& budget) {
 }
 
 void Graph::adopt(Slot slot, Budget& budget) {
-  Walk walk(nodes_, nodes_.code(slot), budget);
-  const Neighbours nearby = walk.nearest(walk.descend(entry(), 0), 0, 2 * nodes_.m());
+  GraphWalk walk(nodes_, nodes_.code(slot), budget);
+  const NearNodes nearby = walk.nearest(walk.descend(entry(), 0), 0, 2 * nodes_.m());
   const MutexLock lock(mutex_, MutexLock::Spinning{});
   size_t wanted = 2;
-  for (const Neighbour& other : nearby) {
+  for (const NearNode& other : nearby) {
     const bool has_room = nodes_.links(other.slot, 0).back() == kNoSlot;
     if (other.slot == slot || !has_room) continue;
     link(other.slot, 0, slot);
@@ -71,18 +71,18 @@ bool Graph::mend(Slot slot, Budget& budget) {
     if (dead_here > 0 && read(slot, level).size() < dead_here) has_enough = false;
   }
   lock.unlock();
-  budget.step((1 + dead * nodes_.coder().estimate_cost()) * 4 * nodes_.m());
+  budget.step((1 + dead * nodes_.quantizer().estimate_cost()) * 4 * nodes_.m());
   return has_enough;
 }
 
 std::vector<Graph::SlotList> Graph::find_neighbours(Slot slot, Slot entry, Budget& budget) const {
   if (entry == kNoSlot) return {};
   std::vector<SlotList> levels(std::min(nodes_[slot].height, nodes_[entry].height) + 1);
-  Walk walk(nodes_, nodes_.code(slot), budget);
+  GraphWalk walk(nodes_, nodes_.code(slot), budget);
   Slot from = walk.descend(entry, levels.size() - 1);
   for (size_t level = levels.size(); level-- > 0;) {
-    Neighbours found = walk.nearest(from, level, ef_construction_);
-    std::erase_if(found, [&](Neighbour other) { return other.slot == slot; });
+    NearNodes found = walk.nearest(from, level, ef_construction_);
+    std::erase_if(found, [&](NearNode other) { return other.slot == slot; });
     if (!found.empty()) from = found.front().slot;
     levels[level] = choose(found, nodes_.m());
   }
@@ -90,13 +90,13 @@ std::vector<Graph::SlotList> Graph::find_neighbours(Slot slot, Slot entry, Budge
 }
 
 Graph::SlotList Graph::read(Slot slot, size_t level) const {
-  const Links links = nodes_.links(slot, level);
+  const NodeLinks links = nodes_.links(slot, level);
   return {links.begin(), std::find(links.begin(), links.end(), kNoSlot)};
 }
 
-Neighbours Graph::by_distance(Slot from, const SlotList& others) const {
-  for (const Slot other : others) nodes_.coder().prefetch_code(nodes_.code(other));
-  Neighbours sorted;
+NearNodes Graph::by_distance(Slot from, const SlotList& others) const {
+  for (const Slot other : others) nodes_.quantizer().prefetch_code(nodes_.code(other));
+  NearNodes sorted;
   sorted.reserve(others.size());
   for (const Slot other : others) sorted.push_back({nodes_.distance(from, other), other});
   std::sort(sorted.begin(), sorted.end());
@@ -104,14 +104,14 @@ Neighbours Graph::by_distance(Slot from, const SlotList& others) const {
 }
 
 // Links should go in different directions. A node that is nearer to a neighbour needs none.
-bool Graph::is_covered(Neighbour next, const SlotList& kept) const {
+bool Graph::is_covered(NearNode next, const SlotList& kept) const {
   return std::any_of(kept.begin(), kept.end(),
                      [&](Slot other) { return nodes_.distance(other, next.slot) < next.distance; });
 }
 
-Graph::SlotList Graph::choose(const Neighbours& sorted, size_t most) const {
+Graph::SlotList Graph::choose(const NearNodes& sorted, size_t most) const {
   SlotList kept;
-  for (const Neighbour& next : sorted) {
+  for (const NearNode& next : sorted) {
     if (kept.size() < most && !is_covered(next, kept)) kept.push_back(next.slot);
   }
   return kept;
@@ -123,7 +123,7 @@ void Graph::drop_dead(SlotList& slots) const {
 }
 
 void Graph::write(Slot slot, size_t level, const SlotList& neighbours) {
-  const Links links = nodes_.links(slot, level);
+  const NodeLinks links = nodes_.links(slot, level);
   for (size_t i = 0; i < links.size(); i++) {
     links[i].store(i < neighbours.size() ? neighbours[i] : kNoSlot, std::memory_order_release);
   }
@@ -131,7 +131,7 @@ void Graph::write(Slot slot, size_t level, const SlotList& neighbours) {
 
 void Graph::link(Slot from, size_t level, Slot to) {
   if (!nodes_[to].is_live()) return;
-  const Links links = nodes_.links(from, level);
+  const NodeLinks links = nodes_.links(from, level);
   for (auto& place : links) {
     if (place == kNoSlot) place.store(to, std::memory_order_release);
     if (place == to) return;
@@ -152,9 +152,9 @@ size_t Graph::mend_level(Slot slot, size_t level) {
     SlotList offers = read(gone, level);
     std::erase_if(offers, [&](Slot offer) { return offer == slot || has_slot(kept, offer); });
     drop_dead(offers);
-    const Neighbours sorted = by_distance(slot, offers);
+    const NearNodes sorted = by_distance(slot, offers);
     const auto best = std::find_if(sorted.begin(), sorted.end(),
-                                   [&](Neighbour offer) { return !is_covered(offer, kept); });
+                                   [&](NearNode offer) { return !is_covered(offer, kept); });
     if (best != sorted.end()) kept.push_back(best->slot);
   }
   write(slot, level, kept);

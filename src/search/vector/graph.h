@@ -18,9 +18,9 @@ namespace cobnut::search::ann {
 
 class Graph {
  public:
-  Graph(const Nodes& nodes, size_t ef_construction);
+  Graph(const GraphNodes& nodes, size_t ef_construction);
 
-  const Nodes& nodes() const { return nodes_; }
+  const GraphNodes& nodes() const { return nodes_; }
   Slot entry() const { return entry_.load(std::memory_order_acquire); }  // kNoSlot: it is empty
 
   // Gives the node its links, or better ones than it has. ENSURES: its stage is kLinked.
@@ -40,9 +40,9 @@ class Graph {
 
   std::vector<SlotList> find_neighbours(Slot slot, Slot entry, Budget& budget) const;
   SlotList read(Slot slot, size_t level) const;
-  Neighbours by_distance(Slot from, const SlotList& others) const;
-  bool is_covered(Neighbour next, const SlotList& kept) const;
-  SlotList choose(const Neighbours& sorted, size_t most) const;
+  NearNodes by_distance(Slot from, const SlotList& others) const;
+  bool is_covered(NearNode next, const SlotList& kept) const;
+  SlotList choose(const NearNodes& sorted, size_t most) const;
   void drop_dead(SlotList& slots) const;
 
   void write(Slot slot, size_t level, const SlotList& neighbours) NEEDS(mutex_);
@@ -50,7 +50,7 @@ class Graph {
   size_t mend_level(Slot slot, size_t level) NEEDS(mutex_);  // returns how many links were dead
   void note_height(Slot slot) NEEDS(mutex_);
 
-  const Nodes& nodes_;
+  const GraphNodes& nodes_;
   const size_t ef_construction_;
 
   Mutex mutex_;

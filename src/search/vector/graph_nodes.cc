@@ -7,17 +7,17 @@
 
 namespace cobnut::search::ann {
 
-Nodes::~Nodes() {
+GraphNodes::~GraphNodes() {
   for (Slot slot = 0; slot < end(); slot++) destroy(slot);
 }
 
-Slot Nodes::find(Bytes code) {
+Slot GraphNodes::find(Bytes code) {
   Slot slot = bucket_of(code);
   while (slot != kNoSlot && code_as_bytes(slot) != code) slot = (*this)[slot].next_in_bucket;
   return slot;
 }
 
-void Nodes::create(Slot slot, uint64_t serial) {
+void GraphNodes::create(Slot slot, uint64_t serial) {
   GraphNode& node = (*this)[slot];
   node.height = random_height(serial);
   if (node.height > 0) node.upper_links = new std::atomic<Slot>[node.height * m_];
@@ -31,14 +31,14 @@ void Nodes::create(Slot slot, uint64_t serial) {
   if (buckets_.size() < end()) split_bucket();
 }
 
-void Nodes::destroy(Slot slot) {
+void GraphNodes::destroy(Slot slot) {
   GraphNode& node = (*this)[slot];
   set_owners(slot, 0);
   bytes_ -= std::exchange(node.height, 0) * m_ * sizeof(Slot);
   delete[] std::exchange(node.upper_links, nullptr);
 }
 
-Nodes::OldOwners Nodes::add_owner(Slot slot, uint64_t serial) {
+GraphNodes::OldOwners GraphNodes::add_owner(Slot slot, uint64_t serial) {
   OldOwners old;
   const SerialPage* page = GraphNode::page_in((*this)[slot].owners);
   if (page == nullptr || page->is_full()) old = copy_owners(slot, page ? 2 * page->live() : 2);
@@ -46,7 +46,7 @@ Nodes::OldOwners Nodes::add_owner(Slot slot, uint64_t serial) {
   return old;
 }
 
-Nodes::OldOwners Nodes::remove_owner(Slot slot, uint64_t serial) {
+GraphNodes::OldOwners GraphNodes::remove_owner(Slot slot, uint64_t serial) {
   SerialPage* page = GraphNode::page_in((*this)[slot].owners);
   if (page == nullptr) {
     delist(slot);
@@ -60,20 +60,20 @@ Nodes::OldOwners Nodes::remove_owner(Slot slot, uint64_t serial) {
 }
 
 // One node in M reaches the next level.
-uint8_t Nodes::random_height(uint64_t serial) const {
+uint8_t GraphNodes::random_height(uint64_t serial) const {
   const uint64_t draw = keyed_hash({reinterpret_cast<const char*>(&serial), sizeof(serial)});
   uint8_t height = 0;
   for (uint64_t limit = UINT64_MAX / m_; draw < limit; limit /= m_) height++;
   return height;
 }
 
-Nodes::OldOwners Nodes::set_owners(Slot slot, uint64_t word) {
+GraphNodes::OldOwners GraphNodes::set_owners(Slot slot, uint64_t word) {
   OldOwners old(GraphNode::page_in((*this)[slot].owners.exchange(word)));
   if (old) bytes_ -= old->bytes();
   return old;
 }
 
-Nodes::OldOwners Nodes::copy_owners(Slot slot, size_t capacity) {
+GraphNodes::OldOwners GraphNodes::copy_owners(Slot slot, size_t capacity) {
   auto page = std::make_unique<SerialPage>(capacity);
   (*this)[slot].any_owner([&](uint64_t serial) {
     page->append(serial, slot);
@@ -83,23 +83,23 @@ Nodes::OldOwners Nodes::copy_owners(Slot slot, size_t capacity) {
   return set_owners(slot, reinterpret_cast<uint64_t>(page.release()));
 }
 
-Slot& Nodes::bucket_of(Bytes code) {
+Slot& GraphNodes::bucket_of(Bytes code) {
   const size_t span = std::bit_ceil(buckets_.size());
   const size_t bucket = keyed_hash(code) & (span - 1);
   return buckets_[bucket < buckets_.size() ? bucket : bucket - span / 2];
 }
 
-void Nodes::enlist(Slot slot) {
+void GraphNodes::enlist(Slot slot) {
   (*this)[slot].next_in_bucket = std::exchange(bucket_of(code_as_bytes(slot)), slot);
 }
 
-void Nodes::delist(Slot slot) {
+void GraphNodes::delist(Slot slot) {
   Slot* place = &bucket_of(code_as_bytes(slot));
   while (*place != slot) place = &(*this)[*place].next_in_bucket;
   *place = (*this)[slot].next_in_bucket;
 }
 
-void Nodes::split_bucket() {
+void GraphNodes::split_bucket() {
   Slot slot = std::exchange(buckets_[buckets_.size() - std::bit_floor(buckets_.size())], kNoSlot);
   buckets_.push_back(kNoSlot);
   while (slot != kNoSlot) enlist(std::exchange(slot, (*this)[slot].next_in_bucket));

@@ -21,7 +21,7 @@ namespace cobnut::search::ann {
 
 // The neighbours come first, and kNoSlot fills the rest. A reader that meets a change may miss a
 // neighbour, or see one twice.
-using Links = std::span<std::atomic<Slot>>;
+using NodeLinks = std::span<std::atomic<Slot>>;
 
 struct GraphNode {
   enum Stage : uint8_t {
@@ -57,28 +57,29 @@ struct GraphNode {
 };
 static_assert(sizeof(GraphNode) == 24);
 
-class Nodes {
+class GraphNodes {
  public:
   // A list of owners that was replaced, if any. Readers may still see it.
   using OldOwners = std::unique_ptr<SerialPage>;
 
-  static size_t record_bytes(const Coder& coder, size_t m) {
-    return coder.code_bytes() + sizeof(GraphNode) + 2 * m * sizeof(Slot);
+  static size_t record_bytes(const Quantizer& quantizer, size_t m) {
+    return quantizer.code_bytes() + sizeof(GraphNode) + 2 * m * sizeof(Slot);
   }
-  Nodes(const Coder& coder, size_t m, Records& records) : coder_(coder), m_(m), records_(records) {}
-  ~Nodes();
-  Nodes(const Nodes&) = delete;
-  Nodes& operator=(const Nodes&) = delete;
+  GraphNodes(const Quantizer& quantizer, size_t m, Records& records)
+      : quantizer_(quantizer), m_(m), records_(records) {}
+  ~GraphNodes();
+  GraphNodes(const GraphNodes&) = delete;
+  GraphNodes& operator=(const GraphNodes&) = delete;
 
-  const Coder& coder() const { return coder_; }
+  const Quantizer& quantizer() const { return quantizer_; }
   size_t m() const { return m_; }
   Slot end() const { return records_.end(); }
   const char* code(Slot slot) const { return records_.at(slot); }
-  float distance(Slot a, Slot b) const { return coder_.estimate(code(a), code(b)); }
+  float distance(Slot a, Slot b) const { return quantizer_.estimate(code(a), code(b)); }
   GraphNode& operator[](Slot slot) const {
-    return *reinterpret_cast<GraphNode*>(records_.at(slot) + coder_.code_bytes());
+    return *reinterpret_cast<GraphNode*>(records_.at(slot) + quantizer_.code_bytes());
   }
-  Links links(Slot slot, size_t level) const {
+  NodeLinks links(Slot slot, size_t level) const {
     GraphNode& node = (*this)[slot];
     if (level == 0) return {reinterpret_cast<std::atomic<Slot>*>(&node + 1), 2 * m_};
     return {node.upper_links + (level - 1) * m_, m_};
@@ -92,7 +93,7 @@ class Nodes {
   size_t bytes() { return bytes_ + buckets_.size() * sizeof(Slot); }  // beside the records
 
  private:
-  Bytes code_as_bytes(Slot slot) const { return {code(slot), coder_.code_bytes()}; }
+  Bytes code_as_bytes(Slot slot) const { return {code(slot), quantizer_.code_bytes()}; }
   uint8_t random_height(uint64_t serial) const;
   OldOwners set_owners(Slot slot, uint64_t word);
   OldOwners copy_owners(Slot slot, size_t capacity);
@@ -102,7 +103,7 @@ class Nodes {
   void delist(Slot slot);
   void split_bucket();
 
-  const Coder& coder_;
+  const Quantizer& quantizer_;
   const size_t m_;
   Records& records_;
 

@@ -4,16 +4,16 @@
 
 namespace cobnut::search::ann {
 
-Sweep::Sweep(Graph& graph, std::vector<Slot> dead)
+GraphSweep::GraphSweep(Graph& graph, std::vector<Slot> dead)
     : graph_(graph), nodes_(graph.nodes()), dead_(std::move(dead)) {}
 
-void Sweep::advance(Budget& budget) {
+void GraphSweep::advance(Budget& budget) {
   if (pass_ == Pass::kBegin) begin();
   if (pass_ == Pass::kMend) mend_some(budget);
   if (pass_ == Pass::kReconnect) reconnect_some(budget);
 }
 
-void Sweep::begin() {
+void GraphSweep::begin() {
   for (const Slot slot : dead_) nodes_[slot].stage = GraphNode::kOut;
   graph_.begin_mending();
   end_ = nodes_.end();
@@ -22,7 +22,7 @@ void Sweep::begin() {
   pass_ = Pass::kMend;
 }
 
-void Sweep::mend_some(Budget& budget) {
+void GraphSweep::mend_some(Budget& budget) {
   for (size_t mends = 0; mends < kMendsPerStretch && next_ < end_; mends++, next_++) {
     lacks_links_[next_] = !graph_.mend(next_, budget);
     if (nodes_[next_].stage != GraphNode::kLinked) {
@@ -39,7 +39,7 @@ void Sweep::mend_some(Budget& budget) {
   pass_ = Pass::kReconnect;
 }
 
-void Sweep::reconnect_some(Budget& budget) {
+void GraphSweep::reconnect_some(Budget& budget) {
   for (size_t walks = 0; walks < kWalksPerStretch && next_ < end_ && budget.step(); next_++) {
     if ((is_reached_[next_] && !lacks_links_[next_]) || !nodes_[next_].is_live()) continue;
     if (lacks_links_[next_]) graph_.connect(next_, budget);

@@ -13,9 +13,9 @@
 
 namespace cobnut::search::ann {
 
-class Sweep {
+class GraphSweep {
  public:
-  Sweep(Graph& graph, std::vector<Slot> dead);
+  GraphSweep(Graph& graph, std::vector<Slot> dead);
 
   void advance(Budget& budget);
   // From then on, a walk that begins cannot reach the dead.
@@ -31,7 +31,7 @@ class Sweep {
   void reconnect_some(Budget& budget);
 
   Graph& graph_;
-  const Nodes& nodes_;
+  const GraphNodes& nodes_;
   const std::vector<Slot> dead_;
   Pass pass_ = Pass::kBegin;
   Slot next_ = 0, end_ = 0;

@@ -5,33 +5,34 @@
 
 namespace cobnut::search::ann {
 
-Walk::Walk(const Nodes& nodes, const char* code, Budget& budget, std::function<bool(Slot)> accepts)
+GraphWalk::GraphWalk(const GraphNodes& nodes, const char* code, Budget& budget,
+                     std::function<bool(Slot)> accepts)
     : nodes_(nodes), code_(code), budget_(budget), accepts_(std::move(accepts)) {}
 
-Slot Walk::descend(Slot entry, size_t level) {
+Slot GraphWalk::descend(Slot entry, size_t level) {
   seen_.clear();
-  Neighbour best{nodes_.coder().estimate(code_, nodes_.code(entry)), entry};
+  NearNode best{nodes_.quantizer().estimate(code_, nodes_.code(entry)), entry};
   for (size_t at = nodes_[entry].height; at > level;) {
     const Slot from = best.slot;
     expand(from, at);
-    for (const Neighbour& next : fresh_) best = std::min(best, next);
+    for (const NearNode& next : fresh_) best = std::min(best, next);
     if (best.slot == from) at--;
   }
   return best.slot;
 }
 
-Neighbours Walk::nearest(Slot from, size_t level, size_t ef) {
+NearNodes GraphWalk::nearest(Slot from, size_t level, size_t ef) {
   seen_.clear();
   open_.clear();
   mark_seen(from);
-  consider({nodes_.coder().estimate(code_, nodes_.code(from)), from}, ef);
+  consider({nodes_.quantizer().estimate(code_, nodes_.code(from)), from}, ef);
   while (!open_.empty() && budget_.ok()) {
-    const Neighbour best = open_.front();
+    const NearNode best = open_.front();
     if (found_.size() == ef && best > found_.front()) break;
     std::pop_heap(open_.begin(), open_.end(), std::greater<>());
     open_.pop_back();
     expand(best.slot, level);
-    for (const Neighbour& next : fresh_) {
+    for (const NearNode& next : fresh_) {
       if (found_.size() < ef || next < found_.front()) {
         consider(next, ef);
       } else if (losers_ != nullptr) {
@@ -43,19 +44,19 @@ Neighbours Walk::nearest(Slot from, size_t level, size_t ef) {
   return std::exchange(found_, {});
 }
 
-size_t Walk::bytes() const {
+size_t GraphWalk::bytes() const {
   const size_t neighbours = open_.capacity() + (losers_ != nullptr ? losers_->capacity() : 0);
-  return seen_.capacity() * sizeof(uint64_t) + neighbours * sizeof(Neighbour);
+  return seen_.capacity() * sizeof(uint64_t) + neighbours * sizeof(NearNode);
 }
 
-bool Walk::mark_seen(Slot slot) {
+bool GraphWalk::mark_seen(Slot slot) {
   if (slot / 64 >= seen_.size()) seen_.resize(nodes_.end() / 64 + 1);
   const uint64_t bit = uint64_t{1} << slot % 64;
   return (std::exchange(seen_[slot / 64], seen_[slot / 64] | bit) & bit) == 0;
 }
 
-void Walk::expand(Slot slot, size_t level) {
-  const Coder& coder = nodes_.coder();
+void GraphWalk::expand(Slot slot, size_t level) {
+  const Quantizer& quantizer = nodes_.quantizer();
   fresh_.clear();
   for (const auto& link : nodes_.links(slot, level)) {
     const Slot next = link.load(std::memory_order_acquire);
@@ -65,14 +66,14 @@ void Walk::expand(Slot slot, size_t level) {
     fresh_.push_back({0, next});
   }
   for (size_t i = 0; i < fresh_.size(); i++) {
-    if (i + 1 < fresh_.size()) coder.prefetch_code(nodes_.code(fresh_[i + 1].slot));
-    fresh_[i].distance = coder.estimate(code_, nodes_.code(fresh_[i].slot));
+    if (i + 1 < fresh_.size()) quantizer.prefetch_code(nodes_.code(fresh_[i + 1].slot));
+    fresh_[i].distance = quantizer.estimate(code_, nodes_.code(fresh_[i].slot));
   }
-  budget_.step(nodes_.m() + 2 * fresh_.size() * coder.estimate_cost());  // these miss the cache
+  budget_.step(nodes_.m() + 2 * fresh_.size() * quantizer.estimate_cost());  // these miss the cache
 }
 
-void Walk::consider(Neighbour next, size_t ef) {
-  const Links links = nodes_.links(next.slot, 0);
+void GraphWalk::consider(NearNode next, size_t ef) {
+  const NodeLinks links = nodes_.links(next.slot, 0);
   prefetch(&links[links.size() / 2]);
   open_.push_back(next);
   std::push_heap(open_.begin(), open_.end(), std::greater<>());

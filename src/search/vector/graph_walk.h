@@ -14,27 +14,27 @@
 
 namespace cobnut::search::ann {
 
-struct Neighbour {
+struct NearNode {
   float distance;
   Slot slot;
 
-  bool operator<(const Neighbour& other) const { return distance < other.distance; }
-  bool operator>(const Neighbour& other) const { return distance > other.distance; }
+  bool operator<(const NearNode& other) const { return distance < other.distance; }
+  bool operator>(const NearNode& other) const { return distance > other.distance; }
 };
-using Neighbours = std::vector<Neighbour>;
+using NearNodes = std::vector<NearNode>;
 
-class Walk {
+class GraphWalk {
  public:
   // `accepts` is optional. It is asked only about live nodes that would enter the result.
-  Walk(const Nodes& nodes, const char* code, Budget& budget,
-       std::function<bool(Slot)> accepts = {});
+  GraphWalk(const GraphNodes& nodes, const char* code, Budget& budget,
+            std::function<bool(Slot)> accepts = {});
 
   // Goes greedily through the levels above `level`. Returns where to begin on that one.
   Slot descend(Slot entry, size_t level);
   // Returns `ef` nodes, nearest first. Fewer mean that no others can be reached.
-  Neighbours nearest(Slot from, size_t level, size_t ef);
+  NearNodes nearest(Slot from, size_t level, size_t ef);
   // From now on nearest() adds the nodes that were too far for its result. They may be dead.
-  void collect_losers(Neighbours& losers) { losers_ = &losers; }
+  void collect_losers(NearNodes& losers) { losers_ = &losers; }
 
   size_t bytes() const;
 
@@ -42,18 +42,18 @@ class Walk {
   bool mark_seen(Slot slot);  // false: it was already
   // Fills fresh_ with the neighbours that were not seen yet.
   void expand(Slot slot, size_t level);
-  void consider(Neighbour next, size_t ef);
+  void consider(NearNode next, size_t ef);
 
-  const Nodes& nodes_;
+  const GraphNodes& nodes_;
   const char* code_;
   Budget& budget_;
   std::function<bool(Slot)> accepts_;
-  Neighbours* losers_ = nullptr;
+  NearNodes* losers_ = nullptr;
 
   std::vector<uint64_t> seen_;
-  Neighbours fresh_;
-  Neighbours open_;   // a heap, the nearest first
-  Neighbours found_;  // a heap, the farthest first
+  NearNodes fresh_;
+  NearNodes open_;   // a heap, the nearest first
+  NearNodes found_;  // a heap, the farthest first
 };
 
 }  // namespace cobnut::search::ann

@@ -13,20 +13,20 @@ namespace {
 
 class Probe {
  public:
-  Probe(const Coder& coder, const Generation::View& view, const VectorSearch& search,
+  Probe(const Quantizer& quantizer, const Generation::View& view, const VectorSearch& search,
         const VectorFilter& filter, Budget& budget)
-      : coder_(coder),
+      : quantizer_(quantizer),
         view_(view),
         search_(search),
         filter_(filter),
         budget_(budget),
-        code_(coder.encode(search.vector, Coder::Role::kQuery)),
+        code_(quantizer.encode(search.vector, Quantizer::Role::kQuery)),
         shortlist_(search, budget) {}
 
   std::vector<VectorCandidate> run() {
-    const Neighbours found = search_.radius ? walk_range() : walk_nearest();
+    const NearNodes found = search_.radius ? walk_range() : walk_nearest();
     if (!found.empty()) {
-      for (const Neighbour& neighbour : found) offer_owners(neighbour);
+      for (const NearNode& neighbour : found) offer_owners(neighbour);
       scan_from(view_.tail_from);
     } else if (filter_.list_matches) {
       scan_matches();
@@ -55,13 +55,13 @@ class Probe {
   }
 
   // Returns `ef` nodes, or none if a scan is needed.
-  Neighbours walk_graph(size_t ef, const std::function<bool(Slot)>& accepts,
-                        Neighbours* losers = nullptr) {
+  NearNodes walk_graph(size_t ef, const std::function<bool(Slot)>& accepts,
+                       NearNodes* losers = nullptr) {
     const Slot entry = should_walk(ef) ? view_.graph->entry() : kNoSlot;
     if (entry == kNoSlot) return {};
-    Walk walk(view_.graph->nodes(), code_.data(), budget_, accepts);
+    GraphWalk walk(view_.graph->nodes(), code_.data(), budget_, accepts);
     if (losers != nullptr) walk.collect_losers(*losers);
-    Neighbours found = walk.nearest(walk.descend(entry, 0), 0, ef);
+    NearNodes found = walk.nearest(walk.descend(entry, 0), 0, ef);
     if (!budget_.take(walk.bytes()) || found.size() < ef) found.clear();
     budget_.give_back(walk.bytes());
     return found;
@@ -69,31 +69,31 @@ class Probe {
 
   // A rival is a node that may have lost its place among the K nearest by rounding. It becomes a
   // candidate too. Many rivals show that the codes misled the walk, so a wider one follows.
-  Neighbours walk_nearest() {
+  NearNodes walk_nearest() {
     const auto accepts = [this](Slot slot) {
       return view_.graph->nodes()[slot].any_owner(
           [this](uint64_t serial) { return admits_linked(serial); });
     };
     for (size_t ef = std::max<size_t>(search_.ef, search_.count);; ef *= 4) {
-      Neighbours rivals;
-      Neighbours found =
-          walk_graph(ef, accepts, Coder::is_rounded(code_.data()) ? &rivals : nullptr);
+      NearNodes rivals;
+      NearNodes found =
+          walk_graph(ef, accepts, Quantizer::is_rounded(code_.data()) ? &rivals : nullptr);
       if (found.empty()) return found;
-      const Neighbour last = found[search_.count - 1];
+      const NearNode last = found[search_.count - 1];
       // Half of a margin is over three standard deviations of the error.
       const float reach = (last.distance + bounds_of(last).upper) / 2;
-      std::erase_if(
-          rivals, [&](Neighbour other) { return other.distance > reach || !accepts(other.slot); });
+      std::erase_if(rivals,
+                    [&](NearNode other) { return other.distance > reach || !accepts(other.slot); });
       if (rivals.size() > search_.count) continue;
       found.insert(found.end(), rivals.begin(), rivals.end());
       return found;
     }
   }
 
-  Neighbours walk_range() {
+  NearNodes walk_range() {
     const double reach = *search_.radius + std::abs(*search_.radius) * *search_.epsilon;
     for (size_t ef = search_.ef;; ef *= 2) {
-      Neighbours found = walk_graph(ef, {});
+      NearNodes found = walk_graph(ef, {});
       if (found.empty() || bounds_of(found.back()).lower > reach) return found;
     }
   }
@@ -103,15 +103,15 @@ class Probe {
   bool admits_linked(uint64_t serial) { return serial < view_.tail_from && admits(serial); }
 
   VectorCandidate bounds_of(const char* code, float estimate) const {
-    const float margin = coder_.margin(code_.data(), code, estimate);
+    const float margin = quantizer_.margin(code_.data(), code, estimate);
     return {0, estimate - margin, estimate + margin};
   }
-  VectorCandidate bounds_of(Neighbour neighbour) const {
+  VectorCandidate bounds_of(NearNode neighbour) const {
     return bounds_of(view_.records->at(neighbour.slot), neighbour.distance);
   }
 
   // Owners have equal distances, so only the K oldest can be among the K nearest.
-  void offer_owners(Neighbour neighbour) {
+  void offer_owners(NearNode neighbour) {
     const VectorCandidate bounds = bounds_of(neighbour);
     if (!budget_.step() || !shortlist_.wants(bounds.lower)) return;
     size_t wanted = search_.radius ? SIZE_MAX : search_.count;
@@ -138,22 +138,22 @@ class Probe {
   // A scan prefetches each code, and compares it a few entries later.
   void fetch(const DirectoryCursor& at) {
     const char* code = view_.records->at(at.slot());
-    coder_.prefetch_code(code);
+    quantizer_.prefetch_code(code);
     offer(std::exchange(fetched_[fetches_++ % fetched_.size()], {at.serial(), code}));
   }
 
   void offer(Fetched fetched) {
     if (fetched.code == nullptr) return;
-    budget_.step(coder_.estimate_cost());
-    const float estimate = coder_.estimate(code_.data(), fetched.code);
-    if (!shortlist_.wants(estimate - coder_.rough_margin(code_.data(), fetched.code))) return;
+    budget_.step(quantizer_.estimate_cost());
+    const float estimate = quantizer_.estimate(code_.data(), fetched.code);
+    if (!shortlist_.wants(estimate - quantizer_.rough_margin(code_.data(), fetched.code))) return;
     const VectorCandidate bounds = bounds_of(fetched.code, estimate);
     if (shortlist_.wants(bounds.lower) && admits(fetched.serial)) {
       shortlist_.add({fetched.serial, bounds.lower, bounds.upper});
     }
   }
 
-  const Coder& coder_;
+  const Quantizer& quantizer_;
   const Generation::View& view_;
   const VectorSearch& search_;
   const VectorFilter& filter_;
@@ -166,10 +166,10 @@ class Probe {
 
 }  // namespace
 
-std::vector<VectorCandidate> probe(const Coder& coder, const Generation::View& view,
+std::vector<VectorCandidate> probe(const Quantizer& quantizer, const Generation::View& view,
                                    const VectorSearch& search, const VectorFilter& filter,
                                    Budget& budget) {
-  return Probe(coder, view, search, filter, budget).run();
+  return Probe(quantizer, view, search, filter, budget).run();
 }
 
 }  // namespace cobnut::search::ann

@@ -13,7 +13,7 @@
 namespace cobnut::search::ann {
 
 // REQUIRES: the search has its ef and its epsilon, and a radius or a count above 0.
-std::vector<VectorCandidate> probe(const Coder& coder, const Generation::View& view,
+std::vector<VectorCandidate> probe(const Quantizer& quantizer, const Generation::View& view,
                                    const VectorSearch& search, const VectorFilter& filter,
                                    Budget& budget);
 

@@ -120,17 +120,17 @@ float sum_over_floats(const char* a, const char* b, size_t count, const auto& te
 
 // The cosine distance is half the squared distance of the unit vectors. Unlike their product, that
 // stays precise when they are close.
-float distance_of_floats(Metric metric, const char* a, const char* b, size_t count) {
-  if (metric == Metric::kIp)
+float distance_of_floats(DistanceMetric metric, const char* a, const char* b, size_t count) {
+  if (metric == DistanceMetric::kIp)
     return 1 - sum_over_floats(a, b, count, [](Floats x, Floats y) { return x * y; });
   const float squares =
       sum_over_floats(a, b, count, [](Floats x, Floats y) { return (x - y) * (x - y); });
-  return metric == Metric::kL2 ? squares : squares / 2;
+  return metric == DistanceMetric::kL2 ? squares : squares / 2;
 }
 
 }  // namespace
 
-Coder::Coder(const VectorOptions& options, Form form)
+Quantizer::Quantizer(const VectorOptions& options, Form form)
     : options_(options),
       keeps_floats_(form == Form::kFloats || options.dimensions <= kFloatDimensionsMax),
       width_(fill_step(options.dimensions, keeps_floats() ? kLanes : kKernelStep)),
@@ -138,11 +138,11 @@ Coder::Coder(const VectorOptions& options, Form form)
       code_bytes_(sizeof(CodeHead) + width_ * (keeps_floats() ? sizeof(float) : 1)),
       kernel_(usable_kernels().back()) {}
 
-std::string Coder::encode(Bytes vector, Role role) const {
+std::string Quantizer::encode(Bytes vector, Role role) const {
   std::vector<double> numbers(width_);
   read_elements(options_.type, vector, {numbers.data(), options_.dimensions});
   const double norm = norm_of(numbers);
-  const double norm_kept = options_.metric == Metric::kCosine ? 1 : norm;
+  const double norm_kept = options_.metric == DistanceMetric::kCosine ? 1 : norm;
 
   std::string code(code_bytes_, '\0');
   char* elements = code.data() + sizeof(CodeHead);
@@ -167,30 +167,30 @@ std::string Coder::encode(Bytes vector, Role role) const {
   return code;
 }
 
-bool Coder::is_rounded(const char* code) { return load_as<CodeHead>(code).scale > 0; }
+bool Quantizer::is_rounded(const char* code) { return load_as<CodeHead>(code).scale > 0; }
 
-float Coder::estimate(const char* a, const char* b) const {
+float Quantizer::estimate(const char* a, const char* b) const {
   const auto x = load_as<CodeHead>(a), y = load_as<CodeHead>(b);
   a += sizeof(CodeHead);
   b += sizeof(CodeHead);
   if (keeps_floats()) {
-    if (options_.metric == Metric::kCosine && x.norm * y.norm == 0) return 1;
+    if (options_.metric == DistanceMetric::kCosine && x.norm * y.norm == 0) return 1;
     return distance_of_floats(options_.metric, a, b, width_);
   }
   const float product = x.scale * y.scale * static_cast<float>(kernel_(a, b, width_));
-  if (options_.metric != Metric::kL2) return 1 - product;
+  if (options_.metric != DistanceMetric::kL2) return 1 - product;
   return x.norm * x.norm + y.norm * y.norm - 2 * product;
 }
 
 // README.md derives these bounds from Hoeffding's inequality.
-float Coder::margin(const char* a, const char* b, float estimate) const {
+float Quantizer::margin(const char* a, const char* b, float estimate) const {
   const auto x = load_as<CodeHead>(a), y = load_as<CodeHead>(b);
   if (x.norm == kTooLong || y.norm == kTooLong) return std::numeric_limits<float>::infinity();
   const double norm_x = x.norm, norm_y = y.norm;
   if (keeps_floats()) return margin_of_floats(norm_x, norm_y, estimate);
 
   // The product is wrong by at most sqrt(noise) sin(angle) + fixed.
-  const bool is_l2 = options_.metric == Metric::kL2;
+  const bool is_l2 = options_.metric == DistanceMetric::kL2;
   const double norms = norm_x * norm_y;
   const double noise = 9 * (square(x.scale * norm_y) + square(y.scale * norm_x));
   const double fixed = 3 * root_of_width_ * x.scale * y.scale + kManySteps * norms +
@@ -203,19 +203,19 @@ float Coder::margin(const char* a, const char* b, float estimate) const {
   return is_l2 ? 2 * error : error;
 }
 
-float Coder::rough_margin(const char* a, const char* b) const {
+float Quantizer::rough_margin(const char* a, const char* b) const {
   constexpr float kAllSteps = 0x1p-12;  // relative error of the longest sum of floats
   const auto x = load_as<CodeHead>(a), y = load_as<CodeHead>(b);
   if (x.norm == kTooLong || y.norm == kTooLong) return std::numeric_limits<float>::infinity();
   const float of_product = 4 * (x.scale * y.norm + y.scale * x.norm);
-  return (options_.metric == Metric::kL2 ? 2 * of_product : of_product) +
+  return (options_.metric == DistanceMetric::kL2 ? 2 * of_product : of_product) +
          kAllSteps * (x.norm + y.norm) * (x.norm + y.norm) + static_cast<float>(kOneStep);
 }
 
-double Coder::margin_of_floats(double norm_x, double norm_y, double estimate) const {
+double Quantizer::margin_of_floats(double norm_x, double norm_y, double estimate) const {
   const double of_sum = kOneStep * (4 + width_ / 64.0);  // a lane adds one term in 16
-  if (options_.metric == Metric::kIp) return of_sum * norm_x * norm_y + kOneStep;
-  const bool is_l2 = options_.metric == Metric::kL2;
+  if (options_.metric == DistanceMetric::kIp) return of_sum * norm_x * norm_y + kOneStep;
+  const bool is_l2 = options_.metric == DistanceMetric::kL2;
   const bool is_lossless = is_l2 && options_.type != VectorType::kFloat64;
   const double shift = is_lossless ? 0 : kOneStep * (norm_x + norm_y);  // when they were coded
   return of_sum * estimate + shift * (2 * std::sqrt(estimate) + shift) +

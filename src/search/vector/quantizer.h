@@ -18,14 +18,14 @@
 
 namespace cobnut::search::ann {
 
-class Coder {
+class Quantizer {
  public:
   // The margin needs independent rounding errors, also where a query equals a document.
   enum class Role : uint8_t { kDocument, kQuery };
 
   enum class Form : uint8_t { kCompact, kFloats };
 
-  explicit Coder(const VectorOptions& options, Form form = Form::kCompact);
+  explicit Quantizer(const VectorOptions& options, Form form = Form::kCompact);
 
   bool keeps_floats() const { return keeps_floats_; }
   size_t code_bytes() const { return code_bytes_; }

@@ -16,7 +16,7 @@ using enum VectorType;
 constexpr VectorType kAllTypes[] = {kFloat32, kFloat64, kFloat16, kBfloat16, kInt8, kUint8};
 
 // Dense, sparse, constant and zero vectors, and for wide types huge, tiny and far-off ones.
-std::vector<std::string> awkward_vectors(const VectorOptions& options, VectorDice& dice) {
+std::vector<std::string> awkward_vectors(const VectorOptions& options, RandomVectors& dice) {
   std::vector<std::string> all;
   const auto add = [&](const auto& change) {
     std::vector<double> numbers = dice.numbers(options);
@@ -39,19 +39,20 @@ std::vector<std::string> awkward_vectors(const VectorOptions& options, VectorDic
   return all;
 }
 
-size_t pairs_outside_margin(const VectorOptions& options, Coder::Form form,
+size_t pairs_outside_margin(const VectorOptions& options, Quantizer::Form form,
                             const std::vector<std::string>& vectors) {
-  const Coder coder(options, form);
+  const Quantizer quantizer(options, form);
   std::vector<std::string> codes;
   codes.reserve(vectors.size());
-  for (const auto& vector : vectors) codes.push_back(coder.encode(vector, Coder::Role::kDocument));
+  for (const auto& vector : vectors)
+    codes.push_back(quantizer.encode(vector, Quantizer::Role::kDocument));
   size_t outside = 0;
   for (const std::string& vector : vectors) {
-    const std::string query = coder.encode(vector, Coder::Role::kQuery);
+    const std::string query = quantizer.encode(vector, Quantizer::Role::kQuery);
     for (size_t i = 0; i < codes.size(); i++) {
-      const float estimate = coder.estimate(query.data(), codes[i].data());
-      const float margin = std::min(coder.margin(query.data(), codes[i].data(), estimate),
-                                    coder.rough_margin(query.data(), codes[i].data()));
+      const float estimate = quantizer.estimate(query.data(), codes[i].data());
+      const float margin = std::min(quantizer.margin(query.data(), codes[i].data(), estimate),
+                                    quantizer.rough_margin(query.data(), codes[i].data()));
       const double exact = exact_distance(options, vector, vectors[i]);
       outside += !(estimate - margin <= exact && exact <= estimate + margin);
     }
@@ -63,16 +64,17 @@ size_t pairs_outside_margin(const VectorOptions& options, Coder::Form form,
 
 TEST_CASE("vectors: exact distances of each type and metric") {
   for (const VectorType type : kAllTypes) {
-    const auto distance = [&](Metric metric, std::vector<double> a, std::vector<double> b) {
+    const auto distance = [&](DistanceMetric metric, std::vector<double> a, std::vector<double> b) {
       for (auto* numbers : {&a, &b}) numbers->insert(numbers->begin() + 1, 129, 0);
       return exact_distance({.type = type, .metric = metric, .dimensions = 131}, vector_of(type, a),
                             vector_of(type, b));
     };
-    CHECK(distance(Metric::kL2, {1, 2}, {4, 6}) == 25);
-    CHECK(distance(Metric::kIp, {1, 2}, {4, 6}) == -15);
-    CHECK(distance(Metric::kCosine, {3, 4}, {7, 0}) == (type == kFloat64 ? 1 - 0.6 : 1 - 0.6f));
-    CHECK(distance(Metric::kCosine, {1, 1}, {1, 1}) == 0);
-    CHECK(distance(Metric::kCosine, {0, 0}, {1, 1}) == 1);
+    CHECK(distance(DistanceMetric::kL2, {1, 2}, {4, 6}) == 25);
+    CHECK(distance(DistanceMetric::kIp, {1, 2}, {4, 6}) == -15);
+    CHECK(distance(DistanceMetric::kCosine, {3, 4}, {7, 0}) ==
+          (type == kFloat64 ? 1 - 0.6 : 1 - 0.6f));
+    CHECK(distance(DistanceMetric::kCosine, {1, 1}, {1, 1}) == 0);
+    CHECK(distance(DistanceMetric::kCosine, {0, 0}, {1, 1}) == 1);
   }
 }
 
@@ -109,7 +111,7 @@ TEST_CASE("vectors: infinities and NaN are not valid") {
 }
 
 TEST_CASE("vectors: all kernels give the same sums") {
-  VectorDice dice;
+  RandomVectors dice;
   for (const size_t count : {64, 832, 32768}) {
     std::string rows[] = {std::string(count, 127), std::string(count, -127), "", ""};
     for (size_t i = 0; i < 2 * count; i++)
@@ -123,30 +125,32 @@ TEST_CASE("vectors: all kernels give the same sums") {
 }
 
 TEST_CASE("vectors: the exact distance lies within the margin") {
-  VectorDice dice;
-  for (const Metric metric : {Metric::kL2, Metric::kIp, Metric::kCosine}) {
+  RandomVectors dice;
+  for (const DistanceMetric metric :
+       {DistanceMetric::kL2, DistanceMetric::kIp, DistanceMetric::kCosine}) {
     for (const VectorType type : kAllTypes) {
       for (const uint32_t dimensions : {1, 3, 64, 65, 784, type == kInt8 ? 32768 : 256}) {
         INFO("metric ", metric, ", type ", type, ", dimensions ", dimensions);
         const VectorOptions options{.type = type, .metric = metric, .dimensions = dimensions};
         const std::vector<std::string> vectors = awkward_vectors(options, dice);
-        CHECK(pairs_outside_margin(options, Coder::Form::kCompact, vectors) == 0);
-        CHECK(pairs_outside_margin(options, Coder::Form::kFloats, vectors) == 0);
+        CHECK(pairs_outside_margin(options, Quantizer::Form::kCompact, vectors) == 0);
+        CHECK(pairs_outside_margin(options, Quantizer::Form::kFloats, vectors) == 0);
       }
     }
   }
 }
 
 TEST_CASE("vectors: one large element leaves the margin narrow") {
-  VectorDice dice;
-  const VectorOptions options{.metric = Metric::kCosine, .dimensions = 768};
-  const Coder coder(options);
-  CHECK(coder.code_bytes() == 776);
+  RandomVectors dice;
+  const VectorOptions options{.metric = DistanceMetric::kCosine, .dimensions = 768};
+  const Quantizer quantizer(options);
+  CHECK(quantizer.code_bytes() == 776);
   for (const size_t large : {0, 400, 767}) {
     std::vector<double> numbers = dice.numbers(options);
     numbers[large] = 5000;
-    const std::string code = coder.encode(vector_of(kFloat32, numbers), Coder::Role::kDocument);
-    CHECK(coder.margin(code.data(), code.data(), 0.5) < 0.007);  // without the rotation: 0.03
+    const std::string code =
+        quantizer.encode(vector_of(kFloat32, numbers), Quantizer::Role::kDocument);
+    CHECK(quantizer.margin(code.data(), code.data(), 0.5) < 0.007);  // without the rotation: 0.03
   }
 }
 

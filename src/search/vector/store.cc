@@ -24,15 +24,15 @@ class VectorStore::State {
   explicit State(const VectorOptions& field)
       : options(field),
         compact(field),
-        floats(field, ann::Coder::Form::kFloats),
+        floats(field, ann::Quantizer::Form::kFloats),
         codes(compact.keeps_floats() ? VectorCodes::kFloats : VectorCodes::kBytes),
         current(make_generation(compact)) {}
 
-  GenerationPtr make_generation(const ann::Coder& coder) const {
-    return std::make_shared<ann::Generation>(options, coder);
+  GenerationPtr make_generation(const ann::Quantizer& quantizer) const {
+    return std::make_shared<ann::Generation>(options, quantizer);
   }
   std::string floats_of(Bytes vector) const {
-    return floats.encode(vector, ann::Coder::Role::kDocument);
+    return floats.encode(vector, ann::Quantizer::Role::kDocument);
   }
   // The graph is then neither walked nor extended.
   bool is_coarse() const NEEDS(mutex) {
@@ -88,7 +88,7 @@ class VectorStore::State {
   }
 
   const VectorOptions options;
-  const ann::Coder compact, floats;
+  const ann::Quantizer compact, floats;
 
   Mutex mutex;
   std::atomic<VectorCodes> codes;  // changes under the mutex
@@ -127,9 +127,9 @@ class VectorStore::State {
   }
 
   void rebuild() NEEDS(mutex) {
-    if (!next) next = make_generation(current->coder());
-    const bool has_more =
-        next->copy_from(*current, 1 + kCopiedBytesPerHold / (128 + current->coder().code_bytes()));
+    if (!next) next = make_generation(current->quantizer());
+    const bool has_more = next->copy_from(
+        *current, 1 + kCopiedBytesPerHold / (128 + current->quantizer().code_bytes()));
     next->reclaim(kRemovalsPerHold);
     if (has_more || !is_next_as_good()) return;
     previous = std::exchange(current, std::exchange(next, nullptr));
@@ -147,7 +147,7 @@ VectorStore::~VectorStore() = default;
 
 EncodedVector VectorStore::encode(Bytes vector) const {
   if (codes() == VectorCodes::kFloats) return {state_->floats_of(vector), {}};
-  return {state_->compact.encode(vector, ann::Coder::Role::kDocument), std::string(vector)};
+  return {state_->compact.encode(vector, ann::Quantizer::Role::kDocument), std::string(vector)};
 }
 
 void VectorStore::add(uint64_t serial, const EncodedVector& encoded) {
@@ -195,7 +195,8 @@ std::vector<VectorCandidate> VectorStore::search(const VectorSearch& search,
   const ann::Generation::View view = generation->view();
   if (state.is_coarse()) whole.plan = VectorSearch::Plan::kScan;
   lock.unlock();
-  std::vector<VectorCandidate> found = ann::probe(generation->coder(), view, whole, filter, budget);
+  std::vector<VectorCandidate> found =
+      ann::probe(generation->quantizer(), view, whole, filter, budget);
 
   constexpr size_t kUsualCandidatesMax = 128;
   if (!search.radius && found.size() > kUsualCandidatesMax && found.size() / 4 > search.count) {

@@ -109,7 +109,7 @@ struct ModelledStore {
     return sum / 16;
   }
 
-  VectorDice dice;
+  RandomVectors dice;
   const VectorOptions options;
   VectorStore store;
   ShownVectors now;
@@ -125,7 +125,7 @@ struct InterruptedBudget : Budget {
 }  // namespace
 
 TEST_CASE("vector store: the directory agrees with a map") {
-  VectorDice dice;
+  RandomVectors dice;
   ann::Directory directory;
   std::map<uint64_t, ann::Slot> model;
   for (const size_t removals : {0, 12000, 19000, 14000}) {
@@ -149,7 +149,8 @@ TEST_CASE("vector store: the directory agrees with a map") {
 }
 
 TEST_CASE("vector store: a scan finds the exact result, and few others") {
-  for (const Metric metric : {Metric::kL2, Metric::kIp, Metric::kCosine}) {
+  for (const DistanceMetric metric :
+       {DistanceMetric::kL2, DistanceMetric::kIp, DistanceMetric::kCosine}) {
     for (const uint32_t dimensions : {5, 100}) {
       ModelledStore it({.metric = metric, .dimensions = dimensions});
       const std::string query = it.dice.vector(it.options);
@@ -263,7 +264,7 @@ TEST_CASE("vector store: close vectors of each type and metric get floats") {
   for (int type = 0; type < 6; type++) {
     CAPTURE(type);
     ModelledStore it({.type = static_cast<VectorType>(type),
-                      .metric = static_cast<Metric>(type % 3),
+                      .metric = static_cast<DistanceMetric>(type % 3),
                       .dimensions = 65});
     it.add_close(1000);
     it.settle();
@@ -280,7 +281,7 @@ TEST_CASE("vector store: close vectors of each type and metric get floats") {
 
 TEST_CASE(
     "vector store: equal and zero vectors keep bytes, and searches reveal a late close part") {
-  ModelledStore it({.metric = Metric::kCosine, .dimensions = 65});
+  ModelledStore it({.metric = DistanceMetric::kCosine, .dimensions = 65});
   const std::string common = it.dice.vector(it.options), zero(it.options.bytes(), '\0');
   for (int i = 0; i < 400; i++) it.add(i % 2 == 0 ? common : zero);
   it.change(0, 800);
@@ -299,7 +300,7 @@ TEST_CASE(
 TEST_CASE("vector store: a walk widens among close vectors that no audit has seen") {
   VectorOptions options = kSmallGraph;
   options.dimensions = 65;
-  options.metric = Metric::kIp;
+  options.metric = DistanceMetric::kIp;
   ModelledStore it(options);
   it.change(0, 300);
   it.add_close(200);

@@ -15,24 +15,24 @@
 #include "search_service/coordinator.h"
 #include "server_state/cluster.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 constexpr char kCatalogsDiffer[] = "the nodes do not have the same indexes yet";
 constexpr char kDropped[] = "TRYAGAIN the index was dropped or changed meanwhile";
 
-class ClusterReach final : public Reach {
+class ClusterCoordinator final : public Coordinator {
  public:
-  using Reach::Reach;
+  using Coordinator::Coordinator;
 
   void pull_catalog() override;
   bool may_be_behind() const override;
-  void spread_catalog() override {
-    retry([&] { return level_catalogs(Question::Kind::kMergeChange); });
+  void push_catalog() override {
+    retry([&] { return level_catalogs(NodeRequest::Kind::kMergeChange); });
   }
-  search::Rows find(const IndexPointer& index, const search::Selection& selection,
-                    Access access) override;
-  void feed(const IndexPointer& index, const search::AggregateRequest& request,
+  search::ResultRows find(const IndexPointer& index, const search::Selection& selection,
+                          RowAccess access) override;
+  void feed(const IndexPointer& index, const search::AggregateRequest& aggregate,
             search::aggregation::PipelineRun& run) override;
   void note_uses(const std::vector<std::string>& keys) override;
   std::vector<std::string> tag_values(const IndexPointer& index,
@@ -44,10 +44,10 @@ class ClusterReach final : public Reach {
   using Answers = Masters::Answers;
 
   void retry(const std::function<Status()>& attempt);
-  Result<Answers> ask_whole(Question& question);
-  Answers ask_about(const IndexPointer& index, Question question);
-  Status level_catalogs(Question::Kind merge_kind);
-  bool merge_parts(const IndexPointer& index, const search::AggregateRequest& request,
+  Result<Answers> ask_whole(NodeRequest& request);
+  Answers ask_about(const IndexPointer& index, NodeRequest request);
+  Status level_catalogs(NodeRequest::Kind merge_kind);
+  bool merge_parts(const IndexPointer& index, const search::AggregateRequest& aggregate,
                    search::aggregation::PipelineRun& run);
 
   Masters masters_{task_};
@@ -55,14 +55,14 @@ class ClusterReach final : public Reach {
 };
 
 // The pauses double, and take about two seconds together.
-void ClusterReach::retry(const std::function<Status()>& attempt) {
+void ClusterCoordinator::retry(const std::function<Status()>& attempt) {
   constexpr int kAttemptsMax = 24;
   constexpr int64_t kPauseMsMax = 128;
   const size_t bytes_before = task_.bytes();
   for (int attempts = 1; task_.ok(); attempts++) {
     const Status outcome = attempt();
     if (outcome.ok()) return;
-    if (attempts == kAttemptsMax || !task_.may_rest())
+    if (attempts == kAttemptsMax || !task_.may_yield())
       return task_.fail("TRYAGAIN " + outcome.error());
     task_.give_back(task_.bytes() - bytes_before);
     Signal never;
@@ -70,12 +70,12 @@ void ClusterReach::retry(const std::function<Status()>& attempt) {
   }
 }
 
-Result<Masters::Answers> ClusterReach::ask_whole(Question& question) {
-  Result<Answers> answers = masters_.ask(question);
+Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
+  Result<Answers> answers = masters_.ask(request);
   if (!answers.ok()) return answers;
-  const auto differs = [&](const Answer& answer) { return answer.digest != question.digest; };
-  if (question.is_about_index() && std::ranges::any_of(*answers, differs)) {
-    const Status leveled = level_catalogs(Question::Kind::kMerge);
+  const auto differs = [&](const NodeAnswer& answer) { return answer.digest != request.digest; };
+  if (request.is_about_index() && std::ranges::any_of(*answers, differs)) {
+    const Status leveled = level_catalogs(NodeRequest::Kind::kMerge);
     return Error{leveled.ok() ? kCatalogsDiffer : leveled.error()};
   }
   if (const Status covered = masters_.check_coverage(*answers); !covered.ok())
@@ -85,33 +85,33 @@ Result<Masters::Answers> ClusterReach::ask_whole(Question& question) {
 
 // ---- the catalog
 
-void ClusterReach::pull_catalog() {
+void ClusterCoordinator::pull_catalog() {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
-  retry([&] { return level_catalogs(Question::Kind::kMerge); });
+  retry([&] { return level_catalogs(NodeRequest::Kind::kMerge); });
   const bool stays_level = task_.ok() && !view->myself().slots.empty();
   task_.indexes.pulled_epoch.store(stays_level ? view->current_epoch : UINT64_MAX);
 }
 
-bool ClusterReach::may_be_behind() const {
+bool ClusterCoordinator::may_be_behind() const {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
   return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
 }
 
 // Each master gets the entries that some other node has. A replica has to wait for its master's.
-Status ClusterReach::level_catalogs(Question::Kind merge_kind) {
+Status ClusterCoordinator::level_catalogs(NodeRequest::Kind merge_kind) {
   const EntriesByHash own = own_entries(task_.server);
-  Question compare{.kind = Question::Kind::kCompare};
+  NodeRequest compare{.kind = NodeRequest::Kind::kCompare};
   for (const auto& [hash, entry] : own) compare.hashes.push_back(hash);
   Result<Answers> answers = ask_whole(compare);
   if (!answers.ok()) return Error{answers.error()};
 
   EntriesByHash all = own;
-  for (Answer& answer : *answers) {
+  for (NodeAnswer& answer : *answers) {
     for (EncodedEntry& entry : answer.entries) std::swap(all[hash_of(entry)], entry);
   }
-  Question to_masters{.kind = merge_kind}, to_myself{.kind = Question::Kind::kMerge};
+  NodeRequest to_masters{.kind = merge_kind}, to_myself{.kind = NodeRequest::Kind::kMerge};
   for (const auto& each : all) {
-    const auto has_it = [&](const Answer& answer) {
+    const auto has_it = [&](const NodeAnswer& answer) {
       return std::ranges::binary_search(answer.hashes, each.first);
     };
     if (!std::ranges::all_of(*answers, has_it)) to_masters.entries.push_back(each.second);
@@ -126,82 +126,84 @@ Status ClusterReach::level_catalogs(Question::Kind merge_kind) {
 // ---- indexes
 
 bool is_dropped(IndexPointer index) {
-  while (index->life() == LiveIndex::Life::kSuperseded) index = index->successor();
-  return index->life() == LiveIndex::Life::kDropped;
+  while (index->lifecycle() == LiveIndex::Lifecycle::kSuperseded) index = index->successor();
+  return index->lifecycle() == LiveIndex::Lifecycle::kDropped;
 }
 
 // The index is looked at after the digest. So a node with that digest means the same index by this
 // name: the one whose prefixes the user may read.
 // There are no answers if a master is too old for the question.
-Masters::Answers ClusterReach::ask_about(const IndexPointer& index, Question question) {
-  question.index = index->definition().name;
-  question.field_count = index->definition().fields.size();
+Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
+  request.index = index->definition().name;
+  request.field_count = index->definition().fields.size();
   Result<Answers> answers = Answers();
   retry([&]() -> Status {
-    question.digest = task_.indexes.listing()->digest;
+    request.digest = task_.indexes.index_set()->digest;
     if (is_dropped(index)) task_.fail(kDropped);
-    const bool is_known = !question.is_recent() || !masters_.has_old_master();
-    answers = is_known ? ask_whole(question) : Answers();
+    const bool is_known = !request.is_recent() || !masters_.has_old_master();
+    answers = is_known ? ask_whole(request) : Answers();
     return answers.ok() ? Status(Ok{}) : Error{answers.error()};
   });
   return task_.admit() ? std::move(*answers) : Answers();
 }
 
-search::Rows ClusterReach::find(const IndexPointer& index, const search::Selection& selection,
-                                Access access) {
-  Question question{.kind = Question::Kind::kFind, .selection = selection};
-  if (access == Access::kLook) question.kind = Question::Kind::kLook;
-  if (access == Access::kRetest) question.kind = Question::Kind::kRetest;
-  question.selection.is_part = true;
-  std::vector<search::Rows> parts;
-  for (Answer& answer : ask_about(index, std::move(question)))
+search::ResultRows ClusterCoordinator::find(const IndexPointer& index,
+                                            const search::Selection& selection, RowAccess access) {
+  NodeRequest request{.kind = NodeRequest::Kind::kFind, .selection = selection};
+  if (access == RowAccess::kPeek) request.kind = NodeRequest::Kind::kPeek;
+  if (access == RowAccess::kRetest) request.kind = NodeRequest::Kind::kRetest;
+  request.selection.is_part = true;
+  std::vector<search::ResultRows> parts;
+  for (NodeAnswer& answer : ask_about(index, std::move(request)))
     parts.push_back(std::move(answer.rows));
-  if (access != Access::kReturn && masters_.has_old_master())
-    return find(index, selection, Access::kReturn);
+  if (access != RowAccess::kReturn && masters_.has_old_master())
+    return find(index, selection, RowAccess::kReturn);
   return search::merge_rows(selection, std::move(parts), task_);
 }
 
-void ClusterReach::feed(const IndexPointer& index, const search::AggregateRequest& request,
-                        search::aggregation::PipelineRun& run) {
-  if (!merge_parts(index, request, run))
-    run.add(find(index, request.plan->selection, Access::kLook));
+void ClusterCoordinator::feed(const IndexPointer& index, const search::AggregateRequest& aggregate,
+                              search::aggregation::PipelineRun& run) {
+  if (!merge_parts(index, aggregate, run))
+    run.add(find(index, aggregate.plan->selection, RowAccess::kPeek));
 }
 
 // Each master runs the first steps over its own keys. False: this node needs the rows themselves.
-bool ClusterReach::merge_parts(const IndexPointer& index, const search::AggregateRequest& request,
-                               search::aggregation::PipelineRun& run) {
-  const search::Selection& selection = request.plan->selection;
+bool ClusterCoordinator::merge_parts(const IndexPointer& index,
+                                     const search::AggregateRequest& aggregate,
+                                     search::aggregation::PipelineRun& run) {
+  const search::Selection& selection = aggregate.plan->selection;
   if (selection.limit != search::Selection::kAll) return false;
   const auto query = task_.check(search::prepare_query(selection, index->definition(), task_));
   if (!query || query->knn) return false;
   const size_t bytes_before = task_.bytes();
-  Question question{.kind = Question::Kind::kAggregate, .recipe = request.recipe};
-  question.selection.options = request.recipe.defaults;
-  Answers answers = ask_about(index, std::move(question));
-  const auto lacks_part = [](const Answer& answer) { return !answer.part; };
+  NodeRequest request{.kind = NodeRequest::Kind::kAggregate, .recipe = aggregate.recipe};
+  request.selection.options = aggregate.recipe.defaults;
+  Answers answers = ask_about(index, std::move(request));
+  const auto lacks_part = [](const NodeAnswer& answer) { return !answer.part; };
   if (answers.empty() || std::ranges::any_of(answers, lacks_part)) {
     task_.give_back(task_.bytes() - bytes_before);
     return false;
   }
   run.add({0, {}, {}, query->distance_names});
-  for (Answer& answer : answers) run.merge(std::move(*answer.part));
+  for (NodeAnswer& answer : answers) run.merge(std::move(*answer.part));
   return true;
 }
 
 // A master that is away misses the uses, and the client still gets its rows.
-void ClusterReach::note_uses(const std::vector<std::string>& keys) {
-  Reach::note_uses(keys);
+void ClusterCoordinator::note_uses(const std::vector<std::string>& keys) {
+  Coordinator::note_uses(keys);
   if (!tells_uses_ || masters_.has_old_master()) return;
-  Question question{.kind = Question::Kind::kNoteUses};
-  question.selection.in_keys = keys;
-  tells_uses_ = masters_.tell(question);
+  NodeRequest request{.kind = NodeRequest::Kind::kNoteUses};
+  request.selection.in_keys = keys;
+  tells_uses_ = masters_.tell(request);
 }
 
-std::vector<std::string> ClusterReach::tag_values(const IndexPointer& index,
-                                                  search::FieldNumber field) {
+std::vector<std::string> ClusterCoordinator::tag_values(const IndexPointer& index,
+                                                        search::FieldNumber field) {
   const auto is_less = [&](Bytes a, Bytes b) { return task_.step(2), a < b; };
   std::vector<std::string> all;
-  for (Answer& answer : ask_about(index, {.kind = Question::Kind::kListTags, .tag_field = field})) {
+  for (NodeAnswer& answer :
+       ask_about(index, {.kind = NodeRequest::Kind::kListTags, .tag_field = field})) {
     std::vector<std::string> before = std::exchange(all, {});
     all.reserve(before.size() + answer.tags.size());
     std::set_union(std::move_iterator(before.begin()), std::move_iterator(before.end()),
@@ -238,26 +240,27 @@ void add_state(search::IndexState& sum, const search::IndexState& part) {
   sum.last_error_key = part.last_error_key;
 }
 
-Reach::Report ClusterReach::report(const IndexPointer& index) {
+Coordinator::Report ClusterCoordinator::report(const IndexPointer& index) {
   Report sum;
-  for (const Answer& answer : ask_about(index, {.kind = Question::Kind::kReport})) {
+  for (const NodeAnswer& answer : ask_about(index, {.kind = NodeRequest::Kind::kReport})) {
     add_stats(sum.stats, answer.stats);
     add_state(sum.state, answer.state);
   }
   return sum;
 }
 
-void ClusterReach::remove_documents(const search::Definition& definition) {
+void ClusterCoordinator::remove_documents(const search::Definition& definition) {
   const IndexPointer index = index_for(task_.indexes, definition.name);
   if (index == nullptr || index->definition() != definition) return task_.fail(kDropped);
-  ask_about(index, {.kind = Question::Kind::kRemoveDocuments});
+  ask_about(index, {.kind = NodeRequest::Kind::kRemoveDocuments});
 }
 
 }  // namespace
 
-std::unique_ptr<Reach> reach_of(Task& task) {
-  if (!task.server.cluster.enabled() || task.client.replays) return std::make_unique<Reach>(task);
-  return std::make_unique<ClusterReach>(task);
+std::unique_ptr<Coordinator> make_coordinator(Task& task) {
+  if (!task.server.cluster.enabled() || task.client.replays)
+    return std::make_unique<Coordinator>(task);
+  return std::make_unique<ClusterCoordinator>(task);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

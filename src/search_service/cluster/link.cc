@@ -6,21 +6,21 @@
 #include "io/tls.h"
 #include "resp/request_encoder.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
-Link::Pointer Link::open(Loop& loop, LoopPort& port, const Route& route) {
+Link::Pointer Link::open(Loop& loop, Mailbox& mailbox, const NodeAddress& route) {
   constexpr int64_t kConnectMs = 5000;
   Pointer link(new Link);
   if (!route.login.empty()) {
-    std::vector<Bytes> words = {"AUTH"};
-    words.insert(words.end(), route.login.begin(), route.login.end());
-    link->auth_ = encode_request(words);
+    std::vector<Bytes> argv = {"AUTH"};
+    argv.insert(argv.end(), route.login.begin(), route.login.end());
+    link->auth_ = encode_request(argv);
   }
   auto connected = [&self = *link, &loop, route](Result<int> fd) {
     self.on_connected(loop, route, std::move(fd));
   };
-  link->connecting_ = replication::Connecting::begin(
-      {route.host, route.port, route.source_ip, kConnectMs}, port, std::move(connected));
+  link->connecting_ = Connecting::begin({route.host, route.port, route.source_ip, kConnectMs},
+                                        mailbox, std::move(connected));
   return link;
 }
 
@@ -28,7 +28,7 @@ void Link::Close::operator()(Link* link) const {
   link->is_open_ ? link->stream_.close() : link->on_closed();
 }
 
-void Link::on_connected(Loop& loop, const Route& route, Result<int> fd) {
+void Link::on_connected(Loop& loop, const NodeAddress& route, Result<int> fd) {
   if (!fd.ok()) return fail({.text = fd.error()});
   tune_tcp(*fd, 0);
   is_open_ = stream_.open(loop, with_tls_to(route.host, *fd, route.tls));
@@ -80,4 +80,4 @@ void Link::fail(Response why) {
   if (!is_broken()) failure_ = std::move(why);
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -16,17 +16,17 @@
 #include "peer/connecting.h"
 #include "search_service/cluster/response.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // Where a node listens, and how to log in there.
-struct Route {
+struct NodeAddress {
   std::string node;  // its id
   std::string host, source_ip;
   uint16_t port = 0;
   std::shared_ptr<const TlsContext> tls;  // nullptr: the link is plain
   std::vector<std::string> login;         // the arguments of AUTH; empty: none is sent
 
-  bool operator==(const Route&) const = default;
+  bool operator==(const NodeAddress&) const = default;
 };
 
 class Link final : private Stream::Owner {
@@ -36,7 +36,7 @@ class Link final : private Stream::Owner {
   };
   using Pointer = std::unique_ptr<Link, Close>;  // the link is deleted when its handle has closed
 
-  static Pointer open(Loop& loop, LoopPort& port, const Route& route);  // does not wait
+  static Pointer open(Loop& loop, Mailbox& mailbox, const NodeAddress& route);  // does not wait
 
   // REQUIRES: the response to the request before was taken.
   void send(std::shared_ptr<const std::string> request);
@@ -48,7 +48,7 @@ class Link final : private Stream::Owner {
  private:
   Link() : stream_(*this) {}
 
-  void on_connected(Loop& loop, const Route& route, Result<int> fd);
+  void on_connected(Loop& loop, const NodeAddress& route, Result<int> fd);
   Room on_room() override { return {room_, sizeof room_}; }
   void on_read(size_t bytes) override;
   void on_end(int error) override;
@@ -56,7 +56,7 @@ class Link final : private Stream::Owner {
   void on_closed() override { delete this; }
   void fail(Response why);
 
-  std::unique_ptr<replication::Connecting> connecting_;
+  std::unique_ptr<Connecting> connecting_;
   Stream stream_;
   bool is_open_ = false;
   std::string auth_;                            // empty: the link is logged in
@@ -68,4 +68,4 @@ class Link final : private Stream::Owner {
   char room_[16 << 10];
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

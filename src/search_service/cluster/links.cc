@@ -5,7 +5,7 @@
 
 #include "search/budget.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 Exchange::Responses Exchange::end() {
   const MutexLock lock(mutex_);
@@ -46,11 +46,11 @@ void Links::stop() {
   thread_.joinable() ? thread_.join() : loop_->run();
 }
 
-Status Links::send(std::shared_ptr<Exchange> exchange, std::vector<Route> routes) {
+Status Links::send(std::shared_ptr<Exchange> exchange, std::vector<NodeAddress> routes) {
   const MutexLock lock(start_mutex_);
   if (Status started = start(); !started.ok()) return started;
   post_call([this, exchange = std::move(exchange), routes = std::move(routes)] {
-    for (const Route& route : routes) peer_of(route).waiting.push_back(exchange);
+    for (const NodeAddress& route : routes) peer_of(route).waiting.push_back(exchange);
   });
   return Ok{};
 }
@@ -88,7 +88,7 @@ void Links::after_poll() {
 }
 
 // A new address, password or certificate makes a new peer. The links of the old one become idle.
-Links::Peer& Links::peer_of(const Route& route) {
+Links::Peer& Links::peer_of(const NodeAddress& route) {
   const auto found = std::ranges::find(peers_, route, &Peer::route);
   return found != peers_.end() ? *found : peers_.emplace_back(Peer{route});
 }
@@ -123,4 +123,4 @@ void Links::dispatch(Peer& peer) {
   }
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -1,5 +1,5 @@
 // The thread that carries the requests of queries to other nodes. It starts with the first request,
-// and keeps its links for the next ones. It enters no shard.
+// and keeps its links for the next ones. It locks no shard.
 //
 // A node gets at most kLinksMax links, and further requests wait for one of them. A request has
 // no time limit here: its query ends it.
@@ -21,7 +21,7 @@
 #include "shard/mailbox.h"
 #include "shard/signal.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // One request to some nodes, and their responses. A query and the thread of Links share it.
 class Exchange {
@@ -59,13 +59,13 @@ class Exchange {
   Responses responses_ GUARDED_BY(mutex_);
 };
 
-class Links final : private LoopPort, private Loop::Hooks {
+class Links final : private Mailbox, private Loop::Hooks {
  public:
   Links() = default;
   ~Links() override;
 
   // Any thread that holds no shard. Each route gives the exchange one response.
-  Status send(std::shared_ptr<Exchange> exchange, std::vector<Route> routes);
+  Status send(std::shared_ptr<Exchange> exchange, std::vector<NodeAddress> routes);
   void stop();  // no exchange is answered afterwards
 
  private:
@@ -79,7 +79,7 @@ class Links final : private LoopPort, private Loop::Hooks {
     int64_t used_ms = 0;
   };
   struct Peer {
-    Route route;
+    NodeAddress route;
     std::vector<Line> lines = {};
     std::deque<std::shared_ptr<Exchange>> waiting = {};
   };
@@ -92,7 +92,7 @@ class Links final : private LoopPort, private Loop::Hooks {
   void after_poll() override;
   void on_timer() override {}
   void on_alarm() override {}
-  Peer& peer_of(const Route& route);
+  Peer& peer_of(const NodeAddress& route);
   void collect(Peer& peer);
   void dispatch(Peer& peer);
 
@@ -106,4 +106,4 @@ class Links final : private LoopPort, private Loop::Hooks {
   bool ends_ = false;
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

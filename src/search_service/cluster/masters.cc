@@ -11,7 +11,7 @@
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 std::string describe(const NodeView& node) {
@@ -31,40 +31,40 @@ bool starts_with_any(Bytes text, std::initializer_list<Bytes> prefixes) {
 
 }  // namespace
 
-Result<Masters::Answers> Masters::ask(Question& question) {
+Result<Masters::Answers> Masters::ask(NodeRequest& request) {
   constexpr int64_t kCatalogMs = 30'000;  // a command that changes the catalog has no timeout
   if (Status chosen = choose_nodes(); !chosen.ok()) return Error{chosen.error()};
   const int64_t now_ms = monotonic_clock_ms();
   if (task_.deadline_ms() != INT64_MAX)
-    question.timeout_ms = static_cast<uint64_t>(std::max<int64_t>(task_.deadline_ms() - now_ms, 1));
+    request.timeout_ms = static_cast<uint64_t>(std::max<int64_t>(task_.deadline_ms() - now_ms, 1));
 
-  const std::shared_ptr<Exchange> exchange = send(question);
+  const std::shared_ptr<Exchange> exchange = send(request);
   Answers answers(asked_.size());
   const auto myself = std::ranges::find(asked_, &view_->myself());
-  if (myself != asked_.end()) answers[myself - asked_.begin()] = own_answer(task_, question);
+  if (myself != asked_.end()) answers[myself - asked_.begin()] = own_answer(task_, request);
   if (exchange == nullptr) return answers;
 
-  const Status came = await(*exchange, question.is_about_index() ? INT64_MAX : now_ms + kCatalogMs);
+  const Status came = await(*exchange, request.is_about_index() ? INT64_MAX : now_ms + kCatalogMs);
   Exchange::Responses responses = exchange->end();
   if (!came.ok()) return Error{came.error()};
   for (size_t i = 0; i < asked_.size(); i++) {
     const auto taken = responses.extract(asked_[i]->id);
     if (taken.empty()) continue;  // it is this node, or another one has failed first
     const Response& response = taken.mapped();
-    if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], question, response);
+    if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], request, response);
     answers[i] = decode_answer(response.text, task_);
   }
   return answers;
 }
 
-bool Masters::tell(const Question& question) {
+bool Masters::tell(const NodeRequest& request) {
   constexpr int64_t kWaitMs = 500;
   view_ = task_.server.cluster.cluster->view();
   asked_.clear();
   for (const NodeView& node : view_->nodes) {
     if (!node.slots.empty() && !is_unreachable(&node)) asked_.push_back(&node);
   }
-  const std::shared_ptr<Exchange> exchange = task_.may_rest() ? send(question) : nullptr;
+  const std::shared_ptr<Exchange> exchange = task_.may_yield() ? send(request) : nullptr;
   if (exchange == nullptr) return false;
   const int64_t now_ms = monotonic_clock_ms();
   const bool is_done =
@@ -76,7 +76,7 @@ bool Masters::tell(const Question& question) {
 Status Masters::choose_nodes() {
   view_ = task_.server.cluster.cluster->view();
   asked_.clear();
-  if (task_.may_rest() && task_.server.cluster.is_down.load())
+  if (task_.may_yield() && task_.server.cluster.is_down.load())
     task_.fail(std::string(err::kClusterDown));
   for (const NodeView& node : view_->nodes) {
     if (node.slots.empty() && !targets_.contains(node.id)) continue;
@@ -88,23 +88,23 @@ Status Masters::choose_nodes() {
 }
 
 // nullptr: no other node is asked, or the task has failed.
-std::shared_ptr<Exchange> Masters::send(const Question& question) {
+std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
   const Options& options = task_.server.options.current();
   const std::shared_ptr<const TlsContext> tls = task_.server.tls.get().cluster;
-  std::vector<Route> routes;
+  std::vector<NodeAddress> routes;
   for (const NodeView* node : asked_) {
     if (node == &view_->myself()) continue;
     routes.push_back({node->id, node->ip, options.bind_source_addr, node->port_for(tls != nullptr),
                       tls, login_of_node(options)});
   }
   if (routes.empty()) return nullptr;
-  if (!task_.may_rest())
+  if (!task_.may_yield())
     task_.fail("ERR FT commands in a transaction or a script are not supported across masters");
-  const std::string message = encode(question, task_);
+  const std::string message = encode(request, task_);
   if (!task_.ok()) return nullptr;
-  const Bytes words[] = {"FT._NODE", question.writes() ? "WRITE" : "READ", message};
+  const Bytes argv[] = {"FT._NODE", request.writes() ? "WRITE" : "READ", message};
   const size_t limit = is_exempt_ ? SIZE_MAX : task_.server.query_memory_limit();
-  auto exchange = std::make_shared<Exchange>(encode_request(words), routes.size(),
+  auto exchange = std::make_shared<Exchange>(encode_request(argv), routes.size(),
                                              task_.server.query_budget, limit);
   if (const Status sent = task_.indexes.links.send(exchange, std::move(routes)); !sent.ok())
     task_.fail("TRYAGAIN the other masters cannot be asked: " + sent.error());
@@ -127,12 +127,12 @@ Status Masters::await(Exchange& exchange, int64_t until_ms) {
 }
 
 // An error about the query itself reaches the client as it is.
-Error Masters::refusal_of(const NodeView& node, const Question& question,
+Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
                           const Response& response) {
   const std::string& text = response.text;
   if (response.kind == Response::Kind::kLost) return {silence_of(node).message + ": " + text};
   std::string refusal = describe(node) + " has replied " + printable(text);
-  if (text == kMalformedMessage && question.is_recent()) {
+  if (text == kMalformedMessage && request.is_recent()) {
     has_old_master_ = true;
   } else if (text == Exchange::kNoRoom) {
     task_.await_exemption();
@@ -156,7 +156,7 @@ Status Masters::check_coverage(const Answers& answers) {
   };
   std::vector<SlotRange> ranges;
   bool lacks_target = false;
-  for (const Answer& answer : answers) {
+  for (const NodeAnswer& answer : answers) {
     ranges.insert(ranges.end(), answer.slots.begin(), answer.slots.end());
     for (const std::string& target : answer.targets) {
       if (has_answered(view_->find(target))) continue;
@@ -176,4 +176,4 @@ Status Masters::check_coverage(const Answers& answers) {
   return Ok{};
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -12,29 +12,29 @@
 #include "search_service/cluster/links.h"
 #include "search_service/cluster/messages.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Task;
 
 class Masters {
  public:
-  using Answers = std::vector<Answer>;
+  using Answers = std::vector<NodeAnswer>;
 
   explicit Masters(Task& task) : task_(task) {}
 
   // The answers come by the ids of their nodes, so every asker merges ties alike.
-  Result<Answers> ask(Question& question);
+  Result<Answers> ask(NodeRequest& request);
   // Sends it to the other masters that are up, and waits briefly. False: one has not answered.
-  bool tell(const Question& question);
+  bool tell(const NodeRequest& request);
   bool has_old_master() const { return has_old_master_; }  // One has refused a recent question.
   // Whether the answers of the last ask() stand for each slot once, with all its keys.
   Status check_coverage(const Answers& answers);
 
  private:
   Status choose_nodes();
-  std::shared_ptr<Exchange> send(const Question& question);
+  std::shared_ptr<Exchange> send(const NodeRequest& request);
   Status await(Exchange& exchange, int64_t until_ms);
-  Error refusal_of(const NodeView& node, const Question& question, const Response& response);
+  Error refusal_of(const NodeView& node, const NodeRequest& request, const Response& response);
 
   Task& task_;
   std::shared_ptr<const ClusterView> view_;
@@ -44,4 +44,4 @@ class Masters {
   bool is_exempt_ = false;  // Task::await_exemption() has returned
 };
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <type_traits>
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 constexpr uint64_t kFormat = 1;  // rises with each change to what members_of() lists
@@ -26,13 +26,13 @@ constexpr bool kIsOneOf = (std::is_same_v<std::remove_const_t<T>, Any> || ...);
 template <typename T>
 auto members_of(T& whole) {
   using namespace search;
-  if constexpr (kIsOneOf<T, Question>) {
+  if constexpr (kIsOneOf<T, NodeRequest>) {
     RETURN_ALL_BUT_LAST(kind, timeout, digest, index, fields, selection, tag_field, hashes,
                         entries);
-  } else if constexpr (kIsOneOf<T, Answer>) {
+  } else if constexpr (kIsOneOf<T, NodeAnswer>) {
     RETURN_ALL_BUT_LAST(digest, slots, targets, rows, tags, stats, state, hashes, entries);
   } else if constexpr (kIsOneOf<T, Recipe>) {
-    RETURN_ALL_BUT_LAST(words, names_only, table_bytes_max);
+    RETURN_ALL_BUT_LAST(argv, names_only, table_bytes_max);
   } else if constexpr (kIsOneOf<T, Selection>) {
     RETURN_ALL_BUT_LAST(query, options, scorer, tanh_factor, in_keys, filters, order, sort_by,
                         descending, offset, limit, is_part, with_scores, with_distances, loads,
@@ -40,9 +40,9 @@ auto members_of(T& whole) {
   } else if constexpr (kIsOneOf<T, QueryOptions>) {
     auto& [dialect, parameters, fields, language, slop, in_order, verbatim, no_stop, affix] = whole;
     return std::tie(dialect, parameters, fields, language, slop, in_order, verbatim, no_stop);
-  } else if constexpr (kIsOneOf<T, Rows>) {
+  } else if constexpr (kIsOneOf<T, ResultRows>) {
     RETURN_MEMBERS(total, rows, knn_k, distance_names);
-  } else if constexpr (kIsOneOf<T, search::Row>) {
+  } else if constexpr (kIsOneOf<T, search::ResultRow>) {
     RETURN_MEMBERS(key, score, distance, sort_value, values);
   } else if constexpr (kIsOneOf<T, IndexStats>) {
     RETURN_MEMBERS(documents, last_serial, terms, records, segments, tail_vectors, bytes,
@@ -52,7 +52,7 @@ auto members_of(T& whole) {
                    cursors_max, all_cursors, failures, last_error, last_error_key);
   } else if constexpr (kIsOneOf<T, std::array<bool, 4>>) {
     RETURN_MEMBERS(first, second, third, fourth);
-  } else if constexpr (kIsOneOf<T, Load, FieldFilter, GeoCircle, RowValue>) {
+  } else if constexpr (kIsOneOf<T, LoadItem, FieldFilter, GeoCircle, RowValue>) {
     RETURN_MEMBERS(first, second, third);
   } else {
     RETURN_MEMBERS(first, second);
@@ -64,7 +64,7 @@ auto members_of(T& whole) {
 
 // What a member must satisfy beyond its type.
 bool is_allowed(const auto&) { return true; }
-bool is_allowed(Question::Kind kind) { return kind <= Question::Kind::kNoteUses; }
+bool is_allowed(NodeRequest::Kind kind) { return kind <= NodeRequest::Kind::kNoteUses; }
 bool is_allowed(search::Selection::Order order) { return order <= search::Selection::Order::kAge; }
 bool is_allowed(search::RowValue::Kind kind) { return kind <= search::RowValue::Kind::kNumber; }
 bool is_allowed(SlotRange range) { return range.first <= range.last && range.last < kSlots; }
@@ -95,9 +95,9 @@ class MessageWriter {
   void write(double number) { write(bits_of(number)); }
   void write(search::Language language) { write(std::string(name_of(language))); }
   // Nodes of 0.4 refuse search-min-prefix. So it comes last, and only if it is not the default.
-  void write(const Question& question) {
-    write<Question>(question);
-    const uint32_t affix_bytes_min = question.selection.options.affix_bytes_min;
+  void write(const NodeRequest& request) {
+    write<NodeRequest>(request);
+    const uint32_t affix_bytes_min = request.selection.options.affix_bytes_min;
     if (affix_bytes_min != search::QueryOptions().affix_bytes_min) write(affix_bytes_min);
   }
   void write(const std::string& text) {
@@ -121,9 +121,9 @@ class MessageWriter {
     } else {
       std::apply([this](const auto&... member) { (this->write(member), ...); }, members_of(value));
     }
-    if constexpr (kIsOneOf<T, Question>) {
-      if (value.kind == Question::Kind::kAggregate) write(value.recipe);
-    } else if constexpr (kIsOneOf<T, Answer>) {
+    if constexpr (kIsOneOf<T, NodeRequest>) {
+      if (value.kind == NodeRequest::Kind::kAggregate) write(value.recipe);
+    } else if constexpr (kIsOneOf<T, NodeAnswer>) {
       if (value.part) write(*value.part);
     }
   }
@@ -173,9 +173,9 @@ class MessageReader {
     const std::optional<search::Language> found = search::find_language(name);
     if (require(found.has_value())) language = *found;
   }
-  void read(Question& question) {
-    read<Question>(question);
-    if (!left_.empty()) read(question.selection.options.affix_bytes_min);
+  void read(NodeRequest& request) {
+    read<NodeRequest>(request);
+    if (!left_.empty()) read(request.selection.options.affix_bytes_min);
   }
   void read(std::string& text) {
     const size_t size = length(1);
@@ -202,9 +202,9 @@ class MessageReader {
     } else {
       std::apply([this](auto&... member) { (this->read(member), ...); }, members_of(value));
     }
-    if constexpr (kIsOneOf<T, Question>) {
-      if (value.kind == Question::Kind::kAggregate) read(value.recipe);
-    } else if constexpr (kIsOneOf<T, Answer>) {
+    if constexpr (kIsOneOf<T, NodeRequest>) {
+      if (value.kind == NodeRequest::Kind::kAggregate) read(value.recipe);
+    } else if constexpr (kIsOneOf<T, NodeAnswer>) {
       if (!left_.empty()) read(value.part.emplace());
     }
     require(is_allowed(value));
@@ -216,20 +216,20 @@ class MessageReader {
 
 }  // namespace
 
-std::string encode(const Question& question, search::Budget& budget) {
-  return MessageWriter(budget).message(question);
+std::string encode(const NodeRequest& request, search::Budget& budget) {
+  return MessageWriter(budget).message(request);
 }
 
-std::string encode(const Answer& answer, search::Budget& budget) {
+std::string encode(const NodeAnswer& answer, search::Budget& budget) {
   return MessageWriter(budget).message(answer);
 }
 
-Question decode_question(Bytes bytes, search::Budget& budget) {
-  return MessageReader(bytes, budget).message<Question>();
+NodeRequest decode_request(Bytes bytes, search::Budget& budget) {
+  return MessageReader(bytes, budget).message<NodeRequest>();
 }
 
-Answer decode_answer(Bytes bytes, search::Budget& budget) {
-  return MessageReader(bytes, budget).message<Answer>();
+NodeAnswer decode_answer(Bytes bytes, search::Budget& budget) {
+  return MessageReader(bytes, budget).message<NodeAnswer>();
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -18,14 +18,14 @@
 #include "search/run/selection.h"
 #include "server_state/cluster_view.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 // A node also replies this to a kind of question that it does not know.
 constexpr char kMalformedMessage[] = "ERR a message of FT._NODE is malformed";
 
 using EncodedEntry = std::pair<std::string, std::string>;  // a name, and its CatalogEntry
 
-struct Question {
+struct NodeRequest {
   enum class Kind : uint8_t {
     // -- about an index. A node with another digest does nothing
     kFind,
@@ -37,7 +37,7 @@ struct Question {
     kMerge,
     kMergeChange,  // a command has just made the entries, so SKIPINITIALSCAN holds
     // -- 0.4.0 lacks these. All but the last are about an index
-    kLook,  // kFind with another Access, as the next
+    kPeek,  // kFind with another RowAccess, as the next
     kRetest,
     kAggregate,  // A change to the columns of partial frames needs a new kind.
     kNoteUses,   // of `selection.in_keys`
@@ -55,7 +55,7 @@ struct Question {
   std::vector<EncodedEntry> entries = {};  // both merges
   search::Recipe recipe = {};              // kAggregate. Its defaults travel as `selection.options`
 
-  bool is_recent() const { return kind >= Kind::kLook; }
+  bool is_recent() const { return kind >= Kind::kPeek; }
   bool is_query() const {
     return kind <= Kind::kListTags || (is_recent() && kind != Kind::kNoteUses);
   }
@@ -65,26 +65,26 @@ struct Question {
   }
 };
 
-struct Answer {
+struct NodeAnswer {
   uint64_t digest = 0;
   std::vector<SlotRange> slots = {};      // that the answer stands for
   std::vector<std::string> targets = {};  // the nodes to which MIGRATE takes keys of these
 
-  search::Rows rows = {};              // kFind
+  search::ResultRows rows = {};        // kFind
   std::vector<std::string> tags = {};  // kListTags
   search::IndexStats stats = {};       // kReport, as the next
   search::IndexState state = {};
   std::vector<uint64_t> hashes = {};       // kCompare: of the node's entries
   std::vector<EncodedEntry> entries = {};  // kCompare: those that the asker lacks
   // kAggregate. A target of MIGRATE gives none, since the source may count the same keys.
-  std::optional<search::aggregation::Part> part = {};
+  std::optional<search::aggregation::PartialResult> part = {};
 };
 
-std::string encode(const Question& question, search::Budget& budget);
-std::string encode(const Answer& answer, search::Budget& budget);
+std::string encode(const NodeRequest& request, search::Budget& budget);
+std::string encode(const NodeAnswer& answer, search::Budget& budget);
 
 // They take the memory of the result from the budget. Malformed bytes fail it.
-Question decode_question(Bytes bytes, search::Budget& budget);
-Answer decode_answer(Bytes bytes, search::Budget& budget);
+NodeRequest decode_request(Bytes bytes, search::Budget& budget);
+NodeAnswer decode_answer(Bytes bytes, search::Budget& budget);
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -4,7 +4,7 @@
 #include "search_service/cluster/messages.h"
 #include "search_service/cluster/response.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 // Random bytes rarely get far. So they also say which bytes of a good message to replace.
@@ -42,18 +42,18 @@ void check_response(Bytes input) {
 }
 
 void check_all(Bytes input) {
-  Question question{.index = "i", .hashes = {UINT64_MAX}, .entries = {{"i", "entry"}}};
-  question.selection.options.parameters = {{"name", "value"}};
-  question.selection.options.language = search::Language::kEnglish;
-  question.selection.in_keys = {"key"};
-  question.selection.filters = {{1, {-0.1, 7}}};
-  question.selection.loads = {{"$.n", "n"}};
-  check_message(question, decode_question, input);
-  question.kind = Question::Kind::kAggregate;
-  question.recipe.words = {"*", "GROUPBY", "0"};
-  check_message(question, decode_question, input);
+  NodeRequest request{.index = "i", .hashes = {UINT64_MAX}, .entries = {{"i", "entry"}}};
+  request.selection.options.parameters = {{"name", "value"}};
+  request.selection.options.language = search::Language::kEnglish;
+  request.selection.in_keys = {"key"};
+  request.selection.filters = {{1, {-0.1, 7}}};
+  request.selection.loads = {{"$.n", "n"}};
+  check_message(request, decode_request, input);
+  request.kind = NodeRequest::Kind::kAggregate;
+  request.recipe.argv = {"*", "GROUPBY", "0"};
+  check_message(request, decode_request, input);
 
-  Answer answer{.slots = {{0, 5460}}, .targets = {"node"}, .tags = {"red", ""}};
+  NodeAnswer answer{.slots = {{0, 5460}}, .targets = {"node"}, .tags = {"red", ""}};
   answer.rows = {1, {{.key = "key", .score = 0.5, .values = {{"n", {.text = "1"}}}}}, 3, {"far"}};
   check_message(answer, decode_answer, input);
   answer.part = {7, {"batch"}};
@@ -62,9 +62,9 @@ void check_all(Bytes input) {
 }
 
 }  // namespace
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  cobnut::indexing::check_all({reinterpret_cast<const char*>(data), size});
+  cobnut::search_service::check_all({reinterpret_cast<const char*>(data), size});
   return 0;
 }

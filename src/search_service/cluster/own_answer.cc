@@ -10,11 +10,11 @@
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 namespace {
 
 // Names the slots and targets in the answer. Returns the slots whose keys count.
-search::Slots note_slots(const ClusterState& state, Answer& answer) {
+search::Slots note_slots(const ClusterState& state, NodeAnswer& answer) {
   search::Slots counted;
   for (uint32_t first = 0, end = 0; first < kSlots; first = end) {
     const SlotState run = state.slots.state(end++);
@@ -33,114 +33,114 @@ search::Slots note_slots(const ClusterState& state, Answer& answer) {
   return counted;
 }
 
-bool has_fields_of(const Question& question, const search::Definition& definition) {
+bool has_fields_of(const NodeRequest& request, const search::Definition& definition) {
   using enum search::FieldType;
   const auto is = [&](search::FieldNumber field, search::FieldType type) {
     return field < definition.fields.size() && definition.fields[field].type == type;
   };
-  if (question.kind == Question::Kind::kListTags) return is(question.tag_field, kTag);
-  return std::ranges::all_of(question.selection.filters, [&](const search::FieldFilter& filter) {
+  if (request.kind == NodeRequest::Kind::kListTags) return is(request.tag_field, kTag);
+  return std::ranges::all_of(request.selection.filters, [&](const search::FieldFilter& filter) {
     return is(filter.field, kNumeric) || is(filter.field, kGeo);
   });
 }
 
 // nullptr: the task has failed.
-IndexPointer asked_index(Task& task, const Listing& listing, const Question& question) {
-  if (const Listing::Named* const named = listing.find(question.index)) {
+IndexPointer asked_index(Task& task, const IndexSet& index_set, const NodeRequest& request) {
+  if (const IndexSet::Named* const named = index_set.find(request.index)) {
     const bool needs_no_more = named->previous != nullptr && named->index->is_backfilling() &&
-                               question.field_count <= named->previous->definition().fields.size();
+                               request.field_count <= named->previous->definition().fields.size();
     IndexPointer index = needs_no_more ? named->previous : named->index;
-    if (has_fields_of(question, index->definition())) return index;
+    if (has_fields_of(request, index->definition())) return index;
   }
   task.fail("ERR a master lacks the index or one of its fields: see its log");
   return nullptr;
 }
 
-void compare_entries(Task& task, const Question& question, Answer& answer) {
+void compare_entries(Task& task, const NodeRequest& request, NodeAnswer& answer) {
   EntriesByHash entries = own_entries(task.server);
   for (const auto& [hash, entry] : entries) answer.hashes.push_back(hash);
-  for (const uint64_t hash : question.hashes) {
+  for (const uint64_t hash : request.hashes) {
     if (task.step()) entries.erase(hash);
   }
   for (auto& [hash, entry] : entries) answer.entries.push_back(std::move(entry));
 }
 
-void aggregate_part(Task& task, const Question& question, const IndexPointer& index,
-                    const search::Slots& slots, Answer& answer) {
+void aggregate_part(Task& task, const NodeRequest& request, const IndexPointer& index,
+                    const search::Slots& slots, NodeAnswer& answer) {
   size_t owned = 0;
   for (const SlotRange& range : answer.slots) owned += range.last - range.first + 1;
   if (owned < slots.count()) return;  // it imports the others
-  search::Recipe recipe = question.recipe;
-  recipe.defaults = question.selection.options;
-  const auto request = task.check(search::parse_recipe(std::move(recipe), index->definition()));
-  if (!request) return;
-  search::aggregation::PipelineRun run(request->plan->pipeline, index->definition(), task,
-                                       request->recipe.table_bytes_max);
-  const auto add = [&](search::Rows rows) { run.add(std::move(rows)); };
-  IndexView(task, index).stream(request->plan->selection, &slots, add);
+  search::Recipe recipe = request.recipe;
+  recipe.defaults = request.selection.options;
+  const auto aggregate = task.check(search::parse_recipe(std::move(recipe), index->definition()));
+  if (!aggregate) return;
+  search::aggregation::PipelineRun run(aggregate->plan->pipeline, index->definition(), task,
+                                       aggregate->recipe.table_bytes_max);
+  const auto add = [&](search::ResultRows rows) { run.add(std::move(rows)); };
+  IndexView(task, index).stream(aggregate->plan->selection, &slots, add);
   answer.part = run.finish_part();
 }
 
-void carry_out(Task& task, const Question& question, const IndexPointer& index,
-               const search::Slots& slots, Answer& answer) {
-  switch (question.kind) {
-    case Question::Kind::kFind:
-      answer.rows = IndexView(task, index).find(question.selection, &slots, Access::kReturn);
+void carry_out(Task& task, const NodeRequest& request, const IndexPointer& index,
+               const search::Slots& slots, NodeAnswer& answer) {
+  switch (request.kind) {
+    case NodeRequest::Kind::kFind:
+      answer.rows = IndexView(task, index).find(request.selection, &slots, RowAccess::kReturn);
       break;
-    case Question::Kind::kLook:
-      answer.rows = IndexView(task, index).find(question.selection, &slots, Access::kLook);
+    case NodeRequest::Kind::kPeek:
+      answer.rows = IndexView(task, index).find(request.selection, &slots, RowAccess::kPeek);
       break;
-    case Question::Kind::kRetest:
-      answer.rows = IndexView(task, index).find(question.selection, &slots, Access::kRetest);
+    case NodeRequest::Kind::kRetest:
+      answer.rows = IndexView(task, index).find(request.selection, &slots, RowAccess::kRetest);
       break;
-    case Question::Kind::kAggregate:
-      aggregate_part(task, question, index, slots, answer);
+    case NodeRequest::Kind::kAggregate:
+      aggregate_part(task, request, index, slots, answer);
       break;
-    case Question::Kind::kNoteUses:
-      if (question.selection.in_keys) touch_keys(task, *question.selection.in_keys);
+    case NodeRequest::Kind::kNoteUses:
+      if (request.selection.in_keys) touch_keys(task, *request.selection.in_keys);
       break;
-    case Question::Kind::kListTags:
-      answer.tags = IndexView(task, index).tag_values(question.tag_field, &slots);
+    case NodeRequest::Kind::kListTags:
+      answer.tags = IndexView(task, index).tag_values(request.tag_field, &slots);
       break;
-    case Question::Kind::kReport: {
-      Reach::Report report = Reach(task).report(index);
+    case NodeRequest::Kind::kReport: {
+      Coordinator::Report report = Coordinator(task).report(index);
       answer.stats = report.stats;
       answer.state = std::move(report.state);
       break;
     }
-    case Question::Kind::kRemoveDocuments:
-      Reach(task).remove_documents(index->definition());
+    case NodeRequest::Kind::kRemoveDocuments:
+      Coordinator(task).remove_documents(index->definition());
       break;
-    case Question::Kind::kCompare:
-      compare_entries(task, question, answer);
+    case NodeRequest::Kind::kCompare:
+      compare_entries(task, request, answer);
       break;
-    case Question::Kind::kMerge:
-    case Question::Kind::kMergeChange:
-      if (!merge_entries(task, question)) answer.slots.clear();
+    case NodeRequest::Kind::kMerge:
+    case NodeRequest::Kind::kMergeChange:
+      if (!merge_entries(task, request)) answer.slots.clear();
   }
 }
 
 }  // namespace
 
 // The slots are noted before the snapshot is taken, so that has all keys that came with them.
-Answer own_answer(Task& task, const Question& question) {
+NodeAnswer own_answer(Task& task, const NodeRequest& request) {
   const ClusterState& state = task.server.cluster;
-  const std::shared_ptr<const Listing> listing = task.indexes.listing();
-  Answer answer{.digest = listing->digest};
-  if (question.is_about_index() && question.digest != answer.digest) return answer;
+  const std::shared_ptr<const IndexSet> index_set = task.indexes.index_set();
+  NodeAnswer answer{.digest = index_set->digest};
+  if (request.is_about_index() && request.digest != answer.digest) return answer;
   const IndexPointer index =
-      question.is_about_index() ? asked_index(task, *listing, question) : nullptr;
+      request.is_about_index() ? asked_index(task, *index_set, request) : nullptr;
   // MIGRATE can empty many slots during a backfill. So a query waits for that first.
-  if (task.ok() && task.may_rest() && index != nullptr && question.is_query() &&
+  if (task.ok() && task.may_yield() && index != nullptr && request.is_query() &&
       index->is_backfilling()) {
     const IndexView waited(task, index);
   }
   if (!task.admit()) return answer;
 
   const uint32_t key_losses = state.key_losses.load();
-  carry_out(task, question, index, note_slots(state, answer), answer);
+  carry_out(task, request, index, note_slots(state, answer), answer);
   if (state.key_losses.load() != key_losses) answer.slots.clear();
-  if (task.may_rest() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
+  if (task.may_yield() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
   return answer;
 }
 
@@ -152,7 +152,7 @@ uint64_t hash_of(const EncodedEntry& entry) {
 
 EntriesByHash own_entries(Server& server) {
   EntriesByHash entries;
-  for (const Catalog catalog(server); const auto& [name, entry] : catalog.entries()) {
+  for (const IndexCatalog catalog(server); const auto& [name, entry] : catalog.entries()) {
     EncodedEntry encoded{name, entry.encode()};
     const uint64_t hash = hash_of(encoded);
     entries.emplace(hash, std::move(encoded));
@@ -161,23 +161,24 @@ EntriesByHash own_entries(Server& server) {
 }
 
 // A query merges too, and its admission does not know that it writes.
-bool merge_entries(Task& task, const Question& merge) {
+bool merge_entries(Task& task, const NodeRequest& merge) {
   Server& server = task.server;
   bool may_write = false;
   task.hold(server.shards.all(), [&](Effects* effects) {
-    may_write = !server.replication.is_replica.load() && !server.holds_writes(monotonic_clock_ms());
+    may_write =
+        !server.replication.is_replica.load() && !server.pauses_writes(monotonic_clock_ms());
     if (!may_write) return;
-    Catalog& catalog = task.indexes.catalog(effects);
+    IndexCatalog& catalog = task.indexes.catalog(effects);
     for (const auto& [name, text] : merge.entries) {
       std::optional<CatalogEntry> entry = CatalogEntry::decode(text);
       // A full catalog leaves the entry out. An error would stop the drop that makes room.
-      if (entry && (entry->is_tombstone() || entry->words[0] == name))
+      if (entry && (entry->is_tombstone() || entry->argv[0] == name))
         static_cast<void>(catalog.merge(name, std::move(*entry)));
     }
-    const bool is_change = merge.kind == Question::Kind::kMergeChange;
+    const bool is_change = merge.kind == NodeRequest::Kind::kMergeChange;
     is_change ? task.indexes.follow_command() : task.indexes.follow();
   });
   return may_write;
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -14,17 +14,17 @@ namespace cobnut {
 struct Server;
 }
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 class Task;
 
-Answer own_answer(Task& task, const Question& question);
+NodeAnswer own_answer(Task& task, const NodeRequest& request);
 
 using EntriesByHash = std::map<uint64_t, EncodedEntry>;
 EntriesByHash own_entries(Server& server);
 uint64_t hash_of(const EncodedEntry& entry);  // the same on all nodes
 
 // Takes the entries of a merge that are newer than its own. False: it may not write now.
-bool merge_entries(Task& task, const Question& merge);
+bool merge_entries(Task& task, const NodeRequest& merge);
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "search/budget.h"
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 std::optional<Response> read_response(std::string& received) {
   using enum Response::Kind;
@@ -32,4 +32,4 @@ std::optional<Response> read_response(std::string& received) {
   return Response{type == '-' ? kError : kString, std::exchange(received, {})};
 }
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-namespace cobnut::indexing {
+namespace cobnut::search_service {
 
 struct Response {
   enum class Kind : uint8_t {
@@ -21,4 +21,4 @@ struct Response {
 // Takes the one reply that `received` must hold. Nothing: it needs more bytes.
 std::optional<Response> read_response(std::string& received);
 
-}  // namespace cobnut::indexing
+}  // namespace cobnut::search_service

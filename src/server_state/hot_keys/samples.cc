@@ -6,7 +6,7 @@ namespace cobnut {
 
 void KeySamples::add(size_t loop_index, const Key& key, int db) {
   constexpr size_t kBuckets = 256;  // 64 KiB; a key with 0.1 % of the samples keeps its place
-  OfLoop& loop = loops_[loop_index];
+  PerLoop& loop = loops_[loop_index];
   const MutexLock lock(loop.mutex);
   if (!loop.keys) [[unlikely]]
     loop.keys.emplace(kBuckets, kNameBytesMax);
@@ -17,7 +17,7 @@ void KeySamples::add(size_t loop_index, const Key& key, int db) {
 KeySamples::Taken KeySamples::take() {
   constexpr size_t kKeysMax = 128;
   Taken taken;
-  for (OfLoop& loop : loops_) {
+  for (PerLoop& loop : loops_) {
     MutexLock lock(loop.mutex);
     if (loop.samples == 0) continue;
     loop.keys.swap(spare_);

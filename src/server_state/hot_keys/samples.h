@@ -28,13 +28,13 @@ class KeySamples {
   Taken take();  // what came since the last call; one thread
 
  private:
-  struct alignas(64) OfLoop {
+  struct alignas(64) PerLoop {
     Mutex mutex;
     uint64_t samples GUARDED_BY(mutex) = 0;
     std::optional<TopKeys> keys GUARDED_BY(mutex);
   };
 
-  std::vector<OfLoop> loops_;
+  std::vector<PerLoop> loops_;
   std::optional<TopKeys> spare_;  // for take()
 };
 

@@ -42,7 +42,7 @@ void HotKeyTracker::Tally::add(std::span<const Key> keys, CommandCost cost) {
 
 void HotKeyTracker::add(size_t loop_index, std::span<const Key> keys, CommandCost cost) {
   const uint64_t began = ticks();
-  OfLoop& loop = loops_[loop_index];
+  PerLoop& loop = loops_[loop_index];
   const MutexLock lock(loop.mutex);
   if (loop.tally == nullptr || !loop.tally->is_open) return;  // the batch began before STOP
   loop.tally->add(keys, cost);
@@ -50,7 +50,7 @@ void HotKeyTracker::add(size_t loop_index, std::span<const Key> keys, CommandCos
 }
 
 // The old one is freed after the mutex is released.
-void HotKeyTracker::replace_tally(OfLoop& loop, std::unique_ptr<Tally> tally) {
+void HotKeyTracker::replace_tally(PerLoop& loop, std::unique_ptr<Tally> tally) {
   const MutexLock lock(loop.mutex);
   loop.tally.swap(tally);
   loop.overhead_ns.clear();
@@ -59,7 +59,7 @@ void HotKeyTracker::replace_tally(OfLoop& loop, std::unique_ptr<Tally> tally) {
 bool HotKeyTracker::start(const HotKeySettings& settings) {
   const MutexLock lock(mutex_);
   if (is_active()) return false;
-  for (OfLoop& loop : loops_) replace_tally(loop, std::make_unique<Tally>(settings));
+  for (PerLoop& loop : loops_) replace_tally(loop, std::make_unique<Tally>(settings));
   run_ = Run{settings, Clocks::now(), std::nullopt};
   state_.set_reading(HotKeyState::kTracker, true);
   return true;
@@ -67,7 +67,7 @@ bool HotKeyTracker::start(const HotKeySettings& settings) {
 
 void HotKeyTracker::end_run() {
   state_.set_reading(HotKeyState::kTracker, false);
-  for (OfLoop& loop : loops_) {
+  for (PerLoop& loop : loops_) {
     const MutexLock lock(loop.mutex);
     loop.tally->is_open = false;
   }
@@ -91,7 +91,7 @@ void HotKeyTracker::stop_if_due() {
 bool HotKeyTracker::reset() {
   const MutexLock lock(mutex_);
   if (is_active()) return false;
-  for (OfLoop& loop : loops_) replace_tally(loop, nullptr);
+  for (PerLoop& loop : loops_) replace_tally(loop, nullptr);
   run_.reset();
   return true;
 }
@@ -108,7 +108,7 @@ std::optional<HotKeyReport> HotKeyTracker::report() {
                       .duration_ms = ended.monotonic_ms - began.monotonic_ms,
                       .user_ms = ended.user_ms - began.user_ms,
                       .system_ms = ended.system_ms - began.system_ms};
-  for (OfLoop& loop : loops_) {
+  for (PerLoop& loop : loops_) {
     const MutexLock loop_lock(loop.mutex);
     const Tally& tally = *loop.tally;
     report.totals.all += tally.totals.all;
@@ -128,7 +128,7 @@ std::optional<uint64_t> HotKeyTracker::overhead_ms() {
   const MutexLock lock(mutex_);
   if (!run_) return std::nullopt;
   uint64_t all = 0;
-  for (const OfLoop& loop : loops_) all += loop.overhead_ns.get();
+  for (const PerLoop& loop : loops_) all += loop.overhead_ns.get();
   return all / 1'000'000;
 }
 

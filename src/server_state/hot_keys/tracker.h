@@ -87,17 +87,17 @@ class HotKeyTracker {
     HotKeyTotals totals;
     std::optional<TopKeys> by_ns, by_bytes;
   };
-  struct alignas(64) OfLoop {
+  struct alignas(64) PerLoop {
     Mutex mutex;
     std::unique_ptr<Tally> tally GUARDED_BY(mutex);
     Counter overhead_ns;
   };
 
   void end_run() NEEDS(mutex_);
-  static void replace_tally(OfLoop& loop, std::unique_ptr<Tally> tally);
+  static void replace_tally(PerLoop& loop, std::unique_ptr<Tally> tally);
 
   HotKeyState& state_;
-  std::vector<OfLoop> loops_;
+  std::vector<PerLoop> loops_;
   Mutex mutex_;  // taken before that of a loop
   std::optional<Run> run_ GUARDED_BY(mutex_);
 };

@@ -11,9 +11,9 @@ struct FixedCluster final : Cluster {
   BusStats bus_stats() override { return {}; }
   bool refuses_replicas() const override { return false; }
   bool may_be_replaced() const override { return false; }
-  SlotMigrations* mover() override { return nullptr; }
-  void submit(ClusterOrder, Done) override {}
-  Answer carry_out(ClusterOrder, Effects*) override { return {}; }
+  SlotMigrations* slot_migrator() override { return nullptr; }
+  void submit(AdminRequest, Done) override {}
+  Answer carry_out(AdminRequest, Effects*) override { return {}; }
   void publish(bool, Bytes, Bytes) override {}
   void change_faults(const std::function<void(BusFaults&)>&) override {}
   void close_links(const std::function<bool(const BusStats::Link&)>&) override {}

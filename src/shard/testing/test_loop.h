@@ -19,23 +19,23 @@
 
 namespace cobnut {
 
-inline void leave_all(std::span<ShardLock* const> locks, LoopPort& me) {
-  for (ShardLock* lock : locks) lock->leave(me);
+inline void unlock_all(std::span<ShardLock* const> locks, Mailbox& me) {
+  for (ShardLock* lock : locks) lock->unlock(me);
 }
 
 // All or none, without waiting. REQUIRES: each lock once.
-inline bool try_enter_all(std::span<ShardLock* const> locks, LoopPort& me) {
+inline bool try_lock_all(std::span<ShardLock* const> locks, Mailbox& me) {
   for (size_t i = 0; i < locks.size(); i++) {
-    if (locks[i]->try_enter()) continue;
-    leave_all(locks.first(i), me);
+    if (locks[i]->try_lock()) continue;
+    unlock_all(locks.first(i), me);
     return false;
   }
   return true;
 }
 
-// A LoopPort whose poll is a condition variable. It has no thread of its own: the thread that calls
+// A Mailbox whose poll is a condition variable. It has no thread of its own: the thread that calls
 // the owner's functions is the loop.
-class TestLoop : public LoopPort {
+class TestLoop : public Mailbox {
  public:
   // Delivers and runs everything that is there; true: there was something.
   bool turn() {
@@ -62,7 +62,7 @@ class TestLoop : public LoopPort {
 
  protected:
   void wake() override {
-    ASSERT_EQ(HeldCount::of_this_thread(), 0u);  // I2
+    ASSERT_EQ(LockCount::of_this_thread(), 0u);  // I2
     wakes_.fetch_add(1, std::memory_order_relaxed);
     std::lock_guard<std::mutex> lock(mutex_);
     woken_ = true;

@@ -88,12 +88,12 @@ StoresVerdict check_all_stores(std::span<const MapDefinition> maps, bool is_clus
   for (const MapDefinition& map : maps) {
     if (map.store.kind.empty()) continue;
     StoreCheck check = check_store(map);
-    if (check.is == StoreCheck::Is::kGood && map.store.follows && !map.store.is_sql())
+    if (check.outcome == StoreCheck::Outcome::kGood && map.store.follows && !map.store.is_sql())
       check = check_stream(map);
     const std::string about = "the store of " + map_in_words(map);
-    if (check.is == StoreCheck::Is::kWrong)
+    if (check.outcome == StoreCheck::Outcome::kWrong)
       verdict.problems.push_back(about + " cannot work: " + check.cause);
-    if (check.is == StoreCheck::Is::kAway)
+    if (check.outcome == StoreCheck::Outcome::kUnavailable)
       verdict.absences.push_back(about + " is away, so it is not checked: " + check.cause);
     for (const std::string& warning : check.all(report_tag::kWarning))
       verdict.warnings.push_back(map_in_words(map) + ": " + warning);

@@ -31,17 +31,17 @@ std::span<const std::string> StoreCheck::all(Bytes tag) const {
 }
 
 StoreCheck check_store(const MapDefinition& map) {
-  using enum StoreCheck::Is;
+  using enum StoreCheck::Outcome;
   if (!map.store.socket_path().empty()) {
     Result<int> link = StoreProgram(map.store, map.name).connect();
     if (link.ok()) close(*link);
-    return link.ok() ? StoreCheck{kGood} : StoreCheck{kAway, printable(link.error())};
+    return link.ok() ? StoreCheck{kGood} : StoreCheck{kUnavailable, printable(link.error())};
   }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
   const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
   const std::string settings = settings_of(map.store, map.store_tuning.timeout_ms, key_prefix);
-  Result<Child> child = spawn_program(map.store.kind, settings, ends[1], -1);
+  Result<ChildProcess> child = spawn_program(map.store.kind, settings, ends[1], -1);
   close(ends[1]);
   StoreCheck check{kGood};
   read_lines(ends[0], [&](const std::string& line) { add_reported_line(line, check); });
@@ -52,7 +52,7 @@ StoreCheck check_store(const MapDefinition& map) {
   close(child->settings);
   if (!has_ended) return {kWrong, error.message};
   if (status == 0) return check;
-  check.is = WIFEXITED(status) && WEXITSTATUS(status) == 2 ? kAway : kWrong;
+  check.outcome = WIFEXITED(status) && WEXITSTATUS(status) == 2 ? kUnavailable : kWrong;
   if (check.cause.empty()) check.cause = end_of(status);
   return check;
 }

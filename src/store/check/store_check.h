@@ -12,7 +12,7 @@
 namespace cobnut::store {
 
 struct StoreCheck {
-  enum class Is : uint8_t { kGood, kAway, kWrong } is;
+  enum class Outcome : uint8_t { kGood, kUnavailable, kWrong } outcome;
   std::string cause;                                 // printable
   std::map<Bytes, std::vector<std::string>> report;  // by the tags of base/store_report.h
 

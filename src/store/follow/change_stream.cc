@@ -25,8 +25,8 @@ Status ChangeStream::open(int64_t timeout_ms) {
   std::string requests = std::move(*login);
   awaits_login_ = !requests.empty();
   greetings_ = awaits_login_ ? 1 : 0;
-  const auto add = [&](std::initializer_list<Bytes> words) {
-    append_request(requests, std::span(words.begin(), words.size()));
+  const auto add = [&](std::initializer_list<Bytes> argv) {
+    append_request(requests, std::span(argv.begin(), argv.size()));
     greetings_++;
   };
   if (program_.is_child()) add({"TIMEOUT", to_text(timeout_ms)});
@@ -44,8 +44,8 @@ void ChangeStream::close() {
 
 Status ChangeStream::ping() {
   awaits_pong_ = true;
-  const Bytes words[] = {"PING"};
-  return send_all(encode_request(words));
+  const Bytes argv[] = {"PING"};
+  return send_all(encode_request(argv));
 }
 
 // All earlier requests have their replies, so the socket has room.
@@ -54,7 +54,7 @@ Status ChangeStream::send_all(Bytes requests) {
   return sent == std::ssize(requests) ? Status(Ok{}) : Error{kStoreHasClosed};
 }
 
-Status ChangeStream::read(const std::function<void(Bytes key)>& changed, News* news) {
+Status ChangeStream::read(const std::function<void(Bytes key)>& changed, Events* events) {
   using enum StreamItem::Kind;
   char piece[kReadBytes];
   const ssize_t got = recv(socket_, piece, sizeof piece, 0);
@@ -66,8 +66,8 @@ Status ChangeStream::read(const std::function<void(Bytes key)>& changed, News* n
     if (item.kind == kKey) {
       changed(item.text);
     } else if (item.kind == kAllKeys) {
-      news->has_all_keys = true;
-    } else if (Status taken = take_reply(item, news); !taken.ok()) {
+      events->has_all_keys = true;
+    } else if (Status taken = take_reply(item, events); !taken.ok()) {
       return taken;
     }
   }
@@ -76,7 +76,7 @@ Status ChangeStream::read(const std::function<void(Bytes key)>& changed, News* n
   return Ok{};
 }
 
-Status ChangeStream::take_reply(const StreamItem& reply, News* news) {
+Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   if (reply.kind == StreamItem::Kind::kMalformed) return Error{kUnexpected};
   const bool is_of_login =
       std::exchange(awaits_login_, false);  // its error may repeat the password
@@ -85,10 +85,10 @@ Status ChangeStream::take_reply(const StreamItem& reply, News* news) {
   if (greetings_ > 1) return greetings_--, Ok{};
   if (greetings_ == 1 && reply.text == "OK") {
     greetings_ = 0;
-    news->has_begun = true;
+    events->has_begun = true;
   } else if (awaits_pong_ && reply.text == "PONG") {
     awaits_pong_ = false;
-    news->has_pong = true;
+    events->has_pong = true;
     program_.note_answer();
   } else {
     return Error{kUnexpected};
@@ -100,15 +100,15 @@ StoreCheck check_stream(const MapDefinition& map) {
   constexpr int kPollMs = 100;
   StoreProgram program(map.store, map.name);
   ChangeStream stream(program);
-  ChangeStream::News news;
+  ChangeStream::Events events;
   Status status = stream.open(map.store_tuning.timeout_ms);
-  while (status.ok() && !news.has_begun) {
+  while (status.ok() && !events.has_begun) {
     pollfd wanted{.fd = stream.socket(), .events = POLLIN};
     poll(&wanted, 1, kPollMs);
-    status = stream.read([](Bytes) {}, &news);
+    status = stream.read([](Bytes) {}, &events);
   }
-  if (news.has_begun) return {StoreCheck::Is::kGood};
-  return {StoreCheck::Is::kWrong, "it does not report its changes: " + status.error()};
+  if (events.has_begun) return {StoreCheck::Outcome::kGood};
+  return {StoreCheck::Outcome::kWrong, "it does not report its changes: " + status.error()};
 }
 
 }  // namespace cobnut::store

@@ -30,17 +30,17 @@ class ChangeStream {
   Status ping();  // REQUIRES: has_begun() and !awaits_pong()
   bool awaits_pong() const { return awaits_pong_; }
 
-  struct News {
+  struct Events {
     bool has_begun = false, has_all_keys = false, has_pong = false;
   };
   // Reads at most kReadBytes, and calls `changed` for each reported key.
-  Status read(const std::function<void(Bytes key)>& changed, News* news);
+  Status read(const std::function<void(Bytes key)>& changed, Events* events);
 
  private:
   static constexpr size_t kReadBytes = 64 << 10;
 
   Status send_all(Bytes requests);
-  Status take_reply(const StreamItem& reply, News* news);
+  Status take_reply(const StreamItem& reply, Events* events);
 
   StoreProgram& program_;
   int socket_ = -1;

@@ -15,7 +15,7 @@ void PendingDrops::clear() {
   names_.clear();
 }
 
-void PendingDrops::carry_out(StoreContext& context, uint64_t role) {
+void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
   const auto shard_at = [&](size_t at) {
     return context.server.shards.index_of(keys_[at].position);
   };
@@ -25,7 +25,7 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role) {
     const size_t index = shard_at(first);
     while (first > 0 && keys_.size() - first < kSliceKeys && shard_at(first - 1) == index) first--;
     const auto drop = [&](Shard& shard, MapNumber map, Effects*) { drop_slice(shard, map, first); };
-    if (!context.change_own_shard(index, role, drop)) return;
+    if (!context.change_own_shard(index, role_epoch, drop)) return;
     keys_.resize(first);
   }
   clear();

@@ -17,7 +17,7 @@ class PendingDrops {
   bool empty() const { return keys_.empty(); }
   void clear();
   // Drops them (F1). Some stay pending if the role has ended, or while writes are paused.
-  void carry_out(StoreContext& context, uint64_t role);
+  void carry_out(StoreContext& context, uint64_t role_epoch);
 
  private:
   static constexpr size_t kSliceKeys = 256;  // for which it holds a shard: about 100 us

@@ -29,19 +29,19 @@ int64_t life_ms(int64_t max_stale_ms) { return max_stale_ms - max_stale_ms / 10;
 }  // namespace
 
 StoreFollower::~StoreFollower() {
-  if (bell_ >= 0) close(bell_);
+  if (wake_fd_ >= 0) close(wake_fd_);
 }
 
 Status StoreFollower::prepare() {
-  bell_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (bell_ < 0) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
+  wake_fd_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (wake_fd_ < 0) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
   return Ok{};
 }
 
 // ---- any thread
 
 void StoreFollower::wake() const {
-  if (bell_ >= 0) eventfd_write(bell_, 1);
+  if (wake_fd_ >= 0) eventfd_write(wake_fd_, 1);
 }
 
 SignalPointer StoreFollower::sync() {
@@ -67,7 +67,7 @@ void StoreFollower::note_outdated(Bytes key) {
   outdated_.emplace(key);
 }
 
-FollowFacts StoreFollower::facts() const {
+FollowStats StoreFollower::stats() const {
   const int64_t stale_ms = monotonic_clock_ms() - shown_as_of_ms_.load();
   const MutexLock lock(mutex_);
   return {.has_stream = context_.has_stream.load(),
@@ -87,7 +87,8 @@ void StoreFollower::run() {
 
 // False: it may not change keys now. It then leaves the stream unread, so nothing piles up here.
 bool StoreFollower::round() {
-  if (const uint64_t role = server_.replication.epoch.load(); std::exchange(role_, role) != role) {
+  if (const uint64_t role_epoch = server_.replication.role_epoch.load();
+      std::exchange(role_epoch_, role_epoch) != role_epoch) {
     stream_.close();
     context_.has_stream.store(false);
     shown_as_of_ms_.store(kNone);
@@ -120,10 +121,10 @@ void StoreFollower::sleep(bool is_stalled) {
     const MutexLock lock(mutex_);
     until_ms = std::min({until_ms, store_.freshness.until_ms(), schedule_.next_due_ms()});
   }
-  pollfd wanted[] = {{.fd = bell_, .events = POLLIN},
+  pollfd wanted[] = {{.fd = wake_fd_, .events = POLLIN},
                      {.fd = is_stalled ? -1 : stream_.socket(), .events = POLLIN}};
   poll(wanted, std::size(wanted), static_cast<int>(std::max<int64_t>(until_ms - now_ms, 0)));
-  if (eventfd_t rings = 0; wanted[0].revents != 0) eventfd_read(bell_, &rings);
+  if (eventfd_t wakeups = 0; wanted[0].revents != 0) eventfd_read(wake_fd_, &wakeups);
 }
 
 // ---- the stream
@@ -155,15 +156,15 @@ void StoreFollower::send_ping(int64_t now_ms) {
 void StoreFollower::read_stream() {
   if (!stream_.is_open()) return;
   const int64_t now_ms = monotonic_clock_ms();
-  ChangeStream::News news;
-  const Status read = stream_.read([&](Bytes key) { note_change(key, now_ms); }, &news);
-  has_pong_ |= news.has_pong;
-  if (news.has_begun) {
+  ChangeStream::Events events;
+  const Status read = stream_.read([&](Bytes key) { note_change(key, now_ms); }, &events);
+  has_pong_ |= events.has_pong;
+  if (events.has_begun) {
     log::info("store", "map '%s' follows its store", printable(store_.name).c_str());
     want_reset("a new stream has begun");  // F3
     confirmed_ms_ = next_ping_ms_ = now_ms;
   }
-  if (news.has_all_keys) want_reset("the store has reported that any row may have changed");
+  if (events.has_all_keys) want_reset("the store has reported that any row may have changed");
   if (!read.ok()) end_stream(read.error());
 }
 
@@ -202,7 +203,7 @@ bool StoreFollower::drop_keys() {
     drops_.add(*key);
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
-  drops_.carry_out(context_, role_);
+  drops_.carry_out(context_, role_epoch_);
   return drops_.empty();
 }
 
@@ -216,7 +217,7 @@ void StoreFollower::extend_freshness() {
   lock.unlock();
   shown_as_of_ms_.store(of_keys_ms);
   has_warned_ = false;
-  store_.freshness.extend(role_, std::min(of_keys_ms, repeated_reset_ms_));
+  store_.freshness.extend(role_epoch_, std::min(of_keys_ms, repeated_reset_ms_));
   store_.note_change();
   if (!std::exchange(has_pong_, false)) return;
   for (const SignalPointer& synced : std::exchange(syncs_, {})) synced->fire();
@@ -247,7 +248,7 @@ void StoreFollower::want_reset(Bytes cause, bool is_repeated) {
 }
 
 // It changes no key, so it need not wait while writes are paused. Each request that has passed the
-// gate has left its shards before near caches are told, so no reply comes after that message.
+// gate has unlocked its shards before near caches are told, so no reply comes after that message.
 bool StoreFollower::warn_clients() {
   if (has_warned_) return true;
   const auto warn = [](Shard& shard, MapNumber map, Effects*) {
@@ -276,15 +277,15 @@ bool StoreFollower::drop_written_keys() {
   };
   bool may = true;
   server_.stores.filled_outboxes().each(
-      [&](size_t index) { may = may && context_.change_own_shard(index, role_, collect); });
+      [&](size_t index) { may = may && context_.change_own_shard(index, role_epoch_, collect); });
   if (!may) return false;
-  written.carry_out(context_, role_);
+  written.carry_out(context_, role_epoch_);
   return written.empty();
 }
 
 // False: it could not finish.
 bool StoreFollower::reset() {
-  if (!drop_all_rows(context_, role_) || !drop_written_keys()) return false;
+  if (!drop_all_rows(context_, role_epoch_) || !drop_written_keys()) return false;
   const bool has_stream = stream_.has_begun();
   // F9: a reset that will be repeated stands for all second drops. The repetition does not.
   const bool is_first = std::exchange(repeats_reset_, false) || !has_stream;

@@ -35,7 +35,7 @@ class StoreFollower {
   // A load of the key begins, or the application has written it (F5). REQUIRES: its shard is held.
   void note_arrival(Bytes key);
   void note_outdated(Bytes key);  // see Store::note_outdated()
-  FollowFacts facts() const;
+  FollowStats stats() const;
 
  private:
   static constexpr int64_t kNone = DropSchedule::kNone;
@@ -62,7 +62,7 @@ class StoreFollower {
   Server& server_;
   Store& store_;
   const Bytes prefix_ = prefix_of_map(store_.name);
-  int bell_ = -1;  // an eventfd
+  int wake_fd_ = -1;  // an eventfd
 
   // any thread
   // F5: the last reset had no stream, so each key that arrives is scheduled to go.
@@ -79,7 +79,7 @@ class StoreFollower {
   ChangeStream stream_{context_.program};
   PendingDrops drops_;
   std::string name_;  // of the last reported key
-  uint64_t role_ = UINT64_MAX;
+  uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;
   int64_t next_open_ms_ = 0, next_ping_ms_ = 0, pinged_ms_ = 0;
   std::vector<SignalPointer> syncs_;  // they wait for the PONG

@@ -8,7 +8,7 @@
 #include "store_drivers/follow/streams.h"
 #include "store_drivers/serving.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 void tell_tagged(Bytes tag, const std::string& text) { tell_operator(std::string(tag) + text); }
@@ -34,8 +34,8 @@ MaybeFailure try_map(const Settings& settings, bool is_report) {
 Findings survey_database(const Settings& settings, const MaybeFailure& of_map) {
   Findings found;
   MaybeFailure failure;
-  if (settings.kind == Kind::kPostgres) failure = survey_postgres(settings, of_map, found);
-  if (settings.kind == Kind::kMysql) failure = survey_mysql(settings, of_map, found);
+  if (settings.kind == DriverKind::kPostgres) failure = survey_postgres(settings, of_map, found);
+  if (settings.kind == DriverKind::kMysql) failure = survey_mysql(settings, of_map, found);
   if (of_map) return found;
   if (failure) found.warnings.push_back("grants and limits are not checked: " + failure->text);
   for (const std::string& grant : found.grants)
@@ -47,21 +47,22 @@ Findings survey_database(const Settings& settings, const MaybeFailure& of_map) {
 
 int check_store(const Settings& settings, bool is_report) {
   MaybeFailure failure = try_map(settings, is_report);
-  if (failure && failure->cause == Failure::kAway) {
+  if (failure && failure->cause == Failure::kUnavailable) {
     tell_operator(failure->text);
-    return kExitAway;
+    return kExitUnavailable;
   }
   const Findings found = survey_database(settings, failure);
   std::vector<std::string> script;
   MaybeFailure of_stream;
   if (settings.follows) {
-    of_stream = settings.kind == Kind::kSqlite ? check_sqlite_stream(settings)
-                                               : check_postgres_stream(settings, script);
+    of_stream = settings.kind == DriverKind::kSqlite ? check_sqlite_stream(settings)
+                                                     : check_postgres_stream(settings, script);
   }
   if (!of_stream && !script.empty())
     of_stream = misconfigured("the database is not set up for follow");
   // The stream's failure comes first if the grants may mend the other one.
-  if (of_stream && (!failure || (!found.grants.empty() && of_stream->cause != Failure::kAway)))
+  if (of_stream &&
+      (!failure || (!found.grants.empty() && of_stream->cause != Failure::kUnavailable)))
     failure = of_stream;
   for (const std::string& grant : found.grants) {
     if (std::ranges::count(script, grant) == 0) script.push_back(grant);
@@ -80,7 +81,7 @@ int check_store(const Settings& settings, bool is_report) {
     for (const std::string& limit : found.limits) tell_tagged(report_tag::kLimit, limit);
     tell_statements(report_tag::kSql, script);
   }
-  return !failure ? 0 : failure->cause == Failure::kAway ? kExitAway : kExitWrong;
+  return !failure ? 0 : failure->cause == Failure::kUnavailable ? kExitUnavailable : kExitWrong;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

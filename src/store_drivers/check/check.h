@@ -3,11 +3,11 @@
 
 #include "store_drivers/settings.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-constexpr int kExitWrong = 1, kExitAway = 2;
+constexpr int kExitWrong = 1, kExitUnavailable = 2;
 
 // Returns the exit status. A report has the lines of base/store_report.h.
 int check_store(const Settings& settings, bool is_report);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

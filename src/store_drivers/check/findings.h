@@ -6,7 +6,7 @@
 
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // base/store_report.h describes the texts.
 struct Findings {
@@ -20,4 +20,4 @@ struct Findings {
 MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& of_map, Findings& found);
 MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& of_map, Findings& found);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

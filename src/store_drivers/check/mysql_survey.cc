@@ -10,7 +10,7 @@
 #include "store_drivers/sql/dialect.h"
 #include "store_drivers/sql/mysql/connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // All sessions of the map's user count as Cobnut's.
@@ -30,7 +30,7 @@ bool lacks_mysql_grant(const Failure& failure) {
 // MySQL hides a table from a user without grants. So these are all that the map's table needs.
 void add_mysql_grants(const Settings& settings, const std::string& database, Bytes account,
                       Findings& found) {
-  const Dialect& dialect = Dialect::of(settings);
+  const SqlDialect& dialect = SqlDialect::of(settings);
   const size_t at = account.rfind('@');
   const std::string rest = " ON " +
                            (settings.table.size() == 1 ? dialect.name(database) + "." : "") +
@@ -101,6 +101,6 @@ MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& of_map, 
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

@@ -7,7 +7,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 bool begins_sql_name(uint8_t c) {
@@ -86,4 +86,4 @@ std::string zoned_function_in(Bytes sql) {
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

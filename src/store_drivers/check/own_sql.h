@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 using RightsByTable = std::map<std::string, std::set<std::string>>;  // names are as SQL has them
 
@@ -17,4 +17,4 @@ void add_rights_of_statement(Bytes sql, RightsByTable& rights);
 // The first function in a statement of MySQL whose result depends on the time zone; empty: none.
 std::string zoned_function_in(Bytes sql);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 #include "store_drivers/follow/catalog_sql.h"
 #include "store_drivers/follow/prerequisites.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr char kServerAndPlaceSql[] = R"(
@@ -163,6 +163,6 @@ MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& of_ma
   return PostgresSurvey(settings, found).run(!of_map);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // $1 is an array of names. `named` has their OIDs, `tree` adds all partitions and heirs, and
 // `ancestors` has the tables of which they are partitions.
@@ -52,4 +52,4 @@ inline std::string text_array(std::span<const std::string> texts) {
   return array + "}";
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

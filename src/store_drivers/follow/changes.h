@@ -7,10 +7,10 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // For the keys that wait for one subscriber. A change that exceeds a limit covers all keys.
-struct HeldLimits {
+struct BufferedLimits {
   size_t keys_max = 1'000'000;
   size_t bytes_max = 64 << 20;
 };
@@ -42,4 +42,4 @@ class Changes {
   bool covers_all_ = false;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

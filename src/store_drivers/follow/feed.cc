@@ -5,34 +5,34 @@
 
 #include <utility>
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 Feed::Feed(Settings settings, int64_t deadline_ms)
     : settings_(std::move(settings)),
       deadline_ms_(deadline_ms),
-      bell_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+      wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
 Feed::~Feed() {
-  if (bell_ >= 0) close(bell_);
+  if (wake_fd_ >= 0) close(wake_fd_);
 }
 
-Feed::News Feed::take_news() {
-  eventfd_t rings = 0;
-  eventfd_read(bell_, &rings);
+Feed::Events Feed::take_events() {
+  eventfd_t wakeups = 0;
+  eventfd_read(wake_fd_, &wakeups);
   const MutexLock lock(mutex_);
-  return std::exchange(news_, {});
+  return std::exchange(events_, {});
 }
 
 void Feed::accept() {
   const MutexLock lock(mutex_);
-  news_.is_accepted = must_ring_ = true;
+  events_.is_accepted = must_wake_ = true;
 }
 
 void Feed::report(const Changes& changes) {
-  constexpr HeldLimits kLimits;
-  must_ring_ = true;
+  constexpr BufferedLimits kLimits;
+  must_wake_ = true;
   const MutexLock lock(mutex_);
-  Changes& queued = news_.changes;
+  Changes& queued = events_.changes;
   if (queued.covers_all() || changes.covers_all() ||
       queued.count() + changes.count() > kLimits.keys_max ||
       queued.bytes() + changes.bytes() > kLimits.bytes_max) {
@@ -43,19 +43,19 @@ void Feed::report(const Changes& changes) {
 
 void Feed::pong() {
   const MutexLock lock(mutex_);
-  news_.has_pong = must_ring_ = true;
+  events_.has_pong = must_wake_ = true;
 }
 
 void Feed::flush() {
-  if (std::exchange(must_ring_, false)) eventfd_write(bell_, 1);
+  if (std::exchange(must_wake_, false)) eventfd_write(wake_fd_, 1);
 }
 
 void Feed::end(const Failure& cause, bool has_stream_ended) {
   const MutexLock lock(mutex_);
-  if (news_.end) return;
-  news_.end = cause;
-  news_.has_stream_ended = has_stream_ended;
-  eventfd_write(bell_, 1);
+  if (events_.end) return;
+  events_.end = cause;
+  events_.has_stream_ended = has_stream_ended;
+  eventfd_write(wake_fd_, 1);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

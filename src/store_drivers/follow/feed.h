@@ -8,12 +8,12 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/follow/changes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class Feed {
  public:
   // The subscriber gets these in this order.
-  struct News {
+  struct Events {
     bool is_accepted = false;
     Changes changes;
     bool has_pong = false;
@@ -32,8 +32,10 @@ class Feed {
 
   // ---- The subscriber's thread
 
-  int bell() const { return bell_; }  // is readable when there is news; -1 if it could not be made
-  News take_news();
+  int wake_fd() const {
+    return wake_fd_;
+  }  // is readable when there is news; -1 if it could not be made
+  Events take_events();
   void ping() { has_ping_ = true; }  // REQUIRES: the last one has its answer
   void leave() { has_left_ = true; }
 
@@ -53,12 +55,12 @@ class Feed {
  private:
   const Settings settings_;
   const int64_t deadline_ms_;
-  const int bell_;
+  const int wake_fd_;
   std::atomic<bool> has_ping_ = false, has_left_ = false;
-  bool must_ring_ = false;  // only the stream's thread uses it
+  bool must_wake_ = false;  // only the stream's thread uses it
 
   Mutex mutex_;
-  News news_ GUARDED_BY(mutex_);
+  Events events_ GUARDED_BY(mutex_);
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

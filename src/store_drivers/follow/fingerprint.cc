@@ -6,7 +6,7 @@
 
 #include "store_drivers/follow/catalog_sql.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kVersionWithPublishedSchemas = 15'00'00;
@@ -190,6 +190,6 @@ bool Fingerprint::keeps(const Facts& old) const {
   return !has_new_version || !has_new_file;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

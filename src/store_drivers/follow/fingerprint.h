@@ -9,10 +9,10 @@
 
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 inline Failure altered_table() {
-  return away("a followed table or the publication has been altered");
+  return unavailable("a followed table or the publication has been altered");
 }
 
 class Fingerprint {
@@ -57,4 +57,4 @@ class Fingerprint {
   std::string hash_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

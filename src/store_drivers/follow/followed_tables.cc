@@ -6,7 +6,7 @@
 #include "store_drivers/follow/prerequisites.h"
 #include "store_drivers/sql/primary_key.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kCatalogLockWaitMs = 5;  // the other maps of the stream wait too (P7)
@@ -58,7 +58,7 @@ std::optional<PublishedColumn::Spelling> spelling_of(Bytes output_function) {
 }  // namespace
 
 // The fingerprint is taken before the facts that it guards are read.
-MaybeFailure Catalog::inspect(int64_t deadline_ms, std::vector<std::string>& missing_sql) {
+MaybeFailure FollowedTables::inspect(int64_t deadline_ms, std::vector<std::string>& missing_sql) {
   deadline_ms_ = deadline_ms;
   Result<std::vector<TableListItem>> items = parse_table_list(settings_.follow_tables);
   if (!items) return misconfigured(items.error());
@@ -90,7 +90,7 @@ MaybeFailure Catalog::inspect(int64_t deadline_ms, std::vector<std::string>& mis
   return finish();
 }
 
-void Catalog::begin() {
+void FollowedTables::begin() {
   connection_.send_begin("BEGIN ISOLATION LEVEL READ COMMITTED");
   connection_.send_once(
       "SELECT set_config('statement_timeout', $1, true), set_config('lock_timeout', $2, true),"
@@ -99,7 +99,7 @@ void Catalog::begin() {
 }
 
 // The user's SQL and a view may make their keys from any column, so only follow-tables can tell.
-MaybeFailure Catalog::add_table_of_map() {
+MaybeFailure FollowedTables::add_table_of_map() {
   const bool is_own = !settings_.load_sql.empty();
   key_ = settings_.columns.key;
   if (settings_.table.empty() || (is_own && !key_.empty())) return {};
@@ -120,7 +120,7 @@ MaybeFailure Catalog::add_table_of_map() {
   return {};
 }
 
-MaybeFailure Catalog::add_listed_table(const TableListItem& item) {
+MaybeFailure FollowedTables::add_listed_table(const TableListItem& item) {
   const std::string subject = in_quotes(item.text) + " in follow-tables";
   std::vector<TableAndKey> found;
   for (const TableAndKey& reading : item.readings) {
@@ -145,7 +145,7 @@ MaybeFailure Catalog::add_listed_table(const TableListItem& item) {
 
 // Parsing locks each relation that a statement reads, also through views and policies. Planning
 // adds those of inlined functions. The plan itself would hide the views, and all that it prunes.
-MaybeFailure Catalog::find_read_tables() {
+MaybeFailure FollowedTables::find_read_tables() {
   if (!settings_.loads) return {};
   const std::string& own = settings_.load_sql;
   const size_t parsed =
@@ -165,7 +165,7 @@ MaybeFailure Catalog::find_read_tables() {
 }
 
 // With publish_via_partition_root, the rows of a partition arrive as those of an ancestor.
-MaybeFailure Catalog::add_relations(const TableAndKey& followed) {
+MaybeFailure FollowedTables::add_relations(const TableAndKey& followed) {
   const std::string table = qualified_name(followed.table);
   PublishedKey columns;
   for (const std::string& name : followed.key) {
@@ -196,7 +196,7 @@ MaybeFailure Catalog::add_relations(const TableAndKey& followed) {
 
 // ---- The fingerprint
 
-MaybeFailure Catalog::take_fingerprint() {
+MaybeFailure FollowedTables::take_fingerprint() {
   for (const TableAndKey& each : tables_) watched_.push_back(qualified_name(each.table));
   const size_t standbys = connection_.send(kStandbyNamesSql);
   if (auto failure = finish()) return failure;
@@ -204,7 +204,7 @@ MaybeFailure Catalog::take_fingerprint() {
   return fingerprint_.take(watched_, !settings_.load_sql.empty(), deadline_ms_);
 }
 
-MaybeFailure Catalog::review(int64_t deadline_ms, const PgoutputReader& reader) {
+MaybeFailure FollowedTables::review(int64_t deadline_ms, const PgoutputReader& reader) {
   deadline_ms_ = deadline_ms;
   std::set<uint32_t> new_tables;
   if (auto failure = fingerprint_.renew(deadline_ms, new_tables)) return failure;
@@ -214,7 +214,7 @@ MaybeFailure Catalog::review(int64_t deadline_ms, const PgoutputReader& reader) 
   return new_tables.empty() ? MaybeFailure() : add_empty_tables(new_tables);
 }
 
-MaybeFailure Catalog::add_empty_tables(const std::set<uint32_t>& oids) {
+MaybeFailure FollowedTables::add_empty_tables(const std::set<uint32_t>& oids) {
   std::vector<std::string> texts(oids.size()), missing_sql;
   std::ranges::transform(oids, texts.begin(), [](uint32_t oid) { return to_text(oid); });
   begin();
@@ -239,6 +239,6 @@ MaybeFailure check_standby_names(Bytes names) {
       "list the standbys by name");
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

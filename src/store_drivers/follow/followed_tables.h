@@ -11,16 +11,16 @@
 #include "store_drivers/follow/table_list.h"
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // P6
 constexpr char kStandbyNamesSql[] = "SELECT current_setting('synchronous_standby_names')";
 MaybeFailure check_standby_names(Bytes names);
 
 // A failure may leave a transaction open.
-class Catalog {
+class FollowedTables {
  public:
-  Catalog(const Settings& settings, PostgresConnection& connection)
+  FollowedTables(const Settings& settings, PostgresConnection& connection)
       : settings_(settings), connection_(connection), fingerprint_(connection) {}
 
   // Call it once, before all else. It appends the statements that a stream still needs.
@@ -55,4 +55,4 @@ class Catalog {
   Fingerprint fingerprint_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,11 +6,11 @@
 #include "store_drivers/settings.h"
 #include "store_drivers/sql/key_form.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // Each unreported transaction occupies a session of PostgreSQL, or has only just committed.
-constexpr size_t kHeldTransactionsMax = 100'000;
+constexpr size_t kBufferedTransactionsMax = 100'000;
 constexpr size_t kSeenRelationsMax = 200'000;     // dropped ones count too
 constexpr size_t kPushedKeyBytesMax = 64 * 1024;  // a longer key covers all keys
 
@@ -96,14 +96,14 @@ Status PgoutputReader::read(Bytes message) {
       read_boundary(kind, in);
   }
   if (in.has_failed()) return Error{"pgoutput has sent a malformed message"};
-  if (open_.size() + commits_.size() > kHeldTransactionsMax) {
+  if (open_.size() + commits_.size() > kBufferedTransactionsMax) {
     return Error{"too many transactions wait to become visible"};
   }
   if (relations_.size() > kSeenRelationsMax) return Error{"too many tables have changed"};
   return Ok{};
 }
 
-void PgoutputReader::take_commits(const Snapshot& snapshot,
+void PgoutputReader::take_commits(const XidSnapshot& snapshot,
                                   const std::function<void(FollowerId, const Changes&)>& report) {
   std::erase_if(commits_, [&](const auto& commit) {
     if (!snapshot.shows(commit.first)) return false;
@@ -235,13 +235,13 @@ bool PgoutputReader::add_key(const KeyLayout& layout, const Tuple& tuple, Change
   }
   if (changes.count() > 0 && changes.key(changes.count() - 1) == key_) return true;
   Follower& follower = followers_.at(layout.follower);
-  if (key_.size() > kPushedKeyBytesMax || follower.held_keys == limits_.keys_max ||
-      follower.held_bytes + key_.size() > limits_.bytes_max) {
+  if (key_.size() > kPushedKeyBytesMax || follower.buffered_keys == limits_.keys_max ||
+      follower.buffered_bytes + key_.size() > limits_.bytes_max) {
     return false;
   }
   changes.add(key_);
-  follower.held_keys++;
-  follower.held_bytes += key_.size();
+  follower.buffered_keys++;
+  follower.buffered_bytes += key_.size();
   return true;
 }
 
@@ -253,9 +253,9 @@ void PgoutputReader::cover_all(FollowerId id) {
 
 void PgoutputReader::release(FollowerId id, const Changes& changes) {
   Follower& follower = followers_.at(id);
-  ASSERT(follower.held_keys >= changes.count() && follower.held_bytes >= changes.bytes());
-  follower.held_keys -= changes.count();
-  follower.held_bytes -= changes.bytes();
+  ASSERT(follower.buffered_keys >= changes.count() && follower.buffered_bytes >= changes.bytes());
+  follower.buffered_keys -= changes.count();
+  follower.buffered_bytes -= changes.bytes();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -15,7 +15,7 @@
 #include "store_drivers/follow/wire_reader.h"
 #include "store_drivers/follow/xid_snapshot.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct PublishedColumn {
   // How PostgreSQL's text of a value differs from the key.
@@ -36,7 +36,7 @@ using FollowerId = uint64_t;
 class PgoutputReader {
  public:
   // The limits hold for each follower, over all of its unreported transactions.
-  explicit PgoutputReader(HeldLimits limits = {}) : limits_(limits) {}
+  explicit PgoutputReader(BufferedLimits limits = {}) : limits_(limits) {}
 
   // The follower gets the changes of these relations from the next message on.
   void follow(FollowerId id, const FollowedRelations& followed);
@@ -51,7 +51,7 @@ class PgoutputReader {
 
   bool has_commits() const { return !commits_.empty(); }
   // Reports the committed transactions that the snapshot shows, and forgets them.
-  void take_commits(const Snapshot& snapshot,
+  void take_commits(const XidSnapshot& snapshot,
                     const std::function<void(FollowerId, const Changes&)>& report);
 
   // A marker is the content of a logical message.
@@ -80,7 +80,7 @@ class PgoutputReader {
   };
   struct Follower {
     FollowedRelations followed;
-    size_t held_keys = 0, held_bytes = 0;
+    size_t buffered_keys = 0, buffered_bytes = 0;
     bool has_missed_keys = false;
   };
   using ChangesByFollower = std::map<FollowerId, Changes>;
@@ -97,7 +97,7 @@ class PgoutputReader {
   void cover_all(FollowerId id);
   void release(FollowerId id, const Changes& changes);
 
-  const HeldLimits limits_;
+  const BufferedLimits limits_;
   std::map<FollowerId, Follower> followers_;
   std::unordered_map<uint32_t, Relation> relations_;  // by OID
   std::set<std::string> markers_;
@@ -112,4 +112,4 @@ class PgoutputReader {
   std::string key_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

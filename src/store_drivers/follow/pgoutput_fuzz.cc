@@ -9,11 +9,11 @@
 #include "store_drivers/follow/xid_snapshot.h"
 
 using namespace cobnut;
-using namespace cobnut::store_program;
+using namespace cobnut::store_drivers;
 
 namespace {
 
-constexpr HeldLimits kLimits{.keys_max = 8, .bytes_max = 40};
+constexpr BufferedLimits kLimits{.keys_max = 8, .bytes_max = 40};
 constexpr uint32_t kRelation = 7;
 constexpr FollowerId kSteady = 1, kVisitor = 2;
 

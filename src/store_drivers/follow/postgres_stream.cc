@@ -15,7 +15,7 @@
 #include "store_drivers/serving.h"
 #include "store_drivers/sql/postgres_slots.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int64_t kIdleWaitUs = 250'000;
@@ -35,13 +35,13 @@ constexpr char kCommitLocallySql[] = "SELECT set_config('synchronous_commit', 'l
 // A failure that a method returns ends the stream. One that a member keeps ends only that member.
 class PostgresStream {
  public:
-  PostgresStream(Settings settings, Audience& audience)
+  PostgresStream(Settings settings, Subscribers& subscribers)
       : settings_(std::move(settings)),
-        audience_(audience),
+        subscribers_(subscribers),
         queries_(settings_),
         replication_(settings_) {
-    queries_.give_up_with(audience.bell());
-    replication_.give_up_with(audience.bell());
+    queries_.give_up_with(subscribers.wake_fd());
+    replication_.give_up_with(subscribers.wake_fd());
   }
 
   Failure run() {
@@ -68,7 +68,7 @@ class PostgresStream {
   };
   struct Member {
     std::shared_ptr<Feed> feed;
-    std::unique_ptr<Catalog> catalog;
+    std::unique_ptr<FollowedTables> tables;
     Phase phase = Phase::kNew;
     int64_t inspect_at_ms = 0;  // while it is new
     uint32_t xid = 0;           // while it awaits earlier transactions
@@ -78,7 +78,7 @@ class PostgresStream {
   };
 
   static Failure another_server() {
-    return away("the address leads to a server that does not have the stream's slot");
+    return unavailable("the address leads to a server that does not have the stream's slot");
   }
 
   static Failure not_ready(const Settings& settings, Phase phase) {
@@ -86,8 +86,8 @@ class PostgresStream {
                           : phase == Phase::kAwaitsEarlier
                               ? "each open transaction that has written"
                               : "the database to send earlier changes";
-    return away("the stream was not ready within " + to_text(settings.timeout_ms) +
-                " ms; it waits for " + awaited);
+    return unavailable("the stream was not ready within " + to_text(settings.timeout_ms) +
+                       " ms; it waits for " + awaited);
   }
 
   int64_t next_deadline_ms() const { return monotonic_clock_ms() + settings_.timeout_ms; }
@@ -122,7 +122,7 @@ class PostgresStream {
     }
     if (auto failure = slot_ ? MaybeFailure() : start()) return failure;
     // P2: each transaction of which the reader has skipped a row has an earlier xid.
-    reader_.follow(next->first, member.catalog->relations());
+    reader_.follow(next->first, member.tables->relations());
     queries_.send(kCommitLocallySql);
     const size_t taken = queries_.send("SELECT pg_current_xact_id()");
     if (auto failure = queries_.finish(next_deadline_ms())) return failure;
@@ -140,11 +140,11 @@ class PostgresStream {
   }
 
   MaybeFailure inspect(Member& member) {
-    member.catalog = std::make_unique<Catalog>(member.feed->settings(), queries_);
+    member.tables = std::make_unique<FollowedTables>(member.feed->settings(), queries_);
     std::vector<std::string> missing_sql;
-    if (auto failure = member.catalog->inspect(next_deadline_ms() + kCancelGraceMs, missing_sql))
+    if (auto failure = member.tables->inspect(next_deadline_ms() + kCancelGraceMs, missing_sql))
       return failure;
-    if (missing_sql.empty()) return member.catalog->fingerprint().check_distribution();
+    if (missing_sql.empty()) return member.tables->fingerprint().check_distribution();
     std::string text = "the database needs the SQL that --check-config prints:";
     for (const std::string& line : missing_sql) text += " " + line;
     return misconfigured(text);
@@ -153,7 +153,7 @@ class PostgresStream {
   // ---- The start of the slot
 
   MaybeFailure start() {
-    answer_bell();  // a member with a longer timeout may have come
+    take_new_feeds();  // a member with a longer timeout may have come
     const int64_t deadline_ms = next_deadline_ms();
     if (auto failure = replication_.begin_session(silence_ms_max(settings_), deadline_ms))
       return failure;
@@ -207,27 +207,28 @@ class PostgresStream {
 
   MaybeFailure wait() {
     const int64_t gather_us = next_gather_us();
-    pollfd sockets[] = {{audience_.bell(), POLLIN | POLLRDHUP, 0},
+    pollfd sockets[] = {{subscribers_.wake_fd(), POLLIN | POLLRDHUP, 0},
                         {queries_.socket(), POLLRDHUP, 0},
                         {gather_us > 0 ? -1 : replication_.socket(), POLLIN, 0}};
     static_assert(kIdleWaitUs < 1'000'000);
     const timespec limit{0, next_wait_us(gather_us) * 1'000};
     ppoll(sockets, std::size(sockets), &limit, nullptr);
-    if ((sockets[0].revents & POLLRDHUP) != 0) return away("all clients have left");
-    if (sockets[0].revents != 0) answer_bell();
+    if ((sockets[0].revents & POLLRDHUP) != 0) return unavailable("all clients have left");
+    if (sockets[0].revents != 0) take_new_feeds();
     // PostgreSQL's shutdown ends ordinary sessions, and then waits for the stream to end.
-    if (sockets[1].revents != 0) return away("the connection to the database has broken");
-    if (reader_.awaited_markers() > kAwaitedMarkersMax) return away("the stream is too far behind");
+    if (sockets[1].revents != 0) return unavailable("the connection to the database has broken");
+    if (reader_.awaited_markers() > kAwaitedMarkersMax)
+      return unavailable("the stream is too far behind");
     if (reader_.awaited_markers() > 0 && sockets[2].revents == 0 &&
         monotonic_clock_ms() - replication_.heard_at_ms() > silence_ms_) {
-      return away("the database has sent nothing on the stream for " + to_text(silence_ms_) +
-                  " ms");
+      return unavailable("the database has sent nothing on the stream for " + to_text(silence_ms_) +
+                         " ms");
     }
     return {};
   }
 
-  void answer_bell() {
-    for (std::shared_ptr<Feed>& feed : audience_.answer_bell()) {
+  void take_new_feeds() {
+    for (std::shared_ptr<Feed>& feed : subscribers_.take_new_feeds()) {
       settings_.timeout_ms = std::max(settings_.timeout_ms, feed->settings().timeout_ms);
       members_[next_id_++].feed = std::move(feed);
     }
@@ -246,7 +247,7 @@ class PostgresStream {
     Fingerprint::prepare_looks(queries_);
     std::map<size_t, FollowerId> looks;  // by reply
     for (auto& [id, member] : members_) {
-      if (member.wants_marker) looks[member.catalog->fingerprint().send_look()] = id;
+      if (member.wants_marker) looks[member.tables->fingerprint().send_look()] = id;
     }
     queries_.send("SELECT pg_logical_emit_message(true, 'cobnut', $1::text)", {marker});
     if (auto failure = queries_.finish(next_deadline_ms())) {
@@ -263,7 +264,7 @@ class PostgresStream {
       Member& member = members_.at(id);
       member.wants_marker = false;
       member.marker = marker;
-      if (member.catalog->fingerprint().has_changed(look)) changed.push_back(id);
+      if (member.tables->fingerprint().has_changed(look)) changed.push_back(id);
     }
     return review(changed);
   }
@@ -271,9 +272,9 @@ class PostgresStream {
   MaybeFailure review(std::span<const FollowerId> changed) {
     for (const FollowerId id : changed) {
       Member& member = members_.at(id);
-      member.failure = member.catalog->review(next_deadline_ms() + kCancelGraceMs, reader_);
+      member.failure = member.tables->review(next_deadline_ms() + kCancelGraceMs, reader_);
       if (member.failure && !can_roll_back()) return member.failure;
-      reader_.follow(id, member.catalog->relations());
+      reader_.follow(id, member.tables->relations());
     }
     return {};
   }
@@ -283,8 +284,8 @@ class PostgresStream {
     if (!needs_snapshot()) return {};
     const size_t reply = queries_.send("SELECT pg_current_snapshot()");
     if (auto failure = queries_.finish(next_deadline_ms())) return failure;
-    const std::optional<Snapshot> snapshot = parse_snapshot(queries_.text(reply));
-    if (!snapshot) return away("the database has sent a malformed snapshot");
+    const std::optional<XidSnapshot> snapshot = parse_snapshot(queries_.text(reply));
+    if (!snapshot) return unavailable("the database has sent a malformed snapshot");
     reader_.take_commits(*snapshot, [&](FollowerId id, const Changes& changes) {
       const Member& member = members_.at(id);
       if (member.phase == Phase::kAccepted) member.feed->report(changes);
@@ -310,13 +311,13 @@ class PostgresStream {
     }
     std::erase_if(members_, [](const auto& each) { return each.second.failure.has_value(); });
     if (!has_served || has_member(Phase::kAccepted)) return {};
-    return away("the stream has ended with the last map that it served");  // P8
+    return unavailable("the stream has ended with the last map that it served");  // P8
   }
 
   // Returns the member's own failure. REQUIRES: report_visible() has followed the last read.
   MaybeFailure answer(FollowerId id, Member& member) {
     Feed& feed = *member.feed;
-    if (feed.has_left()) return away("the client has left");
+    if (feed.has_left()) return unavailable("the client has left");
     if (member.phase != Phase::kNew && reader_.has_missed_keys(id)) {
       if (member.phase == Phase::kAccepted) return altered_table();
       reader_.forget(id);  // the change may be older than the member, so it begins again
@@ -330,14 +331,14 @@ class PostgresStream {
     feed.flush();
     if (member.phase == Phase::kAccepted || monotonic_clock_ms() < feed.deadline_ms()) return {};
     // A member that was never inspected has waited for the slot.
-    const bool is_uninspected = member.catalog == nullptr;
+    const bool is_uninspected = member.tables == nullptr;
     return not_ready(feed.settings(), is_uninspected ? Phase::kAwaitsEarlier : member.phase);
   }
 
   Settings settings_;  // those of the first member, with the longest timeout of all
-  Audience& audience_;
+  Subscribers& subscribers_;
   PostgresConnection queries_;
-  Replication replication_;
+  ReplicationConnection replication_;
   std::optional<LiveSlot> slot_;  // is made when the first member has passed its inspection
   int64_t silence_ms_ = 0;        // PostgreSQL sends a keepalive after half of this time
   PgoutputReader reader_;
@@ -352,9 +353,9 @@ class PostgresStream {
 
 }  // namespace
 
-Failure stream_postgres(const Settings& settings, Subscriber& subscriber) {
-  return share_stream(settings, subscriber, [](const Settings& first, Audience& audience) {
-    return PostgresStream(first, audience).run();
+Failure stream_postgres(const Settings& settings, StreamSubscriber& subscriber) {
+  return share_stream(settings, subscriber, [](const Settings& first, Subscribers& subscribers) {
+    return PostgresStream(first, subscribers).run();
   });
 }
 
@@ -363,18 +364,18 @@ MaybeFailure check_postgres_stream(const Settings& settings,
   PostgresConnection queries(settings);
   MaybeFailure failure = queries.open();
   const int64_t deadline_ms = monotonic_clock_ms() + settings.timeout_ms;
-  Catalog catalog(settings, queries);
-  if (!failure) failure = catalog.inspect(deadline_ms, missing_sql);
+  FollowedTables tables(settings, queries);
+  if (!failure) failure = tables.inspect(deadline_ms, missing_sql);
   if (!failure && missing_sql.empty()) {
-    if (auto shards = catalog.fingerprint().check_distribution()) warn_operator(shards->text);
-    if (auto cause = warn_of_self_joins(queries, deadline_ms, settings, catalog.relations())) {
+    if (auto shards = tables.fingerprint().check_distribution()) warn_operator(shards->text);
+    if (auto cause = warn_of_self_joins(queries, deadline_ms, settings, tables.relations())) {
       warn_operator("cannot look for self-joins: " + cause->text);
     }
-    failure = Replication(settings).begin_session(silence_ms_max(settings), deadline_ms);
+    failure = ReplicationConnection(settings).begin_session(silence_ms_max(settings), deadline_ms);
   }
   return failure ? of_whole_store(*failure) : failure;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -10,7 +10,7 @@
 #include "store_drivers/serving.h"
 #include "store_drivers/sql/postgres_slots.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kFollowedVersionMin = 14'00'00;
@@ -193,6 +193,6 @@ MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -10,7 +10,7 @@
 #include "store_drivers/follow/table_list.h"
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // The server's settings, the role and the publication.
 MaybeFailure check_server(PostgresConnection& connection, int64_t deadline_ms,
@@ -28,4 +28,4 @@ MaybeFailure warn_of_tables(PostgresConnection& connection, int64_t deadline_ms,
 // Escapes the control characters in its quoted names.
 std::string statement_as_line(Bytes statement);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kReceivesMax = 32;  // of one read(); then commits and the client get their turn
@@ -14,12 +14,12 @@ constexpr size_t kBacklogBytesMin = 4096;  // a receive that brings less has emp
 
 }  // namespace
 
-Replication::Replication(const Settings& settings)
+ReplicationConnection::ReplicationConnection(const Settings& settings)
     : PostgresConnection(settings), name_("cobnut_" + random_hex(16)) {}
 
 // The timeouts end the slot of a program that is frozen, or was killed while the slot was made.
 // SQL_ASCII has no conversion, but PostgreSQL would fail at any value that is not UTF-8.
-MaybeFailure Replication::begin_session(int64_t silence_ms, int64_t deadline_ms) {
+MaybeFailure ReplicationConnection::begin_session(int64_t silence_ms, int64_t deadline_ms) {
   MaybeFailure failure = connect(name_);
   // This fails behind a pooler that has made an ordinary session, which must not get the settings.
   if (!failure) failure = run("IDENTIFY_SYSTEM", deadline_ms);
@@ -33,13 +33,13 @@ MaybeFailure Replication::begin_session(int64_t silence_ms, int64_t deadline_ms)
              deadline_ms);
 }
 
-MaybeFailure Replication::create_slot(int64_t deadline_ms) {
+MaybeFailure ReplicationConnection::create_slot(int64_t deadline_ms) {
   return run("CREATE_REPLICATION_SLOT " + name_ + " TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT",
              deadline_ms);
 }
 
 // Without `streaming`, a large transaction spills to disk, and its commit stalls the stream.
-MaybeFailure Replication::start(int64_t deadline_ms) {
+MaybeFailure ReplicationConnection::start(int64_t deadline_ms) {
   heard_at_ms_ = monotonic_clock_ms();
   return run("START_REPLICATION SLOT " + name_ +
                  " LOGICAL 0/0 (proto_version '2', publication_names 'cobnut', messages 'true', "
@@ -47,7 +47,7 @@ MaybeFailure Replication::start(int64_t deadline_ms) {
              deadline_ms);
 }
 
-MaybeFailure Replication::run(const std::string& command, int64_t deadline_ms) {
+MaybeFailure ReplicationConnection::run(const std::string& command, int64_t deadline_ms) {
   if (!PQsendQuery(get(), command.c_str())) return broken();
   for (;;) {
     if (auto failure = await_reply(deadline_ms)) return failure;
@@ -57,7 +57,7 @@ MaybeFailure Replication::run(const std::string& command, int64_t deadline_ms) {
   }
 }
 
-MaybeFailure Replication::read(PgoutputReader& reader) {
+MaybeFailure ReplicationConnection::read(PgoutputReader& reader) {
   has_more_ = true;
   for (int receives = 0; has_more_ && receives < kReceivesMax; receives++) {
     if (!PQconsumeInput(get())) return broken();
@@ -77,7 +77,7 @@ MaybeFailure Replication::read(PgoutputReader& reader) {
   return {};
 }
 
-MaybeFailure Replication::read_frame(Bytes frame, PgoutputReader& reader) {
+MaybeFailure ReplicationConnection::read_frame(Bytes frame, PgoutputReader& reader) {
   WireReader in(frame);
   const char kind = in.letter();
   received_ = std::max(received_, in.number(8));
@@ -85,32 +85,32 @@ MaybeFailure Replication::read_frame(Bytes frame, PgoutputReader& reader) {
     in.skip(8);       // the time
     return in.number(1) != 0 ? send_status() : MaybeFailure();
   }
-  if (kind != 'w') return away("the database has sent an unknown replication message");
+  if (kind != 'w') return unavailable("the database has sent an unknown replication message");
   in.skip(16);  // the end of the WAL, and the time
   const Status status = reader.read(in.rest());
-  return status ? MaybeFailure() : away(status.error());
+  return status ? MaybeFailure() : unavailable(status.error());
 }
 
-MaybeFailure Replication::confirm() {
+MaybeFailure ReplicationConnection::confirm() {
   confirmed_ = received_;
   return send_status();
 }
 
 // It has the positions that are written, flushed and applied. The time and a flag stay zero.
-MaybeFailure Replication::send_status() {
+MaybeFailure ReplicationConnection::send_status() {
   char status[1 + 3 * 8 + 8 + 1] = {'r'};
   for (int i = 0; i < 3 * 8; i++) status[1 + i] = static_cast<char>(confirmed_ >> (56 - i % 8 * 8));
   if (PQputCopyData(get(), status, sizeof(status)) != 1 || PQflush(get()) < 0) return broken();
   return {};
 }
 
-Failure Replication::cause_of_end() {
+Failure ReplicationConnection::cause_of_end() {
   const Reply result(PQisBusy(get()) ? nullptr : PQgetResult(get()), PQclear);
   const bool has_error = result && PQresultStatus(result.get()) == PGRES_FATAL_ERROR;
-  return away("the database has ended the stream" +
-              (has_error ? ": " + note_error(result.get()).text : ""));
+  return unavailable("the database has ended the stream" +
+                     (has_error ? ": " + note_error(result.get()).text : ""));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

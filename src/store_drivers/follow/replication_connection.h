@@ -7,11 +7,11 @@
 #include "store_drivers/follow/pgoutput.h"
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-class Replication : private PostgresConnection {
+class ReplicationConnection : private PostgresConnection {
  public:
-  explicit Replication(const Settings& settings);
+  explicit ReplicationConnection(const Settings& settings);
 
   using PostgresConnection::give_up_with;
   using PostgresConnection::socket;
@@ -44,4 +44,4 @@ class Replication : private PostgresConnection {
   bool has_more_ = true;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

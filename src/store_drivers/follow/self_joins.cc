@@ -9,7 +9,7 @@
 #include "store_drivers/follow/catalog_sql.h"
 #include "store_drivers/serving.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // A plan for given keys would lack the scans that these keys do not need.
@@ -72,6 +72,6 @@ MaybeFailure warn_of_self_joins(PostgresConnection& connection, int64_t deadline
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

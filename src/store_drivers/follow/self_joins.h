@@ -5,10 +5,10 @@
 #include "store_drivers/follow/pgoutput.h"
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // It only warns, because each of the reads may be by the same key.
 MaybeFailure warn_of_self_joins(PostgresConnection& connection, int64_t deadline_ms,
                                 const Settings& settings, const FollowedRelations& relations);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

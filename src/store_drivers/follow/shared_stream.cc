@@ -12,7 +12,7 @@
 #include "base/numbers.h"
 #include "base/thread.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int64_t kRelayWaitUs = 250'000;
@@ -25,19 +25,19 @@ Mutex shared_streams_mutex;
 std::map<StreamAddress, std::shared_ptr<SharedStream>> open_streams
     GUARDED_BY(shared_streams_mutex);
 
-class SharedStream final : public Audience {
+class SharedStream final : public Subscribers {
  public:
-  SharedStream(StreamAddress address, int bell, int button)
-      : address_(std::move(address)), bell_(bell), button_(button) {}
+  SharedStream(StreamAddress address, int wake_fd, int notify_fd)
+      : address_(std::move(address)), wake_fd_(wake_fd), notify_fd_(notify_fd) {}
   ~SharedStream() override {
-    close(bell_);
-    close(button_);
+    close(wake_fd_);
+    close(notify_fd_);
   }
 
   void add(const std::shared_ptr<Feed>& feed) NEEDS(shared_streams_mutex) {
     feeds_.push_back(feed);
     arrivals_.push_back(feed);
-    ring();
+    wake();
   }
 
   void remove(const std::shared_ptr<Feed>& feed) {
@@ -45,9 +45,9 @@ class SharedStream final : public Audience {
     const MutexLock lock(shared_streams_mutex);
     std::erase(feeds_, feed);
     std::erase(arrivals_, feed);
-    if (!feeds_.empty()) return ring();
+    if (!feeds_.empty()) return wake();
     refuse_arrivals();
-    shutdown(button_, SHUT_WR);
+    shutdown(notify_fd_, SHUT_WR);
   }
 
   void end(const Failure& cause) {
@@ -56,12 +56,12 @@ class SharedStream final : public Audience {
     for (const std::shared_ptr<Feed>& feed : feeds_) feed->end(cause, true);
   }
 
-  void ring() const { send(button_, "!", 1, MSG_NOSIGNAL); }
-  int bell() const override { return bell_; }
+  void wake() const { send(notify_fd_, "!", 1, MSG_NOSIGNAL); }
+  int wake_fd() const override { return wake_fd_; }
 
-  std::vector<std::shared_ptr<Feed>> answer_bell() override {
-    char rings[1024];
-    recv(bell_, rings, sizeof(rings), 0);
+  std::vector<std::shared_ptr<Feed>> take_new_feeds() override {
+    char wakeups[1024];
+    recv(wake_fd_, wakeups, sizeof(wakeups), 0);
     const MutexLock lock(shared_streams_mutex);
     return std::exchange(arrivals_, {});
   }
@@ -72,7 +72,7 @@ class SharedStream final : public Audience {
   }
 
   const StreamAddress address_;
-  const int bell_, button_;  // a pair of sockets
+  const int wake_fd_, notify_fd_;  // a pair of sockets
   bool is_open_ GUARDED_BY(shared_streams_mutex) = true;
   std::vector<std::shared_ptr<Feed>> feeds_ GUARDED_BY(shared_streams_mutex);
   std::vector<std::shared_ptr<Feed>> arrivals_ GUARDED_BY(shared_streams_mutex);
@@ -88,7 +88,7 @@ class Subscription {
   }
 
   Status join(StreamLoop loop) {
-    if (feed_->bell() < 0) return Error{"there is no free file descriptor"};
+    if (feed_->wake_fd() < 0) return Error{"there is no free file descriptor"};
     const StreamAddress address(feed_->settings().address, feed_->settings().password_file);
     const MutexLock lock(shared_streams_mutex);
     is_first_ = !open_streams.contains(address);
@@ -100,22 +100,23 @@ class Subscription {
     return Ok{};
   }
 
-  Failure relay(Subscriber& subscriber) {
+  Failure relay(StreamSubscriber& subscriber) {
     const int timeout_ms = feed_->settings().timeout_ms;
     for (;;) {
       if (is_accepted_ && subscriber.awaits_pong() && !std::exchange(has_pinged_, true)) {
         feed_->ping();
-        stream_->ring();
+        stream_->wake();
       }
-      pollfd bell{feed_->bell(), POLLIN, 0};
-      if (auto failure = subscriber.wait(kRelayWaitUs, {&bell, 1})) return *failure;
-      if (bell.revents != 0) {
-        if (auto failure = pass_on(feed_->take_news(), subscriber)) return *failure;
+      pollfd wake_fd{feed_->wake_fd(), POLLIN, 0};
+      if (auto failure = subscriber.wait(kRelayWaitUs, {&wake_fd, 1})) return *failure;
+      if (wake_fd.revents != 0) {
+        if (auto failure = pass_on(feed_->take_events(), subscriber)) return *failure;
       }
       // The stream names a better cause at the deadline, unless it waits for the database then.
       if (!is_accepted_ && monotonic_clock_ms() > feed_->deadline_ms() + timeout_ms / 2) {
-        return away("the stream was not ready within " + to_text(timeout_ms) +
-                    " ms; it waits for the database, or for an open transaction that has written");
+        return unavailable(
+            "the stream was not ready within " + to_text(timeout_ms) +
+            " ms; it waits for the database, or for an open transaction that has written");
       }
     }
   }
@@ -139,15 +140,16 @@ class Subscription {
     return Ok{};
   }
 
-  MaybeFailure pass_on(const Feed::News& news, Subscriber& subscriber) {
-    if (news.is_accepted) subscriber.accept();
-    for (size_t i = 0; i < news.changes.count(); i++) subscriber.invalidate(news.changes.key(i));
-    if (news.changes.covers_all()) subscriber.invalidate_all();
-    if (news.has_pong) subscriber.pong();
-    is_accepted_ |= news.is_accepted;
-    has_pinged_ &= !news.has_pong;
-    has_stream_ended_ = news.has_stream_ended;
-    return news.end;
+  MaybeFailure pass_on(const Feed::Events& events, StreamSubscriber& subscriber) {
+    if (events.is_accepted) subscriber.accept();
+    for (size_t i = 0; i < events.changes.count(); i++)
+      subscriber.invalidate(events.changes.key(i));
+    if (events.changes.covers_all()) subscriber.invalidate_all();
+    if (events.has_pong) subscriber.pong();
+    is_accepted_ |= events.is_accepted;
+    has_pinged_ &= !events.has_pong;
+    has_stream_ended_ = events.has_stream_ended;
+    return events.end;
   }
 
   const std::shared_ptr<Feed> feed_;
@@ -157,16 +159,16 @@ class Subscription {
 
 }  // namespace
 
-Failure share_stream(const Settings& settings, Subscriber& subscriber, StreamLoop loop) {
+Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, StreamLoop loop) {
   const int64_t deadline_ms = monotonic_clock_ms() + settings.timeout_ms;
   for (;;) {
     Subscription subscription(settings, deadline_ms);
     if (const Status joined = subscription.join(loop); !joined) {
-      return away("cannot start a stream: " + joined.error());
+      return unavailable("cannot start a stream: " + joined.error());
     }
     Failure cause = subscription.relay(subscriber);
     if (!subscription.has_come_too_late() || monotonic_clock_ms() >= deadline_ms) return cause;
   }
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,23 +8,23 @@
 #include "store_drivers/follow/feed.h"
 #include "store_drivers/follow/subscriber.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // The subscribers of a stream, as its thread sees them.
-class Audience {
+class Subscribers {
  public:
-  virtual ~Audience() = default;
+  virtual ~Subscribers() = default;
 
   // It is readable when a subscriber has come, pinged or left. It has POLLRDHUP when all have left.
-  virtual int bell() const = 0;
+  virtual int wake_fd() const = 0;
   // Silences the bell, and returns the subscribers that have come since the last call.
-  virtual std::vector<std::shared_ptr<Feed>> answer_bell() = 0;
+  virtual std::vector<std::shared_ptr<Feed>> take_new_feeds() = 0;
 };
 
 // It runs until the stream fails, and gets the settings of the first subscriber.
-using StreamLoop = Failure (*)(const Settings&, Audience&);
+using StreamLoop = Failure (*)(const Settings&, Subscribers&);
 
 // Serves the subscriber until it fails, or the stream does.
-Failure share_stream(const Settings& settings, Subscriber& subscriber, StreamLoop loop);
+Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, StreamLoop loop);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -7,7 +7,7 @@
 #include "store_drivers/sql/sqlite_file.h"
 #include "store_drivers/sql/sqlite_wal.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int64_t kVersionPollUs = 20'000;
@@ -31,7 +31,7 @@ class DataVersion {
   MaybeFailure refresh() {
     if (is_replaced(database_.get(), settings_)) {
       if (auto failure = set_aside_old_wal(database_.get())) return failure;
-      return away("the SQLite file " + settings_.address + " has been replaced or removed");
+      return unavailable("the SQLite file " + settings_.address + " has been replaced or removed");
     }
     const auto keep = [](void* value, int, char** cells, char**) {
       *static_cast<std::string*>(value) = cells[0];
@@ -47,10 +47,10 @@ class DataVersion {
  private:
   Failure last_failure() const {
     const int code = sqlite3_errcode(database_.get());
-    return {
-        code == SQLITE_CANTOPEN || code == SQLITE_NOTADB ? Failure::kMisconfigured : Failure::kAway,
-        "cannot follow the SQLite file " + settings_.address + ": " +
-            sqlite3_errmsg(database_.get())};
+    return {code == SQLITE_CANTOPEN || code == SQLITE_NOTADB ? Failure::kMisconfigured
+                                                             : Failure::kUnavailable,
+            "cannot follow the SQLite file " + settings_.address + ": " +
+                sqlite3_errmsg(database_.get())};
   }
 
   const Settings& settings_;
@@ -61,7 +61,7 @@ class DataVersion {
 
 }  // namespace
 
-Failure stream_sqlite(const Settings& settings, Subscriber& subscriber) {
+Failure stream_sqlite(const Settings& settings, StreamSubscriber& subscriber) {
   DataVersion version(settings);
   if (auto failure = version.open()) return *failure;
   subscriber.accept();
@@ -76,6 +76,6 @@ Failure stream_sqlite(const Settings& settings, Subscriber& subscriber) {
 
 MaybeFailure check_sqlite_stream(const Settings& settings) { return DataVersion(settings).open(); }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_SQLITE

@@ -7,14 +7,14 @@
 
 #include "store_drivers/follow/subscriber.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-Failure stream_postgres(const Settings& settings, Subscriber& subscriber);
-Failure stream_sqlite(const Settings& settings, Subscriber& subscriber);
+Failure stream_postgres(const Settings& settings, StreamSubscriber& subscriber);
+Failure stream_sqlite(const Settings& settings, StreamSubscriber& subscriber);
 
 // These find what would keep a stream from starting, and change nothing. What SQL can mend is no
 // failure, but is appended to `missing_sql` as lines.
 MaybeFailure check_postgres_stream(const Settings& settings, std::vector<std::string>& missing_sql);
 MaybeFailure check_sqlite_stream(const Settings& settings);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

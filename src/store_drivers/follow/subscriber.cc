@@ -10,7 +10,7 @@
 #include "base/numbers.h"
 #include "store_drivers/one_line.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kPushKeysMax = 1'000;
@@ -21,13 +21,13 @@ constexpr int64_t kGreetingWaitUs = 1'000'000;
 constexpr Bytes kInvalidate = ">2\r\n$10\r\ninvalidate\r\n";
 constexpr Bytes kHello = "%2\r\n$6\r\nserver\r\n$12\r\ncobnut-store\r\n$5\r\nproto\r\n:3\r\n";
 
-bool are_words(std::span<const Bytes> words, std::initializer_list<Bytes> expected) {
-  return std::ranges::equal(words, expected, equal_ignore_case);
+bool has_arguments(std::span<const Bytes> argv, std::initializer_list<Bytes> expected) {
+  return std::ranges::equal(argv, expected, equal_ignore_case);
 }
 
 }  // namespace
 
-Subscriber::Subscriber(const Settings& settings, int socket, std::string input)
+StreamSubscriber::StreamSubscriber(const Settings& settings, int socket, std::string input)
     : settings_(settings),
       socket_(socket),
       replied_at_ms_(monotonic_clock_ms()),
@@ -35,18 +35,18 @@ Subscriber::Subscriber(const Settings& settings, int socket, std::string input)
 
 // ---- Requests
 
-MaybeFailure Subscriber::greet() {
+MaybeFailure StreamSubscriber::greet() {
   MaybeFailure failure = run_requests();
   while (!failure && phase_ != Phase::kTracking) failure = wait(kGreetingWaitUs);
   flush();
   return failure;
 }
 
-MaybeFailure Subscriber::wait(int64_t us, std::span<pollfd> others) {
+MaybeFailure StreamSubscriber::wait(int64_t us, std::span<pollfd> others) {
   ASSERT(others.size() <= kOtherSocketsMax);
   end_push();
   flush();
-  if (is_broken_) return away("the client does not read the stream");
+  if (is_broken_) return unavailable("the client does not read the stream");
   std::array<pollfd, 1 + kOtherSocketsMax> watched{{{socket_, POLLIN, 0}}};
   std::ranges::copy(others, watched.begin() + 1);
   const timespec limit{us / 1'000'000, us % 1'000'000 * 1'000};
@@ -55,16 +55,16 @@ MaybeFailure Subscriber::wait(int64_t us, std::span<pollfd> others) {
   if (watched[0].revents == 0) {
     const int64_t limit_ms = silence_ms_max(settings_);
     if (awaits_pong() || monotonic_clock_ms() - replied_at_ms_ < limit_ms) return {};
-    return away("the stream has had no PING for " + to_text(limit_ms) + " ms");
+    return unavailable("the stream has had no PING for " + to_text(limit_ms) + " ms");
   }
   char buffer[4096];
   const ssize_t size = recv(socket_, buffer, sizeof(buffer), 0);
-  if (size <= 0) return away("the client has left");
+  if (size <= 0) return unavailable("the client has left");
   input_.append(buffer, size);
   return run_requests();
 }
 
-MaybeFailure Subscriber::run_requests() {
+MaybeFailure StreamSubscriber::run_requests() {
   for (;; input_.erase(0, parser_.consumed())) {
     arena_.reset();
     const auto outcome = parser_.next(input_, {.args_max = 100}, arena_);
@@ -72,17 +72,18 @@ MaybeFailure Subscriber::run_requests() {
       return {};
     }
     if (outcome != RequestParser::Outcome::kRequest) return refused("Protocol error");
-    if (auto failure = run(parser_.words())) return failure;
+    if (auto failure = run(parser_.argv())) return failure;
   }
 }
 
-MaybeFailure Subscriber::run(std::span<const Bytes> words) {
-  if (phase_ == Phase::kNew && are_words(words, {"HELLO", "3"})) {
+MaybeFailure StreamSubscriber::run(std::span<const Bytes> argv) {
+  if (phase_ == Phase::kNew && has_arguments(argv, {"HELLO", "3"})) {
     phase_ = Phase::kGreeted;
     reply(kHello);
-  } else if (phase_ == Phase::kGreeted && are_words(words, {"CLIENT", "TRACKING", "ON", "BCAST"})) {
+  } else if (phase_ == Phase::kGreeted &&
+             has_arguments(argv, {"CLIENT", "TRACKING", "ON", "BCAST"})) {
     phase_ = Phase::kTracking;
-  } else if (phase_ == Phase::kTracking && are_words(words, {"PING"})) {
+  } else if (phase_ == Phase::kTracking && has_arguments(argv, {"PING"})) {
     pings_++;
   } else {
     return refused("a stream takes HELLO 3, CLIENT TRACKING ON BCAST, and then only PING");
@@ -92,39 +93,39 @@ MaybeFailure Subscriber::run(std::span<const Bytes> words) {
 
 // ---- Replies and pushes
 
-void Subscriber::accept() { reply("+OK\r\n"); }
+void StreamSubscriber::accept() { reply("+OK\r\n"); }
 
-void Subscriber::pong() {
+void StreamSubscriber::pong() {
   ASSERT(pings_ > 0);
   pings_--;
   reply("+PONG\r\n");
 }
 
-void Subscriber::end(const Failure& cause) {
+void StreamSubscriber::end(const Failure& cause) {
   reply((cause.cause == Failure::kRefused ? "-ERR " : "-TRYAGAIN ") + one_line(cause.text) +
         "\r\n");
   flush();
 }
 
-void Subscriber::reply(Bytes bytes) {
+void StreamSubscriber::reply(Bytes bytes) {
   end_push();
   output_ += bytes;
   replied_at_ms_ = monotonic_clock_ms();
 }
 
-void Subscriber::invalidate(Bytes key) {
+void StreamSubscriber::invalidate(Bytes key) {
   char size[kIntTextMax];
   push_.append("$").append(size, format_uint(key.size(), size)).append("\r\n");
   push_.append(key).append("\r\n");
   if (++push_keys_ == kPushKeysMax || push_.size() > kUnsentBytesMax) end_push();
 }
 
-void Subscriber::invalidate_all() {
+void StreamSubscriber::invalidate_all() {
   end_push();
   output_.append(kInvalidate).append("_\r\n");
 }
 
-void Subscriber::end_push() {
+void StreamSubscriber::end_push() {
   if (push_keys_ == 0) return;
   output_.append(kInvalidate).append("*").append(to_text(push_keys_)).append("\r\n").append(push_);
   push_.clear();
@@ -132,7 +133,7 @@ void Subscriber::end_push() {
   if (output_.size() > kUnsentBytesMax) flush();
 }
 
-void Subscriber::flush() {
+void StreamSubscriber::flush() {
   for (Bytes rest = output_; !rest.empty() && !is_broken_;) {
     const ssize_t sent = send(socket_, rest.data(), rest.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     if (sent >= 0) {
@@ -145,4 +146,4 @@ void Subscriber::flush() {
   output_.clear();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

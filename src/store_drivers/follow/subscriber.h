@@ -11,15 +11,15 @@
 #include "resp/parser.h"
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // Either peer of a stream counts as gone when it has been silent for so long.
 inline int64_t silence_ms_max(const Settings& settings) { return settings.timeout_ms + 10'000; }
 
-class Subscriber {
+class StreamSubscriber {
  public:
   // `input` has been read from the socket already.
-  Subscriber(const Settings& settings, int socket, std::string input);
+  StreamSubscriber(const Settings& settings, int socket, std::string input);
 
   // Answers HELLO, and waits for CLIENT TRACKING.
   MaybeFailure greet();
@@ -40,7 +40,7 @@ class Subscriber {
   enum class Phase : uint8_t { kNew, kGreeted, kTracking };
 
   MaybeFailure run_requests();
-  MaybeFailure run(std::span<const Bytes> words);
+  MaybeFailure run(std::span<const Bytes> argv);
   void reply(Bytes bytes);
   void end_push();
   void flush();
@@ -61,4 +61,4 @@ class Subscriber {
   bool is_broken_ = false;  // some output is lost, so nothing may follow it
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,7 +6,7 @@
 #include "base/sql_names.h"
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // The positions of the dot and of the parenthesis in `table.(a, b)`, or npos.
@@ -53,4 +53,4 @@ Result<std::vector<TableListItem>> parse_table_list(Bytes text) {
   return items;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct TableAndKey {
   std::vector<std::string> table;  // its name, perhaps after that of its schema
@@ -21,4 +21,4 @@ struct TableListItem {
 
 Result<std::vector<TableListItem>> parse_table_list(Bytes text);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class WireReader {
  public:
@@ -43,4 +43,4 @@ class WireReader {
   bool has_failed_ = false;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -9,9 +9,9 @@
 #include "base/bytes.h"
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-struct Snapshot {
+struct XidSnapshot {
   uint32_t xmax = 0;              // neither this transaction nor a later one has ended
   std::vector<uint32_t> running;  // sorted
 
@@ -27,7 +27,7 @@ struct Snapshot {
 };
 
 // Reads `xmin:xmax:xid,xid`, which is the text of pg_current_snapshot().
-inline std::optional<Snapshot> parse_snapshot(Bytes text) {
+inline std::optional<XidSnapshot> parse_snapshot(Bytes text) {
   std::vector<uint32_t> xids;
   while (!text.empty()) {
     const Bytes digits = text.substr(0, text.find(xids.size() < 2 ? ':' : ','));
@@ -38,7 +38,7 @@ inline std::optional<Snapshot> parse_snapshot(Bytes text) {
   }
   if (xids.size() < 2) return std::nullopt;
   std::sort(xids.begin() + 2, xids.end());
-  return Snapshot{xids[1], {xids.begin() + 2, xids.end()}};
+  return XidSnapshot{xids[1], {xids.begin() + 2, xids.end()}};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -9,7 +9,7 @@
 #include "base/mutex.h"
 #include "store_drivers/sql/table_graph.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kListedTablesMax = 10'000;  // a longer list becomes kAnyTable
@@ -165,9 +165,9 @@ class CatalogQueries {
       : settings_(settings), database_(database), catalog_(catalog) {}
 
   MaybeFailure run() {
-    if (settings_.kind == Kind::kPostgres) ask_postgres();
-    if (settings_.kind == Kind::kSqlite) ask_sqlite();
-    if (settings_.kind == Kind::kMysql) ask_mysql();
+    if (settings_.kind == DriverKind::kPostgres) ask_postgres();
+    if (settings_.kind == DriverKind::kSqlite) ask_sqlite();
+    if (settings_.kind == DriverKind::kMysql) ask_mysql();
     if (!failure_ && !self_.empty()) conclude();
     return failure_;
   }
@@ -214,7 +214,7 @@ class CatalogQueries {
 
   void conclude() {
     TableGraph::Names tables = graph_.with_parts(self_), reached = graph_.reached_by_delete(self_);
-    if (settings_.kind == Kind::kMysql) {
+    if (settings_.kind == DriverKind::kMysql) {
       reached.insert(kOtherSchemas);
       if (graph_.reached_by_delete(kOtherSchemas).contains(self_)) tables.insert(kOtherSchemas);
     }
@@ -228,7 +228,7 @@ class CatalogQueries {
   // After the first failure it asks nothing more.
   std::vector<Cells> rows_of(const char* query, const std::vector<std::string>& texts = {}) {
     const Sql sql{.text = query, .parameters = std::vector(texts.size(), Column::kText)};
-    Call call{&sql};
+    SqlCall call{&sql};
     for (const std::string& text : texts) call.parameters.push_back(&text);
     if (!failure_) failure_ = database_.read(call);
     return failure_ ? std::vector<Cells>() : std::move(call.rows);
@@ -262,4 +262,4 @@ MaybeFailure query_catalog(const Settings& settings, Database& database, TableCa
   return CatalogQueries(settings, database, catalog).run();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

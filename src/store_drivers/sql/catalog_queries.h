@@ -5,9 +5,9 @@
 #include "base/table_catalog.h"
 #include "store_drivers/sql/database.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // What it cannot find out keeps its default in `catalog`, also after a failure.
 MaybeFailure query_catalog(const Settings& settings, Database& database, TableCatalog& catalog);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -5,7 +5,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr Bytes kZeroUuid = "00000000-0000-0000-0000-000000000000";
@@ -73,4 +73,4 @@ std::string Column::fitting_keys() const {
          ", without zero bytes" + (is_padded ? " or a space at its end" : "");
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "store_drivers/sql/key_form.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr size_t kColumnKeyBytesMax = 2'600;  // an entry of PostgreSQL's indexes has 2,704 bytes
 
@@ -61,4 +61,4 @@ struct Column {
 
 bool is_sql_text(Bytes bytes);  // UTF-8 without a zero byte
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

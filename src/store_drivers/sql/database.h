@@ -1,5 +1,5 @@
 // What the SQL driver needs from a database: one session, which runs statements in
-// transactions. One thread. The comments of this folder cite these rules:
+// transactions. One thread. The comments of this directory cite these rules:
 //
 //   Q1  Each transaction first checks that the session still holds its name, if it has taken one.
 //   Q2  Each transaction checks that the columns are those that describe() has seen. Otherwise it
@@ -24,12 +24,12 @@
 #include "store_drivers/sql/hosts.h"
 #include "store_drivers/sql/table.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr size_t kKeptStatementsMax = 256;  // that a session keeps prepared
 
 // One run of a statement.
-struct Call {
+struct SqlCall {
   const Sql* sql;
   Parameters parameters;
 
@@ -40,7 +40,7 @@ struct Call {
 };
 
 // What a client asks for with FENCE, CLAIM or JOIN.
-struct Bid {
+struct FenceRequest {
   std::string name;
   std::string owner;  // may be empty
   bool is_forced = false;
@@ -56,12 +56,15 @@ inline uint64_t lock_of(Bytes name) {
 
 inline Failure held_by_another() { return {Failure::kFenced, "another owner holds the name"}; }
 
-inline Failure nobody_to_join() { return away("no session of this owner can share the name"); }
+inline Failure nobody_to_join() {
+  return unavailable("no session of this owner can share the name");
+}
 
 // For the failure of something that involves no key or value of a client.
 inline Failure of_whole_store(Failure failure) {
   if (failure.ends_session()) return failure;
-  failure.cause = failure.cause == Failure::kLater ? Failure::kAway : Failure::kMisconfigured;
+  failure.cause =
+      failure.cause == Failure::kTryAgain ? Failure::kUnavailable : Failure::kMisconfigured;
   return failure;
 }
 
@@ -85,7 +88,7 @@ class Database {
   virtual MaybeFailure open() = 0;
   virtual bool is_open() = 0;  // as far as can be seen without waiting
   virtual void close() = 0;
-  virtual const Place* place() const { return nullptr; }  // a file has none
+  virtual const Endpoint* endpoint() const { return nullptr; }  // a file has none
   // REQUIRES: it has a place, and neither session holds a name or is in a transaction.
   virtual void swap_session(std::unique_ptr<DatabaseSession>& /*other*/) {}
 
@@ -102,11 +105,11 @@ class Database {
   virtual MaybeFailure check(const Sql& sql) = 0;
 
   // A transaction of its own.
-  virtual MaybeFailure read(Call& call) = 0;
+  virtual MaybeFailure read(SqlCall& call) = 0;
   // Runs the calls in their order. It begins a transaction that may write, unless one is open.
-  virtual MaybeFailure change(std::span<Call> calls) = 0;
+  virtual MaybeFailure change(std::span<SqlCall> calls) = 0;
   // Finds out whether a call of change() without `has_changed` changes rows through a trigger.
-  virtual MaybeFailure find_uncounted_change(Call& /*call*/) { return {}; }
+  virtual MaybeFailure find_uncounted_change(SqlCall& /*call*/) { return {}; }
   // Whether the last change() may have failed because another session has just inserted a row.
   virtual bool has_met_duplicate() const { return false; }
   // Whether ON CONFLICT has failed on the table, as it does with a DEFERRABLE key.
@@ -115,22 +118,22 @@ class Database {
   virtual MaybeFailure roll_back() = 0;
 
   // Makes this session the holder of the name. The previous holder commits nothing afterwards.
-  virtual MaybeFailure take_name(const Bid& bid, Claim& claim) = 0;
+  virtual MaybeFailure take_name(const FenceRequest& request, Claim& claim) = 0;
   // Whether another session has taken the name that an earlier session of this object held.
   virtual bool has_successor() = 0;
 
  protected:
   Failure outdated() {
     is_outdated_ = true;
-    return {Failure::kLater, "the columns of the table keep changing"};
+    return {Failure::kTryAgain, "the columns of the table keep changing"};
   }
   Failure out_of_time() const {
-    return {Failure::kLater,
+    return {Failure::kTryAgain,
             "the database needs more than " + to_text(settings_.timeout_ms) + " ms"};
   }
   MaybeFailure read_catalog(const char* query, const std::string& table, std::vector<Cells>& rows) {
     const Sql sql{.text = query, .parameters = {Column::kText}};
-    Call call{&sql, {&table}};
+    SqlCall call{&sql, {&table}};
     MaybeFailure failure = read(call);
     rows = std::move(call.rows);
     return failure;
@@ -142,7 +145,7 @@ class Database {
         "the database is read-only, as a standby is; a map that writes needs the primary");
   }
   static Failure name_is_lost() {
-    return away(
+    return unavailable(
         "the session no longer holds its name; a pooler or a trigger may have released the lock");
   }
   static MaybeFailure check_parameters(const Sql& sql, size_t count) {
@@ -162,4 +165,4 @@ class Database {
 std::unique_ptr<Driver> make_sql_driver(const Settings& settings,
                                         std::unique_ptr<Database> database);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -5,20 +5,20 @@
 
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int64_t kLastTimestampMs = 253'402'300'799'999;  // the end of the year 9999
 
-class PostgresDialect final : public Dialect {
+class PostgresDialect final : public SqlDialect {
  public:
   PostgresDialect()
-      : Dialect({.is_remote = true,
-                 .has_upsert = true,
-                 .has_strict_types = true,
-                 .lock_rows = " FOR NO KEY UPDATE",
-                 .before_values = " OVERRIDING SYSTEM VALUE",
-                 .may_group_sql = kIsPlainSql}) {}
+      : SqlDialect({.is_remote = true,
+                    .has_upsert = true,
+                    .has_strict_types = true,
+                    .lock_rows = " FOR NO KEY UPDATE",
+                    .before_values = " OVERRIDING SYSTEM VALUE",
+                    .may_group_sql = kIsPlainSql}) {}
 
   // The cast drops the padding.
   std::string key_part(const Column& column) const override {
@@ -53,7 +53,7 @@ class PostgresDialect final : public Dialect {
   }
 
   std::string time_text(const Column& expiry, int64_t unix_ms) const override {
-    return Dialect::time_text(expiry, unix_ms) + (expiry.type == Column::kTimestamp ? "Z" : "");
+    return SqlDialect::time_text(expiry, unix_ms) + (expiry.type == Column::kTimestamp ? "Z" : "");
   }
 
  private:
@@ -65,9 +65,9 @@ class PostgresDialect final : public Dialect {
 };
 
 // Any column can hold values of any type.
-class SqliteDialect final : public Dialect {
+class SqliteDialect final : public SqlDialect {
  public:
-  SqliteDialect() : Dialect({.has_upsert = true}) {}
+  SqliteDialect() : SqlDialect({.has_upsert = true}) {}
 
   std::string unix_ms(const Column& expiry) const override {
     const std::string time = name(expiry.name);
@@ -81,7 +81,7 @@ class SqliteDialect final : public Dialect {
     const char* type = column.type == Column::kInteger ? "'integer'"
                        : column.type == Column::kBytes ? "'blob'"
                                                        : "'text'";
-    return Dialect::is_ordered(column) + " AND typeof(" + name(column.name) + ") = " + type;
+    return SqlDialect::is_ordered(column) + " AND typeof(" + name(column.name) + ") = " + type;
   }
 
   std::string has_same_bytes(const std::string& column,
@@ -96,15 +96,15 @@ class SqliteDialect final : public Dialect {
 
 // ON DUPLICATE KEY UPDATE is no upsert: it overwrites any row that shares a unique column.
 // Conditions are spelled out, because a comparison of rows, as (a, b) > (1, 2), may miss the index.
-class MysqlDialect final : public Dialect {
+class MysqlDialect final : public SqlDialect {
  public:
   MysqlDialect()
-      : Dialect({.quote = '`',
-                 .is_remote = true,
-                 .has_strict_types = true,
-                 .locks_rows_first = true,
-                 .lock_rows = " FOR UPDATE SKIP LOCKED",
-                 .key_lists = {10, 100}}) {}
+      : SqlDialect({.quote = '`',
+                    .is_remote = true,
+                    .has_strict_types = true,
+                    .locks_rows_first = true,
+                    .lock_rows = " FOR UPDATE SKIP LOCKED",
+                    .key_lists = {10, 100}}) {}
 
   // UNIX_TIMESTAMP() reads a TIMESTAMP without a time zone, so it is exact in the repeated hour.
   std::string value(const Column& column) const override {
@@ -125,7 +125,7 @@ class MysqlDialect final : public Dialect {
   std::string is_among(const KeyColumns& key, size_t keys, Use use) const override {
     // MySQL does not find a TIME in a list of text parameters.
     if (key.size() > 1 || keys == 1 || key.columns[0].form.kind == KeyForm::kTime)
-      return Dialect::is_among(key, keys, use);
+      return SqlDialect::is_among(key, keys, use);
     return names(key) + " IN (" + sql_list(keys, ", ", sql_parameter) + ")";
   }
 
@@ -151,7 +151,8 @@ class MysqlDialect final : public Dialect {
   // TIMESTAMP lacks the first second of 1970, and a column without fractions may round up.
   std::string time_text(const Column& expiry, int64_t unix_ms) const override {
     if (expiry.type == Column::kInteger) return to_text(std::max<int64_t>(unix_ms, 0));
-    return Dialect::time_text(expiry, std::clamp<int64_t>(unix_ms, 1000, kLastTimestampMs - 999));
+    return SqlDialect::time_text(expiry,
+                                 std::clamp<int64_t>(unix_ms, 1000, kLastTimestampMs - 999));
   }
 
  private:
@@ -169,26 +170,26 @@ class MysqlDialect final : public Dialect {
 
 std::string sql_parameter(size_t index) { return "$" + to_text(index + 1); }
 
-const Dialect& Dialect::of(const Settings& settings) {
+const SqlDialect& SqlDialect::of(const Settings& settings) {
   static const PostgresDialect postgres;
   static const SqliteDialect sqlite;
   static const MysqlDialect mysql;
-  if (settings.kind == Kind::kPostgres) return postgres;
-  if (settings.kind == Kind::kSqlite) return sqlite;
+  if (settings.kind == DriverKind::kPostgres) return postgres;
+  if (settings.kind == DriverKind::kSqlite) return sqlite;
   return mysql;
 }
 
-std::string Dialect::name(Bytes name) const {
+std::string SqlDialect::name(Bytes name) const {
   std::string text(1, traits.quote);
   for (const char c : name) text.append(c == traits.quote ? 2 : 1, c);
   return text + traits.quote;
 }
 
-std::string Dialect::names(const KeyColumns& key) const {
+std::string SqlDialect::names(const KeyColumns& key) const {
   return sql_list(key.size(), ", ", [&](size_t i) { return name(key.columns[i].name); });
 }
 
-std::string Dialect::is_among(const KeyColumns& key, size_t keys, Use) const {
+std::string SqlDialect::is_among(const KeyColumns& key, size_t keys, Use) const {
   return sql_list(keys, " OR ", [&](size_t nth) {
     return sql_list(key.size(), " AND ", [&](size_t i) {
       return name(key.columns[i].name) + " = " + sql_parameter(nth * key.size() + i);
@@ -196,16 +197,16 @@ std::string Dialect::is_among(const KeyColumns& key, size_t keys, Use) const {
   });
 }
 
-std::string Dialect::is_after(const KeyColumns& key) const {
+std::string SqlDialect::is_after(const KeyColumns& key) const {
   const auto part = [](size_t i) { return sql_parameter(1 + i); };
   return "(" + names(key) + ") > (" + sql_list(key.size(), ", ", part) + ")";
 }
 
-std::string Dialect::is_ordered(const Column& column) const {
+std::string SqlDialect::is_ordered(const Column& column) const {
   return name(column.name) + " IS NOT NULL";
 }
 
-std::string Dialect::time_text(const Column& expiry, int64_t unix_ms) const {
+std::string SqlDialect::time_text(const Column& expiry, int64_t unix_ms) const {
   if (!expiry.is_time() && expiry.type != Column::kText) return to_text(unix_ms);
   unix_ms = std::clamp<int64_t>(unix_ms, 0, kLastTimestampMs);
   const time_t seconds = unix_ms / 1000;
@@ -215,4 +216,4 @@ std::string Dialect::time_text(const Column& expiry, int64_t unix_ms) const {
   return text + to_text(1000 + unix_ms % 1000).substr(1);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

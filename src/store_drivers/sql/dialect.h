@@ -11,7 +11,7 @@
 #include "store_drivers/settings.h"
 #include "store_drivers/sql/key_columns.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // Joins the texts that `text_of` gives for the numbers below `count`.
 template <typename TextOf>
@@ -23,7 +23,7 @@ std::string sql_list(size_t count, Bytes separator, TextOf text_of) {
 
 std::string sql_parameter(size_t index);  // $1 for 0
 
-class Dialect {
+class SqlDialect {
  public:
   struct Traits {
     char quote = '"';
@@ -45,9 +45,9 @@ class Dialect {
   };
   enum class Use : uint8_t { kLoad, kBatch };
 
-  explicit Dialect(Traits given) : traits(std::move(given)) {}
-  virtual ~Dialect() = default;
-  static const Dialect& of(const Settings& settings);
+  explicit SqlDialect(Traits given) : traits(std::move(given)) {}
+  virtual ~SqlDialect() = default;
+  static const SqlDialect& of(const Settings& settings);
 
   std::string name(Bytes name) const;  // in quotes
   std::string names(const KeyColumns& key) const;
@@ -75,4 +75,4 @@ class Dialect {
   const Traits traits;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

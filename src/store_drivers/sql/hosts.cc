@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/thread.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kSearchPauseMs = 1'000;
@@ -31,7 +31,7 @@ Hosts& Hosts::of(const Settings& settings) {
 
 // ---- Several hosts
 
-MaybeFailure Hosts::choose(const Settings& settings, Place& place, const Connect& connect,
+MaybeFailure Hosts::choose(const Settings& settings, Endpoint& endpoint, const Connect& connect,
                            Probe probe) {
   const int64_t began_us = monotonic_clock_us();
   const HostRole least = least_role_for(settings);
@@ -44,8 +44,8 @@ MaybeFailure Hosts::choose(const Settings& settings, Place& place, const Connect
 
   const auto attempt = [&](HostRole role) {
     MaybeFailure failure = connect(first(), role);
-    place.is_chosen = !failure;
-    if (place.is_chosen_primary()) note_primary(place);
+    endpoint.is_chosen = !failure;
+    if (endpoint.is_chosen_primary()) note_primary(endpoint);
     return failure;
   };
   const HostRole wanted = expects_primary || prefers_primary ? HostRole::kWritable : least;
@@ -58,8 +58,8 @@ MaybeFailure Hosts::choose(const Settings& settings, Place& place, const Connect
     failure = attempt(least);
   }
   // Another session may have found the primary meanwhile.
-  if (!failure && !suits(settings, place)) failure = attempt(HostRole::kWritable);
-  return failure ? failure : check(settings, place, false);
+  if (!failure && !suits(settings, endpoint)) failure = attempt(HostRole::kWritable);
+  return failure ? failure : check(settings, endpoint, false);
 }
 
 // A former primary that returns may accept writes, so the known one comes first.
@@ -68,27 +68,28 @@ size_t Hosts::first() const {
   return primary_ == Primary::kLost ? host_ + 1 : host_;
 }
 
-bool Hosts::suits(const Settings& settings, const Place& place) const {
-  if (!place.is_chosen) return !place.has_chosen_role || place.role >= least_role_for(settings);
+bool Hosts::suits(const Settings& settings, const Endpoint& endpoint) const {
+  if (!endpoint.is_chosen)
+    return !endpoint.has_chosen_role || endpoint.role >= least_role_for(settings);
   const MutexLock lock(mutex_);
-  if (primary_ == Primary::kKnown) return place.is_chosen_primary() && place.host == host_;
-  return place.role >= least_role_for(settings);
+  if (primary_ == Primary::kKnown) return endpoint.is_chosen_primary() && endpoint.host == host_;
+  return endpoint.role >= least_role_for(settings);
 }
 
-MaybeFailure Hosts::check(const Settings& settings, const Place& place, bool is_read_only) {
-  if (!suits(settings, place)) return away("another host has become the primary");
-  if (!is_read_only || !place.is_chosen_primary()) return {};
-  note_loss(place.host, monotonic_clock_us());
-  return away("the database has become read-only");
+MaybeFailure Hosts::check(const Settings& settings, const Endpoint& endpoint, bool is_read_only) {
+  if (!suits(settings, endpoint)) return unavailable("another host has become the primary");
+  if (!is_read_only || !endpoint.is_chosen_primary()) return {};
+  note_loss(endpoint.host, monotonic_clock_us());
+  return unavailable("the database has become read-only");
 }
 
 // A slow connection does not undo what a later one has found.
-void Hosts::note_primary(const Place& place) {
+void Hosts::note_primary(const Endpoint& endpoint) {
   const MutexLock lock(mutex_);
-  if (primary_ == Primary::kKnown && place.opened_at_us < found_at_us_) return;
+  if (primary_ == Primary::kKnown && endpoint.opened_at_us < found_at_us_) return;
   primary_ = Primary::kKnown;
-  host_ = place.host;
-  found_at_us_ = place.opened_at_us;
+  host_ = endpoint.host;
+  found_at_us_ = endpoint.opened_at_us;
 }
 
 void Hosts::note_loss(size_t host, int64_t seen_at_us) {
@@ -121,18 +122,18 @@ bool Hosts::goes_on_searching() {
 
 // ---- One name for several servers
 
-void Hosts::note_writer(const Place& place) {
+void Hosts::note_writer(const Endpoint& endpoint) {
   const MutexLock lock(mutex_);
-  if (std::exchange(writer_server_, place.server) != place.server)
+  if (std::exchange(writer_server_, endpoint.server) != endpoint.server)
     writer_moved_at_us_ = monotonic_clock_us();
 }
 
-bool Hosts::is_left_by_writer(const Place& place) const {
+bool Hosts::is_left_by_writer(const Endpoint& endpoint) const {
   const MutexLock lock(mutex_);
-  if (writer_server_.empty() || place.server == writer_server_) return false;
-  return place.opened_at_us <= writer_moved_at_us_ ||
-         (!place.is_chosen && place.role != HostRole::kWritable &&
-          monotonic_clock_us() - place.opened_at_us > kStraySessionUsMax);
+  if (writer_server_.empty() || endpoint.server == writer_server_) return false;
+  return endpoint.opened_at_us <= writer_moved_at_us_ ||
+         (!endpoint.is_chosen && endpoint.role != HostRole::kWritable &&
+          monotonic_clock_us() - endpoint.opened_at_us > kStraySessionUsMax);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -9,14 +9,14 @@
 #include "base/mutex.h"
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // Each role serves all maps that an earlier one serves.
 enum class HostRole : uint8_t { kStandby, kReadOnly, kWritable };
 HostRole least_role_for(const Settings& settings);  // among several hosts
 
 // Where a session has connected, and what it found there.
-struct Place {
+struct Endpoint {
   bool is_chosen = false;  // by Hosts::choose(). Otherwise DNS, a proxy or libpq has decided
   size_t host = 0;         // its index in the address
   HostRole role = HostRole::kStandby;
@@ -38,22 +38,23 @@ class Hosts {
 
   // For an address with several hosts. If a map that only reads has to do without the primary, a
   // thread runs `probe` once a second until there is one again.
-  MaybeFailure choose(const Settings& settings, Place& place, const Connect& connect, Probe probe);
+  MaybeFailure choose(const Settings& settings, Endpoint& endpoint, const Connect& connect,
+                      Probe probe);
   size_t first() const;  // the host to try first
 
   // Whether a map with these settings may still use the session.
-  bool suits(const Settings& settings, const Place& place) const;
+  bool suits(const Settings& settings, const Endpoint& endpoint) const;
   // Tells what a session has just seen. After a failure that session must end.
-  MaybeFailure check(const Settings& settings, const Place& place, bool is_read_only);
+  MaybeFailure check(const Settings& settings, const Endpoint& endpoint, bool is_read_only);
 
   // One name may lead to another server after a switchover. Loads then follow the newest writer.
-  void note_writer(const Place& place);
-  bool is_left_by_writer(const Place& place) const;
+  void note_writer(const Endpoint& endpoint);
+  bool is_left_by_writer(const Endpoint& endpoint) const;
 
  private:
   enum class Primary : uint8_t { kNeverMet, kKnown, kLost };
 
-  void note_primary(const Place& place);
+  void note_primary(const Endpoint& endpoint);
   void note_loss(size_t host, int64_t seen_at_us);
   void begin_search(Settings settings, Probe probe);
   bool goes_on_searching();
@@ -67,4 +68,4 @@ class Hosts {
   int64_t writer_moved_at_us_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -5,7 +5,7 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/hex.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // Removes the first part and its separator from `rest`. nullopt: there is no separator.
@@ -131,4 +131,4 @@ std::optional<std::vector<std::string>> KeyColumns::parse_position(Bytes positio
   return parts;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "store_drivers/sql/column.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 using Parameters = std::vector<const std::string*>;  // nullptr is NULL
 using ParameterTexts = std::deque<std::string>;      // to which parameters can point
@@ -46,4 +46,4 @@ struct KeyColumns {
   std::optional<std::vector<std::string>> parse_position(Bytes position) const;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

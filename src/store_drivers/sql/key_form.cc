@@ -6,7 +6,7 @@
 
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr Bytes kDecimalDigits = "0123456789";
@@ -107,4 +107,4 @@ std::string KeyForm::fitting_keys() const {
   return scale == 0 ? text : text + ", whose fraction does not end in 0";
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

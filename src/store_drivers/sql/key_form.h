@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct KeyForm {
   enum Kind : uint8_t { kNone, kDecimal, kDate, kTime, kDateTime, kZonedDateTime };
@@ -29,4 +29,4 @@ struct KeyForm {
   std::string fitting_keys() const;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

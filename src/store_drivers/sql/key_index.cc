@@ -4,10 +4,10 @@
 
 #include "store_drivers/serving.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
-// By Kind. A table gives at least one row, and the first column of each index over all rows.
+// By DriverKind. A table gives at least one row, and the first column of each index over all rows.
 constexpr const char* kLeadingColumnsSql[] = {
     "SELECT attname FROM pg_class c"
     " LEFT JOIN pg_index ON indrelid = c.oid AND indisvalid AND indpred IS NULL"
@@ -28,17 +28,18 @@ constexpr const char* kLeadingColumnsSql[] = {
 
 void warn_of_unindexed_key(const Settings& settings, const KeyColumns& key, Database& database) {
   const std::vector<std::string>& names = settings.table;
-  const std::string name = settings.kind == Kind::kPostgres ? table_name(settings) : names.back();
+  const std::string name =
+      settings.kind == DriverKind::kPostgres ? table_name(settings) : names.back();
   Parameters parameters = {&name};
-  if (settings.kind == Kind::kMysql)
+  if (settings.kind == DriverKind::kMysql)
     parameters.push_back(names.size() > 1 ? &names.front() : nullptr);
   const Sql sql{"check", kLeadingColumnsSql[static_cast<size_t>(settings.kind)],
                 std::vector(parameters.size(), Column::kText)};
-  Call call{&sql, parameters};
+  SqlCall call{&sql, parameters};
   const auto serves = [&](const Cells& row) { return key.has(row[0].value_or("")); };
   if (database.read(call) || call.rows.empty() || std::ranges::any_of(call.rows, serves)) return;
   warn_operator("no index of the table begins with the key " + key.name() +
                 ", so each load may read the whole table");
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -11,7 +11,7 @@
 #include "store_drivers/sql/postgres_fence.h"
 #include "store_drivers/sql/postgres_slots.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
@@ -30,7 +30,7 @@ constexpr char kOurFormatsSql[] =
 constexpr char kDefaultFormatsSql[] =
     ", set_config('bytea_output', NULL, true), set_config('DateStyle', NULL, true),"
     " set_config('extra_float_digits', NULL, true)";
-// $2 and $3 are the limits of Waits. No statement may use more than what is left of
+// $2 and $3 are the limits of TransactionTimeouts. No statement may use more than what is left of
 // the $1 ms that the transaction had at its beginning.
 constexpr char kLimitWaitsSql[] =
     "SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', greatest(1,"
@@ -133,7 +133,7 @@ class Postgres final : public Database {
 
   MaybeFailure open() override { return connection_.open(); }
   bool is_open() override { return connection_.is_open(); }
-  const Place* place() const override { return &connection_.place(); }
+  const Endpoint* endpoint() const override { return &connection_.endpoint(); }
   void swap_session(std::unique_ptr<DatabaseSession>& other) override {
     connection_.swap_session(other);
   }
@@ -197,7 +197,7 @@ class Postgres final : public Database {
     return misconfigured((sqlstate_ == "42P10" ? "no unique key: " : "") + failure->text);
   }
 
-  MaybeFailure read(Call& call) override {
+  MaybeFailure read(SqlCall& call) override {
     if (time_left_ms() <= 0) return out_of_time();
     if (auto failure = check_slots(settings_, connection_, give_up_ms())) return failure;
     begin(Access::kRead);
@@ -210,7 +210,7 @@ class Postgres final : public Database {
     return !failure || is_unknown_key ? MaybeFailure() : blame(*failure, call);
   }
 
-  MaybeFailure change(std::span<Call> calls) override {
+  MaybeFailure change(std::span<SqlCall> calls) override {
     if (time_left_ms() <= 0) return roll_back().value_or(out_of_time());
     if (!is_changing_) begin(Access::kWrite);
     std::vector<size_t> replies(calls.size());
@@ -238,7 +238,7 @@ class Postgres final : public Database {
   bool has_met_duplicate() const override { return refuses_upserts_ && sqlstate_ == "23505"; }
 
   // A trigger that returns NULL hides its work from the count. A rehearsal's statistics show it.
-  MaybeFailure find_uncounted_change(Call& call) override {
+  MaybeFailure find_uncounted_change(SqlCall& call) override {
     if (!counts_no_rows_) {
       send_limits(false);
       connection_.send_once("SAVEPOINT rehearsal");
@@ -269,19 +269,19 @@ class Postgres final : public Database {
     // A foreign table's server may have committed before its connection broke.
     const bool is_unknown = sqlstate_.starts_with("08") || sqlstate_.starts_with("57P") ||
                             sqlstate_ == "40003" || failed_reply_ > committed;
-    return failure && is_unknown ? away(failure->text) : failure;
+    return failure && is_unknown ? unavailable(failure->text) : failure;
   }
 
   MaybeFailure roll_back() override {
     is_changing_ = false;
     connection_.send_rollback();
     const MaybeFailure failure = connection_.finish(give_up_ms());
-    return failure ? away(failure->text) : failure;
+    return failure ? unavailable(failure->text) : failure;
   }
 
-  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
+  MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
     send_set_up(Access::kRead);
-    if (auto failure = fence_.take(bid, claim, give_up_ms())) return failure;
+    if (auto failure = fence_.take(request, claim, give_up_ms())) return failure;
     holds_name_ = true;
     connection_.send_commit();
     return finish();
@@ -320,8 +320,8 @@ class Postgres final : public Database {
     std::string sql = kLimitWaitsSql;
     if (std::exchange(has_our_formats_, with_our_formats) != with_our_formats)
       sql += with_our_formats ? kOurFormatsSql : kDefaultFormatsSql;
-    connection_.send(sql, {time_at_begin_ms_, to_text(settings_.waits.lock_ms),
-                           to_text(settings_.waits.statement_ms)});
+    connection_.send(sql, {time_at_begin_ms_, to_text(settings_.timeouts.lock_ms),
+                           to_text(settings_.timeouts.statement_ms)});
   }
 
   Opening begin(Access access) {
@@ -371,7 +371,7 @@ class Postgres final : public Database {
   }
 
   // Q4. NULLs keep the values out of it. If a domain refuses them, only the values are left.
-  MaybeFailure blame(const Failure& failure, const Call& call) {
+  MaybeFailure blame(const Failure& failure, const SqlCall& call) {
     if (failure.cause != Failure::kFailed) return failure;
     MaybeFailure general = plan({call.sql, Parameters(call.parameters.size())});
     if (general && general->cause == Failure::kRefused) general = plan(call);
@@ -380,7 +380,7 @@ class Postgres final : public Database {
   }
 
   // Planning finds a missing unique key or grant, and runs nothing. CALL has no plan.
-  MaybeFailure plan(const Call& call) {
+  MaybeFailure plan(const SqlCall& call) {
     begin(Access::kRead);
     const size_t parsed = connection_.send_description(call.sql->text);
     connection_.send_once("EXPLAIN (COSTS OFF) " + call.sql->text, call);
@@ -397,7 +397,7 @@ class Postgres final : public Database {
     const size_t parsed = connection_.send_description(sql.text);
     connection_.send_commit();
     if (auto failure = finish())
-      return failure->cause == Failure::kLater ? *failure : of_whole_store(*failure);
+      return failure->cause == Failure::kTryAgain ? *failure : of_whole_store(*failure);
     if (auto failure = check_parameters(sql, PQnparams(connection_.reply(parsed)))) return failure;
     // A statement may also take the array as text, and take it apart.
     if (!sql.takes_keys || sql.text.find('[') != Bytes::npos ||
@@ -435,7 +435,7 @@ class Postgres final : public Database {
     return Bytes(PQcmdTuples(connection_.reply(reply))) != "0";
   }
 
-  void take_result(size_t reply, Call& call) const {
+  void take_result(size_t reply, SqlCall& call) const {
     const PGresult* result = connection_.reply(reply);
     call.has_changed = has_counted_row(reply);
     for (int row = 0; row < PQntuples(result); row++) {
@@ -473,6 +473,6 @@ std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
   return make_sql_driver(settings, std::make_unique<Postgres>(settings));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

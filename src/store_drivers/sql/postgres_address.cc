@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // libpq quotes the parts of an address that it cannot use, and these may belong to a password.
@@ -87,6 +87,6 @@ size_t PostgresAddress::index_of(Bytes name, Bytes number, Bytes port) const {
   return std::ranges::max_element(scores) - scores.begin();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -6,7 +6,7 @@
 
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct PostgresAddress {
   using List = std::vector<std::string>;
@@ -22,4 +22,4 @@ struct PostgresAddress {
   size_t index_of(Bytes name, Bytes number, Bytes port) const;  // as libpq reports them
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

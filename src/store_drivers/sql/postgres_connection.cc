@@ -10,7 +10,7 @@
 #include "base/numbers.h"
 #include "store_drivers/hex.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kConnectSecondsMin = 2;      // libpq knows no shorter time
@@ -46,13 +46,13 @@ Failure::Cause cause_of_sqlstate(Bytes sqlstate) {
   if (family == "22" || family == "23") return Failure::kRefused;
   // Deadlocks and serialization, a full disk or memory, a locked row, and the statement timeout.
   if (family == "40" || family == "53" || sqlstate == "55P03" || sqlstate == "57014") {
-    return Failure::kLater;
+    return Failure::kTryAgain;
   }
   return Failure::kFailed;
 }
 
 // The parts of all keys that belong to one key column.
-std::string array_literal(const Call& call, size_t column) {
+std::string array_literal(const SqlCall& call, size_t column) {
   const bool are_bytes = call.sql->parameters[column] == Column::kBytes;
   std::string text = "{";
   for (size_t i = column; i < call.parameters.size(); i += call.sql->parameters.size()) {
@@ -79,7 +79,7 @@ MaybeFailure PostgresConnection::open() {
   };
   if (address.hosts() == 1 || address.has_own_role || address.is_balanced)
     return connect_to(0, least_role_for(settings_));
-  return hosts_.choose(settings_, place_, connect_to,
+  return hosts_.choose(settings_, endpoint_, connect_to,
                        [](const Settings& settings) { PostgresConnection(settings).open(); });
 }
 
@@ -92,8 +92,8 @@ MaybeFailure PostgresConnection::begin_pipelines() {
   is_direct_ = cell(facts) == to_text(PQbackendPID(get()));  // a pooler invents that number
   name_prefix_ = "cobnut_";
   if (text(facts, 0, 1) != "t")
-    place_.role = text(facts, 0, 2) == "on" ? HostRole::kReadOnly : HostRole::kWritable;
-  place_.server = text(facts, 0, 3);
+    endpoint_.role = text(facts, 0, 2) == "on" ? HostRole::kReadOnly : HostRole::kWritable;
+  endpoint_.server = text(facts, 0, 3);
   return {};
 }
 
@@ -107,8 +107,8 @@ MaybeFailure PostgresConnection::connect(const std::string& replication_name) {
 MaybeFailure PostgresConnection::log_in(const PostgresAddress& address, size_t first,
                                         HostRole least, const std::string& replication_name) {
   close();
-  place_ = {.opened_at_us = monotonic_clock_us(),
-            .has_chosen_role = address.hosts() > 1 && !address.has_own_role};
+  endpoint_ = {.opened_at_us = monotonic_clock_us(),
+               .has_chosen_role = address.hosts() > 1 && !address.has_own_role};
   const int hosts = static_cast<int>(address.hosts());
   const char* session_attributes = hosts == 1 || least == HostRole::kStandby ? ""
                                    : least == HostRole::kReadOnly            ? "primary"
@@ -144,13 +144,13 @@ MaybeFailure PostgresConnection::log_in(const PostgresAddress& address, size_t f
   }
   connection_.reset(PQconnectdbParams(names.data(), values.data(), 1));
   if (PQstatus(get()) == CONNECTION_OK) {
-    place_.host = address.index_of(PQhost(get()), PQhostaddr(get()), PQport(get()));
+    endpoint_.host = address.index_of(PQhost(get()), PQhostaddr(get()), PQport(get()));
     PQsetNoticeReceiver(get(), note_postgres_notice, nullptr);
     return PQsetnonblocking(get(), 1) == 0 ? MaybeFailure() : broken();
   }
   const std::string error = PQerrorMessage(get());
   const bool is_wrong = settings_.is_check && is_login_wrong(names.data(), values.data(), error);
-  return is_wrong ? misconfigured(error) : away(error);
+  return is_wrong ? misconfigured(error) : unavailable(error);
 }
 
 // A server that has ended the session has sent an error, and then closed the socket.
@@ -161,7 +161,7 @@ bool PostgresConnection::is_open() {
 }
 
 MaybeFailure PostgresConnection::check_host(bool is_read_only) {
-  MaybeFailure failure = hosts_.check(settings_, place_, is_read_only);
+  MaybeFailure failure = hosts_.check(settings_, endpoint_, is_read_only);
   if (failure) close();
   return failure;
 }
@@ -212,7 +212,7 @@ size_t PostgresConnection::send(const std::string& sql, const Texts& parameters)
   return execute(prepare(sql, true), parameters);
 }
 
-size_t PostgresConnection::send(const Call& call) {
+size_t PostgresConnection::send(const SqlCall& call) {
   return execute(prepare(call.sql->text, true), call);
 }
 
@@ -220,7 +220,7 @@ size_t PostgresConnection::send_once(const std::string& sql, const Texts& parame
   return execute(prepare(sql, false), parameters);
 }
 
-size_t PostgresConnection::send_once(const std::string& sql, const Call& call) {
+size_t PostgresConnection::send_once(const std::string& sql, const SqlCall& call) {
   return execute(prepare(sql, false), call);
 }
 
@@ -273,7 +273,7 @@ size_t PostgresConnection::execute(const char* name, const Texts& parameters) {
 }
 
 // Bytes travel in the binary format. The server parses all else from text.
-size_t PostgresConnection::execute(const char* name, const Call& call) {
+size_t PostgresConnection::execute(const char* name, const SqlCall& call) {
   const std::vector<Column::Type>& types = call.sql->parameters;
   if (call.sql->takes_keys) {
     Texts arrays(types.size());
@@ -308,7 +308,7 @@ MaybeFailure PostgresConnection::finish(int64_t deadline_ms) {
   has_lost_standby_wait = false;
   if (!PQpipelineSync(get())) {
     close();
-    return away("the connection to the database has broken");
+    return unavailable("the connection to the database has broken");
   }
   MaybeFailure first;
   for (;;) {
@@ -331,7 +331,8 @@ MaybeFailure PostgresConnection::finish(int64_t deadline_ms) {
   finished_requests_ = requests_;
   is_in_transaction_ = PQtransactionStatus(get()) != PQTRANS_IDLE;
   if (has_lost_standby_wait)
-    return away("the wait for the synchronous standby was cancelled, so it may lack the commit");
+    return unavailable(
+        "the wait for the synchronous standby was cancelled, so it may lack the commit");
   return first;
 }
 
@@ -341,7 +342,7 @@ Failure PostgresConnection::note_error(const PGresult* reply) {
   sqlstate_ = sqlstate ? sqlstate : "";
   const char* severity = PQresultErrorField(reply, PG_DIAG_SEVERITY_NONLOCALIZED);
   const bool ends_session = !severity || Bytes(severity) != "ERROR";  // a pooler's error has none
-  return {ends_session ? Failure::kAway : cause_of_sqlstate(sqlstate_),
+  return {ends_session ? Failure::kUnavailable : cause_of_sqlstate(sqlstate_),
           sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
                               : PQresultErrorMessage(reply)};
 }
@@ -355,16 +356,18 @@ MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
                         {client_, POLLRDHUP, 0}};
     const int64_t left_ms = deadline_ms - monotonic_clock_ms();
     if (left_ms <= 0 || poll(watched, 2, left_ms) == 0) {
-      return away("the database has not answered within " + to_text(settings_.timeout_ms) + " ms");
+      return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
+                         " ms");
     }
-    if (watched[1].revents != 0) return away("the client has left");
+    if (watched[1].revents != 0) return unavailable("the client has left");
     if (!PQconsumeInput(get())) break;
   }
   return broken();
 }
 
 Failure PostgresConnection::broken() const {
-  return away(std::string("the connection to the database has broken: ") + PQerrorMessage(get()));
+  return unavailable(std::string("the connection to the database has broken: ") +
+                     PQerrorMessage(get()));
 }
 
 std::optional<std::string> PostgresConnection::cell(size_t index, int row, int column) const {
@@ -375,6 +378,6 @@ std::optional<std::string> PostgresConnection::cell(size_t index, int row, int c
   return from_hex(text.substr(2));  // after \x
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -15,7 +15,7 @@
 #include "store_drivers/sql/database.h"
 #include "store_drivers/sql/postgres_address.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // From the catalog pg_type, where they never change.
 constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 23, kTextOid = 25,
@@ -24,7 +24,7 @@ constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 
 
 struct PostgresSession : DatabaseSession {
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, PQfinish};
-  Place place_;
+  Endpoint endpoint_;
   int64_t slots_checked_at_us_ = 0;
   bool is_direct_ = false;  // no pooler is in between
   bool is_pinned_ = false;
@@ -52,7 +52,7 @@ class PostgresConnection : private PostgresSession {
   void close();
   int socket() const { return PQsocket(get()); }
   int server_version() const { return PQserverVersion(get()); }
-  const Place& place() const { return place_; }
+  const Endpoint& endpoint() const { return endpoint_; }
   MaybeFailure check_host(bool is_read_only);  // Q5. A failure closes the connection
   void swap_session(std::unique_ptr<DatabaseSession>& other);
   int64_t& slots_checked_at_us() { return slots_checked_at_us_; }  // for check_slots()
@@ -70,10 +70,10 @@ class PostgresConnection : private PostgresSession {
 
   // Each of these returns the index of its reply. send() keeps the plan if it can.
   size_t send(const std::string& sql, const Texts& parameters = {});
-  size_t send(const Call& call);
+  size_t send(const SqlCall& call);
   size_t send_once(const std::string& sql, const Texts& parameters = {});
-  size_t send_once(const std::string& sql, const Call& call);  // with the parameters of the call
-  size_t send_description(const std::string& sql);             // which does not run it
+  size_t send_once(const std::string& sql, const SqlCall& call);  // with the parameters of the call
+  size_t send_description(const std::string& sql);                // which does not run it
   size_t send_with_nulls(const std::string& sql, int parameters);
   void forget_plans();
   // Forgets them if the source, such as a table, had other columns when they were made.
@@ -108,7 +108,7 @@ class PostgresConnection : private PostgresSession {
                       const std::string& replication_name);
   const char* prepare(const std::string& sql, bool keeps_plan);
   size_t execute(const char* name, const Texts& parameters);
-  size_t execute(const char* name, const Call& call);
+  size_t execute(const char* name, const SqlCall& call);
   size_t count_request(int is_sent);
 
   const Settings& settings_;
@@ -120,4 +120,4 @@ class PostgresConnection : private PostgresSession {
   std::string sqlstate_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

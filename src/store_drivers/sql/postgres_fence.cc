@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kLockPauseMs = 5;
@@ -44,7 +44,7 @@ std::string from_owner() {
 
 }  // namespace
 
-MaybeFailure PostgresFence::take(const Bid& bid, Claim& claim, int64_t deadline_ms) {
+MaybeFailure PostgresFence::take(const FenceRequest& request, Claim& claim, int64_t deadline_ms) {
   const std::string share = "SELECT pg_advisory_lock_shared($1, $2)";
   const size_t pid = connection_.send_once("SELECT pg_backend_pid()");
   if (auto failure = connection_.finish(deadline_ms)) return failure;
@@ -52,18 +52,18 @@ MaybeFailure PostgresFence::take(const Bid& bid, Claim& claim, int64_t deadline_
   failed_pids_.push_back(connection_.cell(pid).value_or("0"));
   connection_.keep_session(parse_int(failed_pids_.back()).value_or(0));
 
-  lock_ = halves_of_lock(bid.name);
-  const auto owner = halves_of_lock(bid.name + '\0' + bid.owner);
-  if (!bid.owner.empty()) connection_.send_once(share, owner);
-  if (bid.is_forced) connection_.send_once(share, lock_);
-  MaybeFailure failure = bid.joins       ? join(owner, deadline_ms)
-                         : bid.is_forced ? take_by_force(deadline_ms)
-                                         : take_if_free(owner, claim, deadline_ms);
+  lock_ = halves_of_lock(request.name);
+  const auto owner = halves_of_lock(request.name + '\0' + request.owner);
+  if (!request.owner.empty()) connection_.send_once(share, owner);
+  if (request.is_forced) connection_.send_once(share, lock_);
+  MaybeFailure failure = request.joins       ? join(owner, deadline_ms)
+                         : request.is_forced ? take_by_force(deadline_ms)
+                                             : take_if_free(owner, claim, deadline_ms);
   if (failure) return failure;
   const std::string share_main = "SELECT pg_advisory_lock_shared" + whole_lock();
   connection_.send_once(share_main, lock_);  // twice in all: see send_check()
-  if (!bid.joins) {
-    if (!bid.is_forced) connection_.send_once(share, lock_);
+  if (!request.joins) {
+    if (!request.is_forced) connection_.send_once(share, lock_);
     connection_.send_once(share_main, lock_);
     connection_.send_once("SELECT pg_advisory_unlock" + whole_lock(), lock_);
   }
@@ -81,7 +81,7 @@ MaybeFailure PostgresFence::take_by_force(int64_t deadline_ms) {
     if (connection_.cell(has_lock) == "t") return {};
     poll(nullptr, 0, kLockPauseMs);
   } while (monotonic_clock_ms() + kLockPauseMs < deadline_ms);
-  return away("the session that holds the name does not end");
+  return unavailable("the session that holds the name does not end");
 }
 
 // It looks for the owner's first session before it takes the lock, so as not to disturb a
@@ -147,6 +147,6 @@ bool PostgresFence::has_successor() const {
          PQntuples(probe.reply(others)) > 0;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

@@ -14,7 +14,7 @@
 
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class PostgresFence {
  public:
@@ -22,7 +22,7 @@ class PostgresFence {
       : settings_(settings), connection_(connection) {}
 
   // REQUIRES: a transaction is open. It stays open. After a failure the caller ends the session.
-  MaybeFailure take(const Bid& bid, Claim& claim, int64_t deadline_ms);
+  MaybeFailure take(const FenceRequest& request, Claim& claim, int64_t deadline_ms);
   // Sends a statement that fails unless the session holds the name (Q1).
   size_t send_check();
   bool has_successor() const;
@@ -40,4 +40,4 @@ class PostgresFence {
   std::deque<std::string> failed_pids_;  // of the latest sessions that have not got one
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

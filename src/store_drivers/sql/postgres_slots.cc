@@ -6,7 +6,7 @@
 
 #include "base/mutex.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 using SlotTimes = std::map<std::string, int64_t>;  // since when each has been live, in microseconds
@@ -38,8 +38,8 @@ MaybeFailure find_slots(const SlotTimes& slots, PostgresConnection& connection,
     const size_t found = connection.send_once(kFindSlotSql, {name});
     if (auto failure = connection.finish(deadline_ms)) return failure;
     if (connection.rows(found) > 0) continue;
-    if (connection.place().opened_at_us <= live_at_us) {
-      return away("the session is not with the server whose changes are followed");
+    if (connection.endpoint().opened_at_us <= live_at_us) {
+      return unavailable("the session is not with the server whose changes are followed");
     }
     forget_slot(name);
   }
@@ -65,7 +65,7 @@ MaybeFailure check_slots(const Settings& settings, PostgresConnection& connectio
   if (!settings.follows) return {};
   const int64_t now_us = monotonic_clock_us();
   int64_t& passed_at_us = connection.slots_checked_at_us();
-  const bool is_new = connection.place().opened_at_us >= passed_at_us;
+  const bool is_new = connection.endpoint().opened_at_us >= passed_at_us;
   const SlotTimes slots = slots_since(is_new ? 0 : passed_at_us);
   if (!is_new && slots.empty()) return {};
   if (auto failure = find_slots(slots, connection, deadline_ms)) {
@@ -76,6 +76,6 @@ MaybeFailure check_slots(const Settings& settings, PostgresConnection& connectio
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_POSTGRES

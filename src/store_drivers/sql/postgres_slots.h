@@ -6,7 +6,7 @@
 
 #include "store_drivers/sql/postgres_connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr char kFindSlotSql[] = "SELECT FROM pg_replication_slots WHERE slot_name = $1";
 
@@ -34,4 +34,4 @@ class LiveSlot {
 MaybeFailure check_slots(const Settings& settings, PostgresConnection& connection,
                          int64_t deadline_ms);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

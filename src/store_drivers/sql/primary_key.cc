@@ -6,7 +6,7 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/sql/dialect.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 using NameList = std::vector<std::string>;
@@ -30,4 +30,4 @@ Result<NameList> settle_key(const Settings& settings, const NameList& primary) {
                ", so columns must name the key"};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

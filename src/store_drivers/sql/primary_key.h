@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "store_drivers/settings.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // `primary` has the columns of the table's primary key, as a session sees them now. The first such
 // answer holds for the life of the process, and another one is an error. Otherwise a load, a
@@ -15,4 +15,4 @@ namespace cobnut::store_program {
 Result<std::vector<std::string>> settle_key(const Settings& settings,
                                             const std::vector<std::string>& primary);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,7 +6,7 @@
 
 #include "base/store_limits.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // Four slow maps hold at most 4 + 2 + 1 + 1 sessions, and leave one to the others.
@@ -17,7 +17,7 @@ static_assert(kLoadSessionsOfMapMax + kReservedSessions < kLoadSessionsMax);
 
 SessionPool* SessionPool::of(const Settings& settings) {
   static SessionPool pool;
-  return settings.map_name.empty() || settings.kind == Kind::kSqlite ? nullptr : &pool;
+  return settings.map_name.empty() || settings.kind == DriverKind::kSqlite ? nullptr : &pool;
 }
 
 // The server would halve a question that fails in another way, and each half would wait again.
@@ -65,4 +65,4 @@ bool SessionPool::await_turn(const std::string& map, int64_t ms, MutexLock& lock
   return waiter.is_served;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

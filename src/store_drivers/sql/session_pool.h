@@ -13,7 +13,7 @@
 #include "base/mutex.h"
 #include "store_drivers/sql/database.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class SessionPool {
  public:
@@ -46,4 +46,4 @@ class SessionPool {
   std::list<Waiter*> waiters_ GUARDED_BY(mutex_);          // at most one for each client
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

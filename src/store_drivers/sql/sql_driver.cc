@@ -11,7 +11,7 @@
 #include "store_drivers/sql/session_pool.h"
 #include "store_drivers/sql/write_batch.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kSchemaChangesMax = 20;  // during one request
@@ -49,7 +49,7 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure write(std::span<Write> writes) override {
-    const auto run = [&] { return Batch(settings_, table_, *database_).run(writes); };
+    const auto run = [&] { return WriteBatch(settings_, table_, *database_).run(writes); };
     return in_session(Access::kWrite, [&] {
       // The second run finds a row that another session has inserted, and updates it.
       MaybeFailure failure = run();
@@ -72,8 +72,9 @@ class SqlDriver final : public Driver {
       if (kept_catalog_) return load_nothing();
       catalog.key_parts = table_.key.names_of_pieces();
       MaybeFailure failure = query_catalog(settings_, *database_, catalog);
-      if (!failure && settings_.kind == Kind::kSqlite) kept_catalog_ = catalog;
-      if (!failure || failure->cause == Failure::kAway || database_->is_outdated()) return failure;
+      if (!failure && settings_.kind == DriverKind::kSqlite) kept_catalog_ = catalog;
+      if (!failure || failure->cause == Failure::kUnavailable || database_->is_outdated())
+        return failure;
       database_->start_clock();
       return load_nothing();
     });
@@ -94,7 +95,7 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure join(Bytes name, Bytes owner) override {
-    if (settings_.kind == Kind::kSqlite) return Driver::join(name, owner);
+    if (settings_.kind == DriverKind::kSqlite) return Driver::join(name, owner);
     Claim unused = Claim::kFree;
     MaybeFailure failure =
         take_name({.name = std::string(name), .owner = std::string(owner), .joins = true}, unused);
@@ -105,8 +106,8 @@ class SqlDriver final : public Driver {
   MaybeFailure scan(const std::optional<std::string>& after, size_t count, Page& page) override {
     if (settings_.table.empty()) return Driver::scan(after, count, page);
     const std::string limit = to_text(count);
-    Call call{};
-    const auto read = [&](Table::Statement first, Table::Statement next) -> MaybeFailure {
+    SqlCall call{};
+    const auto read = [&](SqlTable::Statement first, SqlTable::Statement next) -> MaybeFailure {
       const auto position = after ? table_.key.parse_position(*after) : std::vector<std::string>();
       if (!position) return refused("invalid cursor");
       call = {&table_.statements[after ? next : first], {&limit}};
@@ -115,8 +116,9 @@ class SqlDriver final : public Driver {
     };
     MaybeFailure failure = in_session(Access::kRead, [&] {
       // One row that cannot be read must not hide the other keys of its page.
-      MaybeFailure first = read(Table::kFirstPage, Table::kNextPage);
-      return first && may_lie_in_row(*first) ? read(Table::kFirstKeys, Table::kNextKeys) : first;
+      MaybeFailure first = read(SqlTable::kFirstPage, SqlTable::kNextPage);
+      return first && may_lie_in_row(*first) ? read(SqlTable::kFirstKeys, SqlTable::kNextKeys)
+                                             : first;
     });
     if (failure) return failure;
     if (call.rows.size() == count) page.last = table_.key.position_of(call.rows.back());
@@ -162,9 +164,9 @@ class SqlDriver final : public Driver {
   }
 
   bool is_on_wrong_host() const {
-    const Place* place = database_->place();
-    return place && (!hosts_.suits(settings_, *place) ||
-                     (fence_ == Fence::kNone && hosts_.is_left_by_writer(*place)));
+    const Endpoint* endpoint = database_->endpoint();
+    return endpoint && (!hosts_.suits(settings_, *endpoint) ||
+                        (fence_ == Fence::kNone && hosts_.is_left_by_writer(*endpoint)));
   }
 
   // `failure` is nullopt if the session had ended before the request.
@@ -177,9 +179,9 @@ class SqlDriver final : public Driver {
       fence_ = Fence::kLost;
     }
     if (fence_ == Fence::kLost) return {Failure::kFenced, "another FENCE has taken the name"};
-    return failure.value_or(away(last_failure_ +
-                                 "; the session has ended. Cobnut begins a new one by"
-                                 " itself, and another client must send FENCE again"));
+    return failure.value_or(unavailable(last_failure_ +
+                                        "; the session has ended. Cobnut begins a new one by"
+                                        " itself, and another client must send FENCE again"));
   }
 
   MaybeFailure connect() {
@@ -190,20 +192,22 @@ class SqlDriver final : public Driver {
     return failure ? of_whole_store(*failure) : failure;
   }
 
-  bool can_fence() const { return settings_.kind != Kind::kSqlite || !settings_.is_read_only; }
+  bool can_fence() const {
+    return settings_.kind != DriverKind::kSqlite || !settings_.is_read_only;
+  }
 
   // The table is inspected first, so that a client with wrong settings ends no other session.
-  MaybeFailure take_name(const Bid& bid, Claim& claim) {
-    if (held_ && held_->name != bid.name) {
+  MaybeFailure take_name(const FenceRequest& request, Claim& claim) {
+    if (held_ && held_->name != request.name) {
       held_.reset();
       fence_ = Fence::kEnded;
     }
     MaybeFailure failure = connect();
     if (!failure) failure = with_current_columns([] { return MaybeFailure(); });
-    if (!failure) failure = database_->take_name(bid, claim);
+    if (!failure) failure = database_->take_name(request, claim);
     if (!failure) {
-      if (const Place* place = database_->place()) hosts_.note_writer(*place);
-      held_ = bid;
+      if (const Endpoint* endpoint = database_->endpoint()) hosts_.note_writer(*endpoint);
+      held_ = request;
       fence_ = Fence::kHeld;
       last_failure_ = "the connection to the database has broken";
       return {};
@@ -250,11 +254,11 @@ class SqlDriver final : public Driver {
 
   // Our own statements are checked once in a session. So frequent changes cannot outrun the checks.
   MaybeFailure adopt(const std::vector<Column>& columns) {
-    Result<Table> table = lay_out_table(settings_, columns);
+    Result<SqlTable> table = lay_out_table(settings_, columns);
     if (!table) return misconfigured(table.error());
     table_ = std::move(*table);
-    for (const Table::Statement each :
-         {Table::kLoad, Table::kSave, Table::kUpdate, Table::kDelete}) {
+    for (const SqlTable::Statement each :
+         {SqlTable::kLoad, SqlTable::kSave, SqlTable::kUpdate, SqlTable::kDelete}) {
       const Sql& sql = table_.statements[each];
       if (sql.text.empty() || (is_checked_ && !sql.is_own)) continue;
       if (auto failure = database_->check(sql)) {
@@ -269,7 +273,7 @@ class SqlDriver final : public Driver {
 
   // With an upsert, the database makes this check.
   MaybeFailure check_unique_key() {
-    if (Dialect::of(settings_).traits.has_upsert || settings_.is_read_only ||
+    if (SqlDialect::of(settings_).traits.has_upsert || settings_.is_read_only ||
         !settings_.save_sql.empty())
       return {};
     std::vector<Cells> indexes;
@@ -296,7 +300,7 @@ class SqlDriver final : public Driver {
     }
     if (!settings_.load_sql.empty()) return {};
     const auto rows_of = [&](const Sql& sql) {
-      Call call{&sql};
+      SqlCall call{&sql};
       return database_->read(call) ? std::vector<Cells>() : std::move(call.rows);
     };
     for (const Cells& row : rows_of(some_expiries_sql(settings_, table_))) {
@@ -322,14 +326,14 @@ class SqlDriver final : public Driver {
   // ---- Loads
 
   MaybeFailure load_nothing() {
-    Call call{&table_.statements[Table::kLoad], Parameters(table_.key.size())};
+    SqlCall call{&table_.statements[SqlTable::kLoad], Parameters(table_.key.size())};
     const MaybeFailure failure = database_->read(call);
     return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
   }
 
   // Halves a query that fails, until it has the keys of the bad rows.
   MaybeFailure load_part(std::span<const std::string* const> keys, Rows& rows) {
-    Call call{&table_.statements[Table::kLoad]};
+    SqlCall call{&table_.statements[SqlTable::kLoad]};
     ParameterTexts parts;
     for (const std::string* key : keys) table_.key.bind(*key, call.parameters, parts);
     MaybeFailure failure = database_->read(call);
@@ -366,14 +370,14 @@ class SqlDriver final : public Driver {
   const Settings& settings_;
   const std::unique_ptr<Database> database_;
   Hosts& hosts_ = Hosts::of(settings_);
-  Table table_;
+  SqlTable table_;
   std::vector<Column> adopted_;  // the last columns with which all statements were right
   bool is_checked_ = false;
   std::optional<TableCatalog> kept_catalog_;  // of SQLite, where Q2 notices any change of a table
 
   Fence fence_ = Fence::kNone;
-  std::optional<Bid> held_;   // the name that this client holds, or has held
-  std::string last_failure_;  // that has ended a session, or has kept one from beginning
+  std::optional<FenceRequest> held_;  // the name that this client holds, or has held
+  std::string last_failure_;          // that has ended a session, or has kept one from beginning
 };
 
 }  // namespace
@@ -383,4 +387,4 @@ std::unique_ptr<Driver> make_sql_driver(const Settings& settings,
   return std::make_unique<SqlDriver>(settings, std::move(database));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -16,7 +16,7 @@
 #include "store_drivers/sql/sqlite_file.h"
 #include "store_drivers/sql/sqlite_wal.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kStepsBetweenClockReads = 10'000;
@@ -180,13 +180,13 @@ class Sqlite final : public Database {
     return failure ? abort(*failure) : commit();
   }
 
-  MaybeFailure read(Call& call) override {
+  MaybeFailure read(SqlCall& call) override {
     MaybeFailure failure = begin("BEGIN");
     if (!failure) failure = run(call);
     return failure ? abort(*failure) : commit();
   }
 
-  MaybeFailure change(std::span<Call> calls) override {
+  MaybeFailure change(std::span<SqlCall> calls) override {
     MaybeFailure failure = is_in_transaction() ? MaybeFailure() : begin("BEGIN IMMEDIATE");
     for (size_t i = 0; !failure && i < calls.size(); i++) {
       failure = time_left_ms() > 0 ? run(calls[i]) : out_of_time();
@@ -204,9 +204,10 @@ class Sqlite final : public Database {
     return failure ? of_whole_store(*failure) : failure;
   }
 
-  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
+  MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
     MaybeFailure failure = execute("BEGIN IMMEDIATE");
-    if (!failure) failure = fence_.take(sqlite3_db_filename(database_.get(), "main"), bid, claim);
+    if (!failure)
+      failure = fence_.take(sqlite3_db_filename(database_.get(), "main"), request, claim);
     return failure ? failure : roll_back();
   }
 
@@ -226,7 +227,7 @@ class Sqlite final : public Database {
 
   MaybeFailure begin(const char* sql) {
     static const Sql version_sql{.text = "PRAGMA schema_version"};
-    Call version{&version_sql};
+    SqlCall version{&version_sql};
     MaybeFailure failure = execute(sql);
     if (!failure) failure = run(version);
     has_noted_wal_ = has_noted_wal_ || note_wal(database_.get());
@@ -238,7 +239,7 @@ class Sqlite final : public Database {
 
   MaybeFailure add_traits(std::vector<Column>& columns) {
     const Sql sql{.text = kColumnTraitsSql, .parameters = {Column::kText}};
-    Call traits{&sql, {&settings_.table.back()}};
+    SqlCall traits{&sql, {&settings_.table.back()}};
     if (auto failure = run(traits)) return failure;
     for (const Cells& row : traits.rows) {
       const auto column = std::ranges::find(columns, row[0], &Column::name);
@@ -275,7 +276,7 @@ class Sqlite final : public Database {
     return {};
   }
 
-  MaybeFailure run(Call& call) {
+  MaybeFailure run(SqlCall& call) {
     auto entry = prepared_.find(call.sql->text);
     if (entry == prepared_.end()) {
       Prepared prepared;
@@ -297,7 +298,7 @@ class Sqlite final : public Database {
   }
 
   MaybeFailure step(const Prepared& prepared, std::span<const std::string* const> parameters,
-                    Call& call) {
+                    SqlCall& call) {
     sqlite3_stmt* statement = prepared.statement.get();
     for (size_t index = 0; index < prepared.numbers.size(); index++) {
       const size_t i = prepared.numbers[index] - 1;
@@ -330,7 +331,7 @@ class Sqlite final : public Database {
         return out_of_time();
       case SQLITE_FULL:
       case SQLITE_NOMEM:
-        return {Failure::kLater, text};
+        return {Failure::kTryAgain, text};
       case SQLITE_CANTOPEN:
       case SQLITE_NOTADB:
         return misconfigured(text);
@@ -340,7 +341,7 @@ class Sqlite final : public Database {
       case SQLITE_IOERR:
       case SQLITE_PROTOCOL:
       case SQLITE_PERM:
-        return away(text);
+        return unavailable(text);
       default:
         return {Failure::kFailed, text};
     }
@@ -363,6 +364,6 @@ std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings) {
   return make_sql_driver(settings, std::make_unique<Sqlite>(settings));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_SQLITE

@@ -11,7 +11,7 @@
 #include "base/numbers.h"
 #include "base/thread.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kTokenBytes = 48;  // two numbers, filled up with spaces
@@ -27,16 +27,20 @@ struct flock lock_of_token(Bytes token) {
 
 }  // namespace
 
-MaybeFailure SqliteFence::take(const std::string& database, const Bid& bid, Claim& claim) {
-  path_ = database + "-fence-" + to_text(lock_of(bid.name) >> 1);
-  const auto cannot_write = [&] { return away("cannot write " + path_ + ": " + strerror(errno)); };
+MaybeFailure SqliteFence::take(const std::string& database, const FenceRequest& request,
+                               Claim& claim) {
+  path_ = database + "-fence-" + to_text(lock_of(request.name) >> 1);
+  const auto cannot_write = [&] {
+    return unavailable("cannot write " + path_ + ": " + strerror(errno));
+  };
   file_ = open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
   if (file_ < 0) return cannot_write();
-  if (auto failure = bid.is_forced ? MaybeFailure() : judge_past(bid.owner, claim)) return failure;
+  if (auto failure = request.is_forced ? MaybeFailure() : judge_past(request.owner, claim))
+    return failure;
 
   std::string token = to_text(wall_clock_us()) + " " + to_text(thread_id());
   token.resize(kTokenBytes, ' ');
-  const std::string text = token + token + bid.owner;
+  const std::string text = token + token + request.owner;
   const struct flock lock = lock_of_token(token);
   if (fcntl(file_, F_OFD_SETLK, &lock) != 0 ||
       pwrite(file_, text.data(), text.size(), 0) != std::ssize(text)) {
@@ -51,7 +55,7 @@ MaybeFailure SqliteFence::take(const std::string& database, const Bid& bid, Clai
 MaybeFailure SqliteFence::judge_past(const std::string& owner, Claim& claim) const {
   char buffer[kFenceFileBytesMax];
   const ssize_t size = pread(file_, buffer, sizeof(buffer), 0);
-  if (size < 0) return away("cannot read " + path_ + ": " + strerror(errno));
+  if (size < 0) return unavailable("cannot read " + path_ + ": " + strerror(errno));
   const Bytes text(buffer, size), token = text.substr(0, kTokenBytes);
   claim = Claim::kFree;
   if (text.size() < 2 * kTokenBytes || text.substr(kTokenBytes, kTokenBytes) != token) return {};
@@ -59,7 +63,7 @@ MaybeFailure SqliteFence::judge_past(const std::string& owner, Claim& claim) con
   if (claim == Claim::kKept) return {};
   struct flock lock = lock_of_token(token);
   if (fcntl(file_, F_OFD_GETLK, &lock) != 0)
-    return away("cannot lock " + path_ + ": " + strerror(errno));
+    return unavailable("cannot lock " + path_ + ": " + strerror(errno));
   return lock.l_type == F_UNLCK ? MaybeFailure() : held_by_another();
 }
 
@@ -68,7 +72,7 @@ void SqliteFence::release() {
 }
 
 MaybeFailure SqliteFence::check() const {
-  return file_ < 0 || read_token() == token_ ? MaybeFailure() : away(path_ + " has changed");
+  return file_ < 0 || read_token() == token_ ? MaybeFailure() : unavailable(path_ + " has changed");
 }
 
 // It goes by the path, because the file may have been replaced.
@@ -81,4 +85,4 @@ std::optional<std::string> SqliteFence::read_token() const {
   return is_read ? std::optional(token) : std::nullopt;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -13,7 +13,7 @@
 
 #include "store_drivers/sql/database.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class SqliteFence {
  public:
@@ -23,7 +23,7 @@ class SqliteFence {
   ~SqliteFence() { release(); }
 
   // REQUIRES: the caller has the database's write lock. After a failure it calls release().
-  MaybeFailure take(const std::string& database, const Bid& bid, Claim& claim);
+  MaybeFailure take(const std::string& database, const FenceRequest& request, Claim& claim);
   void release();
   MaybeFailure check() const;  // Q1
   bool has_successor() const { return read_token().value_or(token_) != token_; }
@@ -37,4 +37,4 @@ class SqliteFence {
   int file_ = -1;  // open while the session holds the name
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 
 #include "store_drivers/settings.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // With a directory in front, no name is special: neither :memory: nor file:name.
 inline std::string sqlite_path(const Settings& settings) {
@@ -24,4 +24,4 @@ inline bool is_replaced(sqlite3* database, const Settings& settings) {
   return has_moved || !opened || !std::filesystem::equivalent(settings.address, opened, ignored);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

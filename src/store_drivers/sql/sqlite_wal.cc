@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "store_drivers/serving.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // While it is open, no other file gets its inode number. Closing a descriptor ends the process's
@@ -74,9 +74,10 @@ MaybeFailure rename_old_wal(const std::string& path, const PinnedFile& wal) {
   const std::string event =
       "the SQLite file " + path + " has been replaced beside the old file's WAL";
   const PinnedFile file(path, O_RDONLY);
-  if (!file.exists()) return away("the SQLite file " + path + " has been replaced or removed");
+  if (!file.exists())
+    return unavailable("the SQLite file " + path + " has been replaced or removed");
   if (flock(file.descriptor(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    return away(event + ", which another process is moving");
+    return unavailable(event + ", which another process is moving");
   }
   if (!wal.is_at(name)) return {};
   if (have_met(file, wal)) {
@@ -119,6 +120,6 @@ MaybeFailure set_aside_old_wal(sqlite3* database) {
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_SQLITE

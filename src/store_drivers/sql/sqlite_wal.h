@@ -6,7 +6,7 @@
 
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 // Remembers which WAL belongs to the connection's file. Call it after each read until it returns
 // true, because the file may get a WAL later.
@@ -16,4 +16,4 @@ bool note_wal(sqlite3* database);
 // it is renamed. That fails if another program has used the two together.
 MaybeFailure set_aside_old_wal(sqlite3* database);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 #include "store_drivers/sql/dialect.h"
 #include "store_drivers/sql/primary_key.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // The line end closes a comment at the end of the user's SQL.
@@ -28,8 +28,8 @@ std::vector<std::string> named_columns(const ColumnNames& columns) {
 // The parts of which statements are made.
 struct Clauses {
   const Settings& settings;
-  const Table& table;
-  const Dialect& dialect = Dialect::of(settings);
+  const SqlTable& table;
+  const SqlDialect& dialect = SqlDialect::of(settings);
 
   std::string from() const { return " FROM " + table_name(settings); }
   std::string expiry_in_ms() const {
@@ -65,11 +65,11 @@ struct Clauses {
     return " WHERE " + for_key(" AND ", is_equal) + " AND " + has_same_bytes();
   }
 
-  Sql query_for_keys(Dialect::Use use, const std::string& select, const char* end = "") const {
+  Sql query_for_keys(SqlDialect::Use use, const std::string& select, const char* end = "") const {
     const auto text = [&](size_t keys) {
       return select + from() + " WHERE " + dialect.is_among(table.key, keys, use) + end;
     };
-    Sql sql{use == Dialect::Use::kLoad ? "load" : "save", text(1), table.key.types(), true};
+    Sql sql{use == SqlDialect::Use::kLoad ? "load" : "save", text(1), table.key.types(), true};
     for (const size_t keys : dialect.traits.key_lists) sql.texts_by_keys[keys] = text(keys);
     return sql;
   }
@@ -77,7 +77,7 @@ struct Clauses {
 
 // The user's `load` may give a column another type than the table does. So what it gives in UTC
 // is not converted.
-Table without_instants(Table table) {
+SqlTable without_instants(SqlTable table) {
   const auto adapt = [](Column& column) {
     if (column.type == Column::kInstant) column.type = Column::kTimestamp;
   };
@@ -87,19 +87,19 @@ Table without_instants(Table table) {
   return table;
 }
 
-void add_load(const Settings& settings, Table& table) {
+void add_load(const Settings& settings, SqlTable& table) {
   const bool has_utc = !settings.load_sql.empty() && settings.own_sql_has_utc;
-  const Table loaded = has_utc ? without_instants(table) : table;
+  const SqlTable loaded = has_utc ? without_instants(table) : table;
   const Clauses sql{settings, loaded};
   std::string select = sql.select_key() + ", " + sql.expiry_in_ms();
   for (const Column& column : loaded.values) select += ", " + sql.dialect.value(column);
-  table.statements[Table::kLoad] =
+  table.statements[SqlTable::kLoad] =
       settings.load_sql.empty()
-          ? sql.query_for_keys(Dialect::Use::kLoad, select)
+          ? sql.query_for_keys(SqlDialect::Use::kLoad, select)
           : Sql{"load", select + " FROM " + own_load(settings), table.key.types(), true, true};
 }
 
-void add_pages(const Settings& settings, Table& table) {
+void add_pages(const Settings& settings, SqlTable& table) {
   const Clauses sql{settings, table};
   const auto is_ordered = [&](const Column& column, Bytes) {
     return sql.dialect.is_ordered(column);
@@ -108,39 +108,42 @@ void add_pages(const Settings& settings, Table& table) {
   const std::string order = " ORDER BY " + sql.for_key(", ", full_name) + " LIMIT $1";
   std::vector<Column::Type> count_and_key = table.key.types();
   count_and_key.insert(count_and_key.begin(), Column::kInteger);
-  const auto add = [&](Table::Statement first, Table::Statement next, const std::string& page) {
+  const auto add = [&](SqlTable::Statement first, SqlTable::Statement next,
+                       const std::string& page) {
     table.statements[first] = {"scan", page + order, {Column::kInteger}};
     table.statements[next] = {"scan", page + " AND " + sql.dialect.is_after(table.key) + order,
                               count_and_key};
   };
   std::string from = sql.from() + " WHERE " + sql.for_key(" AND ", is_ordered);
-  add(Table::kFirstKeys, Table::kNextKeys, sql.select_key() + ", NULL" + from);
+  add(SqlTable::kFirstKeys, SqlTable::kNextKeys, sql.select_key() + ", NULL" + from);
   if (!settings.has_hashes())
     from += " AND " + sql.dialect.name(settings.columns.value) + " IS NOT NULL";
-  add(Table::kFirstPage, Table::kNextPage, sql.select_key() + ", " + sql.expiry_in_ms() + from);
+  add(SqlTable::kFirstPage, SqlTable::kNextPage,
+      sql.select_key() + ", " + sql.expiry_in_ms() + from);
 }
 
-void add_queries_of_batch(const Settings& settings, Table& table) {
+void add_queries_of_batch(const Settings& settings, SqlTable& table) {
   const Clauses sql{settings, table};
-  const Dialect::Traits& traits = sql.dialect.traits;
+  const SqlDialect::Traits& traits = sql.dialect.traits;
   const std::string find = sql.select_key() + ", " + sql.expiry_in_ms();
   std::string filled = sql.select_key();
   for (const Column& column : table.values) {
     filled += ", CASE WHEN " + sql.dialect.name(column.name) + " IS NOT NULL THEN 1 ELSE 0 END";
   }
-  table.statements[Table::kFind] = sql.query_for_keys(Dialect::Use::kBatch, find);
-  table.statements[Table::kLock] = sql.query_for_keys(Dialect::Use::kBatch, find, traits.lock_rows);
-  table.statements[Table::kFilled] = sql.query_for_keys(Dialect::Use::kBatch, filled);
-  table.statements[Table::kMayGroup] = {"save", traits.may_group_sql, {Column::kText}};
+  table.statements[SqlTable::kFind] = sql.query_for_keys(SqlDialect::Use::kBatch, find);
+  table.statements[SqlTable::kLock] =
+      sql.query_for_keys(SqlDialect::Use::kBatch, find, traits.lock_rows);
+  table.statements[SqlTable::kFilled] = sql.query_for_keys(SqlDialect::Use::kBatch, filled);
+  table.statements[SqlTable::kMayGroup] = {"save", traits.may_group_sql, {Column::kText}};
 }
 
-void add_save(const Settings& settings, Table& table) {
-  Sql& save = table.statements[Table::kSave];
+void add_save(const Settings& settings, SqlTable& table) {
+  Sql& save = table.statements[SqlTable::kSave];
   if (settings.save_sql.empty()) {
-    const std::vector cells(table.values.size() + table.expiry.has_value(), Shape::kGiven);
+    const std::vector cells(table.values.size() + table.expiry.has_value(), WriteShape::kGiven);
     save = write_sql(settings, table, {true, cells});
-    if (!Dialect::of(settings).traits.has_upsert)
-      table.statements[Table::kUpdate] = write_sql(settings, table, {false, cells});
+    if (!SqlDialect::of(settings).traits.has_upsert)
+      table.statements[SqlTable::kUpdate] = write_sql(settings, table, {false, cells});
     return;
   }
   save = {"save", settings.save_sql, table.key.types(), false, true};
@@ -148,11 +151,11 @@ void add_save(const Settings& settings, Table& table) {
   if (table.expiry) save.parameters.push_back(table.expiry->type);
 }
 
-void add_delete(const Settings& settings, Table& table) {
+void add_delete(const Settings& settings, SqlTable& table) {
   const Clauses sql{settings, table};
   const bool is_own = !settings.delete_sql.empty();
   const std::string text = is_own ? settings.delete_sql : "DELETE" + sql.from() + sql.where_key();
-  table.statements[Table::kDelete] = {"delete", text, table.key.types(), false, is_own};
+  table.statements[SqlTable::kDelete] = {"delete", text, table.key.types(), false, is_own};
 }
 
 Result<std::vector<std::string>> key_names(const Settings& settings, std::vector<Column> columns) {
@@ -166,16 +169,16 @@ Result<std::vector<std::string>> key_names(const Settings& settings, std::vector
 }
 
 // REQUIRES: all named columns exist.
-Table choose_columns(const Settings& settings, std::span<const std::string> key,
-                     const std::vector<Column>& columns) {
+SqlTable choose_columns(const Settings& settings, std::span<const std::string> key,
+                        const std::vector<Column>& columns) {
   const ColumnNames& names = settings.columns;
   const auto named = [&](const std::string& name) {
     return *std::ranges::find(columns, name, &Column::name);
   };
-  Table table;
+  SqlTable table;
   for (const std::string& name : key) {
     Column& column = table.key.columns.emplace_back(named(name));
-    if (settings.kind == Kind::kMysql && column.form.kind == KeyForm::kDecimal)
+    if (settings.kind == DriverKind::kMysql && column.form.kind == KeyForm::kDecimal)
       column.type = Column::kDecimal;
   }
   for (const std::string& name : names.fields) table.values.push_back(named(name));
@@ -190,7 +193,7 @@ Table choose_columns(const Settings& settings, std::span<const std::string> key,
   return table;
 }
 
-Status check_chosen_columns(const Settings& settings, const Table& table) {
+Status check_chosen_columns(const Settings& settings, const SqlTable& table) {
   for (const Column& column : table.key.columns) {
     if (column.can_be_key()) continue;
     return Error{"the key column " + in_quotes(column.name) +
@@ -206,7 +209,8 @@ Status check_chosen_columns(const Settings& settings, const Table& table) {
     return Error{"the column " + in_quotes(column.name) +
                  " is generated, so a map that writes must leave it out of columns"};
   }
-  if (Dialect::of(settings).traits.has_strict_types && table.expiry && !table.expiry->is_time() &&
+  if (SqlDialect::of(settings).traits.has_strict_types && table.expiry &&
+      !table.expiry->is_time() &&
       (table.expiry->type != Column::kInteger || table.expiry->limit < INT64_MAX)) {
     return Error{"the expiry column " + in_quotes(table.expiry->name) +
                  " must be a timestamp, or a bigint for Unix milliseconds"};
@@ -229,12 +233,12 @@ Status check_named_columns(const Settings& settings, const std::vector<Column>& 
   return Ok{};
 }
 
-Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>& columns) {
+Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Column>& columns) {
   if (const Status named = check_named_columns(settings, columns); !named)
     return Error{named.error()};
   Result<std::vector<std::string>> key = key_names(settings, columns);
   if (!key) return Error{key.error()};
-  Table table = choose_columns(settings, *key, columns);
+  SqlTable table = choose_columns(settings, *key, columns);
   if (const Status chosen = check_chosen_columns(settings, table); !chosen)
     return Error{chosen.error()};
   add_load(settings, table);
@@ -248,28 +252,28 @@ Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>&
 
 std::string table_name(const Settings& settings) {
   return sql_list(settings.table.size(), ".",
-                  [&](size_t i) { return Dialect::of(settings).name(settings.table[i]); });
+                  [&](size_t i) { return SqlDialect::of(settings).name(settings.table[i]); });
 }
 
 std::string named_columns_sql(const Settings& settings) {
   const std::vector<std::string> names = named_columns(settings.columns);
-  const auto quoted = [&](size_t i) { return Dialect::of(settings).name(names[i]); };
+  const auto quoted = [&](size_t i) { return SqlDialect::of(settings).name(names[i]); };
   return "SELECT " + sql_list(names.size(), ", ", quoted) + " FROM " + table_name(settings);
 }
 
 // An INSERT also updates if it can, because another session may insert the row at the same time.
-Sql write_sql(const Settings& settings, const Table& table, const Shape& shape) {
+Sql write_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape) {
   const Clauses clauses{settings, table};
-  const Dialect& dialect = clauses.dialect;
+  const SqlDialect& dialect = clauses.dialect;
   Sql sql{"save", "", table.key.types()};
   const std::string key = dialect.names(table.key);
   std::string names = key, updates;
   for (size_t i = 0; i < shape.cells.size(); i++) {
-    if (shape.cells[i] == Shape::kStays) continue;
+    if (shape.cells[i] == WriteShape::kStays) continue;
     const Column& column = i < table.values.size() ? table.values[i] : *table.expiry;
     const std::string name = dialect.name(column.name);
     updates.append(updates.empty() ? "" : ", ").append(name).append(" = ");
-    if (shape.cells[i] == Shape::kDefault) {
+    if (shape.cells[i] == WriteShape::kDefault) {
       updates += column.default_sql;
       continue;
     }
@@ -300,21 +304,21 @@ Sql write_sql(const Settings& settings, const Table& table, const Shape& shape) 
   return sql;
 }
 
-Sql has_cells_sql(const Settings& settings, const Table& table, const Shape& shape) {
+Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape) {
   const Clauses clauses{settings, table};
   Sql sql{"save", "SELECT 1" + clauses.from() + clauses.where_key(), table.key.types()};
   for (size_t i = 0; i < shape.cells.size(); i++) {
     const Column& column = i < table.values.size() ? table.values[i] : *table.expiry;
-    if (shape.cells[i] == Shape::kDefault && column.lacks_default)
+    if (shape.cells[i] == WriteShape::kDefault && column.lacks_default)
       sql.text += " AND " + clauses.dialect.name(column.name) + " IS NULL";
-    if (shape.cells[i] != Shape::kGiven) continue;
+    if (shape.cells[i] != WriteShape::kGiven) continue;
     sql.text += " AND " + clauses.dialect.has_value(column, sql_parameter(sql.parameters.size()));
     sql.parameters.push_back(column.type);
   }
   return sql;
 }
 
-Sql repeated_key_sql(const Settings& settings, const Table& table) {
+Sql repeated_key_sql(const Settings& settings, const SqlTable& table) {
   const Clauses sql{settings, table};
   const auto is_repeated = [&](const Column& column, Bytes) {
     return "count(" + sql.dialect.name(column.name) + ") > 1";
@@ -323,7 +327,7 @@ Sql repeated_key_sql(const Settings& settings, const Table& table) {
                        " HAVING " + sql.for_key(" AND ", is_repeated) + " LIMIT 1"};
 }
 
-Sql some_expiries_sql(const Settings& settings, const Table& table) {
+Sql some_expiries_sql(const Settings& settings, const SqlTable& table) {
   const Clauses sql{settings, table};
   return {"check", "SELECT " + sql.expiry_in_ms() + sql.from() + " LIMIT 1000"};
 }
@@ -340,4 +344,4 @@ bool has_passed(std::optional<int64_t> expires_ms) {
   return expires_ms && *expires_ms <= wall_clock_ms();
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -15,7 +15,7 @@
 #include "store_drivers/settings.h"
 #include "store_drivers/sql/key_columns.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct Sql {
   const char* purpose = "";
@@ -23,23 +23,23 @@ struct Sql {
   std::vector<Column::Type> parameters;
   bool takes_keys = false;  // its parameters are one key, and a call may bring any number of keys
   bool is_own = false;      // the user has written it
-  std::map<size_t, std::string> texts_by_keys;  // see Dialect::Traits::key_lists
+  std::map<size_t, std::string> texts_by_keys;  // see SqlDialect::Traits::key_lists
 };
 
 // What a write does to a row. It has a cell for each of the table's values, and then the expiry.
-struct Shape {
+struct WriteShape {
   enum Cell : uint8_t { kStays, kGiven, kDefault };
   bool inserts = false;
   std::vector<Cell> cells;
   size_t rows = 1;         // only an INSERT can have more
   bool may_upsert = true;  // is the same for all shapes of a batch
 
-  bool operator<(const Shape& other) const {
+  bool operator<(const WriteShape& other) const {
     return std::tie(inserts, rows, cells) < std::tie(other.inserts, other.rows, other.cells);
   }
 };
 
-struct Table {
+struct SqlTable {
   // A key is a parameter or a cell for each of its columns.
   enum Statement : uint8_t {
     kLoad,       // keys -> key, expiry in Unix ms, values...
@@ -53,7 +53,7 @@ struct Table {
     kFind,       // keys -> key, expiry in Unix ms
     kLock,       // the same, and it locks the rows
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
-    kMayGroup,   // see Dialect::Traits::may_group_sql
+    kMayGroup,   // see SqlDialect::Traits::may_group_sql
     kStatements,
   };
 
@@ -66,21 +66,21 @@ struct Table {
 // A query whose result has the columns that the settings choose from.
 std::string all_columns_sql(const Settings& settings);
 Status check_named_columns(const Settings& settings, const std::vector<Column>& columns);
-Result<Table> lay_out_table(const Settings& settings, const std::vector<Column>& columns);
+Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Column>& columns);
 
 // The rest needs the setting `table`.
 std::string table_name(const Settings& settings);
 std::string named_columns_sql(const Settings& settings);  // needs no grant for other columns
 // Its parameters are the key and the given cells, for each row.
-Sql write_sql(const Settings& settings, const Table& table, const Shape& shape);
+Sql write_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape);
 // It has the same parameters, and gives a row if the key's row has the given cells. Of the cells
 // that get their defaults, it compares those that become NULL.
-Sql has_cells_sql(const Settings& settings, const Table& table, const Shape& shape);
-Sql repeated_key_sql(const Settings& settings, const Table& table);   // -> a key of several rows
-Sql some_expiries_sql(const Settings& settings, const Table& table);  // -> expiry in Unix ms
+Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape);
+Sql repeated_key_sql(const Settings& settings, const SqlTable& table);   // -> a key of several rows
+Sql some_expiries_sql(const Settings& settings, const SqlTable& table);  // -> expiry in Unix ms
 
 // Reads an expiry that a statement has returned. It may have a fraction, or be infinite.
 std::optional<int64_t> expiry_of(const std::optional<std::string>& cell);
 bool has_passed(std::optional<int64_t> expires_ms);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

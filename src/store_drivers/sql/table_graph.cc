@@ -1,6 +1,6 @@
 #include "store_drivers/sql/table_graph.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 TableGraph::Names TableGraph::reached_by_delete(const std::string& table) const {
   const Names deleted = closure({table}, {"cascade", "part"});
@@ -32,4 +32,4 @@ TableGraph::Names TableGraph::closure(Names tables,
   return tables;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class TableGraph {
  public:
@@ -33,4 +33,4 @@ class TableGraph {
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> children_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

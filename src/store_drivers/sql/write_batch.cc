@@ -8,7 +8,7 @@
 
 #include "base/missing_row.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // With 1,600 columns, a statement stays below PostgreSQL's 65,535 parameters.
@@ -18,7 +18,7 @@ constexpr int kRowLockPauseMs = 5;
 
 }  // namespace
 
-MaybeFailure Batch::run(std::span<Write> writes) {
+MaybeFailure WriteBatch::run(std::span<Write> writes) {
   for (Write& write : writes) {
     write.found = write.has_defaults = false;
     MaybeFailure refusal = check(write);
@@ -42,7 +42,7 @@ MaybeFailure Batch::run(std::span<Write> writes) {
   return database_.commit();
 }
 
-MaybeFailure Batch::check(const Write& write) const {
+MaybeFailure WriteBatch::check(const Write& write) const {
   if (!table_.key.fits(write.key)) {
     return refused("the key " + in_quotes(write.key) + " does not fit the " + table_.key.name() +
                    ", which takes " + table_.key.fitting_keys());
@@ -76,15 +76,15 @@ MaybeFailure Batch::check(const Write& write) const {
 }
 
 // Rows are locked only where that matters, because a lock costs nearly as much as an update.
-MaybeFailure Batch::apply(Steps& steps) {
+MaybeFailure WriteBatch::apply(Steps& steps) {
   const auto resets_expired_row = [](const Step& step) {
     return step.state == State::kExpired && step.write->scope >= Write::kCreate;
   };
   const bool locks_first = dialect_.traits.locks_rows_first;
-  MaybeFailure failure = locks_first ? lock_rows(steps) : find_rows(steps, Table::kFind);
+  MaybeFailure failure = locks_first ? lock_rows(steps) : find_rows(steps, SqlTable::kFind);
   if (!failure && !locks_first && has_round_trips() &&
       std::ranges::any_of(steps, resets_expired_row)) {
-    failure = find_rows(steps, Table::kLock);  // another session may renew such a row
+    failure = find_rows(steps, SqlTable::kLock);  // another session may renew such a row
   }
   Steps missed, none;
   if (!failure) failure = send(steps, missed);
@@ -92,17 +92,18 @@ MaybeFailure Batch::apply(Steps& steps) {
   // Another session has deleted these rows, or a policy hides them from UPDATE. If an UPDATE misses
   // a locked row too, a trigger has skipped it.
   for (Step& step : missed) step.is_repeated = true;
-  failure = find_rows(missed, Table::kLock);
+  failure = find_rows(missed, SqlTable::kLock);
   return failure ? failure : send(missed, none);
 }
 
-MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
+MaybeFailure WriteBatch::find_rows(Steps& steps, SqlTable::Statement statement) {
   const auto needs_state = [&](const Write& write) {
     if (write.action != Write::kSave || is_own_save(write)) return false;
     return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
   };
   const std::string name = settings_.table.empty() ? "" : table_name(settings_);
-  Call calls[] = {{&table_.statements[statement]}, {&table_.statements[Table::kMayGroup], {&name}}};
+  SqlCall calls[] = {{&table_.statements[statement]},
+                     {&table_.statements[SqlTable::kMayGroup], {&name}}};
   auto& [find, plain] = calls;
   for (const Step& step : steps) {
     if (needs_state(*step.write)) add_key(*step.write, find);
@@ -120,14 +121,14 @@ MaybeFailure Batch::find_rows(Steps& steps, Table::Statement statement) {
 }
 
 // A row that kFind returns, and kLock has skipped, is locked by another session.
-MaybeFailure Batch::lock_rows(Steps& steps) {
+MaybeFailure WriteBatch::lock_rows(Steps& steps) {
   std::vector<Step*> wanted;
   for (Step& step : steps) {
     if (!is_own(*step.write) && !settings_.table.empty()) wanted.push_back(&step);
   }
   // Sets the states of the wanted rows, and keeps only the absent ones, or only the others.
-  const auto sift = [&](Table::Statement statement, bool keeps_absent) -> MaybeFailure {
-    Call call{&table_.statements[statement]};
+  const auto sift = [&](SqlTable::Statement statement, bool keeps_absent) -> MaybeFailure {
+    SqlCall call{&table_.statements[statement]};
     for (const Step* step : wanted) add_key(*step->write, call);
     if (auto failure = database_.change({&call, 1})) return failure;
     const RowsByKey rows = by_key(call.rows);
@@ -136,30 +137,30 @@ MaybeFailure Batch::lock_rows(Steps& steps) {
         wanted, [&](const Step* step) { return (step->state == State::kAbsent) != keeps_absent; });
     return {};
   };
-  const int64_t end_ms = monotonic_clock_ms() + settings_.waits.lock_ms - kRowLockPauseMs;
+  const int64_t end_ms = monotonic_clock_ms() + settings_.timeouts.lock_ms - kRowLockPauseMs;
   for (bool is_first = true; !wanted.empty(); is_first = false) {
     if (!is_first && monotonic_clock_ms() >= end_ms) {
       return database_.roll_back().value_or(
-          Failure{Failure::kLater, "another session has locked the row"});
+          Failure{Failure::kTryAgain, "another session has locked the row"});
     }
     if (!is_first) poll(nullptr, 0, kRowLockPauseMs);
-    if (auto failure = sift(Table::kLock, true)) return failure;
-    if (auto failure = sift(Table::kFind, false)) return failure;
+    if (auto failure = sift(SqlTable::kLock, true)) return failure;
+    if (auto failure = sift(SqlTable::kFind, false)) return failure;
   }
   return {};
 }
 
-Batch::State Batch::state_of(const Write& write, const RowsByKey& rows) {
+WriteBatch::State WriteBatch::state_of(const Write& write, const RowsByKey& rows) {
   const auto row = rows.find(write.key);
   if (row == rows.end()) return State::kAbsent;
   return has_passed(expiry_of((*row->second)[1])) ? State::kExpired : State::kLive;
 }
 
-MaybeFailure Batch::send(Steps& steps, Steps& missed) {
-  std::vector<Call> calls;
+MaybeFailure WriteBatch::send(Steps& steps, Steps& missed) {
+  std::vector<SqlCall> calls;
   Steps sent;
   for (Step& step : steps) {
-    std::optional<Call> call = call_of(step);
+    std::optional<SqlCall> call = call_of(step);
     if (auto failure = has_round_trips() ? MaybeFailure() : run_at_once(step, call)) return failure;
     if (step.state == State::kAbsent && step.write->scope == Write::kUpdate)
       return refuse(kMissingRowHead + in_quotes(step.write->key) + kMissingRowTail);
@@ -174,17 +175,17 @@ MaybeFailure Batch::send(Steps& steps, Steps& missed) {
 }
 
 // Nothing can skip a row of a group. So a group has changed all its rows, or has failed.
-MaybeFailure Batch::run_remotely(std::span<Call> calls, Steps& steps) {
+MaybeFailure WriteBatch::run_remotely(std::span<SqlCall> calls, Steps& steps) {
   // These statements do not depend on their rows, so the query for those can travel with them.
   const auto lacks_state = [&](const Write& write) {
     return !dialect_.traits.locks_rows_first && write.action != Write::kSave && !is_own(write);
   };
-  Call find{&table_.statements[Table::kFind]};
+  SqlCall find{&table_.statements[SqlTable::kFind]};
   for (const Step& step : steps) {
     if (lacks_state(*step.write)) add_key(*step.write, find);
   }
   const bool finds = !find.parameters.empty();
-  std::vector<Call> groups;
+  std::vector<SqlCall> groups;
   if (finds) groups.push_back(std::move(find));
   std::vector<size_t> group_of;
   for (size_t i = 0; i < calls.size(); i = group_of.size()) {
@@ -193,10 +194,10 @@ MaybeFailure Batch::run_remotely(std::span<Call> calls, Steps& steps) {
                           std::ranges::all_of(std::span(steps).subspan(i, kRowsOfGroup), is_alike);
     const size_t rows = is_group ? kRowsOfGroup : 1;
     group_of.resize(i + rows, groups.size());
-    Call& group = groups.emplace_back(Call{calls[i].sql});
+    SqlCall& group = groups.emplace_back(SqlCall{calls[i].sql});
     if (is_group)
       group.sql = &statement_of({true, steps[i].shape->cells, rows, shape_.may_upsert}).second;
-    for (const Call& call : calls.subspan(i, rows))
+    for (const SqlCall& call : calls.subspan(i, rows))
       std::ranges::copy(call.parameters, std::back_inserter(group.parameters));
   }
   if (auto failure = database_.change(groups)) return failure;
@@ -209,27 +210,27 @@ MaybeFailure Batch::run_remotely(std::span<Call> calls, Steps& steps) {
 }
 
 // The statement itself finds out whether the row exists. A query follows only if no INSERT does.
-MaybeFailure Batch::run_at_once(Step& step, std::optional<Call>& call) {
+MaybeFailure WriteBatch::run_at_once(Step& step, std::optional<SqlCall>& call) {
   if (!call) return {};
   if (auto failure = database_.change({&*call, 1})) return failure;
   const Write& write = *step.write;
   if (call->has_changed || step.inserts || is_own(write)) return {};
   Step as_new{step.write, State::kAbsent};
-  if (std::optional<Call> insert = call_of(as_new); insert && as_new.inserts) {
+  if (std::optional<SqlCall> insert = call_of(as_new); insert && as_new.inserts) {
     step = as_new;
     call = std::move(insert);
     return database_.change({&*call, 1});
   }
-  Call find{&table_.statements[Table::kFind]};
+  SqlCall find{&table_.statements[SqlTable::kFind]};
   add_key(write, find);
   if (auto failure = database_.change({&find, 1})) return failure;
   step.state = state_of(write, by_key(find.rows));
   return {};
 }
 
-MaybeFailure Batch::judge_counts(std::span<Call> calls, const Steps& steps, Steps& missed) {
-  std::vector<std::pair<const Write*, Call*>> own_saves;
-  std::vector<std::pair<const Step*, Call*>> saves;
+MaybeFailure WriteBatch::judge_counts(std::span<SqlCall> calls, const Steps& steps, Steps& missed) {
+  std::vector<std::pair<const Write*, SqlCall*>> own_saves;
+  std::vector<std::pair<const Step*, SqlCall*>> saves;
   Steps deletes;
   for (size_t i = 0; i < steps.size(); i++) {
     const Step& step = steps[i];
@@ -252,14 +253,15 @@ MaybeFailure Batch::judge_counts(std::span<Call> calls, const Steps& steps, Step
 }
 
 // A trigger may skip an UPDATE that changes nothing, or put a new row into a child table.
-MaybeFailure Batch::judge_skipped_saves(std::span<const std::pair<const Step*, Call*>> saves) {
+MaybeFailure WriteBatch::judge_skipped_saves(
+    std::span<const std::pair<const Step*, SqlCall*>> saves) {
   if (saves.empty()) return {};
-  std::map<Shape, Sql> queries;
-  std::vector<Call> calls;
+  std::map<WriteShape, Sql> queries;
+  std::vector<SqlCall> calls;
   for (const auto& [step, call] : saves) {
     // A row that was surely absent only has to exist now, since a trigger may change its values.
     const bool is_new_row = step->inserts && has_round_trips();
-    const auto [query, is_first] = queries.try_emplace(is_new_row ? Shape() : *step->shape);
+    const auto [query, is_first] = queries.try_emplace(is_new_row ? WriteShape() : *step->shape);
     if (is_first) query->second = has_cells_sql(settings_, table_, query->first);
     calls.push_back({&query->second, call->parameters});
     calls.back().parameters.resize(query->second.parameters.size());
@@ -274,9 +276,9 @@ MaybeFailure Batch::judge_skipped_saves(std::span<const std::pair<const Step*, C
 
 // A trigger may mark a row, so that loads no longer find it. A row that they do find may be a new
 // one of another session, so its DELETE is repeated once.
-MaybeFailure Batch::judge_skipped_deletes(const Steps& deletes, Steps& missed) {
+MaybeFailure WriteBatch::judge_skipped_deletes(const Steps& deletes, Steps& missed) {
   if (deletes.empty()) return {};
-  Call load{&table_.statements[Table::kLoad]};
+  SqlCall load{&table_.statements[SqlTable::kLoad]};
   for (const Step& step : deletes) add_key(*step.write, load);
   if (auto failure = database_.change({&load, 1})) return failure;
   const RowsByKey rows = by_key(load.rows);
@@ -290,9 +292,10 @@ MaybeFailure Batch::judge_skipped_deletes(const Steps& deletes, Steps& missed) {
 }
 
 // nullopt: the write changes nothing.
-std::optional<Call> Batch::call_of(Step& step) {
+std::optional<SqlCall> WriteBatch::call_of(Step& step) {
   const Write& write = *step.write;
-  Call call{&table_.statements[write.action == Write::kDelete ? Table::kDelete : Table::kSave]};
+  SqlCall call{
+      &table_.statements[write.action == Write::kDelete ? SqlTable::kDelete : SqlTable::kSave]};
   add_key(write, call);
   if (write.action == Write::kDelete) return call;
   const bool is_save = write.action == Write::kSave;
@@ -305,7 +308,9 @@ std::optional<Call> Batch::call_of(Step& step) {
   const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && sets_value;
   const bool resets = settings_.has_hashes() && (renews || write.scope == Write::kReplace);
   const auto add = [&](std::optional<const std::string*> given, bool gets_default) {
-    shape_.cells.push_back(given ? Shape::kGiven : gets_default ? Shape::kDefault : Shape::kStays);
+    shape_.cells.push_back(given          ? WriteShape::kGiven
+                           : gets_default ? WriteShape::kDefault
+                                          : WriteShape::kStays);
     if (given) call.parameters.push_back(*given);
   };
   shape_.may_upsert = !database_.refuses_upserts();
@@ -316,7 +321,8 @@ std::optional<Call> Batch::call_of(Step& step) {
   if (table_.expiry)
     add(write.keeps_expiry ? std::nullopt : std::optional(given_expiry(write)), renews);
   if (is_own_save(write)) return call;
-  if (!sets_value && std::ranges::count(shape_.cells, Shape::kStays) == std::ssize(shape_.cells))
+  if (!sets_value &&
+      std::ranges::count(shape_.cells, WriteShape::kStays) == std::ssize(shape_.cells))
     return std::nullopt;
 
   const auto& [shape, sql] = statement_of(shape_);
@@ -325,15 +331,15 @@ std::optional<Call> Batch::call_of(Step& step) {
   return call;
 }
 
-const std::pair<const Shape, Sql>& Batch::statement_of(const Shape& shape) {
+const std::pair<const WriteShape, Sql>& WriteBatch::statement_of(const WriteShape& shape) {
   const auto [entry, is_new] = statements_.try_emplace(shape);
   if (is_new) entry->second = write_sql(settings_, table_, shape);
   return *entry;
 }
 
 // nullopt: the write does not name the column. nullptr: it sets NULL.
-std::optional<const std::string*> Batch::given_value(const Write& write,
-                                                     const Column& column) const {
+std::optional<const std::string*> WriteBatch::given_value(const Write& write,
+                                                          const Column& column) const {
   if (!settings_.has_hashes())
     return write.has_value ? std::optional(&write.row.value) : std::nullopt;
   const auto field = write.row.fields.find(column.name);
@@ -343,16 +349,16 @@ std::optional<const std::string*> Batch::given_value(const Write& write,
   return std::nullopt;
 }
 
-const std::string* Batch::given_expiry(const Write& write) {
+const std::string* WriteBatch::given_expiry(const Write& write) {
   if (!write.row.expires_ms) return nullptr;
   return &texts_.emplace_back(dialect_.time_text(*table_.expiry, *write.row.expires_ms));
 }
 
 // The user's `save` has counted no row for these. That is right if the batch is sent for the second
 // time, and if a trigger does the work.
-MaybeFailure Batch::judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves) {
+MaybeFailure WriteBatch::judge_uncounted(std::span<const std::pair<const Write*, SqlCall*>> saves) {
   if (saves.empty()) return {};
-  Call load{&table_.statements[Table::kLoad]};
+  SqlCall load{&table_.statements[SqlTable::kLoad]};
   for (const auto& save : saves) add_key(*save.first, load);
   if (auto failure = database_.change({&load, 1})) return failure;
   const RowsByKey rows = by_key(load.rows);
@@ -366,7 +372,7 @@ MaybeFailure Batch::judge_uncounted(std::span<const std::pair<const Write*, Call
   return {};
 }
 
-bool Batch::is_stored(const Write& write, const Cells& row) const {
+bool WriteBatch::is_stored(const Write& write, const Cells& row) const {
   for (size_t i = 0; i < table_.values.size(); i++) {
     const std::string* value = given_value(write, table_.values[i]).value_or(nullptr);
     if (value ? row[2 + i] != *value : row[2 + i].has_value()) return false;
@@ -375,7 +381,7 @@ bool Batch::is_stored(const Write& write, const Cells& row) const {
 }
 
 // It reads the rows again, because a trigger may fill them after the statement.
-MaybeFailure Batch::find_defaults(Steps& steps) {
+MaybeFailure WriteBatch::find_defaults(Steps& steps) {
   std::erase_if(steps, [&](const Step& step) {
     const Write& write = *step.write;
     return !settings_.has_hashes() || !write.found || write.scope == Write::kWhole ||
@@ -385,7 +391,7 @@ MaybeFailure Batch::find_defaults(Steps& steps) {
            });
   });
   if (steps.empty()) return {};
-  Call filled{&table_.statements[Table::kFilled]};
+  SqlCall filled{&table_.statements[SqlTable::kFilled]};
   for (const Step& step : steps) add_key(*step.write, filled);
   if (auto failure = database_.change({&filled, 1})) return failure;
   const RowsByKey rows = by_key(filled.rows);
@@ -400,7 +406,7 @@ MaybeFailure Batch::find_defaults(Steps& steps) {
 }
 
 // Afterwards the first cell of each row is its whole key.
-Batch::RowsByKey Batch::by_key(std::vector<Cells>& rows) const {
+WriteBatch::RowsByKey WriteBatch::by_key(std::vector<Cells>& rows) const {
   table_.key.join(rows);
   RowsByKey index(rows.size());
   for (const Cells& row : rows) {
@@ -409,23 +415,23 @@ Batch::RowsByKey Batch::by_key(std::vector<Cells>& rows) const {
   return index;
 }
 
-bool Batch::is_own_save(const Write& write) const {
+bool WriteBatch::is_own_save(const Write& write) const {
   return write.action == Write::kSave && !settings_.save_sql.empty();
 }
 
-bool Batch::is_own(const Write& write) const {
+bool WriteBatch::is_own(const Write& write) const {
   return write.action == Write::kDelete ? !settings_.delete_sql.empty() : is_own_save(write);
 }
 
-MaybeFailure Batch::refuse_skipped(const Step& step) {
+MaybeFailure WriteBatch::refuse_skipped(const Step& step) {
   const std::string key = in_quotes(step.write->key);
   if (step.inserts && table_.key.is_loose())
     return refuse("the table takes the key " + key + " for another one, or has skipped its row");
   return refuse("a trigger, a rule or a policy has skipped the row of the key " + key);
 }
 
-MaybeFailure Batch::refuse(std::string cause) {
+MaybeFailure WriteBatch::refuse(std::string cause) {
   return database_.roll_back().value_or(refused(std::move(cause)));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

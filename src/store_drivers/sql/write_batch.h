@@ -20,12 +20,15 @@
 #include "store_drivers/sql/database.h"
 #include "store_drivers/sql/dialect.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
-class Batch {
+class WriteBatch {
  public:
-  Batch(const Settings& settings, const Table& table, Database& database)
-      : settings_(settings), dialect_(Dialect::of(settings)), table_(table), database_(database) {}
+  WriteBatch(const Settings& settings, const SqlTable& table, Database& database)
+      : settings_(settings),
+        dialect_(SqlDialect::of(settings)),
+        table_(table),
+        database_(database) {}
 
   MaybeFailure run(std::span<Write> writes);
 
@@ -35,31 +38,31 @@ class Batch {
     Write* write;
     State state = State::kLive;  // of its row
     bool inserts = false;
-    bool is_repeated = false;      // its first statement has missed the row
-    const Shape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
+    bool is_repeated = false;           // its first statement has missed the row
+    const WriteShape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
   };
   using Steps = std::vector<Step>;  // each key occurs once
   using RowsByKey = std::unordered_map<Bytes, const Cells*>;
 
   MaybeFailure check(const Write& write) const;
   MaybeFailure apply(Steps& steps);
-  MaybeFailure find_rows(Steps& steps, Table::Statement statement);
+  MaybeFailure find_rows(Steps& steps, SqlTable::Statement statement);
   MaybeFailure lock_rows(Steps& steps);
   static State state_of(const Write& write, const RowsByKey& rows);
   MaybeFailure send(Steps& steps, Steps& missed);
-  MaybeFailure run_remotely(std::span<Call> calls, Steps& steps);
-  MaybeFailure judge_counts(std::span<Call> calls, const Steps& steps, Steps& missed);
-  MaybeFailure judge_skipped_saves(std::span<const std::pair<const Step*, Call*>> saves);
+  MaybeFailure run_remotely(std::span<SqlCall> calls, Steps& steps);
+  MaybeFailure judge_counts(std::span<SqlCall> calls, const Steps& steps, Steps& missed);
+  MaybeFailure judge_skipped_saves(std::span<const std::pair<const Step*, SqlCall*>> saves);
   MaybeFailure judge_skipped_deletes(const Steps& deletes, Steps& missed);
-  MaybeFailure run_at_once(Step& step, std::optional<Call>& call);
-  std::optional<Call> call_of(Step& step);
-  const std::pair<const Shape, Sql>& statement_of(const Shape& shape);
+  MaybeFailure run_at_once(Step& step, std::optional<SqlCall>& call);
+  std::optional<SqlCall> call_of(Step& step);
+  const std::pair<const WriteShape, Sql>& statement_of(const WriteShape& shape);
   std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
   const std::string* given_expiry(const Write& write);
-  MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, Call*>> saves);
+  MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, SqlCall*>> saves);
   bool is_stored(const Write& write, const Cells& row) const;
   MaybeFailure find_defaults(Steps& steps);
-  void add_key(const Write& write, Call& call) {
+  void add_key(const Write& write, SqlCall& call) {
     table_.key.bind(write.key, call.parameters, texts_);
   }
   RowsByKey by_key(std::vector<Cells>& rows) const;
@@ -70,14 +73,14 @@ class Batch {
   MaybeFailure refuse(std::string cause);
 
   const Settings& settings_;
-  const Dialect& dialect_;
-  const Table& table_;
+  const SqlDialect& dialect_;
+  const SqlTable& table_;
   Database& database_;
-  std::map<Shape, Sql> statements_;
+  std::map<WriteShape, Sql> statements_;
   // INSERTs may share statements.
-  bool may_group_ = has_round_trips() && table_.statements[Table::kMayGroup].text.empty();
-  Shape shape_;           // of the last write; kept for its memory
+  bool may_group_ = has_round_trips() && table_.statements[SqlTable::kMayGroup].text.empty();
+  WriteShape shape_;      // of the last write; kept for its memory
   ParameterTexts texts_;  // expiries, and parts of keys
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -51,7 +51,7 @@ double edge_of(uint32_t step, double most, uint32_t steps) {
 
 uint64_t morton_code(const Cell& cell) { return spread_bits(cell.y) | spread_bits(cell.x) << 1; }
 
-Cell cell_of(const Position& at, uint32_t steps) {
+Cell cell_of(const Coordinates& at, uint32_t steps) {
   return {step_of(at.longitude, kLongitudeMax, steps), step_of(at.latitude, kLatitudeMax, steps)};
 }
 
@@ -71,8 +71,8 @@ Cell neighbour(const Cell& cell, int dx, int dy, uint32_t steps) {
 // The smallest box of degrees that holds the shape.
 Edges bounds_of(const Shape& shape) {
   if (!shape.vertices.empty()) {
-    const auto [west, east] = std::ranges::minmax(shape.vertices, {}, &Position::longitude);
-    const auto [south, north] = std::ranges::minmax(shape.vertices, {}, &Position::latitude);
+    const auto [west, east] = std::ranges::minmax(shape.vertices, {}, &Coordinates::longitude);
+    const auto [south, north] = std::ranges::minmax(shape.vertices, {}, &Coordinates::latitude);
     return {west.longitude, east.longitude, south.latitude, north.latitude};
   }
   const double height = shape.is_box ? shape.height_m / 2 : shape.radius_m;
@@ -100,10 +100,10 @@ double reach_of(const Shape& shape, const Edges& bounds) {
 }
 
 // The even-odd rule: a ray from a point inside crosses an odd number of edges. The ray goes east.
-bool is_in_polygon(const Position& point, const std::vector<Position>& vertices) {
+bool is_in_polygon(const Coordinates& point, const std::vector<Coordinates>& vertices) {
   bool is_inside = false;
-  Position to = vertices.back();
-  for (const Position& from : vertices) {
+  Coordinates to = vertices.back();
+  for (const Coordinates& from : vertices) {
     if ((from.latitude > point.latitude) != (to.latitude > point.latitude)) {
       const double aside = (to.longitude - from.longitude) * (point.latitude - from.latitude) /
                            (to.latitude - from.latitude);
@@ -155,18 +155,18 @@ uint64_t bits_of(double score) {
 
 }  // namespace
 
-double score_of(const Position& position) {
+double score_of(const Coordinates& position) {
   return static_cast<double>(morton_code(cell_of(position, kStepsMax)));
 }
 
-Position position_of(double score) {
+Coordinates position_of(double score) {
   const uint64_t bits = bits_of(score);
   const Edges edges = edges_of({collect_bits(bits >> 1), collect_bits(bits)}, kStepsMax);
   return {std::clamp((edges.west + edges.east) / 2, -kLongitudeMax, kLongitudeMax),
           std::clamp((edges.south + edges.north) / 2, -kLatitudeMax, kLatitudeMax)};
 }
 
-double distance_m(const Position& a, const Position& b) {
+double distance_m(const Coordinates& a, const Coordinates& b) {
   const double v = std::sin((radians(b.longitude) - radians(a.longitude)) / 2);
   if (v == 0) return latitude_distance(a.latitude, b.latitude);
   const double from = radians(a.latitude), to = radians(b.latitude);
@@ -175,7 +175,7 @@ double distance_m(const Position& a, const Position& b) {
   return 2 * kEarthRadius * std::asin(std::sqrt(share));
 }
 
-void write_geohash(const Position& position, char* out) {
+void write_geohash(const Coordinates& position, char* out) {
   constexpr char kLetters[] = "0123456789bcdefghjkmnpqrstuvwxyz";
   constexpr uint32_t kBits = 2 * kStepsMax;
   const uint64_t bits = morton_code({step_of(position.longitude, kLongitudeMax, kStepsMax),
@@ -187,9 +187,9 @@ void write_geohash(const Position& position, char* out) {
   }
 }
 
-Shape Shape::polygon(std::vector<Position> vertices) {
+Shape Shape::polygon(std::vector<Coordinates> vertices) {
   double x = 0, y = 0, z = 0;
-  for (const Position& vertex : vertices) {
+  for (const Coordinates& vertex : vertices) {
     const double longitude = radians(vertex.longitude), latitude = radians(vertex.latitude);
     x += std::cos(latitude) * std::cos(longitude);
     y += std::cos(latitude) * std::sin(longitude);
@@ -199,7 +199,7 @@ Shape Shape::polygon(std::vector<Position> vertices) {
           .vertices = std::move(vertices)};
 }
 
-bool Shape::contains(const Position& point, double* distance) const {
+bool Shape::contains(const Coordinates& point, double* distance) const {
   if (!vertices.empty()) {
     if (!is_in_polygon(point, vertices)) return false;
     *distance = distance_m(center, point);

@@ -19,33 +19,33 @@ constexpr double kLongitudeMax = 180;
 constexpr double kLatitudeMax = 85.05112878;
 constexpr uint32_t kStepsMax = 26;  // bits of each coordinate
 
-struct Position {
+struct Coordinates {
   double longitude, latitude;  // degrees
 };
-inline bool is_valid(const Position& at) {
+inline bool is_valid(const Coordinates& at) {
   return at.longitude >= -kLongitudeMax && at.longitude <= kLongitudeMax &&
          at.latitude >= -kLatitudeMax && at.latitude <= kLatitudeMax;
 }
 
-double score_of(const Position& position);
-Position position_of(double score);  // the middle of its cell
-double distance_m(const Position& a, const Position& b);
+double score_of(const Coordinates& position);
+Coordinates position_of(double score);  // the middle of its cell
+double distance_m(const Coordinates& a, const Coordinates& b);
 // GEOHASH: the common text form, 11 letters, which goes over latitudes of +-90.
 constexpr size_t kGeohashLetters = 11;
-void write_geohash(const Position& position, char* out);
+void write_geohash(const Coordinates& position, char* out);
 
 // What a search covers: a circle, a box as wide and high as that at its middle, or a polygon. The
 // edges of a polygon are straight lines between pairs of degrees, as on Valkey.
 struct Shape {
-  Position center;
+  Coordinates center;
   bool is_box = false;
   double radius_m = 0, width_m = 0, height_m = 0;
-  std::vector<Position> vertices = {};  // empty: it is no polygon
+  std::vector<Coordinates> vertices = {};  // empty: it is no polygon
 
   // Its center is the mean of the vertices, taken in space. REQUIRES: there is a vertex.
-  static Shape polygon(std::vector<Position> vertices);
+  static Shape polygon(std::vector<Coordinates> vertices);
   // Whether it holds a point; then sets the distance from the center.
-  bool contains(const Position& point, double* distance) const;
+  bool contains(const Coordinates& point, double* distance) const;
 };
 
 // The scores from `first` to before `end`: a cell.

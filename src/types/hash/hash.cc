@@ -51,9 +51,9 @@ size_t HashView::living() const { return table_ != nullptr ? table_->living(now_
 
 std::optional<HashText> HashView::value(Bytes field) const {
   if (table_ != nullptr) {
-    const MemberPlace place = table_->find(field);
-    if (!place || (*place).deadline_ms < now_ms_) return std::nullopt;
-    return field_of(*place).value;
+    const MemberLocation location = table_->find(field);
+    if (!location || (*location).deadline_ms < now_ms_) return std::nullopt;
+    return field_of(*location).value;
   }
   const View view(pack_);
   const size_t at = value_at(view, Element(field));
@@ -66,13 +66,13 @@ std::optional<int64_t> HashView::deadline_ms(Bytes field) const {
     if (value_at(View(pack_), Element(field)) == listpack::kNone) return std::nullopt;
     return kNoDeadline;
   }
-  const MemberPlace place = table_->find(field);
-  if (!place || (*place).deadline_ms < now_ms_) return std::nullopt;
-  return (*place).deadline_ms;
+  const MemberLocation location = table_->find(field);
+  if (!location || (*location).deadline_ms < now_ms_) return std::nullopt;
+  return (*location).deadline_ms;
 }
 
 std::optional<HashField> HashView::random() const {
-  return LivingDraws<HashView, HashField>(*this).next();
+  return LiveSampler<HashView, HashField>(*this).next();
 }
 
 std::optional<HashField> HashView::try_random() const {
@@ -84,9 +84,9 @@ std::optional<HashField> HashView::try_random() const {
     field.value = view.read(&at);
     return field;
   }
-  const MemberPlace place = table_->try_random_living(now_ms_);
-  if (!place) return std::nullopt;
-  return field_of(*place);
+  const MemberLocation location = table_->try_random_living(now_ms_);
+  if (!location) return std::nullopt;
+  return field_of(*location);
 }
 
 // -- HashEdit
@@ -97,18 +97,18 @@ HashEdit::~HashEdit() {
 
 std::optional<HashText> HashEdit::value(Bytes field) const {
   if (table_ == nullptr) return found_ ? view().value(field) : std::nullopt;
-  const MemberPlace place = find(field);
-  if (!place || is_due(place)) return std::nullopt;
+  const MemberLocation location = find(field);
+  if (!location || is_expired(location)) return std::nullopt;
   HashText text;
-  text.bytes = (*place).value;
+  text.bytes = (*location).value;
   return text;
 }
 
 std::optional<int64_t> HashEdit::deadline_ms(Bytes field) const {
   if (table_ == nullptr) return found_ ? view().deadline_ms(field) : std::nullopt;
-  const MemberPlace place = find(field);
-  if (!place || is_due(place)) return std::nullopt;
-  return (*place).deadline_ms;
+  const MemberLocation location = find(field);
+  if (!location || is_expired(location)) return std::nullopt;
+  return (*location).deadline_ms;
 }
 
 // From here on it is a table. False: no memory.
@@ -129,7 +129,7 @@ bool HashEdit::promote() {
   if (keyspace_.reform(
           db_, key_, found_,
           {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = table}) !=
-      Written::kOk) {
+      WriteResult::kOk) {
     keyspace_.heap().discard(table);
     return false;
   }
@@ -137,27 +137,27 @@ bool HashEdit::promote() {
   return true;
 }
 
-std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> words, Event event,
+std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Event event,
                                               size_t* added) {
-  DEBUG_ASSERT(!there() && words.size() % 2 == 0);
+  DEBUG_ASSERT(!there() && pairs.size() % 2 == 0);
   constexpr size_t kEntryOverhead = 10;  // bytes that an entry of a pack has beside its text
   size_t bytes = listpack::kEmptyBytes;
-  for (Bytes word : words) {
+  for (Bytes word : pairs) {
     if (word.size() > limits_.text_bytes) return std::nullopt;
     bytes += word.size() + kEntryOverhead;
   }
-  if (bytes > kNewPackMax || words.size() / 2 > limits_.fields) return std::nullopt;
+  if (bytes > kNewPackMax || pairs.size() / 2 > limits_.fields) return std::nullopt;
   NewPack pack;
   ASSERT(listpack::create(pack, listpack::Nothing()));
   *added = 0;
-  for (size_t i = 0; i < words.size(); i += 2) {
-    *added += set_pair(pack, words[i], words[i + 1]) == Set::kAdded;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    *added += set_pair(pack, pairs[i], pairs[i + 1]) == Set::kAdded;
   }
-  const Written written = keyspace_.put(
+  const WriteResult written = keyspace_.put(
       db_, key_, found_,
       {.type = Type::kHash, .encoding = Encoding::kListpack, .bytes = View(pack.data()).pack()},
       kNoExpiry, event);
-  return written == Written::kOk ? Set::kAdded : Set::kNoMemory;
+  return written == WriteResult::kOk ? Set::kAdded : Set::kNoMemory;
 }
 
 HashEdit::Set HashEdit::set(Bytes field, Bytes value, int64_t deadline_ms) {
@@ -193,18 +193,18 @@ HashEdit::Set HashEdit::set_in_pack(Bytes field, Bytes value) {
 }
 
 HashEdit::Set HashEdit::set_in_table(Bytes field, Bytes value, int64_t deadline_ms) {
-  const MemberPlace place = find(field);
-  if (!place) {
+  const MemberLocation location = find(field);
+  if (!location) {
     if (deadline_ms == kKeepDeadline) deadline_ms = kNoDeadline;
-    table_->insert(place, field, value, deadline_ms);
+    table_->insert(location, field, value, deadline_ms);
     armed_ |= deadline_ms != kNoDeadline;
     return Set::kAdded;
   }
-  const bool due = is_due(place);
-  if (deadline_ms == kKeepDeadline) deadline_ms = due ? kNoDeadline : (*place).deadline_ms;
+  const bool expired = is_expired(location);
+  if (deadline_ms == kKeepDeadline) deadline_ms = expired ? kNoDeadline : (*location).deadline_ms;
   armed_ |= deadline_ms != kNoDeadline;
-  table_->set(place, value, deadline_ms);
-  return due ? Set::kAdded : Set::kUpdated;
+  table_->set(location, value, deadline_ms);
+  return expired ? Set::kAdded : Set::kUpdated;
 }
 
 bool HashEdit::set_deadline(Bytes field, int64_t deadline_ms) {
@@ -212,9 +212,9 @@ bool HashEdit::set_deadline(Bytes field, int64_t deadline_ms) {
     if (deadline_ms == kNoDeadline) return true;
     if (!promote()) return false;
   }
-  const MemberPlace place = find(field);
-  ASSERT(place && !is_due(place));
-  table_->set_deadline(place, deadline_ms);
+  const MemberLocation location = find(field);
+  ASSERT(location && !is_expired(location));
+  table_->set_deadline(location, deadline_ms);
   armed_ |= deadline_ms != kNoDeadline;
   return true;
 }
@@ -229,9 +229,9 @@ bool HashEdit::erase(Bytes field) {
     listpack::erase(blob, at, 2);
     return true;
   }
-  const MemberPlace place = find(field);
-  if (!place || is_due(place)) return false;
-  table_->erase(place);
+  const MemberLocation location = find(field);
+  if (!location || is_expired(location)) return false;
+  table_->erase(location);
   return true;
 }
 
@@ -253,7 +253,7 @@ bool HashEdit::committed(std::initializer_list<Event> events) {
 
 bool HashEdit::store_table(Event event) {
   const Value value = {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = table_};
-  if (keyspace_.put(db_, key_, found_, value, kNoExpiry, event) != Written::kOk) return false;
+  if (keyspace_.put(db_, key_, found_, value, kNoExpiry, event) != WriteResult::kOk) return false;
   new_table_ = false;
   found_ = keyspace_.peek(db_, key_);
   return true;

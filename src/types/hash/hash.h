@@ -132,7 +132,7 @@ class HashEdit {
   Set set(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
   // A hash of these fields and values, in turn, by one insert. REQUIRES: !there(). Nothing: they
   // are too many or too long; nothing changed.
-  std::optional<Set> create(std::span<const Bytes> words, Event event, size_t* added);
+  std::optional<Set> create(std::span<const Bytes> pairs, Event event, size_t* added);
   // A command is about to set so many fields. Redis chooses the encoding by that, even if some are
   // the same.
   void named(size_t fields) {
@@ -147,8 +147,10 @@ class HashEdit {
   [[nodiscard]] bool committed(Event event) { return committed({event}); }
 
  private:
-  MemberPlace find(Bytes field) const { return table_->find(field); }
-  bool is_due(const MemberPlace& place) const { return (*place).deadline_ms < keyspace_.now_ms(); }
+  MemberLocation find(Bytes field) const { return table_->find(field); }
+  bool is_expired(const MemberLocation& location) const {
+    return (*location).deadline_ms < keyspace_.now_ms();
+  }
   bool promote();
   bool store_table(Event event);
   Set set_in_pack(Bytes field, Bytes value);

@@ -55,9 +55,9 @@ bool HashBuilder::add(Bytes field, Bytes value, int64_t deadline_ms) {
     if (fits && append(storage, Elements(pair))) return true;
     make_table();
   }
-  const MemberPlace place = table_->find(field);
-  if (place) return false;
-  table_->insert(place, field, value, deadline_ms);
+  const MemberLocation location = table_->find(field);
+  if (location) return false;
+  table_->insert(location, field, value, deadline_ms);
   return true;
 }
 

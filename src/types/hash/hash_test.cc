@@ -57,7 +57,7 @@ std::string some_text(std::mt19937_64& random) {
   }
 }
 
-void forget_due(Fields& model, int64_t now_ms) {
+void forget_expired(Fields& model, int64_t now_ms) {
   std::erase_if(model, [&](const auto& pair) { return pair.second.deadline_ms < now_ms; });
 }
 
@@ -130,7 +130,7 @@ void run_random(const HashLimits& limits, bool deadlines, size_t names, uint64_t
     }
     if (random() % 20 == 0) {
       s.keyspace.set_now_ms(now_ms + static_cast<int64_t>(random() % 30));
-      forget_due(model, s.keyspace.now_ms());
+      forget_expired(model, s.keyspace.now_ms());
       if (random() % 3 == 0) {
         while (s.keyspace.upkeep().run(1'000'000)) {
         }
@@ -210,7 +210,7 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
       CHECK(hash.size() == each.fields);
       CHECK(hash.value().encoding == each.encoding);
       REQUIRE(s.keyspace.put(0, s.key, {}, hash.value(), kNoExpiry, Event::kRestore) ==
-              Written::kOk);
+              WriteResult::kOk);
       hash.stored();
     }
     check_same(s, model);
@@ -236,7 +236,8 @@ TEST_CASE("a large hash goes at once and is freed in slices") {
   {
     HashBuilder hash(s.keyspace.heap(), {.fields = 512, .text_bytes = 64});
     for (size_t i = 0; i < kFields; i++) hash.add("field" + std::to_string(i), "value");
-    REQUIRE(s.keyspace.put(0, s.key, {}, hash.value(), kNoExpiry, Event::kRestore) == Written::kOk);
+    REQUIRE(s.keyspace.put(0, s.key, {}, hash.value(), kNoExpiry, Event::kRestore) ==
+            WriteResult::kOk);
     hash.stored();
   }
   const size_t full = s.keyspace.heap().used_bytes();

@@ -92,14 +92,14 @@ bool for_each_run(Bytes hll, const Visit& visit) {
 }
 
 // The run that holds a register.
-struct RunPlace {
+struct RunLocation {
   size_t at;
   size_t previous;  // where the run before it begins, or kHeaderBytes
   size_t first;     // register
   Run run;          // no registers: not found, the bytes are corrupt
 };
-RunPlace find_run(Bytes hll, uint32_t index) {
-  RunPlace place{kHeaderBytes, kHeaderBytes, 0, {1, 0, 0}};
+RunLocation find_run(Bytes hll, uint32_t index) {
+  RunLocation place{kHeaderBytes, kHeaderBytes, 0, {1, 0, 0}};
   while (place.at < hll.size()) {
     place.run = run_at(hll, place.at);
     if (place.run.registers == 0 || index < place.first + place.run.registers) return place;
@@ -181,7 +181,7 @@ Rank rank_of(Bytes element) {
 
 int get(Bytes hll, uint32_t index) {
   if (is_dense(hll)) return get_dense(hll, index);
-  const RunPlace place = find_run(hll, index);
+  const RunLocation place = find_run(hll, index);
   return place.run.registers == 0 ? -1 : place.run.value;
 }
 
@@ -192,7 +192,7 @@ bool raise_dense(char* hll, Rank rank) {
 }
 
 bool raise_sparse(std::string* hll, Rank rank, size_t sparse_bytes_max) {
-  const RunPlace place = find_run(*hll, rank.index);
+  const RunLocation place = find_run(*hll, rank.index);
   const Run& run = place.run;
   if (run.registers == 0) return false;
   if (run.value >= rank.value) return true;

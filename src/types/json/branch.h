@@ -17,7 +17,7 @@ namespace cobnut::json {
 // A value becomes a branch above this size, and is packed again below half of it.
 constexpr size_t kPackedBytesMax = 16 << 10;
 
-struct Leaf {
+struct BranchLeaf {
   char* data = nullptr;
   uint32_t size = 0;
   uint32_t whole_bytes = 0;  // with the branches that it points to
@@ -46,22 +46,22 @@ struct Branch {
     }
   }
 
-  // The index of the first element in a leaf of an array. Leaf::first counts from any origin, and
-  // may wrap around. So a change near the front renumbers only the leaves before it.
-  uint32_t first_index(const Leaf& leaf) const { return leaf.first - leaves[0].first; }
+  // The index of the first element in a leaf of an array. BranchLeaf::first counts from any origin,
+  // and may wrap around. So a change near the front renumbers only the leaves before it.
+  uint32_t first_index(const BranchLeaf& leaf) const { return leaf.first - leaves[0].first; }
   uint32_t leaf_with(uint64_t index) const {  // the last one, if the array has no such element
     const auto after = std::ranges::upper_bound(
-        leaves, index, {}, [&](const Leaf& leaf) { return first_index(leaf); });
+        leaves, index, {}, [&](const BranchLeaf& leaf) { return first_index(leaf); });
     return static_cast<uint32_t>(after - leaves.begin() - 1);
   }
 
   Bytes text() const { return {leaves[0].data, whole_bytes}; }  // of a string
 
-  std::span<Leaf> leaves;
-  std::span<Leaf> room;       // the block around `leaves`, which may grow at both ends
-  std::span<uint32_t> slots;  // a power of two
-  size_t whole_bytes = 0;     // of all leaves
-  uint32_t count = 0;         // of all leaves
+  std::span<BranchLeaf> leaves;
+  std::span<BranchLeaf> room;  // the block around `leaves`, which may grow at both ends
+  std::span<uint32_t> slots;   // a power of two
+  size_t whole_bytes = 0;      // of all leaves
+  uint32_t count = 0;          // of all leaves
   uint32_t slots_used = 0;
   bool is_object = false;
   Branch *previous = nullptr, *next = nullptr;  // all branches of the document

@@ -14,11 +14,11 @@ Child element_of(Node array, uint32_t index) {
   return *find_element(array, index, &passed);
 }
 
-Edit edit_at(const Place& place, Edit::Kind kind, const char* value = nullptr) {
-  return {place.parent, place.begin, value, place.run, place.index, 1, kind};
+Edit edit_at(const Location& location, Edit::Kind kind, const char* value = nullptr) {
+  return {location.parent, location.begin, value, location.run, location.index, 1, kind};
 }
 
-Edit edit_at_end(const Place& container, Edit::Kind kind, Bytes values, uint32_t index,
+Edit edit_at_end(const Location& container, Edit::Kind kind, Bytes values, uint32_t index,
                  uint32_t count) {
   const auto run = static_cast<uint32_t>(container.value.runs() - 1);
   return {&container, container.value.run(run).end(), values.begin(), run, index, count, kind};
@@ -54,23 +54,23 @@ void Change::note(Edit edit, size_t growth) {
   growth_ += growth;
 }
 
-void Change::replace(const Place& place, Bytes value) {
-  note(edit_at(place, Edit::Kind::kReplace, value.begin()),
-       beyond(value.size(), place.value.whole_size()));
+void Change::replace(const Location& location, Bytes value) {
+  note(edit_at(location, Edit::Kind::kReplace, value.begin()),
+       beyond(value.size(), location.value.whole_size()));
 }
 
-void Change::extend(const Place& string, Node suffix) {
+void Change::extend(const Location& string, Node suffix) {
   note(edit_at(string, Edit::Kind::kExtend, suffix.begin()), suffix.size());
 }
 
-void Change::add(const Place& object, Bytes name, Bytes value) {
-  work_.spend_place();
+void Change::add(const Location& object, Bytes name, Bytes value) {
+  work_.spend_location();
   const auto number = static_cast<uint32_t>(names_.size());
   names_.push_back(name);
   note(edit_at_end(object, Edit::Kind::kAdd, value, number, 1), 1 + name.size() + value.size());
 }
 
-void Change::insert(const Place& array, uint32_t index, Bytes values, uint32_t count) {
+void Change::insert(const Location& array, uint32_t index, Bytes values, uint32_t count) {
   Edit edit = edit_at_end(array, Edit::Kind::kInsert, values, index, count);
   if (index < array.value.count()) {
     const Child next = element_of(array.value, index);
@@ -80,14 +80,14 @@ void Change::insert(const Place& array, uint32_t index, Bytes values, uint32_t c
   note(edit, values.size());
 }
 
-void Change::trim(const Place& array, uint32_t index, uint32_t count) {
+void Change::trim(const Location& array, uint32_t index, uint32_t count) {
   if (count == 0) return replace(array, kPackedEmptyArray);
   note(edit_at_end(array, Edit::Kind::kTrim, {}, index, count), 0);
 }
 
-void Change::remove(const Place& place) {
-  root_removals_ += place.depth == 1;
-  note(edit_at(place, Edit::Kind::kRemove), 0);
+void Change::remove(const Location& location) {
+  root_removals_ += location.depth == 1;
+  note(edit_at(location, Edit::Kind::kRemove), 0);
 }
 
 // ---- edits are applied
@@ -113,7 +113,7 @@ void Change::prepare_edits() {
       cut_elements(*edit.container, 0, edit.index);
       cut_elements(*edit.container, edit.index + edit.count, edit.container->value.count());
     }
-    for (const Place* around = edit.container;
+    for (const Location* around = edit.container;
          around != nullptr && !std::exchange(around->is_patched, true); around = around->parent)
       edits_.push_back(edit_at(*around, Edit::Kind::kDescend));
   }
@@ -123,7 +123,7 @@ void Change::prepare_edits() {
   });
 }
 
-void Change::cut_elements(const Place& array, uint32_t first, uint32_t end) {
+void Change::cut_elements(const Location& array, uint32_t first, uint32_t end) {
   while (first < end) {
     Edit cut = edit_at(array.below(element_of(array.value, first)), Edit::Kind::kRemove);
     const bool is_last_run = cut.run + 1 == array.value.runs();

@@ -25,9 +25,9 @@ struct Edit {
   // Edits at one address are applied in this order. kDescend exists only inside of apply().
   enum class Kind : uint8_t { kAdd, kInsert, kRemove, kReplace, kExtend, kTrim, kDescend };
 
-  const Place* container;  // nullptr: it concerns the root
-  const char* at;          // where the child begins, or where new children go
-  const char* values;      // one after another
+  const Location* container;  // nullptr: it concerns the root
+  const char* at;             // where the child begins, or where new children go
+  const char* values;         // one after another
   uint32_t run;
   uint32_t index;  // as in Child. For kAdd, it numbers the names of the Change
   uint32_t count;  // of the children that it concerns. For kTrim, of those that stay
@@ -47,12 +47,12 @@ class Change {
   Change(Node root, const Naming& naming, Work& work)
       : root_(root), naming_(naming), work_(work), edits_(work.memory()), names_(work.memory()) {}
 
-  void replace(const Place& place, Bytes value);
-  void extend(const Place& string, Node suffix);
-  void add(const Place& object, Bytes name, Bytes value);  // REQUIRES: it lacks the name
-  void insert(const Place& array, uint32_t index, Bytes values, uint32_t count);
-  void trim(const Place& array, uint32_t index, uint32_t count);  // only these elements stay
-  void remove(const Place& place);                                // REQUIRES: it is not the root
+  void replace(const Location& location, Bytes value);
+  void extend(const Location& string, Node suffix);
+  void add(const Location& object, Bytes name, Bytes value);  // REQUIRES: it lacks the name
+  void insert(const Location& array, uint32_t index, Bytes values, uint32_t count);
+  void trim(const Location& array, uint32_t index, uint32_t count);  // only these elements stay
+  void remove(const Location& location);                             // REQUIRES: it is not the root
   void note_depth(uint32_t depth) { depth_ = std::max(depth_, depth); }  // that a new value reaches
 
   std::span<const Edit> edits() const { return edits_; }  // void after apply()
@@ -73,7 +73,7 @@ class Change {
 
   void note(Edit edit, size_t growth);
   void prepare_edits();
-  void cut_elements(const Place& array, uint32_t first, uint32_t end);
+  void cut_elements(const Location& array, uint32_t first, uint32_t end);
 
   Edits edits_in(const char* container) const;
   void rewrite(Node container, Buffer& out);
@@ -94,6 +94,6 @@ class Change {
 
 // Merges a patch into the values at these places, by RFC 7396. If the edits for two of them
 // collide, the earlier place wins.
-void merge(Change& change, std::span<const Place* const> places, Node patch, Work& work);
+void merge(Change& change, std::span<const Location* const> locations, Node patch, Work& work);
 
 }  // namespace cobnut::json

@@ -34,19 +34,19 @@ void make_edits(Change& change, Node root, Work& work, uint64_t seed) {
   const Node value(kValues[random() % std::size(kValues)].data());
   const uint64_t kind = random() % 6;
   if (kind == 0) return merge(change, matches, value, work);
-  for (const Place* place : matches) {
-    const Node old = place->value;
+  for (const Location* location : matches) {
+    const Node old = location->value;
     const uint32_t count = old.is_container() ? old.count() : 0, index = random() % (count + 1);
     const Bytes name = work.keep("k" + std::to_string(random() % 300));
-    if (kind <= 2 && place->parent != nullptr) {
-      kind == 1 ? change.remove(*place) : change.replace(*place, value.bytes());
+    if (kind <= 2 && location->parent != nullptr) {
+      kind == 1 ? change.remove(*location) : change.replace(*location, value.bytes());
     } else if (old.is(Kind::kArray)) {
-      kind == 3 ? change.trim(*place, index, random() % (count - index + 1))
-                : change.insert(*place, index, value.bytes(), 1);
+      kind == 3 ? change.trim(*location, index, random() % (count - index + 1))
+                : change.insert(*location, index, value.bytes(), 1);
     } else if (old.is(Kind::kObject) && !work.member(old, name)) {
-      change.add(*place, name, value.bytes());
+      change.add(*location, name, value.bytes());
     } else if (old.is(Kind::kString) && value.is(Kind::kString)) {
-      change.extend(*place, value);
+      change.extend(*location, value);
     }
   }
 }

@@ -21,16 +21,16 @@ char* block_of(T* items) {
 }
 
 // These leaves of an array are new. It renumbers them, and the shorter side of the others.
-void number_elements(std::span<Leaf> leaves, size_t first, size_t end) {
+void number_elements(std::span<BranchLeaf> leaves, size_t first, size_t end) {
   if (first < leaves.size() - end) {
     for (size_t i = end; i-- > 0;) leaves[i].first = leaves[i + 1].first - leaves[i].count;
     return;
   }
   uint32_t index = first == 0 ? 0 : leaves[first - 1].first + leaves[first - 1].count;
-  for (Leaf& leaf : leaves.subspan(first)) leaf.first = index, index += leaf.count;
+  for (BranchLeaf& leaf : leaves.subspan(first)) leaf.first = index, index += leaf.count;
 }
 
-void move_leaves(Leaf* to, std::span<const Leaf> leaves) {
+void move_leaves(BranchLeaf* to, std::span<const BranchLeaf> leaves) {
   if (to != leaves.data() && !leaves.empty()) memmove(to, leaves.data(), leaves.size_bytes());
 }
 
@@ -67,7 +67,7 @@ char* Document::put_branch(char* to, Node value) {
       Branch{.is_object = value.is(Kind::kObject), .next = branches_};
   if (branches_ != nullptr) branches_->previous = branch;
   branches_ = branch;
-  std::vector<Leaf> leaves;
+  std::vector<BranchLeaf> leaves;
   if (value.is(Kind::kString)) {
     const auto size = static_cast<uint32_t>(branch->whole_bytes = value.text().size());
     leaves.push_back({.data = allocate(size), .size = size, .whole_bytes = size});
@@ -85,7 +85,7 @@ char* Document::put_branch(char* to, Node value) {
 
 // A leaf that is only a little too large stays whole. Insertions at one place would otherwise cut
 // off a leaf of one element each.
-void Document::cut_leaves(Branch& branch, Bytes children, std::vector<Leaf>& to) {
+void Document::cut_leaves(Branch& branch, Bytes children, std::vector<BranchLeaf>& to) {
   const uint32_t count_max = branch.is_object ? kLeafMembers : kLeafElements;
   size_t size = 0, count = 0;
   each_in_run(children, branch.is_object, [&](const Child& child) {
@@ -104,8 +104,8 @@ void Document::cut_leaves(Branch& branch, Bytes children, std::vector<Leaf>& to)
   if (count > 0) to.push_back(make_leaf(branch, children));
 }
 
-Leaf Document::make_leaf(Branch& branch, Bytes children) {
-  Leaf leaf;
+BranchLeaf Document::make_leaf(Branch& branch, Bytes children) {
+  BranchLeaf leaf;
   each_in_run(children, branch.is_object, [&](const Child& child) {
     leaf.size += static_cast<uint32_t>(size_in_leaf(child));
     if (child.value.is_branch()) leaf.whole_bytes += child.value.branch()->whole_bytes;
@@ -131,18 +131,19 @@ Leaf Document::make_leaf(Branch& branch, Bytes children) {
 
 // Only the shorter side of the other leaves moves, while there is room for that.
 void Document::splice_leaves(Branch& branch, size_t first, size_t end,
-                             std::span<const Leaf> leaves) {
-  const std::span<Leaf> before = branch.leaves.first(first), after = branch.leaves.subspan(end);
-  const std::span<Leaf> old_room = branch.room;
+                             std::span<const BranchLeaf> leaves) {
+  const std::span<BranchLeaf> before = branch.leaves.first(first),
+                              after = branch.leaves.subspan(end);
+  const std::span<BranchLeaf> old_room = branch.room;
   const ptrdiff_t count = std::ssize(before) + std::ssize(leaves) + std::ssize(after);
   ptrdiff_t begin = before.data() - old_room.data();
   if (before.size() < after.size()) begin += std::ssize(branch.leaves) - count;
   if (begin < 0 || begin + count > std::ssize(old_room) || count < std::ssize(old_room) / 4) {
     begin = count / 16;
     const auto size = static_cast<size_t>(count + 2 * begin + 1);
-    branch.room = {reinterpret_cast<Leaf*>(allocate(size * sizeof(Leaf))), size};
+    branch.room = {reinterpret_cast<BranchLeaf*>(allocate(size * sizeof(BranchLeaf))), size};
   }
-  Leaf* const all = branch.room.data() + begin;
+  BranchLeaf* const all = branch.room.data() + begin;
   move_leaves(all, before);
   move_leaves(all + first + leaves.size(), after);
   move_leaves(all + first, leaves);
@@ -153,9 +154,9 @@ void Document::splice_leaves(Branch& branch, size_t first, size_t end,
 
 // Makes lookups find the members of all leaves from this one on.
 void Document::index_members(Branch& branch, size_t first) {
-  std::span<Leaf>& leaves = branch.leaves;
+  std::span<BranchLeaf>& leaves = branch.leaves;
   size_t used = branch.slots_used;
-  for (const Leaf& leaf : leaves.subspan(first)) used += leaf.count;
+  for (const BranchLeaf& leaf : leaves.subspan(first)) used += leaf.count;
   if (used >= branch.slots.size() / 4 * 3 || branch.count < branch.slots_used / 4) {
     clear_slots(branch);
     first = 0;
@@ -171,9 +172,9 @@ void Document::index_members(Branch& branch, size_t first) {
 }
 
 void Document::clear_slots(Branch& branch) {
-  const std::span<Leaf> leaves = branch.leaves;
+  const std::span<BranchLeaf> leaves = branch.leaves;
   const auto end = std::remove_if(leaves.begin() + 1, leaves.end(),
-                                  [](const Leaf& leaf) { return leaf.count == 0; });
+                                  [](const BranchLeaf& leaf) { return leaf.count == 0; });
   splice_leaves(branch, static_cast<size_t>(end - leaves.begin()), leaves.size(), {});
   release(block_of(branch.slots.data()), branch.slots.size_bytes());
   const size_t count = std::bit_ceil(size_t{branch.count} * 3 / 2 + 4);
@@ -186,7 +187,7 @@ void Document::clear_slots(Branch& branch) {
 
 // An object gets new members only at its end. So only its last leaf is ever cut.
 void Document::Rewrite::set_leaf(uint32_t number, Bytes children, bool has_new_children) {
-  Leaf& old = branch_.leaves[number];
+  BranchLeaf& old = branch_.leaves[number];
   document_.free_leaf(branch_, old);
   if (branch_.is_object && !has_new_children) {
     old = document_.make_leaf(branch_, children);
@@ -214,7 +215,7 @@ void Document::Rewrite::finish() {
 }
 
 void Document::extend(Branch& string, Bytes suffix) {
-  Leaf& leaf = string.leaves[0];
+  BranchLeaf& leaf = string.leaves[0];
   const size_t size = string.whole_bytes + suffix.size();
   if (size > leaf.size) {
     const size_t room = size + size / 8;
@@ -227,7 +228,7 @@ void Document::extend(Branch& string, Bytes suffix) {
 
 // ---- freeing them
 
-void Document::free_leaf(Branch& branch, const Leaf& leaf) {
+void Document::free_leaf(Branch& branch, const BranchLeaf& leaf) {
   release(leaf.data, leaf.size);
   branch.count -= leaf.count;
   branch.whole_bytes -= leaf.whole_bytes;
@@ -237,7 +238,7 @@ void Document::free_branches(Node value) {
   if (!value.is_branch()) return;
   Branch& branch = *value.branch();
   const auto free_child = [&](const Child& child) { return free_branches(child.value), true; };
-  for (const Leaf& leaf : branch.leaves) {
+  for (const BranchLeaf& leaf : branch.leaves) {
     if (leaf.whole_bytes > leaf.size) each_in_run(leaf.bytes(), branch.is_object, free_child);
     free_leaf(branch, leaf);
   }
@@ -255,7 +256,7 @@ void Document::unlink(Branch& branch) {
 
 bool Document::free_some(size_t leaves) {
   for (; leaves > 0 && branches_ != nullptr; leaves--) {
-    std::span<Leaf>& left = branches_->leaves;
+    std::span<BranchLeaf>& left = branches_->leaves;
     if (left.empty()) {
       unlink(*branches_);
     } else {

@@ -43,7 +43,7 @@ class Document final : public Collection {
     Document& document_;
     Branch& branch_;
     size_t first_ = 0, end_ = 0;  // of the leaves that `leaves_` replace
-    std::vector<Leaf> leaves_;
+    std::vector<BranchLeaf> leaves_;
     bool moves_indexes_ = false;
   };
   void extend(Branch& string, Bytes suffix);
@@ -55,10 +55,10 @@ class Document final : public Collection {
   static constexpr uint32_t kLeafElements = 256, kLeafMembers = 32;
 
   char* put_branch(char* to, Node value);
-  void cut_leaves(Branch& branch, Bytes children, std::vector<Leaf>& to);
-  Leaf make_leaf(Branch& branch, Bytes children);
-  void free_leaf(Branch& branch, const Leaf& leaf);
-  void splice_leaves(Branch& branch, size_t first, size_t end, std::span<const Leaf> leaves);
+  void cut_leaves(Branch& branch, Bytes children, std::vector<BranchLeaf>& to);
+  BranchLeaf make_leaf(Branch& branch, Bytes children);
+  void free_leaf(Branch& branch, const BranchLeaf& leaf);
+  void splice_leaves(Branch& branch, size_t first, size_t end, std::span<const BranchLeaf> leaves);
   void index_members(Branch& branch, size_t first);
   void clear_slots(Branch& branch);
   void unlink(Branch& branch);

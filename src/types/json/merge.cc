@@ -27,23 +27,23 @@ class Merger {
   Merger(Change& change, Work& work, bool may_collide)
       : change_(change), work_(work), may_collide_(may_collide), claimed_(work.memory()) {}
 
-  void merge(const Place& place, Node patch) {
-    if (patch.is(Kind::kObject) && place.value.is(Kind::kObject)) {
-      MemberFinder members(place.value, patch, work_);
+  void merge(const Location& location, Node patch) {
+    if (patch.is(Kind::kObject) && location.value.is(Kind::kObject)) {
+      MemberFinder members(location.value, patch, work_);
       each_child(patch, [&](const Child& member) {
-        merge_member(place, members.find(member.name()), member);
+        merge_member(location, members.find(member.name()), member);
         return !work_.failed();
       });
-    } else if (claim(place.value)) {
-      if (place.kept == nullptr) work_.spend_place();
-      change_.replace(place, as_new_value(patch));
+    } else if (claim(location.value)) {
+      if (location.kept == nullptr) work_.spend_location();
+      change_.replace(location, as_new_value(patch));
     }
   }
 
  private:
-  void merge_member(const Place& object, const std::optional<Child>& old, const Child& member) {
+  void merge_member(const Location& object, const std::optional<Child>& old, const Child& member) {
     if (member.value.is(Kind::kNull)) {
-      if (old && claim(old->value) && work_.spend_place()) change_.remove(object.below(*old));
+      if (old && claim(old->value) && work_.spend_location()) change_.remove(object.below(*old));
     } else if (old) {
       merge(object.below(*old), member.value);
     } else if (claim(object.value, member.name())) {
@@ -77,12 +77,14 @@ class Merger {
 
 }  // namespace
 
-void merge(Change& change, std::span<const Place* const> places, Node patch, Work& work) {
-  const auto differs = [&](const Place* place) { return place->depth != places[0]->depth; };
-  Merger merger(change, work, std::ranges::any_of(places, differs));
+void merge(Change& change, std::span<const Location* const> locations, Node patch, Work& work) {
+  const auto differs = [&](const Location* location) {
+    return location->depth != locations[0]->depth;
+  };
+  Merger merger(change, work, std::ranges::any_of(locations, differs));
   work.allow_for(patch.size());
-  for (const Place* place : places) {
-    if (!work.failed()) merger.merge(*place, patch);
+  for (const Location* location : locations) {
+    if (!work.failed()) merger.merge(*location, patch);
   }
 }
 

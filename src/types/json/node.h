@@ -1,7 +1,7 @@
 // A value inside a packed document, for reading. README.md has the layout and its reasons.
 //
-// Packed bytes exist only in memory, and only this folder writes them. So nothing here checks them.
-// Any number of threads may read one document.
+// Packed bytes exist only in memory, and only this directory writes them. So nothing here checks
+// them. Any number of threads may read one document.
 #pragma once
 
 #include <array>

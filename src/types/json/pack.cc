@@ -20,7 +20,7 @@ constexpr size_t kKeptTextMax = 32 << 10;
 
 class TextPacker {
  public:
-  TextPacker(const PackHow& how, Buffer& out) : how_(how), out_(out) {}
+  TextPacker(const PackOptions& how, Buffer& out) : how_(how), out_(out) {}
 
   [[gnu::always_inline]] void write(dom::element value, uint32_t depth) {
     using enum dom::element_type;
@@ -85,11 +85,11 @@ class TextPacker {
     writer.end();
   }
 
-  const PackHow& how_;
+  const PackOptions& how_;
   Buffer& out_;
 };
 
-Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackHow& how, Buffer& out) {
+Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackOptions& how, Buffer& out) {
   constexpr char kTooLarge[] = "the JSON text is too large for the memory that is left";
   dom::element root;
   simdjson::error_code error =
@@ -111,7 +111,7 @@ Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackHow& how, 
 
 }  // namespace
 
-Result<uint32_t> pack(Bytes text, const PackHow& how, Buffer& out) {
+Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out) {
   if (const std::optional<int64_t> number = parse_int(text);
       number && out.room(kScalarRoom) != nullptr)
     return write_integer(out, *number), 0;

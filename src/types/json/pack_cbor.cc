@@ -147,7 +147,7 @@ class CborPacker {
 
 }  // namespace
 
-bool pack_cbor(Bytes cbor, const PackHow& how, Buffer& out) {
+bool pack_cbor(Bytes cbor, const PackOptions& how, Buffer& out) {
   CborPacker packer(cbor, how.naming, out);
   return packer.value(how.depth_max) && packer.rest.empty() && !out.failed();
 }

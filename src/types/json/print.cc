@@ -189,7 +189,7 @@ size_t estimate_text_size(Node value) {
   }
   const Branch& branch = *value.branch();
   size_t total = 0, unsampled = 0;
-  for (const Leaf& leaf : branch.leaves) {
+  for (const BranchLeaf& leaf : branch.leaves) {
     unsampled += leaf.whole_bytes;
     const bool is_last = &leaf == &branch.leaves.back();
     if (leaf.count == 0 || (unsampled < branch.whole_bytes / kSamples && !is_last)) continue;

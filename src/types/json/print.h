@@ -18,14 +18,14 @@ std::string text_of(Node value);
 size_t estimate_text_size(Node value);
 
 // JSON.GET's INDENT, NEWLINE and SPACE.
-struct Layout {
+struct PrintFormat {
   Bytes indent, newline, space;
 };
 
 // Prints with a layout. The caller may put containers of its own around values.
 class Printer {
  public:
-  Printer(Buffer& out, const Layout& layout) : out_(out), layout_(layout) {}
+  Printer(Buffer& out, const PrintFormat& layout) : out_(out), layout_(layout) {}
 
   void value(Node node);
   void open(char bracket);
@@ -37,7 +37,7 @@ class Printer {
   void break_line();
 
   Buffer& out_;
-  const Layout layout_;
+  const PrintFormat layout_;
   size_t depth_ = 0;
   bool is_empty_ = false;  // the innermost open container
 };

@@ -56,23 +56,25 @@ std::string significant_digits_in(Bytes number) {
 // in their order. Indexes play no part, since elements move.
 template <typename F>
 void for_each_placed_number(Bytes text, F f) {
-  const auto below = [](uint64_t place, Bytes name) { return place * 31 + KeyedHash()(name); };
-  std::vector<uint64_t> places = {0};  // the root, and the current member of each open object
+  const auto below = [](uint64_t location, Bytes name) {
+    return location * 31 + KeyedHash()(name);
+  };
+  std::vector<uint64_t> locations = {0};  // the root, and the current member of each open object
   std::unordered_map<uint64_t, uint64_t> seen;
   Bytes name;
   for_each_spelled_token(text, [&](Bytes token) {
     if (spells_number(token)) {
       const std::string printed = keeps_spelling(token) ? std::string(token) : reprinted(token);
-      const uint64_t place = below(places.back(), printed);
-      f(place + seen[place]++, token, printed);
+      const uint64_t location = below(locations.back(), printed);
+      f(location + seen[location]++, token, printed);
     } else if (token == "{") {
-      places.push_back(0);
-    } else if (token == "}" && places.size() > 1) {
-      places.pop_back();
-    } else if (token == ":" && places.size() > 1) {
-      const uint64_t object = places[places.size() - 2];
+      locations.push_back(0);
+    } else if (token == "}" && locations.size() > 1) {
+      locations.pop_back();
+    } else if (token == ":" && locations.size() > 1) {
+      const uint64_t object = locations[locations.size() - 2];
       const bool has_escapes = name.find('\\') != Bytes::npos;
-      places.back() = has_escapes ? below(object, reprinted(name)) : below(object, name);
+      locations.back() = has_escapes ? below(object, reprinted(name)) : below(object, name);
     } else {
       name = token;
     }
@@ -87,9 +89,9 @@ Spellings::Spellings(Bytes text) {
     has_some = has_some || (spells_number(token) && !keeps_spelling(token));
   });
   if (!has_some) return;
-  for_each_placed_number(text, [&](uint64_t place, Bytes number, Bytes printed) {
+  for_each_placed_number(text, [&](uint64_t location, Bytes number, Bytes printed) {
     if (number == printed) return;
-    numbers_.emplace_back(place, number);
+    numbers_.emplace_back(location, number);
     are_exact_ &= significant_digits_in(number) == significant_digits_in(printed);
   });
   std::ranges::sort(numbers_);
@@ -99,9 +101,9 @@ Spellings::Spellings(Bytes text) {
 std::string Spellings::restore(Bytes printed) const {
   std::string text;
   const char* copied = printed.begin();
-  for_each_placed_number(printed, [&](uint64_t place, Bytes number, Bytes) {
-    const auto old = std::ranges::lower_bound(numbers_, place, {}, &Number::first);
-    if (old == numbers_.end() || old->first != place) return;
+  for_each_placed_number(printed, [&](uint64_t location, Bytes number, Bytes) {
+    const auto old = std::ranges::lower_bound(numbers_, location, {}, &Number::first);
+    if (old == numbers_.end() || old->first != location) return;
     text.append(copied, number.begin()).append(old->second);
     copied = number.end();
   });

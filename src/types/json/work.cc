@@ -49,9 +49,9 @@ bool Work::fail_by_steps() {
               std::to_string(kStepsPerByte) + " for each byte of the document");
 }
 
-bool Work::fail_by_places() {
+bool Work::fail_by_locations() {
   return !failed() &&
-         fail("ERR the path leads to more than " + std::to_string(kPlacesMax) + " values");
+         fail("ERR the path leads to more than " + std::to_string(kLocationsMax) + " values");
 }
 
 std::optional<Child> Work::member(Node object, Bytes name) {
@@ -69,12 +69,12 @@ std::optional<Child> Work::element(Node array, uint64_t index) {
   return found;
 }
 
-const Place* Work::keep(const Place& place) {
-  if (place.kept != nullptr) return place.kept;
-  spend_place();
-  Place* const copy = make(place);
-  if (place.parent != nullptr) copy->parent = keep(*place.parent);
-  return place.kept = copy->kept = copy;
+const Location* Work::keep(const Location& location) {
+  if (location.kept != nullptr) return location.kept;
+  spend_location();
+  Location* const copy = make(location);
+  if (location.parent != nullptr) copy->parent = keep(*location.parent);
+  return location.kept = copy->kept = copy;
 }
 
 MemberFinder::MemberFinder(Node object, Node names, Work& work) : object_(object), work_(work) {

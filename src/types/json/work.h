@@ -17,30 +17,30 @@
 namespace cobnut::json {
 
 // A value, and the way to it from the root.
-struct Place : Child {
-  const Place* parent = nullptr;        // nullptr: it is the root
-  uint32_t depth = 0;                   // how many containers are around it
-  mutable bool is_patched = false;      // for Change
-  mutable const Place* kept = nullptr;  // its copy by Work::keep()
+struct Location : Child {
+  const Location* parent = nullptr;        // nullptr: it is the root
+  uint32_t depth = 0;                      // how many containers are around it
+  mutable bool is_patched = false;         // for Change
+  mutable const Location* kept = nullptr;  // its copy by Work::keep()
 
-  Place below(const Child& child) const { return {child, this, depth + 1}; }
+  Location below(const Child& child) const { return {child, this, depth + 1}; }
 };
-inline Place place_of_root(Node root) { return {Child(root.begin(), false)}; }
+inline Location root_location(Node root) { return {Child(root.begin(), false)}; }
 
-using Matches = std::pmr::vector<const Place*>;
+using Matches = std::pmr::vector<const Location*>;
 using Nodes = std::pmr::vector<Node>;
 
 class Work {
  public:
   // A step is a visit to one value, and takes some nanoseconds.
   static constexpr int64_t kSteps = 1'000'000, kStepsPerByte = 16;
-  static constexpr int64_t kPlacesMax = 1 << 22;  // README.md says what each takes
+  static constexpr int64_t kLocationsMax = 1 << 22;  // README.md says what each takes
 
   // What another server has done once meets no limit here.
   explicit Work(bool has_limits = true) {
     if (!has_limits) lift_limits();
   }
-  void lift_limits() { steps_ = places_ = INT64_MAX / 2; }  // REQUIRES: it has not failed
+  void lift_limits() { steps_ = locations_ = INT64_MAX / 2; }  // REQUIRES: it has not failed
   void draw_on(QueryBudget& budget) { memory_.draw_on(budget); }
 
   void allow_for(size_t bytes) { steps_ += kStepsPerByte * static_cast<int64_t>(bytes); }
@@ -51,11 +51,11 @@ class Work {
   // Gives back what `task` spends, since its cost has another bound.
   template <typename Task>
   void refunded(const Task& task) {
-    const int64_t steps = steps_, places = places_;
+    const int64_t steps = steps_, locations = locations_;
     task();
-    if (!failed()) steps_ = steps, places_ = places;
+    if (!failed()) steps_ = steps, locations_ = locations;
   }
-  bool spend_place() { return (--places_ >= 0 || fail_by_places()) && spend(1); }
+  bool spend_location() { return (--locations_ >= 0 || fail_by_locations()) && spend(1); }
   bool fail(std::string error);  // returns false
   bool failed() const { return !error_.empty(); }
   const std::string& error() const { return error_; }  // a whole error reply
@@ -75,14 +75,14 @@ class Work {
     char* const copy = allocate(bytes.size());
     return {copy, put_bytes(copy, bytes)};
   }
-  const Place* keep(const Place& place);  // with its parents
+  const Location* keep(const Location& location);  // with its parents
 
  private:
   [[gnu::cold]] bool fail_by_steps();
-  [[gnu::cold]] bool fail_by_places();
+  [[gnu::cold]] bool fail_by_locations();
 
   WorkMemory memory_;
-  int64_t steps_ = kSteps, places_ = kPlacesMax;
+  int64_t steps_ = kSteps, locations_ = kLocationsMax;
   std::string error_;
 };
 

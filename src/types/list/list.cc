@@ -110,17 +110,17 @@ ListNode* List::previous(ListNode* node) const {
 }
 
 // A node with its elements in it; `place` nullptr: after all.
-void List::link_before(ListNode* node, ListNode* place) {
+void List::link_before(ListNode* node, ListNode* location) {
   if (head_ == nullptr) {
     head_ = tail_ = node;
-  } else if (place == head_) {
+  } else if (location == head_) {
     if (head_ != tail_) tree_.insert_after(head_, nullptr);
     head_ = node;
-  } else if (place == nullptr) {
+  } else if (location == nullptr) {
     if (head_ != tail_) tree_.insert_after(tail_, tree_.last());
     tail_ = node;
   } else {
-    ListNode* preceding = previous(place);
+    ListNode* preceding = previous(location);
     tree_.insert_after(node, preceding == head_ ? nullptr : preceding);
   }
 }
@@ -144,7 +144,7 @@ void List::drop(ListNode* node) {
   release(reinterpret_cast<char*>(node), node->block_bytes);
 }
 
-List::Place List::find(size_t index) const {
+List::Location List::find(size_t index) const {
   DEBUG_ASSERT(index < elements_);
   const size_t in_head = head_->elements(), in_tail = tail_->elements();
   ListNode* node = head_;
@@ -249,17 +249,17 @@ ListNode* List::split(ListNode* node, size_t at) {
   return added;
 }
 
-void List::insert(Place place, const Element& element) {
-  ListNode* right = place.node;
+void List::insert(Location location, const Element& element) {
+  ListNode* right = location.node;
   const size_t bytes = element.bytes();
-  if (fits(right, bytes)) return splice(right, place.at, 0, element);
+  if (fits(right, bytes)) return splice(right, location.at, 0, element);
   const View view = right->view();
   ListNode* left = nullptr;
-  if (place.at == view.first()) {
+  if (location.at == view.first()) {
     left = previous(right);
   } else {
     left = right;
-    right = place.at == view.end() ? next(left) : split(left, place.at);
+    right = location.at == view.end() ? next(left) : split(left, location.at);
     left = right != nullptr ? previous(right) : tail_;  // split() may have moved it
   }
   if (left != nullptr && fits(left, bytes)) return splice(left, left->view().end(), 0, element);
@@ -271,17 +271,17 @@ void List::insert(Place place, const Element& element) {
   elements_++;
 }
 
-void List::replace(Place place, const Element& element) {
-  ListNode* node = place.node;
+void List::replace(Location location, const Element& element) {
+  ListNode* node = location.node;
   const View view = node->view();
-  const size_t old_bytes = view.next(place.at) - place.at;
+  const size_t old_bytes = view.next(location.at) - location.at;
   const bool stays =
       view.bytes() - old_bytes + element.bytes() <= pack_bytes_max() || view.stored_count() == 1;
   if (!stays) {
-    splice(node, place.at, 1, listpack::Nothing());
-    return insert({node, place.at}, element);
+    splice(node, location.at, 1, listpack::Nothing());
+    return insert({node, location.at}, element);
   }
-  splice(node, place.at, 1, element);
+  splice(node, location.at, 1, element);
   fit_block(node);
 }
 

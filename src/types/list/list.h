@@ -52,11 +52,11 @@ class List final : public Collection {
   }
 
   // -- places: an element, or `at` = end() of the node's pack. Void after a change of the list.
-  struct Place {
+  struct Location {
     ListNode* node;
     size_t at;
   };
-  Place find(size_t index) const;  // REQUIRES: index < elements()
+  Location find(size_t index) const;  // REQUIRES: index < elements()
   ListNode* first() const { return head_; }
   ListNode* last() const { return tail_; }
   ListNode* next(ListNode* node) const;  // nullptr after the last
@@ -70,8 +70,8 @@ class List final : public Collection {
     return pack.bytes() <= limit_.bytes && pack.count() <= limit_.elements && pack.count() > 0;
   }
   void push(ListEnd end, const listpack::Element& element);
-  void insert(Place place, const listpack::Element& element);  // before what is there
-  void replace(Place place, const listpack::Element& element);
+  void insert(Location location, const listpack::Element& element);  // before what is there
+  void replace(Location location, const listpack::Element& element);
   void pop(ListEnd end, size_t count);  // REQUIRES: count <= elements()
   // Removes the first (or last) elements that are equal, `limit` at most; returns how many.
   size_t erase_equal(const listpack::Element& element, ListEnd from, size_t limit);
@@ -82,7 +82,7 @@ class List final : public Collection {
   ListNode* new_node(size_t pack_bytes);
   void resize_block(ListNode*& node, size_t block_bytes);
   void fit_block(ListNode*& node);
-  void link_before(ListNode* node, ListNode* place);
+  void link_before(ListNode* node, ListNode* location);
   void unlink(ListNode* node);
   void drop(ListNode* node);
   bool inner(const ListNode* node) const { return node != head_ && node != tail_; }

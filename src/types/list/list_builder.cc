@@ -38,11 +38,11 @@ Value ListBuilder::take(std::string* bytes) {
   return value;
 }
 
-Written ListBuilder::put(Keyspace& keyspace, int db, const Key& key, Found found, Event event) {
+WriteResult ListBuilder::put(Keyspace& keyspace, int db, const Key& key, Found found, Event event) {
   std::string bytes;
   const Value value = take(&bytes);
-  const Written done = keyspace.put(db, key, found, value, kNoExpiry, event);
-  if (done != Written::kOk && value.collection != nullptr) heap_.discard(value.collection);
+  const WriteResult done = keyspace.put(db, key, found, value, kNoExpiry, event);
+  if (done != WriteResult::kOk && value.collection != nullptr) heap_.discard(value.collection);
   return done;
 }
 

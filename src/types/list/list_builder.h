@@ -28,7 +28,8 @@ class ListBuilder {
   // the caller's.
   Value take(std::string* bytes);
   // The key gets this list, whatever it held, and no expiry. kNoMemory: nothing changed.
-  [[nodiscard]] Written put(Keyspace& keyspace, int db, const Key& key, Found found, Event event);
+  [[nodiscard]] WriteResult put(Keyspace& keyspace, int db, const Key& key, Found found,
+                                Event event);
 
  private:
   CollectionHeap& heap_;

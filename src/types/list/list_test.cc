@@ -32,9 +32,9 @@ struct Fixture {
 };
 
 std::string text_at(const List& list, size_t index) {
-  const List::Place place = list.find(index);
+  const List::Location location = list.find(index);
   char digits[kIntTextMax];
-  return std::string(place.node->view().get(place.at).text(digits));
+  return std::string(location.node->view().get(location.at).text(digits));
 }
 
 void check_equal(const List& list, const Model& model, List::Limit limit) {
@@ -136,9 +136,9 @@ void random_walk(uint32_t seed, List::Limit limit, int steps) {
         model.insert(model_at(index), text);
         break;
       case 7: {  // after an element
-        List::Place place = list.find(index);
-        place.at = place.node->view().next(place.at);
-        list.insert(place, element);
+        List::Location location = list.find(index);
+        location.at = location.node->view().next(location.at);
+        list.insert(location, element);
         model.insert(model_at(index + 1), text);
         break;
       }

@@ -54,10 +54,10 @@ ListCursor::ListCursor(const Entry& list, size_t index)
   if (list_ == nullptr) {
     at_ = view_.at(static_cast<int64_t>(index));
   } else {
-    const List::Place place = list_->find(index);
-    node_ = place.node;
+    const List::Location location = list_->find(index);
+    node_ = location.node;
     view_ = node_->view();
-    at_ = place.at;
+    at_ = location.at;
   }
   DEBUG_ASSERT(!done());
 }
@@ -66,7 +66,7 @@ bool ListValue::promote() {
   auto* list = new List(keyspace_.heap(), limit_);
   if (!blob().empty()) list->adopt(blob());
   const Value value{.type = Type::kList, .encoding = Encoding::kQuicklist, .collection = list};
-  if (keyspace_.reform(db_, key_, found_, value) == Written::kOk) return true;
+  if (keyspace_.reform(db_, key_, found_, value) == WriteResult::kOk) return true;
   keyspace_.heap().discard(list);
   return false;
 }
@@ -119,10 +119,10 @@ bool ListValue::push(ListEnd end, std::span<const Bytes> texts) {
   return true;
 }
 
-bool ListValue::insert(const ListCursor& place, Bytes text, bool behind) {
+bool ListValue::insert(const ListCursor& location, Bytes text, bool behind) {
   const Element element(text);
-  const size_t at = behind ? place.view_.next(place.at_) : place.at_;
-  ListNode* node = place.node_;
+  const size_t at = behind ? location.view_.next(location.at_) : location.at_;
+  ListNode* node = location.node_;
   if (found_->collection() == nullptr) {
     if (room_in_blob(element.bytes())) {
       EntryBlob storage(keyspace_, db_, key_, found_, Type::kList, Encoding::kListpack);
@@ -135,18 +135,18 @@ bool ListValue::insert(const ListCursor& place, Bytes text, bool behind) {
   return true;
 }
 
-bool ListValue::replace(const ListCursor& place, Bytes text) {
+bool ListValue::replace(const ListCursor& location, Bytes text) {
   const Element element(text);
-  ListNode* node = place.node_;
+  ListNode* node = location.node_;
   if (found_->collection() == nullptr) {
     if (room_in_blob(element.bytes())) {  // or a little less: its predecessor's bytes
       EntryBlob storage(keyspace_, db_, key_, found_, Type::kList, Encoding::kListpack);
-      return listpack::replace(storage, place.at_, element);
+      return listpack::replace(storage, location.at_, element);
     }
     if (!promote()) return false;
     node = list()->first();
   }
-  list()->replace({node, place.at_}, element);
+  list()->replace({node, location.at_}, element);
   list()->has_shrunk(limit_);
   return true;
 }

@@ -73,8 +73,8 @@ class ListValue {
 
   // False: no memory, nothing changed. The texts must not view the list itself.
   [[nodiscard]] bool push(ListEnd end, std::span<const Bytes> texts);  // one after the other
-  [[nodiscard]] bool insert(const ListCursor& place, Bytes text, bool behind);
-  [[nodiscard]] bool replace(const ListCursor& place, Bytes text);
+  [[nodiscard]] bool insert(const ListCursor& location, Bytes text, bool behind);
+  [[nodiscard]] bool replace(const ListCursor& location, Bytes text);
   void pop(ListEnd end, size_t count);  // REQUIRES: so many are there
   // Moves the element at an end, whose text is given, to an end of the same list. It leaves before
   // it comes back, as on Redis: so a list that is as large as a listpack may be remains one.

@@ -51,7 +51,7 @@ ListNode* NodeTree::find(uint64_t* index) const {
   }
 }
 
-void NodeTree::insert_after(ListNode* node, ListNode* place) {
+void NodeTree::insert_after(ListNode* node, ListNode* location) {
   node->left = nullptr;
   node->right = nullptr;
   node->parent = nullptr;
@@ -59,11 +59,11 @@ void NodeTree::insert_after(ListNode* node, ListNode* place) {
   node->priority = static_cast<uint32_t>(fast_random());
   if (root_ == nullptr) {
     root_ = node;
-  } else if (place != nullptr && place->right == nullptr) {
-    node->parent = place;
-    place->right = node;
+  } else if (location != nullptr && location->right == nullptr) {
+    node->parent = location;
+    location->right = node;
   } else {
-    node->parent = leftmost(place != nullptr ? place->right : root_);
+    node->parent = leftmost(location != nullptr ? location->right : root_);
     node->parent->left = node;
   }
   add_elements(node, static_cast<int64_t>(node->elements()));

@@ -44,7 +44,7 @@ class NodeTree {
   // REQUIRES: it is there.
   ListNode* find(uint64_t* index) const;
 
-  void insert_after(ListNode* node, ListNode* place);  // nullptr: in front of all
+  void insert_after(ListNode* node, ListNode* location);  // nullptr: in front of all
   void remove(ListNode* node);
   // The elements of `node` became more by `delta`.
   static void add_elements(ListNode* node, int64_t delta);

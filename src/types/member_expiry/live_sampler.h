@@ -14,9 +14,9 @@ namespace cobnut {
 // View: try_random() returns an Element, or nothing where all or nearly all are due;
 // for_each(visit) visits those that are not.
 template <typename View, typename Element>
-class LivingDraws {
+class LiveSampler {
  public:
-  explicit LivingDraws(const View& view) : view_(view) {}  // which outlives this
+  explicit LiveSampler(const View& view) : view_(view) {}  // which outlives this
 
   std::optional<Element> next() {  // nothing: there is none that is not due
     if (living_.empty()) {

@@ -14,7 +14,7 @@ namespace cobnut {
     keyspace.remove(db, key, found, Event::kDel);
     return true;
   }
-  return !armed || keyspace.arm_members(db, key, found) == Written::kOk;
+  return !armed || keyspace.arm_members(db, key, found) == WriteResult::kOk;
 }
 
 }  // namespace cobnut

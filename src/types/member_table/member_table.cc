@@ -92,16 +92,16 @@ MemberTable::Path MemberTable::path_to(uint64_t hash) {
   return path;
 }
 
-MemberPlace MemberTable::find(Bytes key) const {
-  MemberPlace place{.hash = hash_of(key)};
-  for (MemberLeaf* leaf = leaf_of(place.hash); leaf != nullptr; leaf = leaf->next) {
-    const uint32_t i = leaf->find(hash_tag_byte(place.hash), key);
+MemberLocation MemberTable::find(Bytes key) const {
+  MemberLocation location{.hash = hash_of(key)};
+  for (MemberLeaf* leaf = leaf_of(location.hash); leaf != nullptr; leaf = leaf->next) {
+    const uint32_t i = leaf->find(hash_tag_byte(location.hash), key);
     if (i == MemberLeaf::kNotFound) continue;
-    place.leaf = leaf;
-    place.index = i;
+    location.leaf = leaf;
+    location.index = i;
     break;
   }
-  return place;
+  return location;
 }
 
 // Step by step for all of them, so that the misses of a step overlap: the nodes of a level, the
@@ -177,7 +177,8 @@ void MemberTable::release_outside(const OutsideMember& where) {
 
 // -- changes
 
-void MemberTable::insert(const MemberPlace& absent, Bytes key, Bytes value, int64_t deadline_ms) {
+void MemberTable::insert(const MemberLocation& absent, Bytes key, Bytes value,
+                         int64_t deadline_ms) {
   DEBUG_ASSERT(!absent && absent.hash == hash_of(key));
   DEBUG_ASSERT(values_ || value.empty());
   if (is_observed()) observer().before_insert(key);
@@ -201,47 +202,47 @@ void MemberTable::add(uint64_t hash, const Record& record) {
   if (record.deadline_ms != kNoDeadline) lower_expiry(hash, record.deadline_ms);
 }
 
-void MemberTable::set(const MemberPlace& place, Bytes value, int64_t deadline_ms) {
-  MemberLeaf* const leaf = place.leaf;
-  const TableMember old = *place;
+void MemberTable::set(const MemberLocation& location, Bytes value, int64_t deadline_ms) {
+  MemberLeaf* const leaf = location.leaf;
+  const TableMember old = *location;
   if (is_observed()) observer().before_update(member_view(old));
-  const bool was_outside = leaf->is_outside(place.index);
+  const bool was_outside = leaf->is_outside(location.index);
   if (!was_outside && old.deadline_ms == deadline_ms && old.value.size() == value.size()) {
-    return leaf->set_value(place.index, value);
+    return leaf->set_value(location.index, value);
   }
   count_deadlines(old.deadline_ms, deadline_ms);
   Record record{.value = value, .deadline_ms = deadline_ms};
   record.is_outside = !Record::fits_inline(values_, old.key, value, deadline_ms);
   char key[kInlineMemberMax];  // the record moves
   OutsideMember outside{};
-  if (was_outside) outside = leaf->outside(place.index);
+  if (was_outside) outside = leaf->outside(location.index);
   if (record.is_outside) {
     record.where = store_outside(old.key, value);
   } else {
     if (!old.key.empty()) memcpy(key, old.key.data(), old.key.size());
     record.key = {key, old.key.size()};
   }
-  replace(place, record);
+  replace(location, record);
   if (was_outside) release_outside(outside);
 }
 
-void MemberTable::set_deadline(const MemberPlace& place, int64_t deadline_ms) {
-  const TableMember old = *place;
+void MemberTable::set_deadline(const MemberLocation& location, int64_t deadline_ms) {
+  const TableMember old = *location;
   if (old.deadline_ms == deadline_ms) return;
   if (is_observed()) observer().before_update(member_view(old));
   if (old.deadline_ms != kNoDeadline && deadline_ms != kNoDeadline) {
-    place.leaf->set_deadline(place.index, deadline_ms);
-    return lower_expiry(place.hash, deadline_ms);
+    location.leaf->set_deadline(location.index, deadline_ms);
+    return lower_expiry(location.hash, deadline_ms);
   }
-  if (place.leaf->is_outside(place.index)) {  // its block stays
+  if (location.leaf->is_outside(location.index)) {  // its block stays
     count_deadlines(old.deadline_ms, deadline_ms);
-    return replace(place, {.where = place.leaf->outside(place.index),
-                           .is_outside = true,
-                           .deadline_ms = deadline_ms});
+    return replace(location, {.where = location.leaf->outside(location.index),
+                              .is_outside = true,
+                              .deadline_ms = deadline_ms});
   }
   char value[kInlineMemberMax];
   if (!old.value.empty()) memcpy(value, old.value.data(), old.value.size());
-  set(place, {value, old.value.size()}, deadline_ms);
+  set(location, {value, old.value.size()}, deadline_ms);
 }
 
 void MemberTable::count_deadlines(int64_t before_ms, int64_t after_ms) {
@@ -249,31 +250,31 @@ void MemberTable::count_deadlines(int64_t before_ms, int64_t after_ms) {
   if (before_ms != kNoDeadline) with_deadline_--;
 }
 
-void MemberTable::replace(const MemberPlace& place, const Record& record) {
-  MemberLeaf* const leaf = place.leaf;
+void MemberTable::replace(const MemberLocation& location, const Record& record) {
+  MemberLeaf* const leaf = location.leaf;
   const size_t bytes = record.bytes(values_);
-  const size_t others = leaf->record_bytes() - leaf->record_size(place.index);
+  const size_t others = leaf->record_bytes() - leaf->record_size(location.index);
   if (MemberLeaf::bytes_for(leaf->slots, others + bytes) > leaf->block_bytes) {
-    leaf->erase(place.index);
-    return add(place.hash, record);
+    leaf->erase(location.index);
+    return add(location.hash, record);
   }
-  leaf->resize_record(place.index, bytes, record.deadline_ms, record.is_outside);
+  leaf->resize_record(location.index, bytes, record.deadline_ms, record.is_outside);
   if (record.is_outside) {
-    leaf->write_outside(place.index, record.where);
+    leaf->write_outside(location.index, record.where);
   } else {
-    leaf->write_record(place.index, record.key, record.value);
+    leaf->write_record(location.index, record.key, record.value);
   }
-  if (record.deadline_ms != kNoDeadline) lower_expiry(place.hash, record.deadline_ms);
+  if (record.deadline_ms != kNoDeadline) lower_expiry(location.hash, record.deadline_ms);
 }
 
-void MemberTable::erase(const MemberPlace& place) {
-  if (is_observed()) observer().before_erase(member_view(*place));
-  MemberLeaf* const leaf = place.leaf;
-  if (leaf->is_outside(place.index)) release_outside(leaf->outside(place.index));
-  count_deadlines(leaf->deadline_ms(place.index), kNoDeadline);
-  leaf->erase(place.index);
+void MemberTable::erase(const MemberLocation& location) {
+  if (is_observed()) observer().before_erase(member_view(*location));
+  MemberLeaf* const leaf = location.leaf;
+  if (leaf->is_outside(location.index)) release_outside(leaf->outside(location.index));
+  count_deadlines(leaf->deadline_ms(location.index), kNoDeadline);
+  leaf->erase(location.index);
   elements_--;
-  settle(place.hash);
+  settle(location.hash);
 }
 
 void MemberTable::lower_expiry(uint64_t hash, int64_t deadline_ms) {

@@ -45,7 +45,7 @@ struct MemberTableTuning {
 };
 
 // Where a lookup ended.
-struct MemberPlace {
+struct MemberLocation {
   uint64_t hash = 0;           // also when nothing was found: for insert()
   MemberLeaf* leaf = nullptr;  // nullptr: no such element
   uint32_t index = 0;
@@ -72,16 +72,16 @@ class MemberTable final : public Collection {
   class Forecast;  // forecast.h
   void prepare(Forecast& forecast);
 
-  MemberPlace find(Bytes key) const;
+  MemberLocation find(Bytes key) const;
   void prefetch(std::span<const Bytes> keys) const override;
   // REQUIRES: `absent` is what find(key) returned, without an element. Key and value are shorter
   // than 2^32 bytes each. `deadline_ms`: Unix time, 0 to kStoredDeadlineMax, or kNoDeadline.
-  void insert(const MemberPlace& absent, Bytes key, Bytes value = {},
+  void insert(const MemberLocation& absent, Bytes key, Bytes value = {},
               int64_t deadline_ms = kNoDeadline);
   // The element of `place` gets this value and this deadline. The place is void then.
-  void set(const MemberPlace& place, Bytes value, int64_t deadline_ms);
-  void set_deadline(const MemberPlace& place, int64_t deadline_ms);
-  void erase(const MemberPlace& place);
+  void set(const MemberLocation& location, Bytes value, int64_t deadline_ms);
+  void set_deadline(const MemberLocation& location, int64_t deadline_ms);
+  void erase(const MemberLocation& location);
 
   using Visit = std::function<void(const TableMember&)>;  // must not change the table
   void for_each(const Visit& visit) const;
@@ -94,11 +94,11 @@ class MemberTable final : public Collection {
   // taken with a probability in proportion to its elements over three times what its prefix makes
   // expect; only a leaf with still more of them (none in practice) comes too seldom. REQUIRES:
   // elements() > 0.
-  MemberPlace random() const;
+  MemberLocation random() const;
   // The same over the elements that are not due at now_ms. Nothing: all are, or, for the first,
   // nearly all; the second looks at all of them then, O(n).
-  MemberPlace try_random_living(int64_t now_ms) const;
-  MemberPlace random_living(int64_t now_ms) const;
+  MemberLocation try_random_living(int64_t now_ms) const;
+  MemberLocation random_living(int64_t now_ms) const;
   // Counts the elements that are not due. It reads only the leaves that may have due ones.
   size_t living(int64_t now_ms) const;
 
@@ -128,7 +128,7 @@ class MemberTable final : public Collection {
   void release_outside(const OutsideMember& where);
 
   void add(uint64_t hash, const Record& record);
-  void replace(const MemberPlace& place, const Record& record);
+  void replace(const MemberLocation& location, const Record& record);
   MemberLeaf* leaf_with_room(uint64_t hash, size_t record_bytes);
   MemberLeaf* resize_leaf(const Path& path, MemberLeaf* leaf, size_t bytes);
   void split(uint64_t hash);
@@ -148,8 +148,8 @@ class MemberTable final : public Collection {
   uintptr_t copy_child(uintptr_t link);
   MemberLeaf* copy_leaf(const MemberLeaf& leaf);
   void for_each_in(uintptr_t link, const Visit& visit) const;
-  size_t due_in(uintptr_t link, int64_t now_ms) const;
-  MemberPlace at_rank(uintptr_t link, size_t& rank) const;
+  size_t expired_in(uintptr_t link, int64_t now_ms) const;
+  MemberLocation at_rank(uintptr_t link, size_t& rank) const;
   int64_t reap_in(uintptr_t link, uint64_t prefix, Reaping& reaping);
   int64_t reap_leaf(MemberLeaf* leaf, uint64_t prefix, Reaping& reaping);
 

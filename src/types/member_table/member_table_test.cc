@@ -82,10 +82,10 @@ void check_same(const MemberTable& table, const Elements& model) {
   for (const auto& [key, element] : model) keys.push_back(key);
   table.prefetch(keys);  // no more than a hint: also of too many
   for (const auto& [key, element] : model) {
-    const MemberPlace place = table.find(key);
-    REQUIRE(place);
-    REQUIRE((*place).key == key);
-    REQUIRE((*place).value == element.value);
+    const MemberLocation location = table.find(key);
+    REQUIRE(location);
+    REQUIRE((*location).key == key);
+    REQUIRE((*location).value == element.value);
   }
 }
 
@@ -105,25 +105,25 @@ void run_random(Values values, MemberTableTuning tuning, uint64_t seed, int oper
   for (int i = 0; i < operations; i++) {
     const std::string& key = names[random() % keys];
     const unsigned eraser = (i / 4000) % 3 == 1 ? 80 : 20;  // percent
-    const MemberPlace place = table->find(key);
+    const MemberLocation location = table->find(key);
     const auto known = model.find(key);
-    REQUIRE(static_cast<bool>(place) == (known != model.end()));
+    REQUIRE(static_cast<bool>(location) == (known != model.end()));
     if (random() % 100 < eraser) {
-      if (!place) continue;
-      table->erase(place);
+      if (!location) continue;
+      table->erase(location);
       model.erase(known);
-    } else if (!place || random() % 3 != 0) {
+    } else if (!location || random() % 3 != 0) {
       const std::string value = values == Values::kOne ? text(random, some_length(random)) : "";
       const int64_t deadline = some_deadline(random);
-      if (place) {
-        table->set(place, value, deadline);
+      if (location) {
+        table->set(location, value, deadline);
       } else {
-        table->insert(place, key, value, deadline);
+        table->insert(location, key, value, deadline);
       }
       model[key] = {value, deadline};
     } else {
       const int64_t deadline = some_deadline(random);
-      table->set_deadline(place, deadline);
+      table->set_deadline(location, deadline);
       known->second.deadline_ms = deadline;
     }
     if (i % 1000 == 999) {
@@ -133,7 +133,7 @@ void run_random(Values values, MemberTableTuning tuning, uint64_t seed, int oper
       std::erase_if(model, [&](const auto& pair) { return pair.second.deadline_ms < now_ms; });
       check_same(*table, model);
       if (!model.empty()) {
-        const MemberPlace any = table->random();
+        const MemberLocation any = table->random();
         REQUIRE(any);
         REQUIRE(model.contains(std::string((*any).key)));
       }
@@ -315,9 +315,9 @@ void run_prepared(Values values, MemberTableTuning tuning, size_t announced, siz
   Elements model;
   check_same(*table, model);
   for (size_t i = 0; i < inserted; i++) {
-    const MemberPlace place = table->find(all[i].first);
-    REQUIRE(!place);
-    table->insert(place, all[i].first, all[i].second);
+    const MemberLocation location = table->find(all[i].first);
+    REQUIRE(!location);
+    table->insert(location, all[i].first, all[i].second);
     model[all[i].first] = {all[i].second, kNoDeadline};
   }
   check_same(*table, model);
@@ -329,9 +329,9 @@ void run_prepared(Values values, MemberTableTuning tuning, size_t announced, siz
   CHECK(seen == model.size());
   if (!model.empty()) CHECK(model.count(std::string((*table->random()).key)) == 1);
   for (const auto& [key, value] : all) {  // and shrinks
-    const MemberPlace place = table->find(key);
-    if (!place || random() % 8 == 0) continue;
-    table->erase(place);
+    const MemberLocation location = table->find(key);
+    if (!location || random() % 8 == 0) continue;
+    table->erase(location);
     model.erase(key);
   }
   check_same(*table, model);

@@ -77,17 +77,17 @@ uint64_t MemberTable::scan(uint64_t cursor, size_t count, const Visit& visit) co
 
 uint64_t MemberTable::cursor_of(Bytes key) const { return hash_of(key) >> kCursorShift; }
 
-MemberPlace MemberTable::at_rank(uintptr_t link, size_t& rank) const {
+MemberLocation MemberTable::at_rank(uintptr_t link, size_t& rank) const {
   const Child child(link);
-  MemberPlace place;
+  MemberLocation location;
   if (child.is_node()) {
     Node* const node = child.node();
-    for (uint32_t i = 0; i < node->count() && !place;) {
+    for (uint32_t i = 0; i < node->count() && !location;) {
       const Child below(node->slots()[i]);
       i += node->span(below);
-      place = at_rank(below.link, rank);
+      location = at_rank(below.link, rank);
     }
-    return place;
+    return location;
   }
   for (MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
     if (rank < leaf->count) {
@@ -96,10 +96,10 @@ MemberPlace MemberTable::at_rank(uintptr_t link, size_t& rank) const {
     }
     rank -= leaf->count;
   }
-  return place;
+  return location;
 }
 
-MemberPlace MemberTable::random() const {
+MemberLocation MemberTable::random() const {
   ASSERT(elements_ > 0);
   constexpr size_t kMargin = 3;
   constexpr int kDrawsMax = 200;  // one in three is taken: (2/3)^200 is 1e-35
@@ -146,42 +146,42 @@ bool MemberTable::free_child(uintptr_t& link, size_t& budget) {
 }
 
 size_t MemberTable::living(int64_t now_ms) const {
-  return next_expiry_ms() >= now_ms ? elements_ : elements_ - due_in(root_, now_ms);
+  return next_expiry_ms() >= now_ms ? elements_ : elements_ - expired_in(root_, now_ms);
 }
 
-size_t MemberTable::due_in(uintptr_t link, int64_t now_ms) const {
+size_t MemberTable::expired_in(uintptr_t link, int64_t now_ms) const {
   const Child child(link);
-  size_t due = 0;
+  size_t expired = 0;
   if (child.is_node()) {
     Node* const node = child.node();
     if (node->next_expiry_ms >= now_ms) return 0;
     for (uint32_t i = 0; i < node->count();) {
       const Child below(node->slots()[i]);
       i += node->span(below);
-      due += due_in(below.link, now_ms);
+      expired += expired_in(below.link, now_ms);
     }
-    return due;
+    return expired;
   }
   for (const MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
     if (leaf->next_expiry_ms >= now_ms) continue;
-    for (uint32_t i = 0; i < leaf->count; i++) due += leaf->deadline_ms(i) < now_ms;
+    for (uint32_t i = 0; i < leaf->count; i++) expired += leaf->deadline_ms(i) < now_ms;
   }
-  return due;
+  return expired;
 }
 
-MemberPlace MemberTable::try_random_living(int64_t now_ms) const {
+MemberLocation MemberTable::try_random_living(int64_t now_ms) const {
   constexpr int kDrawsMax = 20;
   if (elements_ == 0) return {};
   for (int draw = 0; draw < kDrawsMax; draw++) {
-    const MemberPlace place = random();
-    if (place.deadline_ms() >= now_ms) return place;
+    const MemberLocation location = random();
+    if (location.deadline_ms() >= now_ms) return location;
   }
   return {};
 }
 
-MemberPlace MemberTable::random_living(int64_t now_ms) const {
-  const MemberPlace place = try_random_living(now_ms);
-  if (place) return place;
+MemberLocation MemberTable::random_living(int64_t now_ms) const {
+  const MemberLocation location = try_random_living(now_ms);
+  if (location) return location;
   const size_t count = living(now_ms);
   if (count == 0) return {};
   size_t rank = fast_random() % count;

@@ -2,7 +2,7 @@
 
 namespace cobnut::intset {
 
-Place View::find(int64_t integer) const {
+SearchResult View::find(int64_t integer) const {
   uint32_t from = 0, to = count();
   // Integers often arrive in ascending order.
   if (to > 0 && integer > at(to - 1)) return {to, false};

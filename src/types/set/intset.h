@@ -19,7 +19,7 @@ namespace cobnut::intset {
 
 constexpr size_t kHeaderBytes = 8;
 
-struct Place {
+struct SearchResult {
   uint32_t index;  // of the integer, or where it would be
   bool found;
 };
@@ -45,7 +45,7 @@ class View {
         return load_as<int64_t>(from);
     }
   }
-  Place find(int64_t integer) const;
+  SearchResult find(int64_t integer) const;
 
  private:
   uint32_t header(size_t at) const { return load_as<uint32_t>(data_ + at); }
@@ -76,8 +76,8 @@ template <listpack::Storage S>
 
 // REQUIRES: `place` is what find(integer) returned, without finding it.
 template <listpack::Storage S>
-[[nodiscard]] bool insert(S& storage, Place place, int64_t integer) {
-  DEBUG_ASSERT(!place.found);
+[[nodiscard]] bool insert(S& storage, SearchResult location, int64_t integer) {
+  DEBUG_ASSERT(!location.found);
   const uint32_t count = View(storage.data()).count();
   const uint32_t old_width = View(storage.data()).width();
   const uint32_t width = width_of(integer) > old_width ? width_of(integer) : old_width;
@@ -87,10 +87,10 @@ template <listpack::Storage S>
     internal::widen(set, width, integer);
     return true;
   }
-  char* const at = set + kHeaderBytes + size_t{width} * place.index;
-  memmove(at + width, at, size_t{width} * (count - place.index));
+  char* const at = set + kHeaderBytes + size_t{width} * location.index;
+  memmove(at + width, at, size_t{width} * (count - location.index));
   internal::write_header(set, width, count + 1);
-  internal::write(set, width, place.index, integer);
+  internal::write(set, width, location.index, integer);
   return true;
 }
 

@@ -36,16 +36,16 @@ TEST_CASE("random integers against a model, in every width") {
     for (int step = 0; step < 3000; step++) {
       const int64_t integer = some_integer(random, bits);
       const intset::View view(storage.data());
-      const intset::Place place = view.find(integer);
-      REQUIRE(place.found == model.contains(integer));
-      if (place.found) {
-        REQUIRE(view.at(place.index) == integer);
+      const intset::SearchResult location = view.find(integer);
+      REQUIRE(location.found == model.contains(integer));
+      if (location.found) {
+        REQUIRE(view.at(location.index) == integer);
         if (random() % 2 == 0) {
-          intset::erase(storage, place.index);
+          intset::erase(storage, location.index);
           model.erase(integer);
         }
       } else if (model.size() < 200) {
-        REQUIRE(intset::insert(storage, place, integer));
+        REQUIRE(intset::insert(storage, location, integer));
         model.insert(integer);
       }
       if (!model.empty()) REQUIRE(intset::valid(storage.bytes));
@@ -64,9 +64,9 @@ TEST_CASE("the ends of every width") {
        {int64_t{0}, int64_t{INT16_MAX}, int64_t{INT16_MIN}, int64_t{INT16_MAX} + 1,
         int64_t{INT16_MIN} - 1, int64_t{INT32_MAX}, int64_t{INT32_MIN}, int64_t{INT32_MAX} + 1,
         int64_t{INT32_MIN} - 1, INT64_MAX, INT64_MIN}) {
-    const intset::Place place = intset::View(storage.data()).find(integer);
-    REQUIRE(!place.found);
-    REQUIRE(intset::insert(storage, place, integer));
+    const intset::SearchResult location = intset::View(storage.data()).find(integer);
+    REQUIRE(!location.found);
+    REQUIRE(intset::insert(storage, location, integer));
     model.insert(integer);
     CHECK(integers(intset::View(storage.data())) == model);
     CHECK(intset::valid(storage.bytes));

@@ -59,10 +59,10 @@ Packed add_to_intset(S& storage, const SetText& text, const SetLimits& limits) {
   const SetText member = typed(text);
   if (!member.is_integer) return Packed::kFull;
   const intset::View view(storage.data());
-  const intset::Place place = view.find(member.integer);
-  if (place.found) return Packed::kPresent;
+  const intset::SearchResult location = view.find(member.integer);
+  if (location.found) return Packed::kPresent;
   if (view.count() >= std::min(limits.intset_entries, kIntsetMax)) return Packed::kFull;
-  return insert(storage, place, member.integer) ? Packed::kAdded : Packed::kNoMemory;
+  return insert(storage, location, member.integer) ? Packed::kAdded : Packed::kNoMemory;
 }
 
 template <listpack::Storage S>
@@ -87,9 +87,9 @@ bool erase_from_pack(S& storage, Form form, const SetText& text) {
   if (form == Form::kIntset) {
     const SetText member = typed(text);
     if (!member.is_integer) return false;
-    const intset::Place place = intset::View(storage.data()).find(member.integer);
-    if (place.found) intset::erase(storage, place.index);
-    return place.found;
+    const intset::SearchResult location = intset::View(storage.data()).find(member.integer);
+    if (location.found) intset::erase(storage, location.index);
+    return location.found;
   }
   const listpack::View view(storage.data());
   const size_t at = view.find(element_of(text), view.first(), 0);
@@ -154,8 +154,8 @@ bool SetView::contains(const SetText& member) const {
       break;
   }
   char digits[kIntTextMax];
-  const MemberPlace place = content_.table->find(member.text(digits));
-  return place && place.deadline_ms() >= now_ms_;
+  const MemberLocation location = content_.table->find(member.text(digits));
+  return location && location.deadline_ms() >= now_ms_;
 }
 
 std::optional<int64_t> SetView::deadline_ms(Bytes member) const {
@@ -163,13 +163,13 @@ std::optional<int64_t> SetView::deadline_ms(Bytes member) const {
     if (!contains(member)) return std::nullopt;
     return kNoDeadline;
   }
-  const MemberPlace place = content_.table->find(member);
-  if (!place || place.deadline_ms() < now_ms_) return std::nullopt;
-  return place.deadline_ms();
+  const MemberLocation location = content_.table->find(member);
+  if (!location || location.deadline_ms() < now_ms_) return std::nullopt;
+  return location.deadline_ms();
 }
 
 std::optional<SetMember> SetView::random() const {
-  return LivingDraws<SetView, SetMember>(*this).next();
+  return LiveSampler<SetView, SetMember>(*this).next();
 }
 
 std::optional<SetMember> SetView::try_random() const {
@@ -190,9 +190,9 @@ std::optional<SetMember> SetView::try_random() const {
     case Form::kTable:
       break;
   }
-  const MemberPlace place = content_.table->try_random_living(now_ms_);
-  if (!place) return std::nullopt;
-  return member_of(*place);
+  const MemberLocation location = content_.table->try_random_living(now_ms_);
+  if (!location) return std::nullopt;
+  return member_of(*location);
 }
 
 // -- SetBuffer
@@ -241,16 +241,16 @@ bool SetBuilder::add(const SetText& member) {
   }
   char digits[kIntTextMax];
   const Bytes text = member.text(digits);
-  const MemberPlace place = table_->find(text);
-  if (!place) table_->insert(place, text);
-  return !place;
+  const MemberLocation location = table_->find(text);
+  if (!location) table_->insert(location, text);
+  return !location;
 }
 
 bool SetBuilder::add(Bytes member, int64_t deadline_ms) {
   make_table();
-  const MemberPlace place = table_->find(member);
-  if (!place) table_->insert(place, member, {}, deadline_ms);
-  return !place;
+  const MemberLocation location = table_->find(member);
+  if (!location) table_->insert(location, member, {}, deadline_ms);
+  return !location;
 }
 
 // The next form, which has room for the member.
@@ -317,15 +317,15 @@ Value SetBuilder::value() const {
   return value;
 }
 
-Written SetBuilder::put(Keyspace& keyspace, int db, const Key& key, Found found, Event event) {
-  const Written done = keyspace.put(db, key, found, value(), kNoExpiry, event);
-  if (done == Written::kOk) clear();
+WriteResult SetBuilder::put(Keyspace& keyspace, int db, const Key& key, Found found, Event event) {
+  const WriteResult done = keyspace.put(db, key, found, value(), kNoExpiry, event);
+  if (done == WriteResult::kOk) clear();
   return done;
 }
 
-Written SetBuilder::reform(Keyspace& keyspace, int db, const Key& key, Found& found) {
-  const Written done = keyspace.reform(db, key, found, value());
-  if (done == Written::kOk) clear();
+WriteResult SetBuilder::reform(Keyspace& keyspace, int db, const Key& key, Found& found) {
+  const WriteResult done = keyspace.reform(db, key, found, value());
+  if (done == WriteResult::kOk) clear();
   return done;
 }
 
@@ -348,13 +348,13 @@ SetEdit::SetEdit(Keyspace& keyspace, int db, const Key& key, Found found, const 
       db_(db) {}
 
 SetEdit::Add SetEdit::add_in_table(Bytes member) {
-  const MemberPlace place = table_->find(member);
-  if (!place) {
-    table_->insert(place, member);
+  const MemberLocation location = table_->find(member);
+  if (!location) {
+    table_->insert(location, member);
     return Add::kAdded;
   }
-  if (place.deadline_ms() >= keyspace_.now_ms()) return Add::kPresent;
-  table_->set_deadline(place, kNoDeadline);  // it was due: a new one of the same name
+  if (location.deadline_ms() >= keyspace_.now_ms()) return Add::kPresent;
+  table_->set_deadline(location, kNoDeadline);  // it was due: a new one of the same name
   return Add::kAdded;
 }
 
@@ -388,7 +388,7 @@ void SetEdit::expect(size_t members) {
 }
 
 bool SetEdit::reform(SetBuilder& builder) {
-  if (builder.reform(keyspace_, db_, key_, found_) != Written::kOk) return false;
+  if (builder.reform(keyspace_, db_, key_, found_) != WriteResult::kOk) return false;
   table_ = static_cast<MemberTable*>(found_->collection());
   return true;
 }
@@ -410,18 +410,18 @@ bool SetEdit::erase(Bytes member) {
     listpack::EntryBlob blob(keyspace_, db_, key_, found_, Type::kSet, found_->encoding());
     return erase_from_pack(blob, pack_form(*found_.entry), set_text(member));
   }
-  const MemberPlace place = table_->find(member);
-  if (!place || place.deadline_ms() < keyspace_.now_ms()) return false;
-  table_->erase(place);
+  const MemberLocation location = table_->find(member);
+  if (!location || location.deadline_ms() < keyspace_.now_ms()) return false;
+  table_->erase(location);
   return true;
 }
 
 std::optional<SetEdit::Drawn> SetEdit::draw() const {
   Drawn drawn;
   if (table_ != nullptr) {
-    drawn.place = table_->random_living(keyspace_.now_ms());
-    if (!drawn.place) return std::nullopt;
-    const TableMember element = *drawn.place;
+    drawn.location = table_->random_living(keyspace_.now_ms());
+    if (!drawn.location) return std::nullopt;
+    const TableMember element = *drawn.location;
     drawn.member.bytes = element.key;
     drawn.member.deadline_ms = element.deadline_ms;
     return drawn;
@@ -442,7 +442,7 @@ std::optional<SetEdit::Drawn> SetEdit::draw() const {
 }
 
 void SetEdit::erase(const Drawn& drawn) {
-  if (table_ != nullptr) return table_->erase(drawn.place);
+  if (table_ != nullptr) return table_->erase(drawn.location);
   listpack::EntryBlob blob(keyspace_, db_, key_, found_, Type::kSet, found_->encoding());
   if (found_->encoding() == Encoding::kIntset) {
     intset::erase(blob, static_cast<uint32_t>(drawn.at));
@@ -459,9 +459,9 @@ bool SetEdit::set_deadline(Bytes member, int64_t deadline_ms) {
     table.make_table();
     if (!reform(table)) return false;
   }
-  const MemberPlace place = table_->find(member);
-  ASSERT(place && place.deadline_ms() >= keyspace_.now_ms());
-  table_->set_deadline(place, deadline_ms);
+  const MemberLocation location = table_->find(member);
+  ASSERT(location && location.deadline_ms() >= keyspace_.now_ms());
+  table_->set_deadline(location, deadline_ms);
   armed_ |= deadline_ms != kNoDeadline;
   return true;
 }

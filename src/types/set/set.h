@@ -191,9 +191,10 @@ class SetBuilder {
 
   // The key gets this set, whatever it held, and no expiry. The builder is empty then. REQUIRES:
   // not empty; the heap is the keyspace's.
-  [[nodiscard]] Written put(Keyspace& keyspace, int db, const Key& key, Found found, Event event);
+  [[nodiscard]] WriteResult put(Keyspace& keyspace, int db, const Key& key, Found found,
+                                Event event);
   // The same instead of the form that the set has now, with its expiry. Nobody is told.
-  [[nodiscard]] Written reform(Keyspace& keyspace, int db, const Key& key, Found& found);
+  [[nodiscard]] WriteResult reform(Keyspace& keyspace, int db, const Key& key, Found& found);
   // The set as Keyspace::put() takes it: a pack is copied into `bytes`, a table is the caller's.
   // The builder is empty then. REQUIRES: not empty.
   Value take(std::string* bytes);
@@ -266,7 +267,7 @@ class SetEdit {
   struct Drawn {
     SetMember member;
     size_t at = 0;  // in an intset the index, in a listpack the offset
-    MemberPlace place;
+    MemberLocation location;
   };
   std::optional<Drawn> draw() const;
   void erase(const Drawn& drawn);

@@ -41,7 +41,7 @@ struct Shard {
     }
     SetBuilder builder(keyspace.heap(), limits);
     REQUIRE(builder.add(Bytes(member)));
-    REQUIRE(builder.put(keyspace, 0, key, found, Event::kSadd) == Written::kOk);
+    REQUIRE(builder.put(keyspace, 0, key, found, Event::kSadd) == WriteResult::kOk);
     return true;
   }
 };
@@ -75,7 +75,7 @@ std::string some_member(std::mt19937_64& random, Kind kind) {
   }
 }
 
-void forget_due(Members& model, int64_t now_ms) {
+void forget_expired(Members& model, int64_t now_ms) {
   std::erase_if(model, [&](const auto& pair) { return pair.second < now_ms; });
 }
 
@@ -152,7 +152,7 @@ void run_random(Kind kind, const SetLimits& limits, bool deadlines, size_t names
     }
     if (deadlines && random() % 8 == 0) {
       s.keyspace.set_now_ms(now_ms + static_cast<int64_t>(random() % 30));
-      forget_due(model, s.keyspace.now_ms());
+      forget_expired(model, s.keyspace.now_ms());
       if (random() % 4 == 0) {
         while (s.keyspace.upkeep().run(1000)) {
         }
@@ -193,7 +193,8 @@ Encoding encoding_of(const std::vector<std::string>& members, const SetLimits& l
   for (const std::string& member : members) {
     CHECK(added.add(member, limits) == builder.add(Bytes(member)));
   }
-  REQUIRE(builder.put(built.keyspace, 0, built.key, built.find(), Event::kSadd) == Written::kOk);
+  REQUIRE(builder.put(built.keyspace, 0, built.key, built.find(), Event::kSadd) ==
+          WriteResult::kOk);
   CHECK(added.find()->encoding() == built.find()->encoding());
   CHECK((added.find()->collection() == nullptr) == (built.find()->collection() == nullptr));
   CHECK(added.view().size() == built.view().size());
@@ -290,7 +291,7 @@ TEST_CASE("among many due members the living ones are drawn") {
   for (const std::string& member : numbers(2000)) builder.add(member, kNow + 10);
   builder.add(Bytes("a"));
   builder.add("b", kNow + 1000);
-  REQUIRE(builder.put(s.keyspace, 0, s.key, s.find(), Event::kSadd) == Written::kOk);
+  REQUIRE(builder.put(s.keyspace, 0, s.key, s.find(), Event::kSadd) == WriteResult::kOk);
   s.keyspace.set_now_ms(kNow + 20);
   CHECK(s.view().living() == 2);
   std::map<std::string, int> drawn;
@@ -306,7 +307,7 @@ TEST_CASE("the members' deadlines empty a set, and its key goes") {
   Shard s;
   SetBuilder builder(s.keyspace.heap(), kDefaults);
   for (const std::string& member : numbers(3000)) builder.add(member, kNow + 10);
-  REQUIRE(builder.put(s.keyspace, 0, s.key, s.find(), Event::kSadd) == Written::kOk);
+  REQUIRE(builder.put(s.keyspace, 0, s.key, s.find(), Event::kSadd) == WriteResult::kOk);
   CHECK(s.view().size() == 3000);
   s.keyspace.set_now_ms(kNow + 5000);
   while (s.keyspace.upkeep().run(1000)) {

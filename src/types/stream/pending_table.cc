@@ -36,10 +36,10 @@ StreamId PendingTable::id_at(const char* data, size_t row) {
           leaf.least[1] + read(at + leaf.bytes[0], leaf.bytes[1])};
 }
 
-PendingTable::Row PendingTable::row_at(const char* data, size_t row) {
+PendingTable::Columns PendingTable::row_at(const char* data, size_t row) {
   const LeafHeader& leaf = header(data);
   const char* at = data + sizeof(LeafHeader) + row * leaf.row_bytes;
-  Row columns;
+  Columns columns;
   for (size_t i = 0; i < kColumns; i++) {
     columns[i] = leaf.least[i] + read(at, leaf.bytes[i]);
     at += leaf.bytes[i];
@@ -61,7 +61,7 @@ size_t PendingTable::lower_row(const char* data, StreamId id) {
   return low;
 }
 
-bool PendingTable::fits(const LeafHeader& leaf, const Row& row) {
+bool PendingTable::fits(const LeafHeader& leaf, const Columns& row) {
   for (size_t i = 0; i < kColumns; i++) {
     if (row[i] < leaf.least[i] || row[i] - leaf.least[i] > mask_of(leaf.bytes[i])) return false;
   }
@@ -69,7 +69,7 @@ bool PendingTable::fits(const LeafHeader& leaf, const Row& row) {
 }
 
 // REQUIRES: it fits.
-void PendingTable::write_row(char* data, size_t at, const Row& row) {
+void PendingTable::write_row(char* data, size_t at, const Columns& row) {
   const LeafHeader& leaf = header(data);
   char* to = data + sizeof(LeafHeader) + at * leaf.row_bytes;
   uint64_t behind;  // the row, which whole numbers are written beyond
@@ -99,12 +99,12 @@ void PendingTable::reserve(AccountedCollection& memory, Leaf& leaf, size_t rows)
 
 // The leaf has these rows from now on, in as few bytes as can be. REQUIRES: they are no views of
 // it.
-void PendingTable::encode(AccountedCollection& memory, Leaf& leaf, std::span<const Row> rows) {
+void PendingTable::encode(AccountedCollection& memory, Leaf& leaf, std::span<const Columns> rows) {
   LeafHeader& columns = header(leaf.data);
   columns.row_bytes = 0;
   for (size_t i = 0; i < kColumns; i++) {
     uint64_t least = UINT64_MAX, most = 0;
-    for (const Row& row : rows) {
+    for (const Columns& row : rows) {
       least = std::min(least, row[i]);
       most = std::max(most, row[i]);
     }
@@ -120,7 +120,7 @@ void PendingTable::encode(AccountedCollection& memory, Leaf& leaf, std::span<con
 // -- the table
 
 PendingEntry PendingTable::Cursor::operator*() const {
-  const Row row = row_at(leaf_->data, row_);
+  const Columns row = row_at(leaf_->data, row_);
   return {.id = {row[0], row[1]},
           .consumer = reinterpret_cast<Consumer*>(row[2]),
           .delivered_ms = static_cast<int64_t>(row[3]),
@@ -157,7 +157,7 @@ PendingTable::Cursor PendingTable::find(StreamId id) const {
 }
 
 void PendingTable::insert_leaf(AccountedCollection& memory, StreamId first,
-                               std::span<const Row> rows) {
+                               std::span<const Columns> rows) {
   const size_t capacity = block_class(sizeof(LeafHeader) + kReadBytes);
   Leaf leaf{.first = first, .data = memory.allocate(capacity)};
   header(leaf.data).capacity = static_cast<uint16_t>(capacity);
@@ -166,7 +166,7 @@ void PendingTable::insert_leaf(AccountedCollection& memory, StreamId first,
 }
 
 void PendingTable::insert(AccountedCollection& memory, const PendingEntry& entry) {
-  const Row row = pending_row(entry);
+  const Columns row = pending_row(entry);
   size_++;
   if (leaves_.empty()) return insert_leaf(memory, entry.id, {&row, 1});
   Leaves::Cursor leaf = leaf_of(entry.id);
@@ -188,11 +188,12 @@ void PendingTable::insert(AccountedCollection& memory, const PendingEntry& entry
   insert_row(memory, *leaf, lower_row(leaf->data, entry.id), row);
 }
 
-void PendingTable::insert_row(AccountedCollection& memory, Leaf& leaf, size_t at, const Row& row) {
+void PendingTable::insert_row(AccountedCollection& memory, Leaf& leaf, size_t at,
+                              const Columns& row) {
   const size_t count = header(leaf.data).count;
   DEBUG_ASSERT(count < kRowsMax);
   if (!fits(header(leaf.data), row)) {
-    Row rows[kRowsMax];
+    Columns rows[kRowsMax];
     for (size_t i = 0; i < count; i++) rows[i < at ? i : i + 1] = row_at(leaf.data, i);
     rows[at] = row;
     return encode(memory, leaf, {rows, count + 1});
@@ -206,10 +207,10 @@ void PendingTable::insert_row(AccountedCollection& memory, Leaf& leaf, size_t at
 }
 
 void PendingTable::replace(AccountedCollection& memory, Cursor at, const PendingEntry& entry) {
-  const Row row = pending_row(entry);
+  const Columns row = pending_row(entry);
   Leaf& leaf = *at.leaf_;
   if (fits(header(leaf.data), row)) return write_row(leaf.data, at.row_, row);
-  Row rows[kRowsMax];
+  Columns rows[kRowsMax];
   const size_t count = header(leaf.data).count;
   for (size_t i = 0; i < count; i++) rows[i] = row_at(leaf.data, i);
   rows[at.row_] = row;
@@ -218,7 +219,7 @@ void PendingTable::replace(AccountedCollection& memory, Cursor at, const Pending
 
 // The second half of a leaf becomes one of its own.
 void PendingTable::split(AccountedCollection& memory, Leaf& leaf) {
-  Row rows[kRowsMax];
+  Columns rows[kRowsMax];
   for (size_t i = 0; i < kRowsMax; i++) rows[i] = row_at(leaf.data, i);
   constexpr size_t kKept = kRowsMax / 2;
   encode(memory, leaf, {rows, kKept});
@@ -233,7 +234,7 @@ bool PendingTable::merge(AccountedCollection& memory, Leaves::Cursor left) {
   const size_t count = header(left->data).count;
   const size_t sum = count + header(right->data).count;
   if (sum > kRowsMax * 3 / 4) return false;
-  Row rows[kRowsMax];
+  Columns rows[kRowsMax];
   for (size_t i = 0; i < sum; i++)
     rows[i] = i < count ? row_at(left->data, i) : row_at(right->data, i - count);
   encode(memory, *left, {rows, sum});

@@ -44,7 +44,7 @@ struct PendingEntry {
 
 class PendingTable {
   static constexpr size_t kColumns = 5;
-  using Row = std::array<uint64_t, kColumns>;
+  using Columns = std::array<uint64_t, kColumns>;
 
   // A record of the index.
   struct Leaf {
@@ -113,14 +113,14 @@ class PendingTable {
   static size_t bytes_of(const LeafHeader& leaf, size_t rows);
   static uint64_t read(const char* from, size_t bytes);
   static StreamId id_at(const char* data, size_t row);
-  static Row row_at(const char* data, size_t row);
+  static Columns row_at(const char* data, size_t row);
   static size_t lower_row(const char* data, StreamId id);
-  static bool fits(const LeafHeader& leaf, const Row& row);
-  static void write_row(char* data, size_t at, const Row& row);
+  static bool fits(const LeafHeader& leaf, const Columns& row);
+  static void write_row(char* data, size_t at, const Columns& row);
   static void reserve(AccountedCollection& memory, Leaf& leaf, size_t rows);
-  static void encode(AccountedCollection& memory, Leaf& leaf, std::span<const Row> rows);
-  void insert_leaf(AccountedCollection& memory, StreamId first, std::span<const Row> rows);
-  void insert_row(AccountedCollection& memory, Leaf& leaf, size_t at, const Row& row);
+  static void encode(AccountedCollection& memory, Leaf& leaf, std::span<const Columns> rows);
+  void insert_leaf(AccountedCollection& memory, StreamId first, std::span<const Columns> rows);
+  void insert_row(AccountedCollection& memory, Leaf& leaf, size_t at, const Columns& row);
   void split(AccountedCollection& memory, Leaf& leaf);
   bool merge(AccountedCollection& memory, Leaves::Cursor left);
 

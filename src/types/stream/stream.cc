@@ -429,12 +429,12 @@ bool StreamValue::add_block(StreamId first, Bytes pack) {
   return true;
 }
 
-bool StreamValue::set_facts(const Facts& facts) {
-  if (facts.length != length_) return false;
-  if (facts.last_id < last_entry_id()) return false;
-  set_last_id(facts.last_id);
-  max_deleted_id_ = facts.max_deleted_id;
-  entries_added_ = facts.entries_added;
+bool StreamValue::set_metadata(const Metadata& metadata) {
+  if (metadata.length != length_) return false;
+  if (metadata.last_id < last_entry_id()) return false;
+  set_last_id(metadata.last_id);
+  max_deleted_id_ = metadata.max_deleted_id;
+  entries_added_ = metadata.entries_added;
   find_first_id(kStreamIdMin);
   return true;
 }

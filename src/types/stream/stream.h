@@ -123,13 +123,13 @@ class StreamValue final : public AccountedCollection {
   bool add_block(StreamId first, Bytes pack);
   // What is known beside the blocks, once all are there; first_id() follows from them. False: it
   // contradicts them.
-  struct Facts {
+  struct Metadata {
     uint64_t length = 0;
     StreamId last_id;
     StreamId max_deleted_id;     // 0-0 before RDB type 19
     uint64_t entries_added = 0;  // the length before RDB type 19
   };
-  bool set_facts(const Facts& facts);
+  bool set_metadata(const Metadata& metadata);
 
   // -- Collection
   size_t elements() const override;

@@ -83,8 +83,8 @@ void load_and_use(CollectionHeap& heap, const std::vector<std::pair<StreamId, st
     if (listpack::valid(pack) && stream->add_block(first, pack))
       last = last_of_block(*stream->block_index().last());
   }
-  StreamValue::Facts facts{.length = stream->length(), .last_id = last};
-  ASSERT(stream->set_facts(facts));
+  StreamValue::Metadata metadata{.length = stream->length(), .last_id = last};
+  ASSERT(stream->set_metadata(metadata));
   check_consistent(*stream);
   use(*stream, random);
   heap.discard(stream);

@@ -128,19 +128,19 @@ StreamValue* rebuilt(const StreamValue& stream, CollectionHeap& heap) {
     REQUIRE(!again->add_block(block->first, pack));
     REQUIRE(listpack_of(*again->block_index().last()) == pack);
   }
-  StreamValue::Facts facts{.length = stream.length(),
-                           .last_id = stream.last_id(),
-                           .max_deleted_id = stream.max_deleted_id(),
-                           .entries_added = stream.entries_added()};
-  facts.length++;
-  REQUIRE(!again->set_facts(facts));
-  facts.length--;
+  StreamValue::Metadata metadata{.length = stream.length(),
+                                 .last_id = stream.last_id(),
+                                 .max_deleted_id = stream.max_deleted_id(),
+                                 .entries_added = stream.entries_added()};
+  metadata.length++;
+  REQUIRE(!again->set_metadata(metadata));
+  metadata.length--;
   if (const StreamId last = stream.last_entry_id(); !last.zero()) {
-    facts.last_id = last.previous();
-    REQUIRE(!again->set_facts(facts));
-    facts.last_id = stream.last_id();
+    metadata.last_id = last.previous();
+    REQUIRE(!again->set_metadata(metadata));
+    metadata.last_id = stream.last_id();
   }
-  REQUIRE(again->set_facts(facts));
+  REQUIRE(again->set_metadata(metadata));
   REQUIRE(again->last_id() == stream.last_id());
   REQUIRE(again->entries_added() == stream.entries_added());
   return again;

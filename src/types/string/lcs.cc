@@ -71,9 +71,9 @@ void trace(Bytes a, Bytes b, const Choices& choices, Lcs* lcs) {
 
 }  // namespace
 
-Lcs longest_common_subsequence(Bytes a, Bytes b, LcsWant want) {
+Lcs longest_common_subsequence(Bytes a, Bytes b, LcsOutput want) {
   Lcs lcs;
-  if (want == LcsWant::kLength) {
+  if (want == LcsOutput::kLength) {
     lcs.length = measure(a, b, nullptr);
     return lcs;
   }

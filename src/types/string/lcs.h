@@ -26,7 +26,7 @@ struct Lcs {
   std::vector<LcsRange> ranges;  // with kPath; the last run first, as Redis replies them
 };
 
-enum class LcsWant : uint8_t { kLength, kPath };
-Lcs longest_common_subsequence(Bytes a, Bytes b, LcsWant want);
+enum class LcsOutput : uint8_t { kLength, kPath };
+Lcs longest_common_subsequence(Bytes a, Bytes b, LcsOutput want);
 
 }  // namespace cobnut

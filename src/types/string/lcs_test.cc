@@ -30,12 +30,12 @@ bool is_subsequence(Bytes part, Bytes whole) {
 }  // namespace
 
 TEST_CASE("nothing in common") {
-  const Lcs lcs = longest_common_subsequence("abc", "xyz", LcsWant::kPath);
+  const Lcs lcs = longest_common_subsequence("abc", "xyz", LcsOutput::kPath);
   CHECK(lcs.length == 0);
   CHECK(lcs.common.empty());
   CHECK(lcs.ranges.empty());
-  CHECK(longest_common_subsequence("", "", LcsWant::kPath).length == 0);
-  CHECK(longest_common_subsequence("", "x", LcsWant::kLength).length == 0);
+  CHECK(longest_common_subsequence("", "", LcsOutput::kPath).length == 0);
+  CHECK(longest_common_subsequence("", "x", LcsOutput::kLength).length == 0);
 }
 
 TEST_CASE("random strings: length, subsequence and ranges agree") {
@@ -44,9 +44,9 @@ TEST_CASE("random strings: length, subsequence and ranges agree") {
     std::string a(random() % 80, ' '), b(random() % 200, ' ');
     for (char& c : a) c = static_cast<char>('a' + random() % 3);
     for (char& c : b) c = static_cast<char>('a' + random() % 3);
-    const Lcs lcs = longest_common_subsequence(a, b, LcsWant::kPath);
+    const Lcs lcs = longest_common_subsequence(a, b, LcsOutput::kPath);
     REQUIRE(lcs.length == slow_length(a, b));
-    CHECK(longest_common_subsequence(a, b, LcsWant::kLength).length == lcs.length);
+    CHECK(longest_common_subsequence(a, b, LcsOutput::kLength).length == lcs.length);
     CHECK(lcs.common.size() == lcs.length);
     CHECK(is_subsequence(lcs.common, a));
     CHECK(is_subsequence(lcs.common, b));

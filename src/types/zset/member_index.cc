@@ -286,9 +286,9 @@ void MemberIndex::copy_from(const MemberIndex& other) {
 
 bool MemberIndex::free_some() {
   if (directory_ == nullptr) return false;
-  if (freed_places_ < size_t{1} << depth_) {
-    Segment* segment = directory_[freed_places_];
-    freed_places_ += size_t{1} << (depth_ - segment->depth());
+  if (freed_entries_ < size_t{1} << depth_) {
+    Segment* segment = directory_[freed_entries_];
+    freed_entries_ += size_t{1} << (depth_ - segment->depth());
     drop_segment(segment);
     return true;
   }

@@ -103,7 +103,7 @@ class MemberIndex {
   Segment** directory_ = nullptr;  // 2^depth_ of them; nullptr: no entry was ever made
   uint32_t depth_ = 0;             // of the deepest segment, or more
   uint32_t deepest_ = 0;           // segments of that depth
-  size_t freed_places_ = 0;        // of the directory, by free_some()
+  size_t freed_entries_ = 0;       // of the directory, by free_some()
   const uint32_t lines_log2_max_;  // small in tests
 };
 

@@ -145,22 +145,22 @@ void SortedSet::prefetch_leaf(uint32_t leaf) const {
 
 // -- reads
 
-SortedSet::Place SortedSet::find(uint64_t hash, Bytes member) const {
-  Place place;
+SortedSet::Location SortedSet::find(uint64_t hash, Bytes member) const {
+  Location location;
   index_.find(hash, [&](uint32_t id) {
     Leaf* leaf = leaf_at(id);
     return zset::visit_tag(*leaf, zset::tag_of(hash), [&](uint32_t i) {
       if (zset::member_at(*leaf, i) != member) return false;
-      place = {leaf, i};
+      location = {leaf, i};
       return true;
     });
   });
-  return place;
+  return location;
 }
 
-size_t SortedSet::rank(Place place) const {
-  size_t rank = place.index;
-  const Node* node = place.leaf;
+size_t SortedSet::rank(Location location) const {
+  size_t rank = location.index;
+  const Node* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     rank += sum_of(parent->elements, child_index(*parent, node));
@@ -168,7 +168,7 @@ size_t SortedSet::rank(Place place) const {
   return rank;
 }
 
-SortedSet::Place SortedSet::at_rank(size_t rank) const {
+SortedSet::Location SortedSet::at_rank(size_t rank) const {
   if (rank >= count_) return {};
   Node* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
@@ -180,9 +180,9 @@ SortedSet::Place SortedSet::at_rank(size_t rank) const {
   return {static_cast<Leaf*>(node), static_cast<uint32_t>(rank)};
 }
 
-SortedSet::Place SortedSet::next(Place place) const {
-  if (place.index + 1 < place.leaf->count) return {place.leaf, place.index + 1};
-  const Node* node = place.leaf;
+SortedSet::Location SortedSet::next(Location location) const {
+  if (location.index + 1 < location.leaf->count) return {location.leaf, location.index + 1};
+  const Node* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node) + 1;
@@ -192,9 +192,9 @@ SortedSet::Place SortedSet::next(Place place) const {
   return {};
 }
 
-SortedSet::Place SortedSet::previous(Place place) const {
-  if (place.index > 0) return {place.leaf, place.index - 1};
-  const Node* node = place.leaf;
+SortedSet::Location SortedSet::previous(Location location) const {
+  if (location.index > 0) return {location.leaf, location.index - 1};
+  const Node* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node);
@@ -515,57 +515,59 @@ void SortedSet::collapse_root() {
   }
 }
 
-// Erases those of elements [first, end) of the leaf whose deadline is before due_ms; INT64_MAX:
-// all.
-void SortedSet::erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t due_ms) {
+// Erases those of elements [first, end) of the leaf whose deadline is before expired_before_ms;
+// INT64_MAX: all.
+void SortedSet::erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t expired_before_ms) {
   uint64_t hashes[kLeafElementsMax];
   uint32_t erased = 0;
   bool first_erased = false;
   for (uint32_t i = end; i > first;) {
     i--;
-    if (due_ms != INT64_MAX && zset::deadline_at(*leaf, i) >= due_ms) continue;
-    if (is_observed()) observer().before_erase(Place{leaf, i}.view());
+    if (expired_before_ms != INT64_MAX && zset::deadline_at(*leaf, i) >= expired_before_ms)
+      continue;
+    if (is_observed()) observer().before_erase(Location{leaf, i}.view());
     const uint64_t hash = hash_of(zset::member_at(*leaf, i));
     index_.erase(hash, leaf->id);
     hashes[erased++] = hash;
     release_outside(*leaf, i);
-    if (due_ms != INT64_MAX) zset::erase_range(*leaf, i, i + 1);
+    if (expired_before_ms != INT64_MAX) zset::erase_range(*leaf, i, i + 1);
     first_erased = i == 0;
   }
   if (erased == 0) return;
-  if (due_ms == INT64_MAX) zset::erase_range(*leaf, first, end);
+  if (expired_before_ms == INT64_MAX) zset::erase_range(*leaf, first, end);
   count_ -= erased;
   fix_after_erase(leaf, erased, first_erased);
   for (uint32_t i = 0; i < erased; i++) index_.settle(hashes[i]);
 }
 
-void SortedSet::erase(uint64_t hash, Place place) {
-  if (is_observed()) observer().before_erase(place.view());
-  Leaf* leaf = place.leaf;
+void SortedSet::erase(uint64_t hash, Location location) {
+  if (is_observed()) observer().before_erase(location.view());
+  Leaf* leaf = location.leaf;
   index_.erase(hash, leaf->id);
-  release_outside(*leaf, place.index);
-  zset::erase_range(*leaf, place.index, place.index + 1);
+  release_outside(*leaf, location.index);
+  zset::erase_range(*leaf, location.index, location.index + 1);
   count_--;
-  fix_after_erase(leaf, 1, place.index == 0);
+  fix_after_erase(leaf, 1, location.index == 0);
   index_.settle(hash);
 }
 
 void SortedSet::erase_ranks(size_t first, size_t count) {
   ASSERT_OP(first + count, <=, count_);
   while (count > 0) {
-    const Place place = at_rank(first);
-    const size_t here = std::min<size_t>(count, place.leaf->count - place.index);
-    erase_some(place.leaf, place.index, place.index + static_cast<uint32_t>(here), INT64_MAX);
+    const Location location = at_rank(first);
+    const size_t here = std::min<size_t>(count, location.leaf->count - location.index);
+    erase_some(location.leaf, location.index, location.index + static_cast<uint32_t>(here),
+               INT64_MAX);
     count -= here;
   }
 }
 
 // -- changes of an element
 
-void SortedSet::set_score(uint64_t hash, Place place, double score) {
-  if (is_observed()) observer().before_update(place.view());
-  Leaf* leaf = place.leaf;
-  const uint32_t i = place.index;
+void SortedSet::set_score(uint64_t hash, Location location, double score) {
+  if (is_observed()) observer().before_update(location.view());
+  Leaf* leaf = location.leaf;
+  const uint32_t i = location.index;
   // In its old place, when the neighbours are in this leaf and their scores allow it.
   const bool behind = i > 0 ? leaf->score(i - 1) < score : leaf->parent == nullptr;
   const bool before = i + 1u < leaf->count ? leaf->score(i + 1) > score : leaf->parent == nullptr;

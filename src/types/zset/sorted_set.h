@@ -53,7 +53,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
     uint32_t index_lines_log2 = 6;
   };
   // Where an element is; void after the next change.
-  struct Place {
+  struct Location {
     zset::Leaf* leaf = nullptr;
     uint32_t index = 0;
 
@@ -72,29 +72,29 @@ class SortedSet final : public Collection, private zset::IndexOwner {
 
   // -- reads. Ranks count elements that are due but not yet reaped.
   size_t elements() const override { return count_; }
-  Place find(uint64_t hash, Bytes member) const;  // due or not
+  Location find(uint64_t hash, Bytes member) const;  // due or not
   void prefetch(std::span<const Bytes> members) const override;
-  size_t rank(Place place) const;
-  Place at_rank(size_t rank) const;                              // none when there is no such rank
-  Place next(Place place) const;                                 // none after the last
-  Place previous(Place place) const;                             // none before the first
+  size_t rank(Location location) const;
+  Location at_rank(size_t rank) const;                           // none when there is no such rank
+  Location next(Location location) const;                        // none after the last
+  Location previous(Location location) const;                    // none before the first
   size_t rank_of_score(double score, bool behind_equal) const;   // elements before that score
   size_t rank_of_member(Bytes member, bool behind_equal) const;  // where all scores are equal
   size_t rank_of(double score, Bytes member) const;              // it need not be there
   // How many elements of ranks [begin, end) are due. O(leaves), and their elements where some are.
-  size_t due_between(size_t begin, size_t end, int64_t now_ms) const;
+  size_t expired_between(size_t begin, size_t end, int64_t now_ms) const;
   // Elements in the order of their hash, about `count` of them: returns the next cursor, below
   // 2^48; 0 begins and ends. An element that is there throughout is visited at least once.
-  using Visit = std::function<void(Place)>;
+  using Visit = std::function<void(Location)>;
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
 
   // -- changes
   class Filler;  // sorted_set_filler.h: many at once, into an empty set
   void insert(uint64_t hash, Bytes member, double score,
               int64_t deadline_ms = INT64_MAX);  // REQUIRES: not there
-  void erase(uint64_t hash, Place place);
-  void set_score(uint64_t hash, Place place, double score);
-  void set_deadline(uint64_t hash, Place place, int64_t deadline_ms);
+  void erase(uint64_t hash, Location location);
+  void set_score(uint64_t hash, Location location, double score);
+  void set_deadline(uint64_t hash, Location location, int64_t deadline_ms);
   void erase_ranks(size_t first, size_t count);  // REQUIRES: they are there
 
   // -- Collection
@@ -143,7 +143,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   void collapse_root();
   void fix_after_erase(Leaf* leaf, uint32_t erased, bool first_erased);
   bool merge_leaf(Leaf* leaf);
-  void erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t due_ms);
+  void erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t expired_before_ms);
   void note_deadline(Node* node, int64_t deadline_ms);
   Node* copy_node(const Node* node, uint32_t level, Inner* parent, SortedSet* copied) const;
 

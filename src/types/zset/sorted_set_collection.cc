@@ -35,10 +35,10 @@ uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) cons
   }
 }
 
-void SortedSet::set_deadline(uint64_t hash, Place place, int64_t deadline_ms) {
-  if (is_observed()) observer().before_update(place.view());
-  Leaf* leaf = place.leaf;
-  const Stored old = zset::stored_at(*leaf, place.index);
+void SortedSet::set_deadline(uint64_t hash, Location location, int64_t deadline_ms) {
+  if (is_observed()) observer().before_update(location.view());
+  Leaf* leaf = location.leaf;
+  const Stored old = zset::stored_at(*leaf, location.index);
   StoredBuffer member, buffer;
   char* outside = old.special ? zset::special_outside(old.bytes).block : nullptr;
   Bytes text = zset::member_of(old);
@@ -47,26 +47,27 @@ void SortedSet::set_deadline(uint64_t hash, Place place, int64_t deadline_ms) {
     text = {member.bytes, text.size()};
   }
   const Stored stored = zset::stored_form(text, deadline_ms, outside, &buffer);
-  const double score = place.score();
+  const double score = location.score();
   const uint32_t old_id = leaf->id;
-  zset::erase_range(*leaf, place.index, place.index + 1);
-  leaf = put_in_leaf(leaf, place.index, score, zset::tag_of(hash), stored);
+  zset::erase_range(*leaf, location.index, location.index + 1);
+  leaf = put_in_leaf(leaf, location.index, score, zset::tag_of(hash), stored);
   if (leaf->id != old_id) index_.replace(hash, old_id, leaf->id);
 }
 
-size_t SortedSet::due_between(size_t begin, size_t end, int64_t now_ms) const {
-  size_t due = 0;
-  Place place = at_rank(begin);
+size_t SortedSet::expired_between(size_t begin, size_t end, int64_t now_ms) const {
+  size_t expired = 0;
+  Location location = at_rank(begin);
   for (size_t left = end - begin; left > 0;) {
-    const Leaf& leaf = *place.leaf;
-    const auto behind = static_cast<uint32_t>(std::min<size_t>(place.index + left, leaf.count));
+    const Leaf& leaf = *location.leaf;
+    const auto behind = static_cast<uint32_t>(std::min<size_t>(location.index + left, leaf.count));
     if (leaf.deadline_min_ms < now_ms) {
-      for (uint32_t i = place.index; i < behind; i++) due += zset::deadline_at(leaf, i) < now_ms;
+      for (uint32_t i = location.index; i < behind; i++)
+        expired += zset::deadline_at(leaf, i) < now_ms;
     }
-    left -= behind - place.index;
-    if (left > 0) place = next({place.leaf, behind - 1});
+    left -= behind - location.index;
+    if (left > 0) location = next({location.leaf, behind - 1});
   }
-  return due;
+  return expired;
 }
 
 size_t SortedSet::reap(int64_t now_ms, size_t limit, const Reaped& reaped) {

@@ -22,11 +22,11 @@ constexpr Limits kSmall{.leaf_bytes = 384, .inner_children = 8, .index_lines_log
 constexpr Limits kLarge{};
 
 struct Model {
-  struct Facts {
+  struct MemberInfo {
     double score;
     int64_t deadline_ms = INT64_MAX;
   };
-  std::map<std::string, Facts> members;
+  std::map<std::string, MemberInfo> members;
   std::set<std::pair<double, std::string>> order;
 
   void put(const std::string& member, double score) {
@@ -57,11 +57,11 @@ struct Pair {
 
   void put(const std::string& member, double score) {
     const uint64_t hash = SortedSet::hash_of(member);
-    const SortedSet::Place place = set->find(hash, member);
-    REQUIRE(static_cast<bool>(place) == (model.members.count(member) == 1));
-    if (place) {
-      REQUIRE(place.score() == model.members[member].score);
-      set->set_score(hash, place, score);
+    const SortedSet::Location location = set->find(hash, member);
+    REQUIRE(static_cast<bool>(location) == (model.members.count(member) == 1));
+    if (location) {
+      REQUIRE(location.score() == model.members[member].score);
+      set->set_score(hash, location, score);
     } else {
       set->insert(hash, member, score);
     }
@@ -69,10 +69,10 @@ struct Pair {
   }
   void erase(const std::string& member) {
     const uint64_t hash = SortedSet::hash_of(member);
-    const SortedSet::Place place = set->find(hash, member);
-    REQUIRE(static_cast<bool>(place) == (model.members.count(member) == 1));
-    if (!place) return;
-    set->erase(hash, place);
+    const SortedSet::Location location = set->find(hash, member);
+    REQUIRE(static_cast<bool>(location) == (model.members.count(member) == 1));
+    if (!location) return;
+    set->erase(hash, location);
     model.erase(member);
   }
   void erase_ranks(size_t first, size_t count) {
@@ -92,21 +92,21 @@ struct Pair {
     for (const auto& [score, member] : model.order) members.push_back(member);
     of.prefetch(members);  // no more than a hint: also of too many
     size_t rank = 0;
-    SortedSet::Place at = of.at_rank(0);
-    SortedSet::Place before;
+    SortedSet::Location at = of.at_rank(0);
+    SortedSet::Location before;
     for (const auto& [score, member] : model.order) {
       REQUIRE(at);
       REQUIRE(at.member() == member);
       REQUIRE(at.score() == score);
       REQUIRE(at.deadline_ms() == model.members[member].deadline_ms);
-      const SortedSet::Place found = of.find(SortedSet::hash_of(member), member);
+      const SortedSet::Location found = of.find(SortedSet::hash_of(member), member);
       REQUIRE(found.leaf == at.leaf);
       REQUIRE(found.index == at.index);
       REQUIRE(of.rank(at) == rank);
-      const SortedSet::Place by_rank = of.at_rank(rank);
+      const SortedSet::Location by_rank = of.at_rank(rank);
       REQUIRE(by_rank.leaf == at.leaf);
       REQUIRE(by_rank.index == at.index);
-      const SortedSet::Place previous = of.previous(at);
+      const SortedSet::Location previous = of.previous(at);
       REQUIRE(previous.leaf == before.leaf);
       REQUIRE(previous.index == before.index);
       before = at;
@@ -304,8 +304,9 @@ TEST_CASE("sorted set: a scan returns every element that is there throughout") {
     uint64_t cursor = 0;
     int step = 0;
     do {
-      cursor = pair.set->scan(cursor, 10,
-                              [&](SortedSet::Place place) { seen[std::string(place.member())]++; });
+      cursor = pair.set->scan(cursor, 10, [&](SortedSet::Location location) {
+        seen[std::string(location.member())]++;
+      });
       CHECK(cursor < uint64_t{1} << 48);
       // Others come in growing, then go in shrinking numbers.
       if (step < 100) {
@@ -344,17 +345,17 @@ TEST_CASE("sorted set: members with deadlines are reaped when due, and no others
     pair.check(*pair.set);
     for (int64_t now = 0; now < 110'000; now += 5000) {
       int64_t least = INT64_MAX;
-      for (const auto& [member, facts] : pair.model.members)
-        least = std::min(least, facts.deadline_ms);
+      for (const auto& [member, info] : pair.model.members)
+        least = std::min(least, info.deadline_ms);
       CHECK(pair.set->next_expiry_ms() <= least);
       while (pair.set->reap(now, 100, {}) > 0) {
       }
       CHECK(pair.set->next_expiry_ms() >= now);
       for (auto it = pair.model.members.begin(); it != pair.model.members.end();) {
         const std::string member = it->first;
-        const bool due = it->second.deadline_ms < now;
+        const bool expired = it->second.deadline_ms < now;
         ++it;
-        if (due) pair.model.erase(member);
+        if (expired) pair.model.erase(member);
       }
       pair.check(*pair.set);
     }

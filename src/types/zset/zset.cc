@@ -75,7 +75,7 @@ double score_of(const listpack::Value& value) {
 ZsetView::ZsetView(Found found, int64_t now_ms) : found_(found), now_ms_(now_ms) {
   if (!found) return;
   large_ = static_cast<SortedSet*>(found->collection());
-  has_due_ = large_ != nullptr && large_->next_expiry_ms() < now_ms;
+  has_expired_ = large_ != nullptr && large_->next_expiry_ms() < now_ms;
 }
 
 size_t ZsetView::size() const {
@@ -83,16 +83,16 @@ size_t ZsetView::size() const {
   return large_ != nullptr ? large_->elements() : pack().count() / 2;
 }
 
-SortedSet::Place ZsetView::find_large(Bytes member, uint64_t hash) const {
-  const SortedSet::Place place = large_->find(hash, member);
-  return place && !is_due(place) ? place : SortedSet::Place();
+SortedSet::Location ZsetView::find_large(Bytes member, uint64_t hash) const {
+  const SortedSet::Location location = large_->find(hash, member);
+  return location && !is_expired(location) ? location : SortedSet::Location();
 }
 
 std::optional<double> ZsetView::score(Bytes member) const {
   if (!found_) return std::nullopt;
   if (large_ != nullptr) {
-    const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
-    return place ? std::optional(place.score()) : std::nullopt;
+    const SortedSet::Location location = find_large(member, SortedSet::hash_of(member));
+    return location ? std::optional(location.score()) : std::nullopt;
   }
   const View view = pack();
   const size_t at = view.find(Element(member), view.first(), 1);
@@ -102,16 +102,16 @@ std::optional<double> ZsetView::score(Bytes member) const {
 
 std::optional<int64_t> ZsetView::deadline_ms(Bytes member) const {
   if (large_ == nullptr) return score(member) ? std::optional(INT64_MAX) : std::nullopt;
-  const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
-  return place ? std::optional(place.deadline_ms()) : std::nullopt;
+  const SortedSet::Location location = find_large(member, SortedSet::hash_of(member));
+  return location ? std::optional(location.deadline_ms()) : std::nullopt;
 }
 
 std::optional<ZsetView::Ranked> ZsetView::rank(Bytes member) const {
   if (!found_) return std::nullopt;
   if (large_ != nullptr) {
-    const SortedSet::Place place = find_large(member, SortedSet::hash_of(member));
-    if (!place) return std::nullopt;
-    return Ranked{large_->rank(place), place.score()};
+    const SortedSet::Location location = find_large(member, SortedSet::hash_of(member));
+    if (!location) return std::nullopt;
+    return Ranked{large_->rank(location), location.score()};
   }
   const View view = pack();
   const size_t found = view.find(Element(member), view.first(), 1);
@@ -152,7 +152,7 @@ ZsetView::Slice ZsetView::slice(size_t begin, size_t end, bool reverse, int64_t 
   Slice slice{.first = reverse ? end - 1 : begin, .span = end - begin, .reverse = reverse};
   auto skipped = static_cast<size_t>(offset);
   const size_t most = limit < 0 ? SIZE_MAX : static_cast<size_t>(limit);
-  if (!has_due_) {
+  if (!has_expired_) {
     skipped = std::min(skipped, slice.span);
     slice.span = std::min(slice.span - skipped, most);
     slice.shown = slice.span;
@@ -160,13 +160,13 @@ ZsetView::Slice ZsetView::slice(size_t begin, size_t end, bool reverse, int64_t 
     return slice.span == 0 ? Slice() : slice;
   }
   // Some may be due: they are neither skipped over nor counted, so each has to be looked at.
-  SortedSet::Place place = large_->at_rank(slice.first);
+  SortedSet::Location location = large_->at_rank(slice.first);
   size_t looked = 0, first = 0, live = 0;
   for (; looked < slice.span && slice.shown < most; looked++) {
-    if (!is_due(place) && live++ >= skipped) {
+    if (!is_expired(location) && live++ >= skipped) {
       if (slice.shown++ == 0) first = looked;
     }
-    place = reverse ? large_->previous(place) : large_->next(place);
+    location = reverse ? large_->previous(location) : large_->next(location);
   }
   if (slice.shown == 0) return {};
   slice.first = reverse ? slice.first - first : slice.first + first;
@@ -179,8 +179,8 @@ uint64_t ZsetView::scan(uint64_t cursor, size_t count, const Visit& visit_elemen
     visit_all(visit_element);
     return 0;
   }
-  return large_->scan(cursor, count, [&](SortedSet::Place place) {
-    if (!is_due(place)) visit_element(place.member(), place.score());
+  return large_->scan(cursor, count, [&](SortedSet::Location location) {
+    if (!is_expired(location)) visit_element(location.member(), location.score());
   });
 }
 
@@ -257,24 +257,25 @@ bool Zset::put_small(const Element& element, Bytes member, double score, size_t 
 
 Zset::Added Zset::add_large(Bytes member, double* score, const AddRules& rules) {
   const uint64_t hash = SortedSet::hash_of(member);
-  SortedSet::Place place = large_->find(hash, member);
-  if (place && is_due(place)) {
+  SortedSet::Location location = large_->find(hash, member);
+  if (location && is_expired(location)) {
     if (rules.only_there) return Added::kRefused;  // to be reaped, perhaps with the key
-    large_->erase(hash, place);
-    place = {};
+    large_->erase(hash, location);
+    location = {};
   }
-  const Added added = judge(place ? std::optional(place.score()) : std::nullopt, score, rules);
+  const Added added =
+      judge(location ? std::optional(location.score()) : std::nullopt, score, rules);
   if (added == Added::kNew) {
     large_->insert(hash, member, *score);
     return added;
   }
   if (added != Added::kChanged && added != Added::kSame) return added;
-  if (!rules.increment && place.deadline_ms() != INT64_MAX) {
-    large_->set_deadline(hash, place, INT64_MAX);
-    place = large_->find(hash, member);
+  if (!rules.increment && location.deadline_ms() != INT64_MAX) {
+    large_->set_deadline(hash, location, INT64_MAX);
+    location = large_->find(hash, member);
     lost_deadlines_ = true;
   }
-  if (added == Added::kChanged) large_->set_score(hash, place, *score);
+  if (added == Added::kChanged) large_->set_score(hash, location, *score);
   return added;
 }
 
@@ -282,9 +283,9 @@ bool Zset::promote() {
   auto* set = new SortedSet(keyspace_->heap());
   visit_all(
       [&](Bytes member, double score) { set->insert(SortedSet::hash_of(member), member, score); });
-  const Written written = keyspace_->reform(
+  const WriteResult written = keyspace_->reform(
       db_, key_, found_, {.type = Type::kZset, .encoding = Encoding::kSkiplist, .collection = set});
-  if (written != Written::kOk) {
+  if (written != WriteResult::kOk) {
     keyspace_->heap().discard(set);
     return false;
   }
@@ -296,9 +297,9 @@ bool Zset::erase(Bytes member) {
   if (!found_) return false;
   if (large_ != nullptr) {
     const uint64_t hash = SortedSet::hash_of(member);
-    const SortedSet::Place place = find_large(member, hash);
-    if (place) large_->erase(hash, place);
-    return static_cast<bool>(place);
+    const SortedSet::Location location = find_large(member, hash);
+    if (location) large_->erase(hash, location);
+    return static_cast<bool>(location);
   }
   const View view = pack();
   const size_t at = view.find(Element(member), view.first(), 1);
@@ -315,8 +316,9 @@ std::vector<std::string> ZsetView::members(size_t first, size_t count) const {
           [&](Bytes member, double) { members.emplace_back(member); });
     return members;
   }
-  SortedSet::Place place = large_->at_rank(first);
-  for (; members.size() < count; place = large_->next(place)) members.emplace_back(place.member());
+  SortedSet::Location location = large_->at_rank(first);
+  for (; members.size() < count; location = large_->next(location))
+    members.emplace_back(location.member());
   return members;
 }
 
@@ -334,9 +336,9 @@ bool Zset::set_deadline(Bytes member, int64_t deadline_ms) {
     if (!promote()) return false;  // a listpack has no place for deadlines
   }
   const uint64_t hash = SortedSet::hash_of(member);
-  const SortedSet::Place place = find_large(member, hash);
-  ASSERT(place);
-  large_->set_deadline(hash, place, deadline_ms);
+  const SortedSet::Location location = find_large(member, hash);
+  ASSERT(location);
+  large_->set_deadline(hash, location, deadline_ms);
   to_arm_ = to_arm_ || deadline_ms != INT64_MAX;
   return true;
 }
@@ -352,7 +354,7 @@ bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pac
   if (set.elements() > limits.entries) return false;
   listpack::StringPack storage{*pack};
   if (!listpack::create(storage, listpack::Nothing())) return false;
-  for (SortedSet::Place at = set.at_rank(0); at; at = set.next(at)) {
+  for (SortedSet::Location at = set.at_rank(0); at; at = set.next(at)) {
     const ScoreElement score(at.score());
     const std::array<Element, 2> elements{Element(at.member()), score.get()};
     if (at.member().size() > limits.value_bytes ||
@@ -374,7 +376,7 @@ bool store_zset(Keyspace& keyspace, int db, const Key& key, Found found, SortedS
   const Value value =
       small ? Value{.type = Type::kZset, .encoding = Encoding::kListpack, .bytes = pack}
             : Value{.type = Type::kZset, .encoding = Encoding::kSkiplist, .collection = result};
-  const bool stored = keyspace.put(db, key, found, value, kNoExpiry, event) == Written::kOk;
+  const bool stored = keyspace.put(db, key, found, value, kNoExpiry, event) == WriteResult::kOk;
   if (small || !stored) keyspace.heap().discard(result);
   return stored;
 }

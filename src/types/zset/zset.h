@@ -40,7 +40,9 @@ class ZsetView {
   std::optional<double> score(Bytes member) const;
   // Unix ms, or INT64_MAX: it has none. Nothing: no such member.
   std::optional<int64_t> deadline_ms(Bytes member) const;
-  bool may_have_due() const { return has_due_; }  // ranks may count members that are never shown
+  bool may_have_expired() const {
+    return has_expired_;
+  }  // ranks may count members that are never shown
   struct Ranked {
     size_t rank;
     double score;
@@ -51,8 +53,8 @@ class ZsetView {
 
   // How many elements of ranks [begin, end) are not due.
   size_t living(size_t begin, size_t end) const {
-    const size_t due = has_due_ ? large_->due_between(begin, end, now_ms_) : 0;
-    return end - begin - due;
+    const size_t expired = has_expired_ ? large_->expired_between(begin, end, now_ms_) : 0;
+    return end - begin - expired;
   }
 
   // Elements of ranks [begin, end) as a client asks for them: from the last one when `reverse`,
@@ -82,14 +84,16 @@ class ZsetView {
   ZsetView(Found found, int64_t now_ms);
 
   listpack::View pack() const { return listpack::View(found_->bytes()); }
-  bool is_due(SortedSet::Place place) const { return has_due_ && place.deadline_ms() < now_ms_; }
-  SortedSet::Place find_large(Bytes member, uint64_t hash) const;
+  bool is_expired(SortedSet::Location location) const {
+    return has_expired_ && location.deadline_ms() < now_ms_;
+  }
+  SortedSet::Location find_large(Bytes member, uint64_t hash) const;
 
   // Only Zset changes anything through these two.
   Found found_;
   SortedSet* large_ = nullptr;
   int64_t now_ms_;
-  bool has_due_ = false;  // perhaps
+  bool has_expired_ = false;  // perhaps
 };
 
 // The same, with changes. commit() comes after them.
@@ -163,10 +167,10 @@ void ZsetView::visit(const Slice& slice, Show show) const {
     }
   };
   if (large_ != nullptr) {
-    SortedSet::Place place = large_->at_rank(slice.first);
+    SortedSet::Location location = large_->at_rank(slice.first);
     for (size_t left = slice.span; left > 0; left--) {
-      if (!is_due(place) && !goes_on(place.member(), place.score())) return;
-      if (left > 1) place = slice.reverse ? large_->previous(place) : large_->next(place);
+      if (!is_expired(location) && !goes_on(location.member(), location.score())) return;
+      if (left > 1) location = slice.reverse ? large_->previous(location) : large_->next(location);
     }
     return;
   }

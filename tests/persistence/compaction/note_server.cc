@@ -24,21 +24,21 @@ class Notes final : public SideData {
   Next records(size_t, const std::string& from, std::string& to) const override {
     auto at = texts.lower_bound(from);
     if (at == texts.end()) return std::nullopt;
-    const Bytes words[] = {kCommand, at->first, at->second};
-    append(to, words);
+    const Bytes argv[] = {kCommand, at->first, at->second};
+    append(to, argv);
     return ++at == texts.end() ? std::nullopt : Next(at->first);
   }
-  Status apply(std::span<const Bytes> words, Effects* effects) override {
-    if (words.size() != 3) return Error{"a note is malformed"};
-    texts.erase(std::string(words[1]));
-    if (!words[2].empty()) texts.emplace(words[1], words[2]);
-    write(effects, words);
+  Status apply(std::span<const Bytes> argv, Effects* effects) override {
+    if (argv.size() != 3) return Error{"a note is malformed"};
+    texts.erase(std::string(argv[1]));
+    if (!argv[2].empty()) texts.emplace(argv[1], argv[2]);
+    write(effects, argv);
     return Ok{};
   }
   void clear(Effects* effects) override {
     for (const auto& [name, text] : texts) {
-      const Bytes words[] = {kCommand, name, {}};
-      write(effects, words);
+      const Bytes argv[] = {kCommand, name, {}};
+      write(effects, argv);
     }
     texts.clear();
   }
@@ -52,8 +52,8 @@ Notes& notes_of(const Server& server) {
 }
 
 void cmd_note_set(Context& cx, Args args) {
-  const Bytes words[] = {Notes::kCommand, args[1], args[2]};
-  const Status applied = notes_of(cx.server).apply(words, cx.keys.effects());
+  const Bytes argv[] = {Notes::kCommand, args[1], args[2]};
+  const Status applied = notes_of(cx.server).apply(argv, cx.keys.effects());
   ASSERT(applied.ok());
   cx.reply.ok();
 }
@@ -71,12 +71,12 @@ constexpr CommandSpec kNoteCommands[] = {
     {.name = "note.set", .run = cmd_note_set, .arity = 3, .flags = kWrite, .route = Route::kAll},
     {.name = "note.all", .run = cmd_note_all, .arity = 1, .route = Route::kAll}};
 
-int run(std::span<const char* const> words) {
+int run(std::span<const char* const> argv) {
   std::vector families(command_families().begin(), command_families().end());
   const std::span<const CommandSpec> notes(kNoteCommands);
   families.push_back({&notes});
   const CommandTable commands(families);
-  Result<CommandLine> line = parse_command_line(words);
+  Result<CommandLine> line = parse_command_line(argv);
   ASSERT(line.ok());
   Result<acl::UserList> users = configured_users(commands, line->options, line->users);
   ASSERT(users.ok());

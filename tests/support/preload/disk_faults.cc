@@ -1,4 +1,4 @@
-// A library to preload into a server under test: the disk of its data log fills up, breaks or
+// A library to preload into a server under test: the disk of its AOF fills up, breaks or
 // hangs, or the system allows no more threads. The file that $COBNUT_DISK_FAULT names says which (8
 // bytes, as the machine writes an int64_t): one of tests/support/disk_fault.h. It is mapped, so
 // that a test may change it while the server runs. So is the DiskWatch, if there is one.
@@ -89,15 +89,15 @@ ssize_t write_at(int fd, const void* bytes, size_t size, off_t offset) {
   return syscall(SYS_pwrite64, fd, bytes, size, offset);
 }
 
-int open_file(int folder, const char* path, int flags, va_list more) {
+int open_file(int directory, const char* path, int flags, va_list more) {
   static const auto open_at = hidden<int(int, const char*, int, ...)>("openat");
   const bool is_unnamed = (flags & O_TMPFILE) == O_TMPFILE;
-  if (!is_unnamed && (flags & O_CREAT) == 0) return open_at(folder, path, flags);
+  if (!is_unnamed && (flags & O_CREAT) == 0) return open_at(directory, path, flags);
   if (is_unnamed && is(DiskFault::kNoTmpfile)) return fail_with(EOPNOTSUPP);
   if (hits_kept(DiskFault::kKeptNotMade, {.name = path})) return fail_with(ENOSPC);
   const auto turn = take_turn("open", {.name = path});
   // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): the callers have started it
-  return open_at(folder, path, flags, va_arg(more, mode_t));
+  return open_at(directory, path, flags, va_arg(more, mode_t));
 }
 
 uint64_t free_on_small_disk() {
@@ -130,10 +130,10 @@ extern "C" int open(const char* path, int flags, ...) {
   va_end(more);
   return file;
 }
-extern "C" int openat(int folder, const char* path, int flags, ...) {
+extern "C" int openat(int directory, const char* path, int flags, ...) {
   va_list more;
   va_start(more, flags);
-  const int file = open_file(folder, path, flags, more);
+  const int file = open_file(directory, path, flags, more);
   va_end(more);
   return file;
 }
@@ -159,13 +159,14 @@ extern "C" int ftruncate(int fd, off_t size) noexcept {
   const auto turn = take_turn("truncate", {.fd = fd});
   return static_cast<int>(syscall(SYS_ftruncate, fd, size));
 }
-extern "C" int renameat(int folder, const char* from, int new_folder, const char* to) noexcept {
+extern "C" int renameat(int directory, const char* from, int new_directory,
+                        const char* to) noexcept {
   const auto turn = take_turn("rename", {.name = to});
-  return static_cast<int>(syscall(SYS_renameat, folder, from, new_folder, to));
+  return static_cast<int>(syscall(SYS_renameat, directory, from, new_directory, to));
 }
-extern "C" int unlinkat(int folder, const char* path, int flags) noexcept {
+extern "C" int unlinkat(int directory, const char* path, int flags) noexcept {
   const auto turn = take_turn("unlink", {.name = path});
-  return static_cast<int>(syscall(SYS_unlinkat, folder, path, flags));
+  return static_cast<int>(syscall(SYS_unlinkat, directory, path, flags));
 }
 extern "C" int unlink(const char* path) noexcept { return unlinkat(AT_FDCWD, path, 0); }
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,

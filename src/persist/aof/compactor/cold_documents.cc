@@ -8,7 +8,7 @@
 #include "types/json/document.h"
 #include "types/json/print.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // No sampled document is longer than a stride, so all samples have the same weight.
 void ColdDocuments::begin_walk(uint64_t cold_bytes) {
@@ -34,12 +34,12 @@ uint64_t ColdDocuments::estimate(const Keyspace& home, const Entry& stub) {
 
 void ColdDocuments::correct(const Keyspace& home, uint64_t* sum) {
   if (unread_.empty()) return;
-  const std::list<KeptStub> stubs = std::exchange(unread_, {});
+  const std::list<PinnedStub> stubs = std::exchange(unread_, {});
   ReadAhead loads;
-  for (const KeptStub& stub : stubs) loads.add(home, stub.entry());
+  for (const PinnedStub& stub : stubs) loads.add(home, stub.entry());
   loads.load();
-  for (const KeptStub& stub : stubs) {
-    const WholeEntry whole(home, stub.entry());
+  for (const PinnedStub& stub : stubs) {
+    const MaterializedEntry whole(home, stub.entry());
     if (!whole) {
       stride_bytes_ = UINT64_MAX;  // an estimate is not worth more waits for a bad drive
       break;
@@ -52,4 +52,4 @@ void ColdDocuments::correct(const Keyspace& home, uint64_t* sum) {
   *sum += estimated_bytes_;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

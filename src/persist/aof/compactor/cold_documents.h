@@ -2,7 +2,7 @@
 // only their packed size. So a walk reads a sample, in which a document's chance is proportional to
 // its size. That takes at most about 256 reads.
 //
-// Owner: the collector's thread.
+// Owner: the compactor's thread.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/keyspace.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class ColdDocuments {
  public:
@@ -30,7 +30,7 @@ class ColdDocuments {
   uint64_t packed_bytes_ = 0, estimated_bytes_ = 0;
   double ratio_sum_ = 0;
   int samples_ = 0;
-  std::list<KeptStub> unread_;
+  std::list<PinnedStub> unread_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

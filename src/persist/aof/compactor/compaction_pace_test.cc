@@ -2,14 +2,14 @@
 
 #include <doctest/doctest.h>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 TEST_CASE("cycle pace: the log stays within its bound while others write without pause") {
   constexpr uint64_t kAlive = 10'000;
   for (const uint64_t before : {0, 5'000, 20'000, 60'000}) {
     CAPTURE(before);
-    CycleSizes sizes{.before = before, .alive = kAlive};
+    CompactionSizes sizes{.before = before, .alive = kAlive};
     uint64_t in_a_row = 0, longest = 0;  // steps in which others had to wait
     while (sizes.copied < kAlive) {
       const bool late = is_late(sizes);
@@ -29,4 +29,4 @@ TEST_CASE("cycle pace: a cycle is not late while the log has nothing but new key
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

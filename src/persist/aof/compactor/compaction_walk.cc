@@ -14,7 +14,7 @@
 #include "types/json/document.h"
 #include "types/json/print.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kWalkSliceUs = 50;
@@ -34,7 +34,7 @@ void swap_names(std::set<std::pair<int, std::string>>& names, int a, int b) {
 
 // ---- while all shards are held
 
-void LogWalk::begin(Kind kind) {
+void CompactionWalk::begin(Kind kind) {
   kind_ = kind;
   follows_moves_ = kind != Kind::kSurvey;
   counts_ = {};
@@ -42,20 +42,20 @@ void LogWalk::begin(Kind kind) {
   batch_ = Batch::kGathers;
   cold_.clear();
   shards_.resize(server_.shards.size());
-  for (OfShard& shard : shards_) shard.moved.clear();
+  for (ShardState& shard : shards_) shard.moved.clear();
   at_from_ = at_begin_;
   at_begin_.resize(static_cast<size_t>(server_.shards[0]->keyspace.databases()));
   std::iota(at_begin_.begin(), at_begin_.end(), 0);
 }
 
 // A client may rename a value more often than its parts can be copied. So the last try is whole.
-bool LogWalk::end() {
+bool CompactionWalk::end() {
   obstacle_.clear();
   for (size_t i = 0; i < shards_.size(); i++) {
     begin_moved_keys(i);
     now_ms_ = home().now_ms();
     maps_ = &home().map_table();
-    const NothingDue still(home());
+    const IgnoreExpiry still(home());
     for (const auto& [db, key] : std::exchange(waiting_, {})) {
       const Found found = home().peek(db, Key(Bytes(key)));
       if (!found || judge(db, *found.entry) == Area::kNone) continue;
@@ -68,7 +68,7 @@ bool LogWalk::end() {
   return obstacle_.empty();
 }
 
-void LogWalk::swap_databases(int a, int b) {
+void CompactionWalk::swap_databases(int a, int b) {
   const auto swap_in = [a, b](auto& by_database) {
     if (by_database.empty()) return;
     std::swap(by_database[static_cast<size_t>(a)], by_database[static_cast<size_t>(b)]);
@@ -78,45 +78,45 @@ void LogWalk::swap_databases(int a, int b) {
   swap_in(cursors_);
   swap_names(waiting_, a, b);
   swap_names(cold_, a, b);
-  for (OfShard& shard : shards_) swap_names(shard.moved, a, b);
-  if (cutting_) cutting_->name.first = swapped(cutting_->name.first, a, b);
+  for (ShardState& shard : shards_) swap_names(shard.moved, a, b);
+  if (partial_copy_) partial_copy_->name.first = swapped(partial_copy_->name.first, a, b);
 }
 
 // ---- RENAME and MOVE (K4)
 
-void LogWalk::note_moved_in(int db, const Key& key) {
+void CompactionWalk::note_moved_in(int db, const Key& key) {
   const size_t index = server_.shards.index_of(key.position);
   Keyspace& keyspace = server_.shards[index]->keyspace;
-  const NothingDue still(keyspace);
+  const IgnoreExpiry still(keyspace);
   const Found found = keyspace.peek(db, key);
   if (!found) return;
-  found.entry->set_place({});
+  found.entry->set_location({});
   if (follows_moves_) shards_[index].moved.emplace(db, key.bytes);
 }
 
-void LogWalk::note_moved_out(int db, const Key& key) {
+void CompactionWalk::note_moved_out(int db, const Key& key) {
   if (!follows_moves_) return;
   const size_t index = server_.shards.index_of(key.position);
   Keyspace& keyspace = server_.shards[index]->keyspace;
-  const NothingDue still(keyspace);
+  const IgnoreExpiry still(keyspace);
   if (!keyspace.peek(db, key)) shards_[index].moved.erase({db, std::string(key.bytes)});
 }
 
 // ---- slices
 
-void LogWalk::begin_shard(size_t index, const Plan& plan) {
+void CompactionWalk::begin_shard(size_t index, const Plan& plan) {
   shard_ = index;
   plan_ = plan;
   is_at_moved_keys_ = false;
   cursors_.assign(at_begin_.size(), Position{home().first_slot()} << kHashBits);
   waiting_.clear();
-  cutting_.reset();
+  partial_copy_.reset();
   for (auto& [number, parts] : shards_[index].parted) parts.is_seen = false;
-  if (plan.census != nullptr)
-    plan.census->begin_shard(static_cast<uint16_t>(index), home().places());
+  if (plan.live_records != nullptr)
+    plan.live_records->begin_shard(static_cast<uint16_t>(index), home().locations());
 }
 
-bool LogWalk::begin_moved_keys(size_t index) {
+bool CompactionWalk::begin_moved_keys(size_t index) {
   shard_ = index;
   is_at_moved_keys_ = true;
   cursors_.clear();
@@ -124,18 +124,18 @@ bool LogWalk::begin_moved_keys(size_t index) {
   return !waiting_.empty();
 }
 
-bool LogWalk::slice() {
+bool CompactionWalk::slice() {
   const int64_t deadline_us = monotonic_clock_us() + kWalkSliceUs;
-  const LogPlaces& places = home().places();
+  const LogLocations& locations = home().locations();
   now_ms_ = home().now_ms();
   maps_ = &home().map_table();
   kept_before_ = counts_.kept;
   obstacle_.clear();
-  trusts_places_ =
-      kind_ != Kind::kFull && std::max({places.spread(Area::kStream), places.spread(Area::kYoung),
-                                        places.spread(Area::kOld)}) <
-                                  LogPlace::kNumbers - kWalkSliceBytes;  // its own copies count too
-  const NothingDue still(home());                                        // K3
+  trusts_locations_ = kind_ != Kind::kFull &&
+                      std::max({locations.spread(Area::kStream), locations.spread(Area::kYoung),
+                                locations.spread(Area::kOld)}) <
+                          LogLocation::kNumbers - kWalkSliceBytes;  // its own copies count too
+  const IgnoreExpiry still(home());                                 // K3
   bool more = step();
   while (more && has_room() && batch_ != Batch::kAwaitsRead && obstacle_.empty() &&
          monotonic_clock_us() < deadline_us)
@@ -147,8 +147,8 @@ bool LogWalk::slice() {
 }
 
 // False: nothing was left.
-bool LogWalk::step() {
-  if (cutting_) return copy_part(), true;
+bool CompactionWalk::step() {
+  if (partial_copy_) return copy_part(), true;
   if (batch_ == Batch::kIsRead) return visit_cold(), true;
   if (!waiting_.empty()) return visit(waiting_.extract(waiting_.begin()).value()), true;
   const auto next = std::ranges::find_if(cursors_, &std::optional<Position>::has_value);
@@ -157,11 +157,11 @@ bool LogWalk::step() {
   return !cold_.empty();
 }
 
-bool LogWalk::has_room() const {
+bool CompactionWalk::has_room() const {
   return records_.size() + (counts_.kept - kept_before_) < kWalkSliceBytes;
 }
 
-void LogWalk::visit_segment(int db) {
+void CompactionWalk::visit_segment(int db) {
   std::optional<Position>& cursor = cursors_[static_cast<size_t>(db)];
   to_copy_.clear();
   cursor = home().visit_segment(db, *cursor, [this, db](Found found) {
@@ -178,7 +178,7 @@ void LogWalk::visit_segment(int db) {
   }
 }
 
-void LogWalk::visit(const Name& name) {
+void CompactionWalk::visit(const Name& name) {
   const Found found = home().peek(name.first, Key(Bytes(name.second)));
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
@@ -190,14 +190,14 @@ void LogWalk::visit(const Name& name) {
     return;
   }
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
-  cutting_ = Cutting{.name = name};
+  partial_copy_ = PartialCopy{.name = name};
   copy_part();
 }
 
 // ---- cold values (K6)
 
 // A batch does not wait long to fill up, since a value that moves meanwhile is read in place.
-void LogWalk::read_ahead() {
+void CompactionWalk::read_ahead() {
   constexpr int64_t kGatherMsMax = 100;
   if (batch_ == Batch::kIsRead) return;
   read_.clear();
@@ -208,18 +208,18 @@ void LogWalk::read_ahead() {
   batch_ = Batch::kIsRead;
 }
 
-void LogWalk::drop_loads() {
+void CompactionWalk::drop_loads() {
   gathered_.clear();
   read_.clear();
 }
 
-void LogWalk::visit_cold() {
+void CompactionWalk::visit_cold() {
   visit(*cold_.begin());
   if (obstacle_.empty()) cold_.erase(cold_.begin());
   if (cold_.empty()) batch_ = Batch::kGathers;
 }
 
-void LogWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {
+void CompactionWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {
   flush();  // the copies so far are counted, so they precede the record of an eviction
   if (const Status evicted = evict_unreadable(server_, db, stub, fault); !evicted.ok())
     obstacle_ = evicted.error();
@@ -227,55 +227,55 @@ void LogWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {
 
 // ---- what a key needs
 
-bool LogWalk::is_logged(int db, const Entry& entry) const {
+bool CompactionWalk::is_logged(int db, const Entry& entry) const {
   return maps_->sets().unlogged == 0 || maps_->policy_of(db, entry.key()).is_logged;
 }
 
 // Where the value must be copied to. kNone: nowhere, and all is done for this key.
-LogWalk::Area LogWalk::judge(int db, Entry& entry) {
-  if (!is_logged(db, entry)) return entry.set_place({}), Area::kNone;
-  const LogPlace place = entry.place();
-  if (is_at_moved_keys_) return place ? Area::kNone : Area::kStream;
-  Census::Spot spot;
-  if (place && trusts_places_) {
-    const uint64_t number = home().places().number_of(place);
+CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
+  if (!is_logged(db, entry)) return entry.set_location({}), Area::kNone;
+  const LogLocation location = entry.location();
+  if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
+  LiveRecords::RecordRef spot;
+  if (location && trusts_locations_) {
+    const uint64_t number = home().locations().number_of(location);
     std::map<uint64_t, Parts>& parted = shards_[shard_].parted;
-    const auto parts = place.area() == Area::kStream ? parted.find(number) : parted.end();
-    if (parts != parted.end() && !place.is_changed()) {
+    const auto parts = location.area() == Area::kStream ? parted.find(number) : parted.end();
+    if (parts != parted.end() && !location.is_changed()) {
       parts->second.is_seen = true;
       return judge_parts(db, entry, parts->second);
     }
-    spot = plan_.census->find(place.area(), number);
+    spot = plan_.live_records->find(location.area(), number);
   }
-  using enum Census::Fate;
+  using enum LiveRecords::Fate;
   const bool is_needless =
       spot.file == nullptr ||
-      (place.is_changed() && spot.file->fate != kFresh && spot.file->fate != kInStream);
+      (location.is_changed() && spot.file->fate != kFresh && spot.file->fate != kInStream);
   if (kind_ != Kind::kSurvey && is_needless) return Area::kStream;
   if (!is_needless && spot.file->fate == kChosen) {
     if (plan_.kept == nullptr) return Area::kStream;
-    return place.area() == Area::kStream ? Area::kYoung : Area::kOld;
+    return location.area() == Area::kStream ? Area::kYoung : Area::kOld;
   }
   uint64_t bytes = estimate(entry);
   counts_.living += bytes;
-  if (place.area() != Area::kStream) bytes += kMoreInCopy;
-  // The next cycle copies a changed value, whichever files it chooses.
-  if (!is_needless) keep(db, entry, spot, place.is_changed() ? 0 : bytes, bytes);
+  if (location.area() != Area::kStream) bytes += kMoreInCopy;
+  // The next compaction copies a changed value, whichever files it chooses.
+  if (!is_needless) keep(db, entry, spot, location.is_changed() ? 0 : bytes, bytes);
   return Area::kNone;
 }
 
 // All parts of a value are of one walk, so they lie on one side of `from`.
-LogWalk::Area LogWalk::judge_parts(int db, const Entry& entry, const Parts& parts) {
-  std::vector<Census::Spot> spots;
+CompactionWalk::Area CompactionWalk::judge_parts(int db, const Entry& entry, const Parts& parts) {
+  std::vector<LiveRecords::RecordRef> spots;
   for (const uint64_t number : parts.numbers) {
-    const Census::Spot spot = plan_.census->find(Area::kStream, number);
-    if (spot.file == nullptr || spot.file->fate == Census::Fate::kChosen)
+    const LiveRecords::RecordRef spot = plan_.live_records->find(Area::kStream, number);
+    if (spot.file == nullptr || spot.file->fate == LiveRecords::Fate::kChosen)
       return kind_ == Kind::kSurvey ? Area::kNone : Area::kStream;
     spots.push_back(spot);
   }
   counts_.living += parts.bytes;
-  const Census::File* before = nullptr;
-  for (const Census::Spot& spot : spots) {
+  const LiveRecords::File* before = nullptr;
+  for (const LiveRecords::RecordRef& spot : spots) {
     const bool is_first_in_file = std::exchange(before, spot.file) != spot.file;
     keep(db, entry, spot, parts.bytes / spots.size(), is_first_in_file ? parts.bytes : 0);
   }
@@ -283,8 +283,8 @@ LogWalk::Area LogWalk::judge_parts(int db, const Entry& entry, const Parts& part
 }
 
 // The record stays where it is.
-void LogWalk::keep(int db, const Entry& entry, const Census::Spot& spot, uint64_t bytes,
-                   uint64_t cost) {
+void CompactionWalk::keep(int db, const Entry& entry, const LiveRecords::RecordRef& spot,
+                          uint64_t bytes, uint64_t cost) {
   spot.file->living += bytes;
   if (bytes != 0) spot.file->cost += cost;
   if (spot.marks == nullptr || kind_ == Kind::kSurvey) return;
@@ -295,7 +295,7 @@ void LogWalk::keep(int db, const Entry& entry, const Census::Spot& spot, uint64_
 
 // Of the record of a value. A large collection takes more in memory than in the log, and a JSON
 // document less.
-uint64_t LogWalk::estimate(const Entry& entry) {
+uint64_t CompactionWalk::estimate(const Entry& entry) {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
   if (entry.type() == Type::kJson && entry.is_cold())
     return others + cold_documents_.estimate(home(), entry);
@@ -309,10 +309,10 @@ uint64_t LogWalk::estimate(const Entry& entry) {
 
 // ---- copies
 
-void LogWalk::copy(int db, Found found, Area to) {
-  const WholeEntry whole(home(), *found.entry);
+void CompactionWalk::copy(int db, Found found, Area to) {
+  const MaterializedEntry whole(home(), *found.entry);
   if (!whole) return leave_out(db, *found.entry, whole.fault());
-  LogPlaces& places = home().places();
+  LogLocations& locations = home().locations();
   KeptFiles::Open* const kept = to == Area::kStream ? nullptr : &plan_.kept->open(to);
   std::string& records = kept == nullptr ? records_ : kept->records;
   const uint16_t named =
@@ -328,45 +328,46 @@ void LogWalk::copy(int db, Found found, Area to) {
     collection_bytes_ += collection->bytes();
     collection_record_bytes_ += bytes;
   }
-  if (kept == nullptr && found->stays() && stream_.format() < kSecondFormat) {
+  if (kept == nullptr && found->is_sticky() && stream_.format() < kSecondFormat) {
     const Bytes stick[] = {"STICK", found->key()};
-    append_record(records, {.flags = Record::kJoined, .db = named, .words = stick});
+    append_record(records, {.flags = Record::kJoined, .db = named, .argv = stick});
   }
-  home().place(db, found, places.count(to));
+  home().set_location(db, found, locations.count(to));
   if (kept == nullptr) return;
-  places.note_file(to, kept->number);
+  locations.note_file(to, kept->number);
   counts_.kept += bytes;
-  const Census::Spot spot = plan_.census->add_to_kept(kept->number);
+  const LiveRecords::RecordRef spot = plan_.live_records->add_to_kept(kept->number);
   spot.file->living += bytes;
   spot.file->cost += bytes;
   spot.marks->set(spot.index, named, false);  // the record has the last use
 }
 
-// K5. The place tells what has happened to the key since the part before.
-void LogWalk::copy_part() {
-  Cutting& cut = *cutting_;
+// K5. The location tells what has happened to the key since the part before.
+void CompactionWalk::copy_part() {
+  PartialCopy& cut = *partial_copy_;
   const auto& [db, key] = cut.name;
   Found found = home().peek(db, Key(Bytes(key)));
-  if (found && !is_logged(db, *found.entry)) return found.entry->set_place({}), cutting_.reset();
+  if (found && !is_logged(db, *found.entry))
+    return found.entry->set_location({}), partial_copy_.reset();
   const bool is_first = cut.parts.numbers.empty();
-  if (!found || !(is_first || found->place().is_of_same_record(cut.place))) {
-    if (found && !found->place()) shards_[shard_].moved.insert(cut.name);
-    return cutting_.reset();
+  if (!found || !(is_first || found->location().is_of_same_record(cut.location))) {
+    if (found && !found->location()) shards_[shard_].moved.insert(cut.name);
+    return partial_copy_.reset();
   }
   if (!goes_in_parts(*found.entry)) {
     copy(db, found, Area::kStream);
-    if (obstacle_.empty()) cutting_.reset();
+    if (obstacle_.empty()) partial_copy_.reset();
     return;
   }
-  const bool is_changed = !is_first && found->place().is_changed();
+  const bool is_changed = !is_first && found->location().is_changed();
   stream_.need_format(found->has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   const size_t before = records_.size();
   const std::optional<uint64_t> next =
       append_next_part(records_, home(), now_ms_, db, key, *found.entry, cut.next_hash);
   cut.parts.bytes += records_.size() - before;
-  cut.parts.numbers.push_back(home().places().next(Area::kStream));
-  cut.place = home().places().count(Area::kStream);
-  home().place(db, found, is_changed ? cut.place.changed() : cut.place);
+  cut.parts.numbers.push_back(home().locations().next(Area::kStream));
+  cut.location = home().locations().count(Area::kStream);
+  home().set_location(db, found, is_changed ? cut.location.changed() : cut.location);
   cut.next_hash = next.value_or(0);
   if (next) return;
   counts_.living += cut.parts.bytes;
@@ -374,28 +375,28 @@ void LogWalk::copy_part() {
   collection_record_bytes_ += cut.parts.bytes;
   const uint64_t last = cut.parts.numbers.back();
   shards_[shard_].parted[last] = std::move(cut.parts);
-  cutting_.reset();
+  partial_copy_.reset();
 }
 
-void LogWalk::flush() {
+void CompactionWalk::flush() {
   append(shard_, records_);
   records_.clear();
   if (records_.capacity() > 4 * kWalkSliceBytes) records_.shrink_to_fit();
 }
 
-void LogWalk::append_others(size_t index, Bytes records) {
+void CompactionWalk::append_others(size_t index, Bytes records) {
   counts_.living += records.size();
   append(index, records);
 }
 
-void LogWalk::append(size_t index, Bytes records) {
+void CompactionWalk::append(size_t index, Bytes records) {
   if (records.empty()) return;
   Keyspace& keyspace = server_.shards[index]->keyspace;
   uint32_t serial = 0;
-  stream_.append(records, wall_clock_ms(), FrameHeader::kCollector, 0, &serial);
-  keyspace.places().note_file(Area::kStream, serial);
+  stream_.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);
+  keyspace.locations().note_file(Area::kStream, serial);
   for (StreamReader* reader : stream_.readers()) reader->nudge();
   counts_.appended += FrameHeader::kBytes + records.size();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,10 +1,10 @@
-// The walk of the collector over all keys, shard by shard. For each key it sees to it that a start
-// finds the value without the files that the cycle deletes.
+// The walk of the compactor over all keys, shard by shard. For each key it sees to it that a start
+// finds the value without the files that the compaction deletes.
 //
 //   the key's whole record is                     the walk
 //   in the stream, in `from` or later             does nothing
 //   in a file that stays, and nothing changed     marks the record
-//   in a kept file of the cycle before            marks it, changed or not
+//   in a kept file of the compaction before            marks it, changed or not
 //   in a chosen file, and nothing changed         copies the value to a kept file, and marks that
 //   unknown, or older than a change               copies the value into the stream
 //
@@ -14,11 +14,11 @@
 //       SWAPDB from there on. The walk follows tables in the same way.
 //   K3  Keys that are due are kept too, as long as they are in memory. They are there again if the
 //       system's clock is set back. Keys of a map without persistence are not kept.
-//   K4  A key that RENAME or MOVE has made without a whole record has no place, since a start may
-//       lack its source. The walk comes back to it before the cycle ends.
-//   K5  A large value goes into the stream in parts (value_parts.h). The key has the place of the
-//       last one so far, and the walk remembers the others. So a walk that is broken off within a
-//       shard must be followed by a full one.
+//   K4  A key that RENAME or MOVE has made without a whole record has no location, since a start
+//       may lack its source. The walk comes back to it before the compaction ends.
+//   K5  A large value goes into the stream in parts (value_parts.h). The key has the location of
+//       the last one so far, and the walk remembers the others. So a walk that is broken off within
+//       a shard must be followed by a full one.
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
 //
@@ -43,9 +43,9 @@
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-class LogWalk {
+class CompactionWalk {
  public:
   enum class Kind : uint8_t {
     kSurvey,        // only counts
@@ -53,9 +53,9 @@ class LogWalk {
     kFull,          // copies every key into the stream
   };
   struct Plan {
-    Census* census = nullptr;   // nullptr in a full walk
-    KeptFiles* kept = nullptr;  // nullptr: survivors go into the stream
-    int64_t used_since_ms = 0;  // monotonic: later uses of a key are noted in its mark
+    LiveRecords* live_records = nullptr;  // nullptr in a full walk
+    KeptFiles* kept = nullptr;            // nullptr: survivors go into the stream
+    int64_t used_since_ms = 0;            // monotonic: later uses of a key are noted in its mark
   };
   struct Counts {  // bytes of records
     uint64_t living = 0;
@@ -63,7 +63,7 @@ class LogWalk {
     uint64_t kept = 0;
   };
 
-  LogWalk(Server& server, LogStream& stream) : server_(server), stream_(stream) {}
+  CompactionWalk(Server& server, LogStream& stream) : server_(server), stream_(stream) {}
 
   // -- REQUIRES: all shards are held
   // At the beginning of a file. The walk before began at `from`.
@@ -82,7 +82,7 @@ class LogWalk {
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
 
-  // -- the collector's thread, between two slices (K6)
+  // -- the compactor's thread, between two slices (K6)
   void read_ahead();  // waits for the disk, if the next slice needs that
   void drop_loads();  // frees the values that were read
   void read_samples() { cold_documents_.correct(home(), &counts_.living); }  // after each slice
@@ -92,21 +92,21 @@ class LogWalk {
   const Counts& counts() const { return counts_; }
 
  private:
-  using Area = LogPlace::Area;
+  using Area = LogLocation::Area;
   using Name = std::pair<int, std::string>;  // database and key
   struct Parts {                             // of a value
     std::vector<uint64_t> numbers;           // of their records
     uint64_t bytes = 0;
     bool is_seen = true;  // by this walk
   };
-  struct Cutting {  // a value that is being copied in parts
+  struct PartialCopy {  // a value that is being copied in parts
     Name name;
     uint64_t next_hash = 0;
-    LogPlace place;  // of the last part
+    LogLocation location;  // of the last part
     Parts parts;
   };
   enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };  // of cold values
-  struct OfShard {
+  struct ShardState {
     std::set<Name> moved;              // K4. Each has a large value, or had one
     std::map<uint64_t, Parts> parted;  // by the number of the last part
   };
@@ -120,7 +120,8 @@ class LogWalk {
   bool is_logged(int db, const Entry& entry) const;
   Area judge(int db, Entry& entry);
   Area judge_parts(int db, const Entry& entry, const Parts& parts);
-  void keep(int db, const Entry& entry, const Census::Spot& spot, uint64_t bytes, uint64_t cost);
+  void keep(int db, const Entry& entry, const LiveRecords::RecordRef& spot, uint64_t bytes,
+            uint64_t cost);
   uint64_t estimate(const Entry& entry);
   void copy(int db, Found found, Area to);
   void leave_out(int db, const Entry& stub, tier::Fault fault);
@@ -130,7 +131,7 @@ class LogWalk {
 
   Server& server_;
   LogStream& stream_;
-  std::vector<OfShard> shards_;
+  std::vector<ShardState> shards_;
   // By today's database: the one that its table had when this walk began, and at `from`.
   std::vector<uint16_t> at_begin_, at_from_;
   uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;  // of all that were ever copied
@@ -147,7 +148,7 @@ class LogWalk {
   bool is_at_moved_keys_ = false;
   std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
   std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
-  std::optional<Cutting> cutting_;
+  std::optional<PartialCopy> partial_copy_;
   Batch batch_ = Batch::kGathers;
   std::set<Name> cold_;  // the keys of that batch
   ReadAhead gathered_, read_;
@@ -156,11 +157,11 @@ class LogWalk {
   // of this slice
   int64_t now_ms_ = 0;  // Unix
   const MapTable* maps_ = nullptr;
-  bool trusts_places_ = false;
+  bool trusts_locations_ = false;
   uint64_t kept_before_ = 0;
   std::string records_;
   std::string obstacle_;
   std::vector<std::pair<Found, Area>> to_copy_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

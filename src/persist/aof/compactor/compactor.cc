@@ -1,4 +1,4 @@
-// When the collector runs a cycle. compactor_run.cc has the cycle itself.
+// When the compactor runs a compaction. compactor_run.cc has the compaction itself.
 #include "persist/aof/compactor/compactor.h"
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "persist/plain_bytes.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 uint64_t entry_bytes(const Server& server) {
   uint64_t bytes = bytes_spared(server);
@@ -17,10 +17,10 @@ uint64_t entry_bytes(const Server& server) {
   return bytes;
 }
 
-LogCollector::LogCollector(Server& server, ChangeFeed& feed, LogWriter& writer)
+Compactor::Compactor(Server& server, ChangeFeed& feed, LogWriter& writer)
     : server_(server), feed_(feed), stream_(feed.stream()), writer_(writer) {}
 
-Status LogCollector::start() {
+Status Compactor::start() {
   if (thread_.joinable()) return Ok{};
   Result<Thread> started = start_thread(
       "log-collector", [this] { run(); }, ThreadKind::kCompaction);
@@ -29,7 +29,7 @@ Status LogCollector::start() {
   return Ok{};
 }
 
-void LogCollector::end() {
+void Compactor::end() {
   {
     const MutexLock lock(mutex_);
     stops_.store(true);
@@ -38,7 +38,7 @@ void LogCollector::end() {
   if (thread_.joinable()) thread_.join();
 }
 
-uint64_t LogCollector::begin(Kind kind) {
+uint64_t Compactor::begin(Kind kind) {
   uint64_t request = 0;
   {
     const MutexLock lock(mutex_);
@@ -46,41 +46,41 @@ uint64_t LogCollector::begin(Kind kind) {
     cancelled_.store(false);
     wanted_ = true;
     wants_full_ |= kind == Kind::kFull;
-    server_.data_log.cycle_scheduled.store(true);
+    server_.aof.compaction_scheduled.store(true);
   }
   changed_.notify_one();
   return request;
 }
 
-void LogCollector::cancel() {
+void Compactor::cancel() {
   const MutexLock lock(mutex_);
   cancelled_.store(true);
   wanted_ = false;
-  server_.data_log.cycle_scheduled.store(false);
+  server_.aof.compaction_scheduled.store(false);
 }
 
-// ---- when a cycle is due
+// ---- when a compaction is due
 
-void LogCollector::set_limits(const Limits& limits) {
+void Compactor::set_limits(const Limits& limits) {
   least_bytes_.store(limits.least_bytes);
   percent_.store(limits.percent);
 }
 
-void LogCollector::go_on_after(uint64_t bytes, bool has_places) {
-  changes_seen_.store(0 - bytes);  // all of it is new to the collector
-  if (has_places) trusted_epoch_.store(0);
+void Compactor::resume_after(uint64_t bytes, bool has_locations) {
+  changes_seen_.store(0 - bytes);  // all of it is new to the compactor
+  if (has_locations) trusted_incarnation_.store(0);
 }
 
 // Bytes that the log has got since the start, other than copies.
-uint64_t LogCollector::changes() const {
-  const uint64_t copied = server_.data_log.copied.load();  // first: it is a part of the other
-  return server_.data_log.written.load() - copied;
+uint64_t Compactor::changes() const {
+  const uint64_t copied = server_.aof.copied.load();  // first: it is a part of the other
+  return server_.aof.written.load() - copied;
 }
 
-// A cycle leaves some garbage. So the next one also waits for changes that are worth a walk.
-bool LogCollector::is_due() const {
+// A compaction leaves some garbage. So the next one also waits for changes that are worth a walk.
+bool Compactor::is_due() const {
   constexpr double kNewerLeast = 0.16;  // of the log, with a percentage of 100
-  const uint64_t bytes = server_.data_log.bytes.load(), base = server_.data_log.base_bytes.load();
+  const uint64_t bytes = server_.aof.bytes.load(), base = server_.aof.base_bytes.load();
   const uint64_t percent = percent_.load();
   if (percent == 0 || bytes < least_bytes_.load() || bytes <= base) return false;
   if ((bytes - base) / std::max<uint64_t>(base / 100, 1) < percent) return false;
@@ -91,8 +91,8 @@ bool LogCollector::is_due() const {
 
 // ---- the thread
 
-void LogCollector::run() {
-  AppendOnlyLogState& data_log = server_.data_log;
+void Compactor::run() {
+  AppendOnlyLogState& aof = server_.aof;
   for (;;) {
     uint64_t request = 0;
     bool is_full = false;
@@ -103,62 +103,62 @@ void LogCollector::run() {
       wanted_ = false;
       is_full = std::exchange(wants_full_, false);
       request = requests_;
-      data_log.cycle_runs.store(true);
-      data_log.cycle_scheduled.store(false);
+      aof.compaction_runs.store(true);
+      aof.compaction_scheduled.store(false);
     }
     const int64_t began_ms = monotonic_clock_ms();
-    data_log.cycle_began_s.store(wall_clock_ms() / 1000);
-    data_log.copied_before.store(data_log.copied.load());
-    const Outcome outcome = is_full || !trusts_places() ? full_cycle() : generational_cycle();
-    cycle_began_ms_ = began_ms;
+    aof.compaction_began_s.store(wall_clock_ms() / 1000);
+    aof.copied_before.store(aof.copied.load());
+    const Outcome outcome =
+        is_full || !trusts_locations() ? full_compaction() : generational_compaction();
+    compaction_began_ms_ = began_ms;
     note_outcome(outcome, request, monotonic_clock_ms() - began_ms);
-    data_log.cycle_runs.store(false);
+    aof.compaction_runs.store(false);
   }
 }
 
-std::string LogCollector::obstacle() {
+std::string Compactor::obstacle() {
   const MutexLock lock(mutex_);
   return obstacle_;
 }
 
 // After each slice. At an obstacle it rests until the next attempt (G7).
-void LogCollector::note_obstacle(const std::string& obstacle) {
+void Compactor::note_obstacle(const std::string& obstacle) {
   constexpr std::chrono::milliseconds kRetryAfter{500};
   if (obstacle != this->obstacle()) {
     if (!obstacle.empty())
       log::warning("log", "the compaction cannot go on, so the log grows: %s", obstacle.c_str());
-    server_.data_log.cycle_ok.store(obstacle.empty());
+    server_.aof.compaction_ok.store(obstacle.empty());
   }
   MutexLock lock(mutex_);
   obstacle_ = obstacle;
   if (!obstacle.empty() && !stopped()) changed_.wait_for(lock, kRetryAfter);
 }
 
-void LogCollector::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {
-  AppendOnlyLogState& data_log = server_.data_log;
-  data_log.cycle_took_s.store(took_ms / 1000);
-  data_log.cycle_ok.store(outcome == Outcome::kEnded || stopped());
+void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {
+  AppendOnlyLogState& aof = server_.aof;
+  aof.compaction_took_s.store(took_ms / 1000);
+  aof.compaction_ok.store(outcome == Outcome::kEnded || stopped());
   may_keep_ = outcome != Outcome::kKeptFilesFailed;
-  if (outcome == Outcome::kBrokenOff) {
-    trusted_epoch_.store(kNoEpoch);
+  if (outcome == Outcome::kAborted) {
+    trusted_incarnation_.store(kNoIncarnation);
     const MutexLock lock(mutex_);
     wanted_ |= !stopped();
   }
   if (outcome != Outcome::kEnded) return;
   hurries_.store(false);
   served_.store(request);
-  data_log.cycles.fetch_add(1);
-  const auto copied =
-      static_cast<unsigned long long>(data_log.copied.load() - data_log.copied_before.load());
+  aof.compactions.fetch_add(1);
+  const auto copied = static_cast<unsigned long long>(aof.copied.load() - aof.copied_before.load());
   if (!seen_) {
     log::info("log", "all keys are written once more bytes=%llu ms=%lld", copied,
               static_cast<long long>(took_ms));
   } else {
     log::info("log", "the log is compacted bytes=%llu living=%llu copied=%llu ms=%lld",
-              static_cast<unsigned long long>(data_log.bytes.load()),
+              static_cast<unsigned long long>(aof.bytes.load()),
               static_cast<unsigned long long>(seen_->living), copied,
               static_cast<long long>(took_ms));
   }
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

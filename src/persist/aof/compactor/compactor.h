@@ -1,22 +1,25 @@
-// The collector of the data log, on a thread of its own. A cycle sees to it that a start needs only
+// The compactor of the AOF, on a thread of its own. A compaction sees to it that a start needs only
 // the stream from some file on, and the marked records of older files. The log's thread then
 // deletes the rest. src/persist/aof/compactor/README.md describes it as a whole.
 //
 //   G1  Each walk (compaction_walk.h) begins a new file, while all shards are held.
-//   G2  A full cycle copies all keys, and `from` is its own beginning. It is asked for, or follows
-//       whatever makes the places of keys worthless (W7, K5).
-//   G3  In a generational cycle, `from` is the beginning of the walk before, which has also counted
-//       what lives in the files to choose from. If there was none, or it is too long ago, a survey
-//       comes first. So `from` rises with each cycle, which tells a start which one is the newest.
-//   G4  Each cycle copies all side data (server_state/side_data.h).
-//   G5  What a cycle appends to the stream waits for the disk as all else does, and for the thread
-//       that sends changes to replicas, which passes it over. It rests while 8 MiB are waiting, and
-//       copies six times as much as others write, but at least 16 MiB a second. If the log grows
-//       too much meanwhile, it goes first: then commands that write pause at 8 MiB, and it rests at
-//       32 (compaction_pace.h).
-//   G6  A cycle whose kept files fail ends without effect. The next one copies into the stream.
-//   G7  A cycle waits at a cold value that it cannot read (K6), and counts as failed meanwhile. It
-//       deletes no file, so the last good copy stays. To begin anew would copy all keys each time.
+//   G2  A full compaction copies all keys, and `from` is its own beginning. It is asked for, or
+//       follows whatever makes the locations of keys worthless (W7, K5).
+//   G3  In a generational compaction, `from` is the beginning of the walk before, which has also
+//       counted what lives in the files to choose from. If there was none, or it is too long ago, a
+//       survey comes first. So `from` rises with each compaction, which tells a start which one is
+//       the newest.
+//   G4  Each compaction copies all side data (server_state/side_data.h).
+//   G5  What a compaction appends to the stream waits for the disk as all else does, and for the
+//       thread that sends changes to replicas, which passes it over. It rests while 8 MiB are
+//       waiting, and copies six times as much as others write, but at least 16 MiB a second. If the
+//       log grows too much meanwhile, it goes first: then commands that write pause at 8 MiB, and
+//       it rests at 32 (compaction_pace.h).
+//   G6  A compaction whose kept files fail ends without effect. The next one copies into the
+//       stream.
+//   G7  A compaction waits at a cold value that it cannot read (K6), and counts as failed
+//       meanwhile. It deletes no file, so the last good copy stays. To begin anew would copy all
+//       keys each time.
 #pragma once
 
 #include <atomic>
@@ -36,100 +39,102 @@
 #include "persist/change_feed.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // Of all keys with their values. A compressed or cold value counts with its plain size.
 uint64_t entry_bytes(const Server& server);
 
-class LogCollector {
+class Compactor {
  public:
-  using Kind = LogWalk::Kind;
+  using Kind = CompactionWalk::Kind;
   struct Limits {
     uint64_t least_bytes = 0;  // auto-aof-rewrite-min-size
     uint64_t percent = 0;      // auto-aof-rewrite-percentage
   };
 
-  LogCollector(Server& server, ChangeFeed& feed, LogWriter& writer);
-  ~LogCollector() { end(); }
+  Compactor(Server& server, ChangeFeed& feed, LogWriter& writer);
+  ~Compactor() { end(); }
 
   Status start();  // the thread, which then waits. REQUIRES: one caller at a time
-  // At the start: the log has so many bytes, and the keys may have their places in it.
-  void go_on_after(uint64_t bytes, bool has_places);
+  // At the start: the log has so many bytes, and the keys may have their locations in it.
+  void resume_after(uint64_t bytes, bool has_locations);
 
   // -- any thread
   void set_limits(const Limits& limits);
-  bool is_due() const;  // the log has grown enough for a cycle
-  bool trusts_places() const { return trusted_epoch_.load() == writer_.epoch(); }
-  std::string obstacle();            // why the cycle waits (G7); empty: it does not
-  LogWalk& walk() { return walk_; }  // for who holds shards
+  bool is_due() const;  // the log has grown enough for a compaction
+  bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
+  std::string obstacle();                   // why the compaction waits (G7); empty: it does not
+  CompactionWalk& walk() { return walk_; }  // for who holds shards
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
-  // A cycle soon, or another one after the one that runs. Returns the number of this request.
+  // A compaction soon, or another one after the one that runs. Returns the number of this request.
   uint64_t begin(Kind kind = Kind::kFull);
-  // Whether a cycle has ended that began after the request.
+  // Whether a compaction has ended that began after the request.
   bool has_served(uint64_t request) const { return served_.load() >= request; }
   void cancel();  // the log is turned off
-  void end();     // for good. REQUIRES: the loops still run, unless there was no cycle
-  // Somebody waits for the end of the next cycle: it does not rest as G5 says.
+  void end();     // for good. REQUIRES: the loops still run, unless there was no compaction
+  // Somebody waits for the end of the next compaction: it does not rest as G5 says.
   void hurry() { hurries_.store(true); }
 
  private:
-  static constexpr uint64_t kNoEpoch = UINT64_MAX;
-  enum class Outcome : uint8_t { kEnded, kBrokenOff, kKeptFilesFailed };
+  static constexpr uint64_t kNoIncarnation = UINT64_MAX;
+  enum class Outcome : uint8_t { kEnded, kAborted, kKeptFilesFailed };
   class Pace;
-  // What a walk leaves for the next cycle (G3).
+  // What a walk leaves for the next compaction (G3).
   struct Survey {
     uint32_t serial;  // of the file that it began
-    Census census;
+    LiveRecords live_records;
     uint64_t living;
     std::set<FileName> fresh;  // the kept files that it has made
   };
 
-  // -- compactor.cc: when cycles run
+  // -- compactor.cc: when compactions run
   void run();
   void note_outcome(Outcome outcome, uint64_t request, int64_t took_ms);
   void note_obstacle(const std::string& obstacle);
   uint64_t changes() const;
   bool stopped() const { return stops_.load() || cancelled_.load(); }
 
-  // -- compactor_run.cc: one cycle
-  Outcome full_cycle();
-  Outcome generational_cycle();
+  // -- compactor_run.cc: one compaction
+  Outcome full_compaction();
+  Outcome generational_compaction();
   bool survey();
-  std::optional<LogWriter::Cycle> begin_walk(Kind kind);
-  std::optional<Inventory> files_before(const LogWriter::Cycle& cycle) const;
+  std::optional<LogWriter::Compaction> begin_walk(Kind kind);
+  std::optional<Inventory> files_before(const LogWriter::Compaction& compaction) const;
   uint64_t room_for_garbage(uint64_t living) const;
   std::set<FileName> choose(const Survey& seen, const Inventory& files, uint32_t serial) const;
   uint32_t youngest_in(FileName name, const Inventory::File& file) const;
   void note_ages(const Inventory& files, const std::set<FileName>& chosen,
                  const std::map<uint32_t, KeptFiles::Made>& made);
-  bool walk_keys(const LogWalk::Plan& plan, Pace& pace);
+  bool walk_keys(const CompactionWalk::Plan& plan, Pace& pace);
   bool walk_slices(size_t index, KeptFiles* kept, Pace& pace);
   bool copy_the_rest(Pace& pace);
   bool copy_moved_keys(Pace& pace);
   bool copy_side_data(const SideData& kind, Pace& pace);
-  bool end_cycle(const LogWriter::Cycle& cycle, LogWriter::CycleResult result, Pace& pace);
+  bool end_compaction(const LogWriter::Compaction& compaction, LogWriter::CompactionResult result,
+                      Pace& pace);
   void forget_deleted_files(uint32_t from);
 
   Server& server_;
   ChangeFeed& feed_;
   LogStream& stream_;
   LogWriter& writer_;
-  LogWalk walk_{server_, stream_};
+  CompactionWalk walk_{server_, stream_};
 
-  // the collector's thread
-  uint64_t epoch_ = 0;  // of the writer, when the walk began
+  // the compactor's thread
+  uint64_t incarnation_ = 0;  // of the writer, when the walk began
   std::optional<Survey> seen_;
-  std::set<FileName> far_behind_;              // as LogPlaces names them
+  std::set<FileName> far_behind_;              // as LogLocations names them
   std::map<uint32_t, uint32_t> kept_serials_;  // by kept file: that of its youngest record
   uint32_t next_kept_ = 1;
-  bool may_keep_ = true;        // G6
-  int64_t cycle_began_ms_ = 0;  // the one before this: monotonic
+  bool may_keep_ = true;             // G6
+  int64_t compaction_began_ms_ = 0;  // the one before this: monotonic
 
   // any thread
   std::atomic<uint64_t> least_bytes_{0}, percent_{0};
-  std::atomic<uint64_t> trusted_epoch_{kNoEpoch};  // of the writer, in which the places are right
-  std::atomic<uint64_t> changes_seen_{0};          // changes() when the last walk began
+  std::atomic<uint64_t> trusted_incarnation_{
+      kNoIncarnation};                     // of the writer, in which the locations are right
+  std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
   // These two are set under the mutex, so that the thread does not miss them as it begins to wait.
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> stops_{false};
@@ -137,11 +142,12 @@ class LogCollector {
   std::atomic<uint64_t> served_{0};
   Mutex mutex_;
   std::condition_variable_any changed_;
-  bool wanted_ GUARDED_BY(mutex_) = false;  // a cycle; AppendOnlyLogState::cycle_scheduled shows it
+  bool wanted_ GUARDED_BY(mutex_) =
+      false;  // a compaction; AppendOnlyLogState::compaction_scheduled shows it
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
   std::string obstacle_ GUARDED_BY(mutex_);
   Thread thread_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,4 +1,4 @@
-// One cycle of the collector (compactor.h).
+// One compaction of the compactor (compactor.h).
 #include <algorithm>
 #include <chrono>
 #include <thread>
@@ -11,30 +11,30 @@
 #include "persist/aof/compactor/compactor.h"
 #include "persist/aof/compactor/file_choice.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr uint64_t kWaitingMost = 8 << 20;  // bytes that wait to be written: then it rests
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
-constexpr std::chrono::milliseconds kRest{1};
-constexpr LogPlace::Area kAllAreas[] = {LogPlace::Area::kStream, LogPlace::Area::kYoung,
-                                        LogPlace::Area::kOld};
+constexpr std::chrono::milliseconds kPollInterval{1};
+constexpr LogLocation::Area kAllAreas[] = {LogLocation::Area::kStream, LogLocation::Area::kYoung,
+                                           LogLocation::Area::kOld};
 
-FileHeader::Kind kind_of_files_in(LogPlace::Area area) {
-  return area == LogPlace::Area::kStream ? FileHeader::Kind::kLog : FileHeader::Kind::kKept;
+FileHeader::Kind kind_of_files_in(LogLocation::Area area) {
+  return area == LogLocation::Area::kStream ? FileHeader::Kind::kLog : FileHeader::Kind::kKept;
 }
 
-// A file as LogPlaces names it: by its serial if it is of the stream.
-FileName as_in_places(FileName name, const Inventory::File& file) {
+// A file as LogLocations names it: by its serial if it is of the stream.
+FileName as_in_locations(FileName name, const Inventory::File& file) {
   return {name.kind, name.kind == FileHeader::Kind::kLog ? file.serial : name.number};
 }
 
-// The files whose records are so far behind that places would soon fail to tell their numbers.
-void note_far_behind(const LogPlaces& places, std::set<FileName>& files) {
-  for (const LogPlace::Area area : kAllAreas) {
-    for (const LogPlaces::Run& run : places.runs(area)) {
-      if (places.next(area) - run.first < LogPlace::kNumbers / 2) break;
+// The files whose records are so far behind that locations would soon fail to tell their numbers.
+void note_far_behind(const LogLocations& locations, std::set<FileName>& files) {
+  for (const LogLocation::Area area : kAllAreas) {
+    for (const LogLocations::Run& run : locations.runs(area)) {
+      if (locations.next(area) - run.first < LogLocation::kNumbers / 2) break;
       files.insert({kind_of_files_in(area), run.file});
     }
   }
@@ -42,59 +42,59 @@ void note_far_behind(const LogPlaces& places, std::set<FileName>& files) {
 
 }  // namespace
 
-// Says when the cycle rests (G5).
-class LogCollector::Pace {
+// Says when the compaction rests (G5).
+class Compactor::Pace {
  public:
-  explicit Pace(const LogCollector& collector)
-      : collector_(collector),
+  explicit Pace(const Compactor& compactor)
+      : compactor_(compactor),
         began_ms_(monotonic_clock_ms()),
-        appended_(collector.stream_.appended()),
-        log_bytes_(collector.server_.data_log.bytes.load() + collector.writer_.waiting()) {}
-  ~Pace() { collector_.writer_.set_late_cycle(false); }
+        appended_(compactor.stream_.appended()),
+        log_bytes_(compactor.server_.aof.bytes.load() + compactor.writer_.waiting()) {}
+  ~Pace() { compactor_.writer_.set_late_compaction(false); }
   Pace(const Pace&) = delete;
   Pace& operator=(const Pace&) = delete;
 
-  // Decides who goes first from now on. True: the cycle, false: the clients that write.
+  // Decides who goes first from now on. True: the compaction, false: the clients that write.
   bool look() {
     const bool late = has_become_late();
-    collector_.writer_.set_late_cycle(late);
+    compactor_.writer_.set_late_compaction(late);
     return late;
   }
   // After a slice. One that has copied nothing has no reason to wait for the disk.
   void keep() {
     if (std::exchange(copied_before_, copied()) == copied()) return;
-    while (!collector_.stopped() && is_ahead()) std::this_thread::sleep_for(kRest);
+    while (!compactor_.stopped() && is_ahead()) std::this_thread::sleep_for(kPollInterval);
   }
 
  private:
   bool is_ahead() {
     const bool late = look();
-    if (collector_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
-    if (late || collector_.hurries_.load()) return false;
+    if (compactor_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
+    if (late || compactor_.hurries_.load()) return false;
     const auto elapsed_ms = static_cast<uint64_t>(monotonic_clock_ms() - began_ms_) + 1;
     return copied() > std::max(6 * written_by_others(), elapsed_ms * kLeastBytesPerMs);
   }
 
   uint64_t copied() const {
-    return collector_.walk_.counts().appended + collector_.walk_.counts().kept;
+    return compactor_.walk_.counts().appended + compactor_.walk_.counts().kept;
   }
   uint64_t written_by_others() const {
-    return collector_.stream_.appended() - appended_ - collector_.walk_.counts().appended;
+    return compactor_.stream_.appended() - appended_ - compactor_.walk_.counts().appended;
   }
 
   // Looks at all shards only when that may matter: new keys give the log more room. A late
-  // cycle asks after each slice, so a count stays valid for a microsecond per shard.
+  // compaction asks after each slice, so a count stays valid for a microsecond per shard.
   bool has_become_late() {
-    CycleSizes sizes{log_bytes_, alive_, copied(), written_by_others()};
+    CompactionSizes sizes{log_bytes_, alive_, copied(), written_by_others()};
     if (!is_late(sizes)) return false;
-    const Server& server = collector_.server_;
+    const Server& server = compactor_.server_;
     if (monotonic_clock_us() < recounts_us_) return true;
     recounts_us_ = monotonic_clock_us() + static_cast<int64_t>(server.shards.size());
-    sizes.alive = alive_ = std::max(server.data_log.base_bytes.load(), entry_bytes(server));
+    sizes.alive = alive_ = std::max(server.aof.base_bytes.load(), entry_bytes(server));
     return is_late(sizes);
   }
 
-  const LogCollector& collector_;
+  const Compactor& compactor_;
   const int64_t began_ms_;
   const uint64_t appended_;
   const uint64_t log_bytes_;
@@ -103,49 +103,49 @@ class LogCollector::Pace {
   int64_t recounts_us_ = 0;  // monotonic
 };
 
-// ---- the two kinds of cycles
+// ---- the two kinds of compactions
 
-LogCollector::Outcome LogCollector::full_cycle() {
+Compactor::Outcome Compactor::full_compaction() {
   seen_.reset();
-  const std::optional<LogWriter::Cycle> cycle = begin_walk(Kind::kFull);
-  if (!cycle) return Outcome::kBrokenOff;
+  const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kFull);
+  if (!compaction) return Outcome::kAborted;
   Pace pace(*this);
   if (!walk_keys({}, pace) || !copy_the_rest(pace) ||
-      !end_cycle(*cycle, {.from = cycle->serial}, pace))
-    return Outcome::kBrokenOff;
-  trusted_epoch_.store(cycle->epoch);
+      !end_compaction(*compaction, {.from = compaction->serial}, pace))
+    return Outcome::kAborted;
+  trusted_incarnation_.store(compaction->incarnation);
   return Outcome::kEnded;
 }
 
-LogCollector::Outcome LogCollector::generational_cycle() {
+Compactor::Outcome Compactor::generational_compaction() {
   const bool is_recent =
       seen_ && changes() - changes_seen_.load() <= room_for_garbage(seen_->living);
-  if (!is_recent && !survey()) return Outcome::kBrokenOff;
+  if (!is_recent && !survey()) return Outcome::kAborted;
   const Survey seen = *std::exchange(seen_, std::nullopt);
   stream_.need_format(kSecondFormat);
-  const std::optional<LogWriter::Cycle> cycle = begin_walk(Kind::kGenerational);
-  if (!cycle) return Outcome::kBrokenOff;
+  const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational);
+  if (!compaction) return Outcome::kAborted;
   Pace pace(*this);
-  const std::optional<Inventory> files = files_before(*cycle);
-  if (!files) return Outcome::kBrokenOff;
+  const std::optional<Inventory> files = files_before(*compaction);
+  if (!files) return Outcome::kAborted;
 
-  const std::set<FileName> chosen = choose(seen, *files, cycle->serial);
-  Census census(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
-  KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.data_log);
-  if (!walk_keys({&census, may_keep_ ? &kept : nullptr, cycle_began_ms_}, pace) ||
+  const std::set<FileName> chosen = choose(seen, *files, compaction->serial);
+  LiveRecords live_records(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
+  KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.aof);
+  if (!walk_keys({&live_records, may_keep_ ? &kept : nullptr, compaction_began_ms_}, pace) ||
       !copy_the_rest(pace))
-    return Outcome::kBrokenOff;
+    return Outcome::kAborted;
   auto made = kept.finish();
   if (!made.ok()) {
     log::warning("log", "cannot write a kept file: %s; this compaction has no effect folder=%s",
-                 made.error().c_str(), files->folder.c_str());
+                 made.error().c_str(), files->directory.c_str());
     return Outcome::kKeptFilesFailed;
   }
 
-  LogWriter::CycleResult result{.from = seen.serial, .marked = census.marked_files()};
-  census.write_marks([&](Bytes records) {
+  LogWriter::CompactionResult result{.from = seen.serial, .marked = live_records.marked_files()};
+  live_records.write_marks([&](Bytes records) {
     uint32_t serial = 0;
-    stream_.append(records, wall_clock_ms(), FrameHeader::kCollector, 0, &serial);
+    stream_.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);
     if (result.marks == 0) result.marks = serial;
   });
   std::set<FileName> fresh;
@@ -154,75 +154,76 @@ LogCollector::Outcome LogCollector::generational_cycle() {
     fresh.insert({FileHeader::Kind::kKept, number});
   }
   note_ages(*files, chosen, *made);
-  if (!end_cycle(*cycle, std::move(result), pace)) return Outcome::kBrokenOff;
-  seen_.emplace(Survey{cycle->serial, std::move(census), walk_.counts().living, std::move(fresh)});
+  if (!end_compaction(*compaction, std::move(result), pace)) return Outcome::kAborted;
+  seen_.emplace(
+      Survey{compaction->serial, std::move(live_records), walk_.counts().living, std::move(fresh)});
   return Outcome::kEnded;
 }
 
 // A walk that only counts (G3).
-bool LogCollector::survey() {
-  const std::optional<LogWriter::Cycle> cycle = begin_walk(Kind::kSurvey);
-  if (!cycle) return false;
+bool Compactor::survey() {
+  const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kSurvey);
+  if (!compaction) return false;
   Pace pace(*this);
-  const std::optional<Inventory> files = files_before(*cycle);
+  const std::optional<Inventory> files = files_before(*compaction);
   if (!files) return false;
-  Census census(*files, cycle->serial, server_.shards.size(), {}, {});
-  if (!walk_keys({.census = &census}, pace)) return false;
-  seen_.emplace(Survey{cycle->serial, std::move(census), walk_.counts().living, {}});
+  LiveRecords live_records(*files, compaction->serial, server_.shards.size(), {}, {});
+  if (!walk_keys({.live_records = &live_records}, pace)) return false;
+  seen_.emplace(Survey{compaction->serial, std::move(live_records), walk_.counts().living, {}});
   return true;
 }
 
 // ---- the beginning
 
-// Nothing: the collector stops, or the places have become worthless.
-std::optional<LogWriter::Cycle> LogCollector::begin_walk(Kind kind) {
-  for (LogWriter::Cycle cycle; !stopped(); std::this_thread::sleep_for(kRest)) {
-    if (!writer_.may_begin_cycle()) continue;
+// Nothing: the compactor stops, or the locations have become worthless.
+std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
+  for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
+    if (!writer_.may_begin_compaction()) continue;
     run_with_all_shards(server_, [&] {
       if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);       // I38
       if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);  // I39
-      cycle = writer_.begin_cycle();
-      if (cycle.serial == 0) return;
+      compaction = writer_.begin_compaction();
+      if (compaction.serial == 0) return;
       walk_.begin(kind);
       far_behind_.clear();
-      for (Shard* shard : server_.shards) note_far_behind(shard->keyspace.places(), far_behind_);
+      for (Shard* shard : server_.shards) note_far_behind(shard->keyspace.locations(), far_behind_);
     }).wait();
-    if (cycle.serial == 0) continue;
-    if (kind != Kind::kFull && cycle.epoch != trusted_epoch_.load()) break;
-    epoch_ = cycle.epoch;
+    if (compaction.serial == 0) continue;
+    if (kind != Kind::kFull && compaction.incarnation != trusted_incarnation_.load()) break;
+    incarnation_ = compaction.incarnation;
     changes_seen_.store(changes());
-    if (kind != Kind::kSurvey) feed_.repeat_bookmark();  // the files that have it go
-    return cycle;
+    if (kind != Kind::kSurvey) feed_.repeat_checkpoint();  // the files that have it go
+    return compaction;
   }
   return std::nullopt;
 }
 
-// Waits until the file of the cycle has begun. Those before it do not change any more.
-std::optional<Inventory> LogCollector::files_before(const LogWriter::Cycle& cycle) const {
-  for (; !stopped(); std::this_thread::sleep_for(kRest)) {
+// Waits until the file of the compaction has begun. Those before it do not change any more.
+std::optional<Inventory> Compactor::files_before(const LogWriter::Compaction& compaction) const {
+  for (; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     Inventory files = writer_.inventory();
-    if (writer_.epoch() != cycle.epoch) break;
-    if (files.number_of(cycle.serial) != 0) return files;
+    if (writer_.incarnation() != compaction.incarnation) break;
+    if (files.number_of(compaction.serial) != 0) return files;
   }
   return std::nullopt;
 }
 
-// A cycle frees only a part of the garbage that makes the next one due. The rest is in files that
-// are still dying, and costs less to free later.
-uint64_t LogCollector::room_for_garbage(uint64_t living) const {
+// A compaction frees only a part of the garbage that makes the next one due. The rest is in files
+// that are still dying, and costs less to free later.
+uint64_t Compactor::room_for_garbage(uint64_t living) const {
   constexpr double kLeft = 0.65;
   const double percent = std::min(static_cast<double>(percent_.load()), 1e4);
   return static_cast<uint64_t>(static_cast<double>(living) * kLeft * percent / 100);
 }
 
-std::set<FileName> LogCollector::choose(const Survey& seen, const Inventory& files,
-                                        uint32_t serial) const {
+std::set<FileName> Compactor::choose(const Survey& seen, const Inventory& files,
+                                     uint32_t serial) const {
   std::vector<OlderFile> older;
   std::set<FileName> forced;
   for (const auto& [name, file] : files.all()) {
-    const auto counted = seen.census.files().find(name);
-    if (file.serial >= seen.serial || counted == seen.census.files().end()) continue;
-    if (far_behind_.contains(as_in_places(name, file))) forced.insert(name);
+    const auto counted = seen.live_records.files().find(name);
+    if (file.serial >= seen.serial || counted == seen.live_records.files().end()) continue;
+    if (far_behind_.contains(as_in_locations(name, file))) forced.insert(name);
     if (seen.fresh.contains(name)) continue;
     const uint32_t youngest = youngest_in(name, file);
     older.push_back({name, file.bytes, counted->second.living, counted->second.cost,
@@ -236,39 +237,39 @@ std::set<FileName> LogCollector::choose(const Survey& seen, const Inventory& fil
 }
 
 // A serial. For a kept file from before the start it is unknown, and 0.
-uint32_t LogCollector::youngest_in(FileName name, const Inventory::File& file) const {
+uint32_t Compactor::youngest_in(FileName name, const Inventory::File& file) const {
   if (name.kind == FileHeader::Kind::kLog) return file.serial;
   const auto known = kept_serials_.find(name.number);
   return known == kept_serials_.end() ? 0 : known->second;
 }
 
 // A copy is as old as the record that it replaces.
-void LogCollector::note_ages(const Inventory& files, const std::set<FileName>& chosen,
-                             const std::map<uint32_t, KeptFiles::Made>& made) {
+void Compactor::note_ages(const Inventory& files, const std::set<FileName>& chosen,
+                          const std::map<uint32_t, KeptFiles::Made>& made) {
   uint32_t young = 0, old = 0;
   for (const FileName name : chosen) {
     uint32_t& youngest = name.kind == FileHeader::Kind::kLog ? young : old;
     youngest = std::max(youngest, youngest_in(name, files.all().at(name)));
   }
   for (const auto& [number, file] : made)
-    kept_serials_[number] = file.area == LogPlace::Area::kYoung ? young : old;
+    kept_serials_[number] = file.area == LogLocation::Area::kYoung ? young : old;
 }
 
 // ---- the walk
 
-bool LogCollector::walk_keys(const LogWalk::Plan& plan, Pace& pace) {
+bool Compactor::walk_keys(const CompactionWalk::Plan& plan, Pace& pace) {
   for (size_t i = 0; i < server_.shards.size(); i++) {
     if (plan.kept != nullptr && plan.kept->has_failed()) break;  // only here, because of K5
     with_shard(server_, i, [&] { walk_.begin_shard(i, plan); });
     if (!walk_slices(i, plan.kept, pace)) return false;
-    if (plan.census != nullptr) plan.census->end_shard();
+    if (plan.live_records != nullptr) plan.live_records->end_shard();
   }
   return true;
 }
 
-bool LogCollector::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
+bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   bool more = true;
-  for (; more && !stopped() && writer_.epoch() == epoch_; pace.keep()) {
+  for (; more && !stopped() && writer_.incarnation() == incarnation_; pace.keep()) {
     walk_.read_ahead();
     with_shard(server_, index, [&] { more = walk_.slice(); });
     walk_.read_samples();
@@ -282,7 +283,7 @@ bool LogCollector::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
 }
 
 // What is no key (G4), and the keys that have moved meanwhile (K4).
-bool LogCollector::copy_the_rest(Pace& pace) {
+bool Compactor::copy_the_rest(Pace& pace) {
   for (const std::unique_ptr<SideData>& kind : server_.side_data) {
     if (!copy_side_data(*kind, pace)) return false;
   }
@@ -293,7 +294,7 @@ bool LogCollector::copy_the_rest(Pace& pace) {
   return true;
 }
 
-bool LogCollector::copy_moved_keys(Pace& pace) {
+bool Compactor::copy_moved_keys(Pace& pace) {
   constexpr int kRounds = 3;
   bool had_some = true;
   for (int round = 0; round < kRounds && std::exchange(had_some, false); round++) {
@@ -307,8 +308,8 @@ bool LogCollector::copy_moved_keys(Pace& pace) {
   return true;
 }
 
-// The shard gives the copies their place among the changes (D1).
-bool LogCollector::copy_side_data(const SideData& kind, Pace& pace) {
+// The shard gives the copies their location among the changes (D1).
+bool Compactor::copy_side_data(const SideData& kind, Pace& pace) {
   for (size_t i = 0; i < (kind.traits.has_keys ? server_.shards.size() : 1); i++) {
     for (SideData::Next from = ""; from; pace.keep()) {
       if (stopped()) return false;
@@ -325,36 +326,36 @@ bool LogCollector::copy_side_data(const SideData& kind, Pace& pace) {
 
 // ---- the end
 
-bool LogCollector::end_cycle(const LogWriter::Cycle& cycle, LogWriter::CycleResult result,
-                             Pace& pace) {
+bool Compactor::end_compaction(const LogWriter::Compaction& compaction,
+                               LogWriter::CompactionResult result, Pace& pace) {
   const uint64_t in_memory = entry_bytes(server_);
   const uint32_t from = result.from;
-  writer_.end_cycle(cycle, std::move(result));
+  writer_.end_compaction(compaction, std::move(result));
   auto ended = LogWriter::Ended::kNotYet;
   while (!stopped() && ended == LogWriter::Ended::kNotYet) {
-    std::this_thread::sleep_for(kRest);
+    std::this_thread::sleep_for(kPollInterval);
     pace.look();  // the old files are there until the disk has the end
-    ended = writer_.has_ended(cycle);
+    ended = writer_.has_ended(compaction);
   }
   if (ended != LogWriter::Ended::kYes) return false;
-  server_.data_log.base_bytes.store(walk_.counts().living);
-  server_.data_log.base_entry_bytes.store(in_memory);
+  server_.aof.base_bytes.store(walk_.counts().living);
+  server_.aof.base_entry_bytes.store(in_memory);
   forget_deleted_files(from);
   return true;
 }
 
-void LogCollector::forget_deleted_files(uint32_t from) {
+void Compactor::forget_deleted_files(uint32_t from) {
   std::set<FileName> there;
   const Inventory files = writer_.inventory();
-  for (const auto& [name, file] : files.all()) there.insert(as_in_places(name, file));
+  for (const auto& [name, file] : files.all()) there.insert(as_in_locations(name, file));
   std::erase_if(kept_serials_, [&](const auto& kept) {
     return !there.contains({FileHeader::Kind::kKept, kept.first});
   });
   for (size_t i = 0; i < server_.shards.size() && !stopped(); i++) {
     with_shard(server_, i, [&] {
-      for (const LogPlace::Area area : kAllAreas) {
-        server_.shards[i]->keyspace.places().forget_files(area, [&](uint32_t file) {
-          const bool may_be_newer = area == LogPlace::Area::kStream && file >= from;
+      for (const LogLocation::Area area : kAllAreas) {
+        server_.shards[i]->keyspace.locations().forget_files(area, [&](uint32_t file) {
+          const bool may_be_newer = area == LogLocation::Area::kStream && file >= from;
           return !may_be_newer && !there.contains({kind_of_files_in(area), file});
         });
       }
@@ -362,4 +363,4 @@ void LogCollector::forget_deleted_files(uint32_t from) {
   }
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr uint64_t kGarbageLeastPercent = 5;
@@ -39,4 +39,4 @@ std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess,
   return chosen;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,6 +1,6 @@
-// Which older files a cycle empties. It takes those first that free the most for the least copying,
-// and prefers old ones: what has lived for long is likely to go on living, so waiting would free
-// little more. This is the cost-benefit rule of log-structured file systems.
+// Which older files a compaction empties. It takes those first that free the most for the least
+// copying, and prefers old ones: what has lived for long is likely to go on living, so waiting
+// would free little more. This is the cost-benefit rule of log-structured file systems.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 struct OlderFile {
   FileName name;
@@ -23,4 +23,4 @@ struct OlderFile {
 // worth it. Files far below `file_bytes` are merged as soon as there are many.
 std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, uint64_t file_bytes);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 OlderFile older(uint32_t number, uint64_t living, uint32_t age, uint64_t bytes = 1000) {
@@ -49,4 +49,4 @@ TEST_CASE("file choice: small files are merged when there are many") {
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "base/random.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr size_t kKeptFrameBytes = 128 << 10;  // gather before they are written
@@ -21,8 +21,8 @@ constexpr size_t kKeptFrameBytes = 128 << 10;  // gather before they are written
 
 KeptFiles::KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_number,
                      AppendOnlyLogState& state)
-    : folder_(::open(log.folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)),
-      error_(folder_ < 0 ? errno : 0),
+    : directory_(::open(log.directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)),
+      error_(directory_ < 0 ? errno : 0),
       log_id_(log.log_id),
       file_bytes_(file_bytes),
       next_number_(next_number),
@@ -32,8 +32,8 @@ KeptFiles::KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_n
 
 KeptFiles::~KeptFiles() {
   for (const auto& [number, made] : made_)
-    unlinkat(folder_, file_name(number, FileHeader::Kind::kKept).c_str(), 0);
-  if (folder_ >= 0) close(folder_);
+    unlinkat(directory_, file_name(number, FileHeader::Kind::kKept).c_str(), 0);
+  if (directory_ >= 0) close(directory_);
 }
 
 KeptFiles::Open& KeptFiles::open(Area area) {
@@ -69,10 +69,10 @@ int KeptFiles::write(Generation& generation) {
                             .salt = secure_random(),
                             .hash_seed = hash_seed(),
                             .made_ms = wall_clock_ms()};
-    if (const int error = StreamFile::create(folder_, header, &generation.file); error != 0)
+    if (const int error = StreamFile::create(directory_, header, &generation.file); error != 0)
       return error;
   }
-  const int error = generation.file->write_frame(records, FrameHeader::kCollector);
+  const int error = generation.file->write_frame(records, FrameHeader::kCompactor);
   made_[number] = {generation.area, generation.file->size()};
   state_.written.fetch_add(FrameHeader::kBytes + records.size());
   state_.copied.fetch_add(FrameHeader::kBytes + records.size());
@@ -85,4 +85,4 @@ Result<std::map<uint32_t, KeptFiles::Made>> KeptFiles::finish() {
   return std::exchange(made_, {});
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,11 +1,11 @@
-// The files N.kept that one cycle writes. They hold values that have outlived their file, apart
-// from new changes, which die sooner. The collector's thread writes them itself, so these copies do
-// not stand in the queue of the clients' changes.
+// The files N.kept that one compaction writes. They hold values that have outlived their file,
+// apart from new changes, which die sooner. The compactor's thread writes them itself, so these
+// copies do not stand in the queue of the clients' changes.
 //
 // There are two generations: a survivor of the stream goes to a young file, and a survivor of a
 // kept file to an old one. So values of one age lie together, and tend to die together.
 //
-// After an error it drops all that it gets, and finish() tells. Owner: the collector's thread.
+// After an error it drops all that it gets, and finish() tells. Owner: the compactor's thread.
 #pragma once
 
 #include <array>
@@ -20,11 +20,11 @@
 #include "persist/aof/files/log_inventory.h"
 #include "server_state/append_only_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class KeptFiles {
  public:
-  using Area = LogPlace::Area;  // kYoung or kOld
+  using Area = LogLocation::Area;  // kYoung or kOld
 
   // `next_number` rises with each file, so that no number is used twice.
   KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_number,
@@ -60,7 +60,7 @@ class KeptFiles {
   void flush(Generation& generation, bool ends);
   int write(Generation& generation);
 
-  const int folder_;  // descriptor
+  const int directory_;  // descriptor
   int error_;
   const uint64_t log_id_;
   const uint64_t file_bytes_;
@@ -70,4 +70,4 @@ class KeptFiles {
   std::map<uint32_t, Made> made_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

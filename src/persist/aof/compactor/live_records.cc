@@ -6,14 +6,14 @@
 
 #include "command_api/changes/record_content.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 size_t bytes_for_bits(uint32_t bits) { return (size_t{bits} + 7) / 8; }
 
 }  // namespace
 
-void Census::Marks::set(uint32_t index, uint16_t db, bool is_used) {
+void LiveRecords::Marks::set(uint32_t index, uint16_t db, bool is_used) {
   auto bits = std::ranges::find(by_database_, db, &Bits::db);
   if (bits == by_database_.end()) bits = by_database_.insert(bits, {.db = db});
   if (index / 8 >= bits->counts.size()) {
@@ -25,8 +25,8 @@ void Census::Marks::set(uint32_t index, uint16_t db, bool is_used) {
   if (is_used) bits->used[index / 8] = static_cast<char>(bits->used[index / 8] | bit);
 }
 
-Census::Census(const Inventory& files, uint32_t from, size_t shards,
-               const std::set<FileName>& chosen, const std::set<FileName>& fresh)
+LiveRecords::LiveRecords(const Inventory& files, uint32_t from, size_t shards,
+                         const std::set<FileName>& chosen, const std::set<FileName>& fresh)
     : from_number_(files.number_of(from)),
       shards_log2_(static_cast<uint8_t>(std::countr_zero(shards))) {
   for (const auto& [name, file] : files.all()) {
@@ -39,7 +39,7 @@ Census::Census(const Inventory& files, uint32_t from, size_t shards,
   }
 }
 
-Census::File* Census::file_of(Area area, uint32_t file) {
+LiveRecords::File* LiveRecords::file_of(Area area, uint32_t file) {
   if (area != Area::kStream) {
     const auto kept = files_.find({FileHeader::Kind::kKept, file});
     return kept == files_.end() ? nullptr : &kept->second;
@@ -49,13 +49,13 @@ Census::File* Census::file_of(Area area, uint32_t file) {
   return number == numbers_.end() ? nullptr : &files_[{.number = number->second}];
 }
 
-void Census::begin_shard(uint16_t shard, const LogPlaces& places) {
+void LiveRecords::begin_shard(uint16_t shard, const LogLocations& locations) {
   shard_ = shard;
   for (const Area area : {Area::kStream, Area::kYoung, Area::kOld}) {
     std::vector<Run>& runs = runs_[static_cast<size_t>(area)];
     runs = {{0, nullptr, nullptr}};
     uint64_t end = 0;  // of the run before
-    for (const LogPlaces::Run& run : places.runs(area)) {
+    for (const LogLocations::Run& run : locations.runs(area)) {
       if (run.first != end) runs.push_back({end, nullptr, nullptr});
       end = run.first + run.count;
       File* const file = file_of(area, run.file);
@@ -64,13 +64,13 @@ void Census::begin_shard(uint16_t shard, const LogPlaces& places) {
       if (marks != nullptr) marks->records_ = run.count;
       runs.push_back({run.first, file, marks});
     }
-    if (places.next(area) != end) runs.push_back({end, nullptr, nullptr});
-    runs.push_back({places.next(area), &newer_, nullptr});
+    if (locations.next(area) != end) runs.push_back({end, nullptr, nullptr});
+    runs.push_back({locations.next(area), &newer_, nullptr});
   }
 }
 
 // The numbers come in no order, so the search has no branch that would be mispredicted.
-Census::Spot Census::find(Area area, uint64_t number) {
+LiveRecords::RecordRef LiveRecords::find(Area area, uint64_t number) {
   const std::vector<Run>& runs = runs_[static_cast<size_t>(area)];
   const Run* run = runs.data();
   for (size_t left = runs.size(); left > 1; left -= left / 2)
@@ -78,13 +78,13 @@ Census::Spot Census::find(Area area, uint64_t number) {
   return {run->file, run->marks, static_cast<uint32_t>(number - run->first)};
 }
 
-Census::Spot Census::add_to_kept(uint32_t file) {
+LiveRecords::RecordRef LiveRecords::add_to_kept(uint32_t file) {
   File& kept = files_[{FileHeader::Kind::kKept, file}];
   kept.fate = Fate::kStays;
   return {&kept, &kept.marks, kept.marks.records_++};
 }
 
-void Census::end_shard() {
+void LiveRecords::end_shard() {
   for (auto& [name, file] : files_) {
     const bool is_kept = name.kind == FileHeader::Kind::kKept;
     const uint32_t records = std::exchange(file.marks.records_, 0);
@@ -105,7 +105,7 @@ void Census::end_shard() {
   }
 }
 
-std::set<FileName> Census::marked_files() const {
+std::set<FileName> LiveRecords::marked_files() const {
   std::set<FileName> marked;
   for (const auto& [name, file] : files_) {
     if (!file.mark_records.empty()) marked.insert(name);
@@ -113,10 +113,10 @@ std::set<FileName> Census::marked_files() const {
   return marked;
 }
 
-void Census::write_marks(const std::function<void(Bytes)>& append) {
+void LiveRecords::write_marks(const std::function<void(Bytes)>& append) {
   for (auto& [name, file] : files_) {
     if (!file.mark_records.empty()) append(std::exchange(file.mark_records, {}));
   }
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

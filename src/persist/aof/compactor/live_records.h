@@ -1,8 +1,8 @@
 // What one walk finds in the files of the log: how much of each is alive, and which whole records
 // of the older ones count. These are the marks, which a start reads back (marked_records.h).
 //
-// It also turns the number of a place (keyspace/values/log_location.h) into a record of a file.
-// Owner: the collector's thread.
+// It also turns the number of a location (keyspace/values/log_location.h) into a record of a file.
+// Owner: the compactor's thread.
 #pragma once
 
 #include <array>
@@ -17,16 +17,16 @@
 #include "keyspace/values/log_location.h"
 #include "persist/aof/files/log_inventory.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-class Census {
+class LiveRecords {
  public:
-  using Area = LogPlace::Area;
-  // What becomes of a file when the cycle ends.
+  using Area = LogLocation::Area;
+  // What becomes of a file when the compaction ends.
   enum class Fate : uint8_t {
     kInStream,  // a start reads all of it
     kStays,     // a start reads its marked records
-    kFresh,     // the same. The cycle before has written it, so it has the values of `from`
+    kFresh,     // the same. The compaction before has written it, so it has the values of `from`
     kChosen,    // it goes, so its living values are copied
   };
   // The marks of one shard in one file.
@@ -35,7 +35,7 @@ class Census {
     void set(uint32_t index, uint16_t db, bool is_used);
 
    private:
-    friend class Census;
+    friend class LiveRecords;
     struct Bits {
       uint16_t db;
       std::string counts, used;
@@ -51,21 +51,21 @@ class Census {
     std::string mark_records;
   };
   // A whole record.
-  struct Spot {
+  struct RecordRef {
     File* file = nullptr;  // nullptr: the log has no such file
     Marks* marks = nullptr;
     uint32_t index = 0;
   };
 
   // `files`: as of the beginning of the walk. `from`: the serial where a start will begin.
-  Census(const Inventory& files, uint32_t from, size_t shards, const std::set<FileName>& chosen,
-         const std::set<FileName>& fresh);
+  LiveRecords(const Inventory& files, uint32_t from, size_t shards,
+              const std::set<FileName>& chosen, const std::set<FileName>& fresh);
 
   // The calls after it are about this shard. REQUIRES: it is held.
-  void begin_shard(uint16_t shard, const LogPlaces& places);
-  Spot find(Area area, uint64_t number);
-  Spot add_to_kept(uint32_t file);  // a copy that this cycle has made
-  void end_shard();                 // it need not be held
+  void begin_shard(uint16_t shard, const LogLocations& locations);
+  RecordRef find(Area area, uint64_t number);
+  RecordRef add_to_kept(uint32_t file);  // a copy that this compaction has made
+  void end_shard();                      // it need not be held
 
   // -- after the walk
   const std::map<FileName, File>& files() const { return files_; }
@@ -88,7 +88,7 @@ class Census {
   File newer_;                            // stands for all that was written since the walk began
   uint16_t shard_ = 0;
   // By area. The first run begins at 0 and the last has no end, so each number is in one.
-  std::array<std::vector<Run>, LogPlace::kAreas> runs_;
+  std::array<std::vector<Run>, LogLocation::kAreas> runs_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -6,11 +6,11 @@
 
 #include "command_api/changes/record_content.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 struct CountedLog {
-  using enum LogPlace::Area;
+  using enum LogLocation::Area;
   static constexpr FileHeader::Kind kKept = FileHeader::Kind::kKept;
 
   // 1.log to 4.log have the serials 10 to 40. The shard has had records in a file that is gone.
@@ -19,55 +19,56 @@ struct CountedLog {
       files.add({.number = number}, {.serial = 10 * number});
     files.add({kKept, 7}, {});
     for (const uint32_t serial : {5, 10, 15, 20, 30, 50}) add(kStream, serial);
-    places.forget_files(kStream, [](uint32_t serial) { return serial == 5 || serial == 15; });
-    add(kYoung, 6);  // of a cycle that has failed
+    locations.forget_files(kStream, [](uint32_t serial) { return serial == 5 || serial == 15; });
+    add(kYoung, 6);  // of a compaction that has failed
     add(kYoung, 7);
   }
-  void add(LogPlace::Area area, uint32_t file) {
-    for (int i = 0; i < 10; i++) places.count(area);
-    places.note_file(area, file);
+  void add(LogLocation::Area area, uint32_t file) {
+    for (int i = 0; i < 10; i++) locations.count(area);
+    locations.note_file(area, file);
   }
 
   Inventory files;
-  LogPlaces places;
+  LogLocations locations;
 };
 
 TEST_CASE_FIXTURE(CountedLog, "census: a number leads to a record of a file, or to none") {
-  Census census(files, 30, 8, {{.number = 2}}, {{kKept, 7}});
-  census.begin_shard(3, places);
-  for (const uint64_t gone : {0, 9, 20, 29}) CHECK(census.find(kStream, gone).file == nullptr);
-  CHECK(census.find(kYoung, 9).file == nullptr);
-  CHECK(census.find(kStream, 10).file->fate == Census::Fate::kStays);
-  CHECK(census.find(kStream, 19).index == 9);
-  CHECK(census.find(kStream, 30).file->fate == Census::Fate::kChosen);
-  CHECK(census.find(kYoung, 10).file->fate == Census::Fate::kFresh);
+  LiveRecords live_records(files, 30, 8, {{.number = 2}}, {{kKept, 7}});
+  live_records.begin_shard(3, locations);
+  for (const uint64_t gone : {0, 9, 20, 29})
+    CHECK(live_records.find(kStream, gone).file == nullptr);
+  CHECK(live_records.find(kYoung, 9).file == nullptr);
+  CHECK(live_records.find(kStream, 10).file->fate == LiveRecords::Fate::kStays);
+  CHECK(live_records.find(kStream, 19).index == 9);
+  CHECK(live_records.find(kStream, 30).file->fate == LiveRecords::Fate::kChosen);
+  CHECK(live_records.find(kYoung, 10).file->fate == LiveRecords::Fate::kFresh);
   for (const uint64_t newer : {40, 50, 60, 1000}) {
-    CHECK(census.find(kStream, newer).file->fate == Census::Fate::kInStream);
-    CHECK(census.find(kStream, newer).marks == nullptr);
+    CHECK(live_records.find(kStream, newer).file->fate == LiveRecords::Fate::kInStream);
+    CHECK(live_records.find(kStream, newer).marks == nullptr);
   }
 }
 
 TEST_CASE_FIXTURE(CountedLog, "census: the marks name all records of a shard, for each database") {
-  Census census(files, 30, 8, {}, {});
-  census.begin_shard(3, places);
-  const auto mark = [](const Census::Spot& spot, uint16_t db, bool is_used) {
+  LiveRecords live_records(files, 30, 8, {}, {});
+  live_records.begin_shard(3, locations);
+  const auto mark = [](const LiveRecords::RecordRef& spot, uint16_t db, bool is_used) {
     spot.marks->set(spot.index, db, is_used);
   };
-  mark(census.find(kStream, 11), 0, false);
-  mark(census.find(kStream, 19), 0, true);
-  mark(census.find(kStream, 12), 5, false);
-  for (int i = 0; i < 9; i++) mark(census.add_to_kept(8), i == 0 ? 1 : 0, false);
-  census.end_shard();
-  census.begin_shard(4, places);  // it marks nothing, and inherits nothing
-  CHECK(census.add_to_kept(8).index == 0);
-  census.end_shard();
-  CHECK(census.marked_files() == std::set<FileName>{{.number = 1}, {kKept, 8}});
+  mark(live_records.find(kStream, 11), 0, false);
+  mark(live_records.find(kStream, 19), 0, true);
+  mark(live_records.find(kStream, 12), 5, false);
+  for (int i = 0; i < 9; i++) mark(live_records.add_to_kept(8), i == 0 ? 1 : 0, false);
+  live_records.end_shard();
+  live_records.begin_shard(4, locations);  // it marks nothing, and inherits nothing
+  CHECK(live_records.add_to_kept(8).index == 0);
+  live_records.end_shard();
+  CHECK(live_records.marked_files() == std::set<FileName>{{.number = 1}, {kKept, 8}});
 
   std::string shown;
-  census.write_marks([&](Bytes records) {
-    std::vector<Bytes> words;
+  live_records.write_marks([&](Bytes records) {
+    std::vector<Bytes> argv;
     for (Record record; !records.empty();) {
-      REQUIRE(read_record(&records, &words, &record));
+      REQUIRE(read_record(&records, &argv, &record));
       const MarksContent marks = *marks_in(record);
       CHECK((marks.from == 3 && marks.shards_log2 == 3 && marks.shard == 3));
       shown += "file " + std::to_string(marks.file) + " db " + std::to_string(record.db) + " ";
@@ -84,4 +85,4 @@ TEST_CASE_FIXTURE(CountedLog, "census: the marks name all records of a shard, fo
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -15,23 +15,23 @@
 #include "persist/aof/reader/log_reader.h"
 #include "rdb/digest.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-class PlaceCheck {
+class LocationCheck {
  public:
-  PlaceCheck(Server& server, const Inventory& files) : server_(server), files_(files) {
+  LocationCheck(Server& server, const Inventory& files) : server_(server), files_(files) {
     empty_->shards.build(1, {.databases = 1,
                              .pages = empty_->pages,
                              .large = large_allocator(AllocatorKind::kPooled),
                              .budget = empty_->budget,
                              .now_ms = 0});
-    ASSERT(empty_->shards[0]->lock.try_enter());
+    ASSERT(empty_->shards[0]->lock.try_lock());
   }
   // Nobody else knows that shard, so no work is left for the loop.
-  ~PlaceCheck() { empty_->shards[0]->lock.leave_to(*server_.loops[0]); }
-  PlaceCheck(const PlaceCheck&) = delete;
-  PlaceCheck& operator=(const PlaceCheck&) = delete;
+  ~LocationCheck() { empty_->shards[0]->lock.unlock_to(*server_.loops[0]); }
+  LocationCheck(const LocationCheck&) = delete;
+  LocationCheck& operator=(const LocationCheck&) = delete;
 
   Status run() {
     for (Shard* shard : server_.shards) note_keys(*shard);
@@ -40,7 +40,7 @@ class PlaceCheck {
         return Error{file_name(name.number, name.kind) + ": " + checked.error()};
     }
     for (const auto& [spot, entry] : entries_) {
-      // The list lacks the kept files of a cycle that runs, or has failed.
+      // The list lacks the kept files of a compaction that runs, or has failed.
       if (spot.file.kind == FileHeader::Kind::kLog || files_.all().contains(spot.file))
         return Error{"no file has the record of " + printable(entry->key())};
     }
@@ -48,54 +48,54 @@ class PlaceCheck {
   }
 
  private:
-  struct Spot {
-    FileName file;  // as LogPlaces names it
+  struct RecordRef {
+    FileName file;  // as LogLocations names it
     uint32_t shard = 0;
     uint64_t index = 0;
-    auto operator<=>(const Spot&) const = default;
+    auto operator<=>(const RecordRef&) const = default;
   };
 
-  static FileName file_of(LogPlace::Area area, const LogPlaces::Run& run) {
-    const bool is_kept = area != LogPlace::Area::kStream;
+  static FileName file_of(LogLocation::Area area, const LogLocations::Run& run) {
+    const bool is_kept = area != LogLocation::Area::kStream;
     return {is_kept ? FileHeader::Kind::kKept : FileHeader::Kind::kLog, run.file};
   }
 
   void note_keys(Shard& shard) {
-    using enum LogPlace::Area;
+    using enum LogLocation::Area;
     Keyspace& keyspace = shard.keyspace;
-    const LogPlaces& places = keyspace.places();
-    for (const LogPlace::Area area : {kStream, kYoung, kOld}) {
-      for (const LogPlaces::Run& run : places.runs(area))
+    const LogLocations& locations = keyspace.locations();
+    for (const LogLocation::Area area : {kStream, kYoung, kOld}) {
+      for (const LogLocations::Run& run : locations.runs(area))
         counted_[file_of(area, run)][shard.lock.id()] = run.count;
     }
     const auto note = [&](Bytes, const Entry& entry) {
-      if (!entry.place()) return;
-      const uint64_t number = places.number_of(entry.place());
-      const std::span<const LogPlaces::Run> runs = places.runs(entry.place().area());
-      const auto after = std::ranges::upper_bound(runs, number, {}, &LogPlaces::Run::first);
-      Spot spot;
+      if (!entry.location()) return;
+      const uint64_t number = locations.number_of(entry.location());
+      const std::span<const LogLocations::Run> runs = locations.runs(entry.location().area());
+      const auto after = std::ranges::upper_bound(runs, number, {}, &LogLocations::Run::first);
+      RecordRef spot;
       if (after != runs.begin())
-        spot = {file_of(entry.place().area(), after[-1]), shard.lock.id(),
+        spot = {file_of(entry.location().area(), after[-1]), shard.lock.id(),
                 number - after[-1].first};
       entries_.emplace(spot, &entry);
     };
-    const NothingDue still(keyspace);
+    const IgnoreExpiry still(keyspace);
     for (int db = 0; db < keyspace.databases(); db++) keyspace.reader(db).for_each(note);
   }
 
   Status check_file(FileName name, const Inventory::File& file) {
-    auto bytes = FileBytes::read(files_.folder + "/" + file_name(name.number, name.kind));
+    auto bytes = FileBytes::read(files_.directory + "/" + file_name(name.number, name.kind));
     if (!bytes.ok()) return Error{bytes.error()};
     auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
     if (!header.ok()) return Error{header.error()};
     if (name.kind == FileHeader::Kind::kLog) name.number = file.serial;
     std::map<uint32_t, uint64_t> found;  // whole records, by shard
     FrameReader reader(*header, (*bytes)->bytes());
-    std::vector<Bytes> words;
+    std::vector<Bytes> argv;
     Record record;
-    for (Frame frame; reader.next(&frame);) {
+    for (FileFrame frame; reader.next(&frame);) {
       for (Bytes rest = frame.records; !rest.empty();) {
-        if (!read_record(&rest, &words, &record)) return Error{"a record is malformed"};
+        if (!read_record(&rest, &argv, &record)) return Error{"a record is malformed"};
         if (!record.is_whole()) continue;
         const auto shard =
             static_cast<uint32_t>(server_.shards.index_of(key_position(record.key_name())));
@@ -109,24 +109,24 @@ class PlaceCheck {
     return Ok{};
   }
 
-  Status compare(Record record, const Frame& frame, const Entry& entry) {
+  Status compare(Record record, const FileFrame& frame, const Entry& entry) {
     if (record.key_name() != entry.key())
       return Error{"the place of " + printable(entry.key()) + " has another key"};
-    if (entry.place().is_changed() || record.kind == Record::Kind::kPart) return Ok{};
+    if (entry.location().is_changed() || record.kind == Record::Kind::kPart) return Ok{};
     const Key key(entry.key());
-    const WholeEntry whole(server_.shards.of(key.position).keyspace, entry);
+    const MaterializedEntry whole(server_.shards.of(key.position).keyspace, entry);
     if (!whole) return Error{"the cold value of " + printable(entry.key()) + " cannot be read"};
     Keyspace& scratch = empty_->shards[0]->keyspace;
     Replay replay(*empty_);
-    replay.set_nothing_due((frame.header.flags & FrameHeader::kNothingDue) != 0);
+    replay.set_ignores_expiry((frame.header.flags & FrameHeader::kBeforeAllExpiry) != 0);
     record.db = 0;
     if (Status applied = replay.apply(record, frame.header.now_ms); !applied.ok()) return applied;
-    const NothingDue still(scratch);
+    const IgnoreExpiry still(scratch);
     const Found made = scratch.peek(0, key);
     const bool is_same =
         made && made->expiry_ms() == entry.expiry_ms() &&
         made->has_map_ttl() == entry.has_map_ttl() &&
-        entry.stays() == ((record.flags & Record::kStays) != 0) &&
+        entry.is_sticky() == ((record.flags & Record::kStays) != 0) &&
         rdb::value_digest(*made.entry, 0).hex() == rdb::value_digest(*whole, 0).hex();
     if (made) scratch.remove(0, key, made, Event::kNone);
     while (scratch.heap().free_step()) {
@@ -138,14 +138,14 @@ class PlaceCheck {
   Server& server_;
   const Inventory& files_;
   const std::unique_ptr<Server> empty_ = std::make_unique<Server>(Options{}, 1);
-  std::multimap<Spot, const Entry*> entries_;  // whose records are yet to come
+  std::multimap<RecordRef, const Entry*> entries_;  // whose records are yet to come
   std::map<FileName, std::map<uint32_t, uint64_t>> counted_;
 };
 
 }  // namespace
 
-Status verify_places(Server& server, const Inventory& files) {
-  return PlaceCheck(server, files).run();
+Status verify_locations(Server& server, const Inventory& files) {
+  return LocationCheck(server, files).run();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

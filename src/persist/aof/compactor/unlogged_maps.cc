@@ -8,7 +8,7 @@
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/scopes.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 uint16_t cleared_database(const MapPolicy& map) {
@@ -45,7 +45,7 @@ uint64_t apply_clear(std::span<Shard* const> shards, uint16_t db, const ClearCon
   uint64_t removed = 0;
   for (Shard* shard : shards) {
     Keyspace& keyspace = shard->keyspace;
-    const NothingDue still(keyspace);
+    const IgnoreExpiry still(keyspace);
     for (int each = 0; each < keyspace.databases(); each++) {
       if (db != ClearContent::kAllDatabases && db != each) continue;
       std::vector<std::string> keys;
@@ -67,7 +67,7 @@ bool drop_unlogged_keys(Server& server) {
   bool had_some = false;
   for_maps(maps.sets().unlogged, [&](MapNumber map) {
     const auto may_have_keys = [map](const Shard* shard) {
-      return shard->keyspace.maps().weight(map).keys > 0 || shard->keyspace.maps().is_sorting();
+      return shard->keyspace.maps().weight(map).keys > 0 || shard->keyspace.maps().is_reassigning();
     };
     if (std::ranges::none_of(server.shards, may_have_keys)) return;
     const uint64_t removed =
@@ -80,4 +80,4 @@ bool drop_unlogged_keys(Server& server) {
   return had_some;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

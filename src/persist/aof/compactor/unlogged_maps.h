@@ -9,7 +9,7 @@
 #include "command_api/changes/record_content.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // Whether `after` may leave out some key that `before` logs.
 bool leaves_out_more(const MapTable& before, const MapTable& after);
@@ -23,4 +23,4 @@ uint64_t apply_clear(std::span<Shard* const> shards, uint16_t db, const ClearCon
 // there were some. REQUIRES: all shards are held.
 bool drop_unlogged_keys(Server& server);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

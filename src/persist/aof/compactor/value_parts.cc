@@ -5,7 +5,7 @@
 #include "keyspace/values/collection.h"
 #include "rdb/member_range.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr size_t kWholeValueBytesMax = 256 << 10;
@@ -27,9 +27,9 @@ std::optional<uint64_t> append_next_part(std::string& to, const Keyspace& home, 
   const uint64_t last = rdb::save_member_range(
       members, entry, first, entry.type() == Type::kZset ? kPartOfSortedSet : kPartOfTable);
   Record record = record_of_key(home, now_ms, db, key, entry);
-  record.flags = entry.stays() ? uint8_t{Record::kStays} : uint8_t{0};
+  record.flags = entry.is_sticky() ? uint8_t{Record::kStays} : uint8_t{0};
   append_part(to, record, {.first = first, .last = last, .members = members.written()});
   return last == UINT64_MAX ? std::nullopt : std::optional(last + 1);
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

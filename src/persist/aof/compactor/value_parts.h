@@ -18,7 +18,7 @@
 
 #include "keyspace/keyspace.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // Whether it is a hash, a set or a sorted set that takes more than 256 KB of memory. A packed
 // encoding never goes in parts, because it is copied as one block. O(1).
@@ -31,4 +31,4 @@ bool goes_in_parts(const Entry& entry);
 std::optional<uint64_t> append_next_part(std::string& to, const Keyspace& home, int64_t now_ms,
                                          int db, Bytes key, const Entry& entry, uint64_t first);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,5 +1,5 @@
-// BACKUP: a copy of the data log that takes no room and no time, by hard links to its files. It is
-// a log as it stands: a server whose folder `log` is a copy of it starts with what the log held.
+// BACKUP: a copy of the AOF that takes no room and no time, by hard links to its files. It is
+// a log as it stands: a server whose directory `log` is a copy of it starts with what the log held.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +10,17 @@
 #include "persist/aof/files/log_files.h"
 #include "persist/aof/files/log_newest.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-// Links the files into the folder backups/NAME beside that of the log.
+// Links the files into the directory backups/NAME beside that of the log.
 // It appears when all of it is on disk. REQUIRES: nobody writes to these files any more, or deletes
 // them meanwhile.
-Status link_backup(const LogFolder& folder, std::span<const FileName> files,
+Status link_backup(const LogDirectory& directory, std::span<const FileName> files,
                    const NewestFile& newest, const std::string& name, bool is_marked = false);
 
 // With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
 // aside, which may be older than the rows. In a cluster it trusts no record of slots.
-bool has_snapshot_mark(const std::string& folder);
-void remove_snapshot_mark(const std::string& folder);
+bool has_snapshot_mark(const std::string& directory);
+void remove_snapshot_mark(const std::string& directory);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -16,10 +16,10 @@
 #include "config/option_checks.h"
 #include "persist/aof/files/log_newest.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-constexpr int kNewFolder = 0750;  // modes
+constexpr int kNewDirectory = 0750;  // modes
 constexpr int kNewFile = 0640;
 
 Error file_error(const std::string& path, const char* what) {
@@ -36,26 +36,27 @@ int sync_file(const std::string& path) {
 }
 
 int sync_parent(const std::string& path) {
-  const int error = sync_folder(parent_of(path));
+  const int error = sync_directory(parent_of(path));
   return error == EACCES ? 0 : error;
 }
 
-int replace_file(int folder, const std::string& name, Bytes content) {
+int replace_file(int directory, const std::string& name, Bytes content) {
   const std::string fresh = name + ".new";
   const int file =
-      openat(folder, fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
+      openat(directory, fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
   if (file < 0) return errno;
   const ssize_t written = pwrite(file, content.data(), content.size(), 0);
   int error = written < 0 ? errno : written < static_cast<ssize_t>(content.size()) ? ENOSPC : 0;
   if (error == 0 && fdatasync(file) != 0) error = errno;
   close(file);
-  if (error == 0 && renameat(folder, fresh.c_str(), folder, name.c_str()) != 0) error = errno;
-  if (error != 0) unlinkat(folder, fresh.c_str(), 0);
+  if (error == 0 && renameat(directory, fresh.c_str(), directory, name.c_str()) != 0) error = errno;
+  if (error != 0) unlinkat(directory, fresh.c_str(), 0);
   return error;
 }
 
-int numbers_in(const std::string& folder, std::vector<uint32_t>* numbers, FileHeader::Kind kind) {
-  DIR* const entries = opendir(folder.c_str());
+int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
+               FileHeader::Kind kind) {
+  DIR* const entries = opendir(directory.c_str());
   if (entries == nullptr) return errno;
   numbers->clear();
   errno = 0;  // the only way to tell an error from the end
@@ -70,29 +71,30 @@ int numbers_in(const std::string& folder, std::vector<uint32_t>* numbers, FileHe
   return error;
 }
 
-// ---- the folder
+// ---- the directory
 
-FolderId folder_id(const std::string& path) {
-  struct stat facts {};
-  if (stat(path.c_str(), &facts) != 0) return {};
-  return {.device = facts.st_dev, .number = facts.st_ino};
+DirectoryId directory_id(const std::string& path) {
+  struct stat file_stat {};
+  if (stat(path.c_str(), &file_stat) != 0) return {};
+  return {.device = file_stat.st_dev, .number = file_stat.st_ino};
 }
 
-Result<std::unique_ptr<LogFolder>> LogFolder::open(const std::string& path) {
-  if (mkdir(path.c_str(), kNewFolder) != 0 && errno != EEXIST)
+Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path) {
+  if (mkdir(path.c_str(), kNewDirectory) != 0 && errno != EEXIST)
     return file_error(path, "cannot make the folder of the data log");
-  const int folder = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
-  if (folder < 0) return file_error(path, "cannot open the folder of the data log");
-  std::unique_ptr<LogFolder> opened(new LogFolder(path, folder));
+  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
+  if (directory < 0) return file_error(path, "cannot open the folder of the data log");
+  std::unique_ptr<LogDirectory> opened(new LogDirectory(path, directory));
   if (Status locked = opened->lock(); !locked.ok()) return Error{locked.error()};
-  errno = sync_parent(path);  // always: an earlier start may have made the folder, and ended then
+  errno =
+      sync_parent(path);  // always: an earlier start may have made the directory, and ended then
   if (errno != 0) return file_error(parent_of(path), "cannot sync this folder");
   return opened;
 }
 
-Status LogFolder::lock() {
-  lock_ = openat(folder_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
+Status LogDirectory::lock() {
+  lock_ = openat(directory_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
   if (lock_ < 0) return file_error(path_, "cannot write to the folder of the data log");
   int result = 0;
   do {
@@ -104,26 +106,26 @@ Status LogFolder::lock() {
   return file_error(path_, "cannot lock the folder of the data log");
 }
 
-LogFolder::~LogFolder() {
+LogDirectory::~LogDirectory() {
   if (lock_ >= 0) close(lock_);
-  close(folder_);
+  close(directory_);
 }
 
-Result<std::map<uint32_t, uint64_t>> LogFolder::sizes(FileHeader::Kind kind) const {
+Result<std::map<uint32_t, uint64_t>> LogDirectory::sizes(FileHeader::Kind kind) const {
   std::vector<uint32_t> numbers;
   errno = numbers_in(path_, &numbers, kind);
   if (errno != 0) return file_error(path_, "cannot read the folder of the data log");
   std::map<uint32_t, uint64_t> sizes;
   for (const uint32_t number : numbers) {
-    struct stat facts {};
-    if (fstatat(folder_, file_name(number, kind).c_str(), &facts, 0) != 0)
+    struct stat file_stat {};
+    if (fstatat(directory_, file_name(number, kind).c_str(), &file_stat, 0) != 0)
       return file_error(path_ + "/" + file_name(number, kind), "cannot look at this file");
-    sizes[number] = static_cast<uint64_t>(facts.st_size);
+    sizes[number] = static_cast<uint64_t>(file_stat.st_size);
   }
   return sizes;
 }
 
-Result<uint32_t> LogFolder::next_number() const {
+Result<uint32_t> LogDirectory::next_number() const {
   auto newest = read_newest(path_);
   if (!newest.ok()) return Error{newest.error()};
   auto sizes = this->sizes();
@@ -131,30 +133,31 @@ Result<uint32_t> LogFolder::next_number() const {
   return std::max(newest->number, sizes->empty() ? 0 : sizes->rbegin()->first) + 1;
 }
 
-bool LogFolder::has(uint32_t number, FileHeader::Kind kind) const {
-  return faccessat(folder_, file_name(number, kind).c_str(), F_OK, 0) == 0;
+bool LogDirectory::has(uint32_t number, FileHeader::Kind kind) const {
+  return faccessat(directory_, file_name(number, kind).c_str(), F_OK, 0) == 0;
 }
 
-int LogFolder::remove(uint32_t number, FileHeader::Kind kind) const {
-  return unlinkat(folder_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
+int LogDirectory::remove(uint32_t number, FileHeader::Kind kind) const {
+  return unlinkat(directory_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
 }
 
-uint64_t LogFolder::free_bytes() const { return free_disk_of(folder_); }
+uint64_t LogDirectory::free_bytes() const { return free_disk_of(directory_); }
 
 // ---- a file
 
-int StreamFile::create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file) {
+int StreamFile::create(int directory, const FileHeader& header, std::unique_ptr<StreamFile>* file) {
   const std::string name = file_name(header.number, header.kind);
-  const int made = openat(folder, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
+  const int made =
+      openat(directory, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
   if (made < 0) return errno;
   std::unique_ptr<StreamFile> created(new StreamFile(made, header));
   int error = created->write(encode(header));
   if (error == 0) error = created->sync();
-  if (error == 0) error = sync_folder(folder);
+  if (error == 0) error = sync_directory(directory);
   if (error == 0) {
     *file = std::move(created);
   } else {
-    unlinkat(folder, name.c_str(), 0);
+    unlinkat(directory, name.c_str(), 0);
   }
   return error;
 }
@@ -200,4 +203,4 @@ int StreamFile::cut(uint64_t size) {
   return 0;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

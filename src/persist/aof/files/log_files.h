@@ -1,8 +1,8 @@
-// The folder of the data log, and the file in it that is being written (log_format.h).
+// The directory of the AOF, and the file in it that is being written (log_format.h).
 //
 // Functions that can fail on the disk return 0 or errno, since the writer does another thing for
-// each reason. Owner: the log's thread; before it runs, who opens the folder. Of a kept file: the
-// collector's thread.
+// each reason. Owner: the log's thread; before it runs, who opens the directory. Of a kept file:
+// the compactor's thread.
 #pragma once
 
 #include <cerrno>
@@ -17,67 +17,69 @@
 #include "base/sync_folder.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
 // Brings to disk what was written to a file.
 int sync_file(const std::string& path);
-// For a folder that may be new. A parent that may not be read cannot be synced, which is no error.
+// For a directory that may be new. A parent that may not be read cannot be synced, which is no
+// error.
 int sync_parent(const std::string& path);
 
-// Gives a small file new content, all or nothing. The disk has it when the folder is synced.
-int replace_file(int folder, const std::string& name, Bytes content);
+// Gives a small file new content, all or nothing. The disk has it when the directory is synced.
+int replace_file(int directory, const std::string& name, Bytes content);
 
-// The numbers of the log's files in a folder, in ascending order.
-int numbers_in(const std::string& folder, std::vector<uint32_t>* numbers,
+// The numbers of the log's files in a directory, in ascending order.
+int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
                FileHeader::Kind kind = FileHeader::Kind::kLog);
 
-// Which folder a path leads to now. It may be another one after somebody has moved the first away.
-struct FolderId {
+// Which directory a path leads to now. It may be another one after somebody has moved the first
+// away.
+struct DirectoryId {
   uint64_t device = 0;
   uint64_t number = 0;  // 0: there is none
-  bool operator==(const FolderId&) const = default;
+  bool operator==(const DirectoryId&) const = default;
 };
-FolderId folder_id(const std::string& path);
+DirectoryId directory_id(const std::string& path);
 
-class LogFolder {
+class LogDirectory {
  public:
-  // Makes the folder if it is missing, and locks it until the object goes. The error says what to
-  // do.
-  static Result<std::unique_ptr<LogFolder>> open(const std::string& path);
-  ~LogFolder();
-  LogFolder(const LogFolder&) = delete;
-  LogFolder& operator=(const LogFolder&) = delete;
+  // Makes the directory if it is missing, and locks it until the object goes. The error says what
+  // to do.
+  static Result<std::unique_ptr<LogDirectory>> open(const std::string& path);
+  ~LogDirectory();
+  LogDirectory(const LogDirectory&) = delete;
+  LogDirectory& operator=(const LogDirectory&) = delete;
 
   const std::string& path() const { return path_; }
   std::string path_of(uint32_t number) const { return path_ + "/" + file_name(number); }
-  int descriptor() const { return folder_; }
+  int descriptor() const { return directory_; }
   // Bytes of the files, by their numbers.
   Result<std::map<uint32_t, uint64_t>> sizes(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
-  // For a new log: after all files that are there, or that the folder names (log_newest.h).
+  // For a new log: after all files that are there, or that the directory names (log_newest.h).
   Result<uint32_t> next_number() const;
   // Which files there are.
-  int sync() const { return sync_folder(folder_); }
+  int sync() const { return sync_directory(directory_); }
   bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   uint64_t free_bytes() const;  // of its disk; UINT64_MAX: unknown
 
  private:
-  LogFolder(std::string path, int folder) : path_(std::move(path)), folder_(folder) {}
+  LogDirectory(std::string path, int directory) : path_(std::move(path)), directory_(directory) {}
 
   Status lock();
 
   const std::string path_;
-  const int folder_;
+  const int directory_;
   int lock_ = -1;
 };
 
 class StreamFile {
  public:
-  // Makes a file in the folder with this descriptor. It returns when the header and the file's name
-  // are on disk.
-  static int create(int folder, const FileHeader& header, std::unique_ptr<StreamFile>* file);
+  // Makes a file in the directory with this descriptor. It returns when the header and the file's
+  // name are on disk.
+  static int create(int directory, const FileHeader& header, std::unique_ptr<StreamFile>* file);
   ~StreamFile();
   StreamFile(const StreamFile&) = delete;
   StreamFile& operator=(const StreamFile&) = delete;
@@ -101,4 +103,4 @@ class StreamFile {
   uint64_t synced_ = 0;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

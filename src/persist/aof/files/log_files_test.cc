@@ -1,4 +1,4 @@
-// The folder of the data log when the server is killed or the power fails at any step, and on
+// The directory of the AOF when the server is killed or the power fails at any step, and on
 // systems that refuse some calls. This program's own versions of these calls see all that the log
 // does to the disk.
 #include "persist/aof/files/log_files.h"
@@ -28,19 +28,19 @@
 #include "persist/aof/writer/log_writer.h"
 #include "persist/testing/test_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 using testing::read_file;
 using testing::TestLog;
 using testing::write_file;
 
-// What the calls below answer for the folder that is watched. 0: as the system does.
-std::atomic<int> folder_sync_error{0}, file_sync_error{0}, lock_error{0}, listing_error{0};
+// What the calls below answer for the directory that is watched. 0: as the system does.
+std::atomic<int> directory_sync_error{0}, file_sync_error{0}, lock_error{0}, listing_error{0};
 
 using Files = std::map<std::string, std::string>;  // content by name
 
-// Watches a folder, and keeps what each moment would have left of it.
+// Watches a directory, and keeps what each moment would have left of it.
 class Watch {
  public:
   struct State {
@@ -48,8 +48,8 @@ class Watch {
     std::string promised;  // what clients were told at that moment
   };
 
-  // Nothing of the folder is on disk yet.
-  explicit Watch(const std::string& folder) : folder_(folder) {
+  // Nothing of the directory is on disk yet.
+  explicit Watch(const std::string& directory) : directory_(directory) {
     const MutexLock guard(mutex);
     current = this;
   }
@@ -82,30 +82,30 @@ class Watch {
     keep(lost);
   }
   void synced(int fd) {
-    struct stat facts {};
-    fstat(fd, &facts);
-    const bool is_folder = S_ISDIR(facts.st_mode);
-    if (is_folder) synced_folders.insert(facts.st_ino);
-    if (is_folder && facts.st_ino == folder_id(folder_).number) synced_names_.clear();
+    struct stat file_stat {};
+    fstat(fd, &file_stat);
+    const bool is_directory = S_ISDIR(file_stat.st_mode);
+    if (is_directory) synced_directories.insert(file_stat.st_ino);
+    if (is_directory && file_stat.st_ino == directory_id(directory_).number) synced_names_.clear();
     for (const auto& [name, content] : files()) {
-      if (is_folder && facts.st_ino == folder_id(folder_).number)
+      if (is_directory && file_stat.st_ino == directory_id(directory_).number)
         synced_names_[name] = number_of(name);
-      if (number_of(name) == facts.st_ino) synced_[facts.st_ino] = content;
+      if (number_of(name) == file_stat.st_ino) synced_[file_stat.st_ino] = content;
     }
   }
 
   static Mutex mutex;
   static Watch* current;
-  std::set<uint64_t> synced_folders;
+  std::set<uint64_t> synced_directories;
 
  private:
   uint64_t number_of(const std::string& name) const {
-    return folder_id(folder_ + "/" + name).number;
+    return directory_id(directory_ + "/" + name).number;
   }
   Files files() const {
     Files files;
     std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(folder_, error))
+    for (const auto& entry : std::filesystem::directory_iterator(directory_, error))
       files[entry.path().filename()] = read_file(entry.path());
     return files;
   }
@@ -114,7 +114,7 @@ class Watch {
       states_.push_back({files, promised_});
   }
 
-  const std::string folder_;
+  const std::string directory_;
   std::map<uint64_t, std::string> synced_;        // content by inode
   std::map<std::string, uint64_t> synced_names_;  // inodes
   std::string promised_;
@@ -130,9 +130,9 @@ void before_call() {
 
 int sync_with(long call, int fd) {
   before_call();
-  struct stat facts {};
-  fstat(fd, &facts);
-  const int error = S_ISDIR(facts.st_mode) ? folder_sync_error : file_sync_error;
+  struct stat file_stat {};
+  fstat(fd, &file_stat);
+  const int error = S_ISDIR(file_stat.st_mode) ? directory_sync_error : file_sync_error;
   if (error != 0) return errno = error, -1;
   const auto result = static_cast<int>(syscall(call, fd));
   const MutexLock guard(Watch::mutex);
@@ -141,50 +141,50 @@ int sync_with(long call, int fd) {
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof
 
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name)
-extern "C" int fsync(int fd) { return cobnut::data_log::sync_with(SYS_fsync, fd); }
-extern "C" int fdatasync(int fd) { return cobnut::data_log::sync_with(SYS_fdatasync, fd); }
+extern "C" int fsync(int fd) { return cobnut::aof::sync_with(SYS_fsync, fd); }
+extern "C" int fdatasync(int fd) { return cobnut::aof::sync_with(SYS_fdatasync, fd); }
 extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
-  cobnut::data_log::before_call();
+  cobnut::aof::before_call();
   return syscall(SYS_pwrite64, fd, bytes, size, offset);
 }
 extern "C" int renameat(int from, const char* name, int to, const char* new_name) noexcept {
-  cobnut::data_log::before_call();
+  cobnut::aof::before_call();
   return static_cast<int>(syscall(SYS_renameat2, from, name, to, new_name, 0));
 }
-extern "C" int unlinkat(int folder, const char* name, int flags) noexcept {
-  cobnut::data_log::before_call();
-  return static_cast<int>(syscall(SYS_unlinkat, folder, name, flags));
+extern "C" int unlinkat(int directory, const char* name, int flags) noexcept {
+  cobnut::aof::before_call();
+  return static_cast<int>(syscall(SYS_unlinkat, directory, name, flags));
 }
 extern "C" int flock(int fd, int operation) noexcept {
-  if (const int error = cobnut::data_log::lock_error; error != 0) return errno = error, -1;
+  if (const int error = cobnut::aof::lock_error; error != 0) return errno = error, -1;
   return static_cast<int>(syscall(SYS_flock, fd, operation));
 }
-extern "C" dirent* readdir(DIR* folder) {
+extern "C" dirent* readdir(DIR* directory) {
   static const auto next = reinterpret_cast<dirent* (*)(DIR*)>(dlsym(RTLD_NEXT, "readdir"));
-  if (const int error = cobnut::data_log::listing_error; error != 0) return errno = error, nullptr;
-  return next(folder);
+  if (const int error = cobnut::aof::listing_error; error != 0) return errno = error, nullptr;
+  return next(directory);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 struct Frames {
   std::string records;
   std::string error;
 };
-Frames read(const std::string& folder) {
-  auto reader = LogReader::open(folder, {});
+Frames read(const std::string& directory) {
+  auto reader = LogReader::open(directory, {});
   if (!reader.ok()) return {{}, reader.error()};
   Frames frames;
   for (;;) {
     auto file = (*reader)->next();
     if (!file.ok()) return {frames.records, file.error()};
     if (*file == nullptr) return frames;
-    for (const Frame& frame : (*file)->frames) frames.records += frame.records;
+    for (const FileFrame& frame : (*file)->frames) frames.records += frame.records;
   }
 }
 
@@ -195,12 +195,12 @@ void check_states(const Watch& watch) {
     const TestLog log;
     std::string names;
     for (const auto& [name, content] : state.files) {
-      write_file(log.folder + "/" + name, content);
+      write_file(log.directory + "/" + name, content);
       names += name + " (" + std::to_string(content.size()) + ") ";
     }
     CAPTURE(names);
     CAPTURE(checked);
-    const Frames found = read(log.folder);
+    const Frames found = read(log.directory);
     CHECK(found.error == "");
     CHECK(found.records.find(state.promised) != std::string::npos);
     checked++;
@@ -211,12 +211,12 @@ void check_states(const Watch& watch) {
 // Each record is another text of 8 bytes.
 class Log {
  public:
-  explicit Log(const std::string& folder, int first_record = 0)
-      : folder_(folder), records_(first_record) {
-    server_.data_log.on.store(true);
+  explicit Log(const std::string& directory, int first_record = 0)
+      : directory_(directory), records_(first_record) {
+    server_.aof.on.store(true);
   }
   void begin(const FileHeader& first) {
-    auto opened = LogFolder::open(folder_);
+    auto opened = LogDirectory::open(directory_);
     REQUIRE(opened.ok());
     REQUIRE(writer.begin(std::move(*opened), first).ok());
     stream_.add(writer.reader());
@@ -228,15 +228,16 @@ class Log {
   }
   void wait_for_disk() {
     writer.sync_soon();
-    while (server_.data_log.durable.load() < stream_.appended()) std::this_thread::yield();
+    while (server_.aof.durable.load() < stream_.appended()) std::this_thread::yield();
   }
-  // Returns the one record that the cycle has copied.
-  std::string end_cycle() {
-    LogWriter::Cycle cycle;
-    while (cycle = writer.begin_cycle(), cycle.serial == 0) std::this_thread::yield();
-    std::string copy = append(FrameHeader::kCollector);
-    writer.end_cycle(cycle, {.from = cycle.serial});
-    while (writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
+  // Returns the one record that the compaction has copied.
+  std::string end_compaction() {
+    LogWriter::Compaction compaction;
+    while (compaction = writer.begin_compaction(), compaction.serial == 0)
+      std::this_thread::yield();
+    std::string copy = append(FrameHeader::kCompactor);
+    writer.end_compaction(compaction, {.from = compaction.serial});
+    while (writer.has_ended(compaction) == LogWriter::Ended::kNotYet) std::this_thread::yield();
     return copy;
   }
   bool back_up(const std::string& name) {
@@ -246,7 +247,7 @@ class Log {
   }
 
  private:
-  const std::string folder_;
+  const std::string directory_;
   int records_;
   Server server_{Options{}, 1};
   LogStream stream_;
@@ -257,32 +258,32 @@ class Log {
 
 TEST_CASE("log files: a kill or a power cut at any step leaves a log that a start reads") {
   const TestLog data;
-  const std::string folder = data.folder + "/log";
-  Watch watch(folder);
+  const std::string directory = data.directory + "/log";
+  Watch watch(directory);
   {
-    Log log(folder);
+    Log log(directory);
     log.begin({.number = 1, .log_id = 7});
     for (const std::string backup : {"a", "b", "c"}) {  // each begins a file
       const std::string record = log.append();
       log.wait_for_disk();
       watch.promise(record);
       CHECK(log.back_up(backup));
-      if (backup == "b") watch.promise("");  // the end of the cycle drops it
-      if (backup == "b") log.end_cycle();
+      if (backup == "b") watch.promise("");  // the end of the compaction drops it
+      if (backup == "b") log.end_compaction();
     }
     const std::string last = log.append();
     log.wait_for_disk();
     watch.promise(last);
     log.writer.end();
   }
-  CHECK(read(data.folder + "/backups/c").error == "");
+  CHECK(read(data.directory + "/backups/c").error == "");
   // Another log begins, and counts when it holds everything.
-  Log next(folder, 50);
+  Log next(directory, 50);
   next.begin({.flags = FileHeader::kBesideData, .number = 6, .log_id = 8});
   next.append();
   next.wait_for_disk();
   watch.promise("");  // the last one until now, and then this one
-  watch.promise(next.end_cycle());
+  watch.promise(next.end_compaction());
   CHECK(next.back_up("d"));
   next.writer.end();
   check_states(watch);
@@ -290,18 +291,18 @@ TEST_CASE("log files: a kill or a power cut at any step leaves a log that a star
 
 TEST_CASE("log files: the same where syncs fail again and again") {
   const TestLog data;
-  const std::string folder = data.folder + "/log";
-  Watch watch(folder);
-  Log log(folder);
+  const std::string directory = data.directory + "/log";
+  Watch watch(directory);
+  Log log(directory);
   const auto wait_for_file = [&](bool there) {
-    while (log.writer.may_begin_cycle() != there) std::this_thread::yield();
+    while (log.writer.may_begin_compaction() != there) std::this_thread::yield();
   };
   log.begin({.number = 1, .log_id = 7});
   const std::string record = log.append();
   log.wait_for_disk();
   watch.promise(record);
   for (int attempt = 0; attempt < 3; attempt++) {
-    log.append(FrameHeader::kCollector);  // a file with nothing else is deleted
+    log.append(FrameHeader::kCompactor);  // a file with nothing else is deleted
     file_sync_error = EIO;
     log.writer.sync_soon();
     wait_for_file(false);
@@ -309,49 +310,49 @@ TEST_CASE("log files: the same where syncs fail again and again") {
     log.writer.retry_soon();
     wait_for_file(true);
   }
-  CHECK_FALSE(std::filesystem::exists(folder + "/3.log"));
+  CHECK_FALSE(std::filesystem::exists(directory + "/3.log"));
   watch.promise("");
-  log.end_cycle();
+  log.end_compaction();
   log.writer.end();
   check_states(watch);
 }
 
 TEST_CASE("log files: what the system refuses is called by its name") {
   const TestLog data;
-  const std::string folder = data.folder + "/log";
+  const std::string directory = data.directory + "/log";
   SUBCASE("the folder above is synced, whoever has made the log's") {
     for (int turn = 0; turn < 2; turn++) {
-      const Watch watch(folder);
-      CHECK(LogFolder::open(folder).ok());
-      CHECK(watch.synced_folders.contains(folder_id(data.folder).number));
+      const Watch watch(directory);
+      CHECK(LogDirectory::open(directory).ok());
+      CHECK(watch.synced_directories.contains(directory_id(data.directory).number));
     }
   }
   SUBCASE("folders that cannot be synced") {
-    folder_sync_error = EINVAL;
-    Log log(folder);
+    directory_sync_error = EINVAL;
+    Log log(directory);
     log.begin({.number = 1, .log_id = 7});
     CHECK(log.back_up("a"));
-    folder_sync_error = EIO;
+    directory_sync_error = EIO;
     CHECK_FALSE(log.back_up("b"));
-    folder_sync_error = 0;
+    directory_sync_error = 0;
   }
   SUBCASE("folders that cannot be read") {
-    auto opened = LogFolder::open(folder);
+    auto opened = LogDirectory::open(directory);
     REQUIRE(opened.ok());
     listing_error = EIO;
-    const std::string in_folder = (*opened)->sizes().error(), in_log = read(folder).error;
+    const std::string in_directory = (*opened)->sizes().error(), in_log = read(directory).error;
     listing_error = 0;
-    CHECK(in_folder.find("Input/output error") != std::string::npos);
+    CHECK(in_directory.find("Input/output error") != std::string::npos);
     CHECK(in_log.find("Input/output error") != std::string::npos);
   }
   SUBCASE("no lock") {
     lock_error = ENOLCK;
-    CHECK(LogFolder::open(folder).error().find("No locks available") != std::string::npos);
+    CHECK(LogDirectory::open(directory).error().find("No locks available") != std::string::npos);
     lock_error = EWOULDBLOCK;
-    CHECK(LogFolder::open(folder).error().find("another server") != std::string::npos);
+    CHECK(LogDirectory::open(directory).error().find("another server") != std::string::npos);
     lock_error = 0;
   }
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

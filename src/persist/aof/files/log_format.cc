@@ -5,7 +5,7 @@
 
 #include "base/xxh3.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr Bytes kMagic = "COBNUTLG";
@@ -102,10 +102,11 @@ std::string encode(const FrameHeader& header, uint64_t salt, uint64_t offset) {
   return bytes;
 }
 
-void complete(char* place, const FrameHeader& header, uint64_t salt, uint64_t offset) {
+void complete(char* address, const FrameHeader& header, uint64_t salt, uint64_t offset) {
   const std::string bytes = encode(header, salt, offset);
-  bytes.copy(place, FrameHeader::kBytesAt);
-  memcpy(place + FrameHeader::kDurableAt, bytes.data() + FrameHeader::kDurableAt, sizeof(uint32_t));
+  bytes.copy(address, FrameHeader::kBytesAt);
+  memcpy(address + FrameHeader::kDurableAt, bytes.data() + FrameHeader::kDurableAt,
+         sizeof(uint32_t));
 }
 
 bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeader* header) {
@@ -130,7 +131,7 @@ uint32_t number_in(Bytes file_name, FileHeader::Kind kind) {
   uint32_t number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   const bool whole = error == std::errc() && end == digits.data() + digits.size();
-  return whole && data_log::file_name(number, kind) == file_name ? number : 0;
+  return whole && aof::file_name(number, kind) == file_name ? number : 0;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

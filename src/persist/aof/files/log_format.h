@@ -1,8 +1,8 @@
-// The files of the data log, as they stand on disk: DIR/log/N.log. All of them together are one
+// The files of the AOF, as they stand on disk: DIR/log/N.log. All of them together are one
 // ordered stream of frames. A frame holds what one holder of shards has changed before it left
 // them, as records (command_api/changes/record.h). It takes effect as a whole. Beside the stream
-// there may be files N.kept, which a cycle has filled with copies of old values, and which have
-// numbers of their own.
+// there may be files N.kept, which a compaction has filled with copies of old values, and which
+// have numbers of their own.
 //
 // Frames and records begin at multiples of 8. Numbers are little endian. Sums are the low 32 bits
 // of XXH3.
@@ -11,9 +11,9 @@
 //     0  "COBNUTLG"  u16 format that wrote it  u16 lowest format that can read it
 //    12  u8 kind (1: N.log, 2: N.kept)  u8 flags  u16 zero  u32 number
 //    20  u32 from: the stream from this file on is everything, as known when the file was made;
-//        0: no cycle has finished yet
-//    24  u32 marks: the marks of that cycle begin in this file of the stream, and name records of
-//        older files that count too; 0: there are none  u32 born: its own number
+//        0: no compaction has finished yet
+//    24  u32 marks: the marks of that compaction begin in this file of the stream, and name records
+//        of older files that count too; 0: there are none  u32 born: its own number
 //    32  u64 id of the log  u64 salt, random for each file  u64 seed of the key hash
 //    56  i64 made (Unix ms)  u64 bytes of the file before it (0: unknown)  52 zero bytes
 //   124  u32 sum of bytes 0 to 123
@@ -46,7 +46,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 constexpr uint16_t kFirstFormat = 1;
 constexpr uint16_t kSecondFormat = 2;
@@ -86,11 +86,11 @@ struct FrameHeader {
   static constexpr size_t kBytes = 32;
   static constexpr size_t kBytesAt = 8, kDurableAt = 24;  // where `bytes` and `durable` stand
   enum Flag : uint32_t {
-    kCollector = 1,  // copies of what is there: nothing has changed
+    kCompactor = 1,  // copies of what is there: nothing has changed
     kCleanEnd = 2,   // the server has stopped after it
     // What a replica has got from its master: its records are repeated as if nothing were due,
     // since only the master removes what is. From format 2 on.
-    kNothingDue = 4,
+    kBeforeAllExpiry = 4,
   };
   uint64_t bytes = 0;  // of the records
   uint32_t records_sum = 0;
@@ -103,11 +103,11 @@ uint32_t sum_of(Bytes bytes);
 std::string encode(const FrameHeader& header, uint64_t salt, uint64_t offset);
 // Completes a header in memory, of which `bytes`, `now_ms` and `flags` are there. It writes only
 // the sums and `durable`, since other threads may read the rest.
-void complete(char* place, const FrameHeader& header, uint64_t salt, uint64_t offset);
+void complete(char* address, const FrameHeader& header, uint64_t salt, uint64_t offset);
 // False: no frame begins there, or a damaged one.
 bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeader* header);
 
-// A file of the folder.
+// A file of the directory.
 struct FileName {
   FileHeader::Kind kind = FileHeader::Kind::kLog;
   uint32_t number = 0;
@@ -118,4 +118,4 @@ std::string file_name(uint32_t number, FileHeader::Kind kind = FileHeader::Kind:
 // 0: not the name of such a file.
 uint32_t number_in(Bytes file_name, FileHeader::Kind kind = FileHeader::Kind::kLog);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 TEST_CASE("a file header comes back as it was written, and no damage passes") {
@@ -70,4 +70,4 @@ TEST_CASE("names of files") {
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

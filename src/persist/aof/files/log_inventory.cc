@@ -2,13 +2,13 @@
 
 #include <iterator>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-Result<Inventory> Inventory::of(const LogFolder& folder) {
+Result<Inventory> Inventory::of(const LogDirectory& directory) {
   Inventory inventory;
-  inventory.folder = folder.path();
+  inventory.directory = directory.path();
   for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
-    auto sizes = folder.sizes(kind);
+    auto sizes = directory.sizes(kind);
     if (!sizes.ok()) return Error{sizes.error()};
     for (const auto& [number, bytes] : *sizes)
       inventory.add({kind, number}, {bytes, kind == FileHeader::Kind::kLog ? number : 0});
@@ -49,7 +49,7 @@ uint32_t Inventory::newest(FileHeader::Kind kind) const {
   return after->first.number;
 }
 
-// From the end, since the files of an earlier log in the folder may have any serials.
+// From the end, since the files of an earlier log in the directory may have any serials.
 uint32_t Inventory::number_of(uint32_t serial) const {
   uint32_t number = 0;
   for (auto at = files_.lower_bound({FileHeader::Kind::kKept, 0}); at != files_.begin();) {
@@ -59,4 +59,4 @@ uint32_t Inventory::number_of(uint32_t serial) const {
   return number;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,7 +1,7 @@
-// The files that the log has in its folder. The log's thread keeps the list, and the collector gets
-// a copy of it.
+// The files that the log has in its directory. The log's thread keeps the list, and the compactor
+// gets a copy of it.
 //
-// The stream names files by serials (S5 of log_stream.h), the folder by numbers. A file that a
+// The stream names files by serials (S5 of log_stream.h), the directory by numbers. A file that a
 // start has found has its number as its serial. One that a failure or another log begins (W7)
 // shares the serial of the file before it.
 #pragma once
@@ -14,7 +14,7 @@
 #include "persist/aof/files/log_files.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class Inventory {
  public:
@@ -23,7 +23,7 @@ class Inventory {
     uint32_t serial = 0;  // 0 for a kept file
   };
 
-  static Result<Inventory> of(const LogFolder& folder);
+  static Result<Inventory> of(const LogDirectory& directory);
 
   void add(FileName name, const File& file);
   void erase(FileName name);
@@ -38,12 +38,12 @@ class Inventory {
   // The file from which on the stream has this serial or a higher one; 0: it is not made yet.
   uint32_t number_of(uint32_t serial) const;
 
-  std::string folder;   // its path
-  uint64_t log_id = 0;  // of the newest file
+  std::string directory;  // its path
+  uint64_t log_id = 0;    // of the newest file
 
  private:
   std::map<FileName, File> files_;
   uint64_t bytes_ = 0;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -9,7 +9,7 @@
 
 #include "persist/aof/files/log_files.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 std::string newest_line(const NewestFile& newest) {
@@ -24,9 +24,9 @@ uint64_t number_after(const std::string& line, const char* name) {
 
 }  // namespace
 
-Result<NewestFile> read_newest(const std::string& folder) {
+Result<NewestFile> read_newest(const std::string& directory) {
   constexpr size_t kBytesMax = 256;
-  const std::string path = folder + "/" + kNewestName;
+  const std::string path = directory + "/" + kNewestName;
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0 && (errno == ENOENT || errno == ENOTDIR)) return NewestFile{};
   char bytes[kBytesMax];
@@ -42,12 +42,12 @@ Result<NewestFile> read_newest(const std::string& folder) {
   return line == newest_line(newest) ? newest : NewestFile{};
 }
 
-int write_newest(int folder, const NewestFile& newest) {
-  return replace_file(folder, kNewestName, newest_line(newest));
+int write_newest(int directory, const NewestFile& newest) {
+  return replace_file(directory, kNewestName, newest_line(newest));
 }
 
-int write_newest(const std::string& folder, const NewestFile& newest) {
-  return replace_file(AT_FDCWD, folder + "/" + kNewestName, newest_line(newest));
+int write_newest(const std::string& directory, const NewestFile& newest) {
+  return replace_file(AT_FDCWD, directory + "/" + kNewestName, newest_line(newest));
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

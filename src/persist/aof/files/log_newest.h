@@ -1,4 +1,4 @@
-// The file "newest" in the folder of the data log, and in each backup. It names the newest file of
+// The file "newest" in the directory of the AOF, and in each backup. It names the newest file of
 // the log, so a start can tell a whole log from one whose last files are missing, as after a copy
 // that was cut short.
 //
@@ -16,7 +16,7 @@
 
 #include "base/result.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 constexpr char kNewestName[] = "newest";
 
@@ -24,14 +24,15 @@ struct NewestFile {
   uint32_t number = 0;  // 0: nothing is known
   uint64_t bytes = 0;   // so many bytes of it were on disk
   // A start with log-corrupt = "skip" has left out damage in the files before this one. Until a
-  // cycle has ended, each start has to do that again.
+  // compaction has ended, each start has to do that again.
   uint32_t skipped_before = 0;
 };
 
 // What cannot be understood counts as nothing. An error: the file is there, and cannot be read.
-Result<NewestFile> read_newest(const std::string& folder);
-// 0 or errno. The disk has the new content, or still that from before, until the folder is synced.
-int write_newest(int folder, const NewestFile& newest);
-int write_newest(const std::string& folder, const NewestFile& newest);
+Result<NewestFile> read_newest(const std::string& directory);
+// 0 or errno. The disk has the new content, or still that from before, until the directory is
+// synced.
+int write_newest(int directory, const NewestFile& newest);
+int write_newest(const std::string& directory, const NewestFile& newest);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -12,7 +12,7 @@
 #include "persist/aof/reader/log_reader.h"
 #include "persist/snapshot/dump_file.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr char kName[] = "off";
@@ -24,7 +24,7 @@ std::string mark_line(const OffMark& mark) {
 }  // namespace
 
 // The beginning has the time of the save, and the end has the sum of all bytes.
-std::string print_of(const std::string& dump) {
+std::string fingerprint_of(const std::string& dump) {
   constexpr std::streamoff kEachEnd = 256;  // bytes
   std::ifstream file(dump, std::ios::binary | std::ios::ate);
   if (!file) return {};
@@ -38,8 +38,8 @@ std::string print_of(const std::string& dump) {
 }
 
 // A line that a crash has cut short is no mark.
-OffMark read_off_mark(const std::string& folder) {
-  std::ifstream file(folder + "/" + kName, std::ios::binary);
+OffMark read_off_mark(const std::string& directory) {
+  std::ifstream file(directory + "/" + kName, std::ios::binary);
   const std::string line{std::istreambuf_iterator<char>(file), {}};
   constexpr Bytes kLast = "last=", kDump = " dump=";
   const size_t dump = line.find(kDump);
@@ -51,26 +51,26 @@ OffMark read_off_mark(const std::string& folder) {
   return mark;
 }
 
-int write_off_mark(const LogFolder& folder, const OffMark& mark) {
-  const int error = replace_file(folder.descriptor(), kName, mark_line(mark));
-  return error == 0 ? folder.sync() : error;
+int write_off_mark(const LogDirectory& directory, const OffMark& mark) {
+  const int error = replace_file(directory.descriptor(), kName, mark_line(mark));
+  return error == 0 ? directory.sync() : error;
 }
 
-int remove_off_mark(const LogFolder& folder) {
-  if (unlinkat(folder.descriptor(), kName, 0) != 0) return errno == ENOENT ? 0 : errno;
-  return folder.sync();
+int remove_off_mark(const LogDirectory& directory) {
+  if (unlinkat(directory.descriptor(), kName, 0) != 0) return errno == ENOENT ? 0 : errno;
+  return directory.sync();
 }
 
 // Damage in a log that is too old keeps nobody from a newer dump.rdb, so it is passed over here.
-bool is_dump_newer(const Options& options, const std::string& folder) {
-  const OffMark mark = read_off_mark(folder);
+bool is_dump_newer(const Options& options, const std::string& directory) {
+  const OffMark mark = read_off_mark(directory);
   if (mark.last == 0) return false;
-  const std::string dump = print_of(dump_path(options));
+  const std::string dump = fingerprint_of(dump_path(options));
   if (dump.empty() || dump == mark.dump) return false;
   std::vector<uint32_t> numbers;
-  if (numbers_in(folder, &numbers) == 0 && numbers.empty()) return true;  // somebody tidied up
-  auto log = LogReader::open(folder, {.on_damage = OnDamage::kSkip});
+  if (numbers_in(directory, &numbers) == 0 && numbers.empty()) return true;  // somebody tidied up
+  auto log = LogReader::open(directory, {.on_corruption = OnCorruption::kSkip});
   return log.ok() && !(*log)->files().empty() && (*log)->files().back().number <= mark.last;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,4 +1,4 @@
-// What CONFIG SET appendonly no leaves in the folder of the data log: the file "off". From then on
+// What CONFIG SET appendonly no leaves in the directory of the AOF: the file "off". From then on
 // the keys change without the log, so a dump.rdb that is written later has newer ones. A start
 // reads that dump.rdb instead of the log.
 //
@@ -8,7 +8,7 @@
 //   3. It goes when the log is written on, or when a new log holds all keys.
 //
 // The mark tells one dump.rdb from another by what is in it, and not by a time, so a copy of the
-// data folder means the same.
+// data directory means the same.
 #pragma once
 
 #include <cstdint>
@@ -17,23 +17,23 @@
 #include "config/options.h"
 #include "persist/aof/files/log_files.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 struct OffMark {
   uint32_t last = 0;  // number of the log's last file; 0: there is no mark
-  std::string dump;   // print_of() the dump.rdb of that moment
+  std::string dump;   // fingerprint_of() the dump.rdb of that moment
 };
 
 // Differs for two files, unless they were saved in the same second and hold the same. Empty: there
 // is no such file.
-std::string print_of(const std::string& dump);
+std::string fingerprint_of(const std::string& dump);
 
-OffMark read_off_mark(const std::string& folder);  // of the data log
+OffMark read_off_mark(const std::string& directory);  // of the AOF
 // They return 0 or errno, when the disk has the change.
-int write_off_mark(const LogFolder& folder, const OffMark& mark);
-int remove_off_mark(const LogFolder& folder);
+int write_off_mark(const LogDirectory& directory, const OffMark& mark);
+int remove_off_mark(const LogDirectory& directory);
 
 // Whether dump.rdb was written after the log that a start would read had been turned off.
-bool is_dump_newer(const Options& options, const std::string& folder);
+bool is_dump_newer(const Options& options, const std::string& directory);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,40 +1,40 @@
-// Logs of format 2 as the reader sees them: marks and bookmarks. What they bring back is tested in
-// commands/server/log_content_test.cc.
+// Logs of format 2 as the reader sees them: marks and checkpoints. What they bring back is tested
+// in commands/server/log_content_test.cc.
 #include <doctest/doctest.h>
 
 #include "command_api/changes/record_content.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/testing/test_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-using testing::cycle_record;
+using testing::command_record;
+using testing::compaction_record;
 using testing::TestLog;
-using testing::words_record;
 
-const std::string kId(Bookmark::kIdDigits, 'a');
+const std::string kId(ReplicationCheckpoint::kIdDigits, 'a');
 
-std::string bookmark_at(int64_t offset) {
-  return record_of(Bookmark{.id = kId, .offset = offset, .db = 3});
+std::string checkpoint_at(int64_t offset) {
+  return record_of(ReplicationCheckpoint{.id = kId, .offset = offset, .db = 3});
 }
 
-std::string change() { return words_record({"SET", "a", "1"}, Record::kMade); }
+std::string change() { return command_record({"SET", "a", "1"}, Record::kMade); }
 
 // What a start would go on from; -1: nothing.
-int64_t offset_of(const TestLog& log, const ReadHow& how = {}) {
-  auto reader = LogReader::open(log.folder, how);
+int64_t offset_of(const TestLog& log, const ReadOptions& how = {}) {
+  auto reader = LogReader::open(log.directory, how);
   REQUIRE(reader.ok());
   for (;;) {
     auto file = (*reader)->next();
     REQUIRE_MESSAGE(file.ok(), file.error());
     if (*file == nullptr) break;
   }
-  const std::optional<Bookmark> bookmark = (*reader)->bookmark();
-  if (!bookmark) return -1;
-  CHECK(bookmark->id == kId);
-  CHECK(bookmark->db == 3);
-  return bookmark->offset;
+  const std::optional<ReplicationCheckpoint> checkpoint = (*reader)->checkpoint();
+  if (!checkpoint) return -1;
+  CHECK(checkpoint->id == kId);
+  CHECK(checkpoint->db == 3);
+  return checkpoint->offset;
 }
 
 TEST_CASE("log marks: a bookmark counts if no change follows it") {
@@ -42,18 +42,18 @@ TEST_CASE("log marks: a bookmark counts if no change follows it") {
   log.format = kFormat;
   log.begin(1);
   CHECK(offset_of(log) == -1);
-  log.frame(change() + bookmark_at(10));
+  log.frame(change() + checkpoint_at(10));
   CHECK(offset_of(log) == 10);
-  log.copy(change());  // by a cycle: nothing has changed
+  log.copy(change());  // by a compaction: nothing has changed
   log.frame("");
   CHECK(offset_of(log) == 10);
-  log.copy(bookmark_at(20));
+  log.copy(checkpoint_at(20));
   CHECK(offset_of(log) == 20);
   log.frame(change());
   CHECK(offset_of(log) == -1);
-  log.frame(change() + bookmark_at(30) + change());
+  log.frame(change() + checkpoint_at(30) + change());
   CHECK(offset_of(log) == -1);
-  log.frame(change() + bookmark_at(40));
+  log.frame(change() + checkpoint_at(40));
   log.before_bytes = log.size();
   log.begin(2);
   CHECK(offset_of(log) == 40);
@@ -69,7 +69,7 @@ TEST_CASE("log marks: without a part of the stream no bookmark counts, except wi
   log.begin(1);
   const size_t middle = log.size();
   log.frame(change());
-  log.frame(change() + bookmark_at(10));
+  log.frame(change() + checkpoint_at(10));
   const std::string whole = testing::read_file(log.path(1));
   log.frame(change());
   testing::write_file(log.path(1), testing::read_file(log.path(1)).substr(0, log.size() - 8));
@@ -77,7 +77,7 @@ TEST_CASE("log marks: without a part of the stream no bookmark counts, except wi
   std::string damaged = whole;
   damaged[middle + 40] ^= 1;
   testing::write_file(log.path(1), damaged);
-  CHECK(offset_of(log, {.on_damage = OnDamage::kSkip}) == -1);
+  CHECK(offset_of(log, {.on_corruption = OnCorruption::kSkip}) == -1);
 }
 
 struct MarkedLog : TestLog {
@@ -96,7 +96,7 @@ struct MarkedLog : TestLog {
     MarksContent content{.from = 7, .file = 3, .count = 2, .counts = "\2", .used = Bytes("\0", 1)};
     std::string records;
     append_marks(records, 0, content);
-    content.from = 6;  // of a cycle that did not end
+    content.from = 6;  // of a compaction that did not end
     content.file = 4;
     append_marks(records, 0, content);
     copy(records);
@@ -105,14 +105,14 @@ struct MarkedLog : TestLog {
     content.counts = content.used = "\1";
     append_marks(records, 0, content);
     copy(records);
-    copy(cycle_record(7, 7));
+    copy(compaction_record(7, 7));
   }
 };
 
 TEST_CASE("log marks: the older files that they name come first") {
   MarkedLog log;
   const auto check = [&] {
-    auto opened = LogReader::open(log.folder, {});
+    auto opened = LogReader::open(log.directory, {});
     REQUIRE(opened.ok());
     LogReader& reader = **opened;
     CHECK(reader.from() == 7);
@@ -151,11 +151,11 @@ TEST_CASE("log marks: an older file that is missing or damaged is an error, or l
     damaged[FileHeader::kBytes + 40] ^= 1;
     testing::write_file(path, damaged);
   }
-  for (const OnDamage choice : {OnDamage::kStop, OnDamage::kCut, OnDamage::kSkip}) {
-    auto reader = LogReader::open(log.folder, {.on_damage = choice});
+  for (const OnCorruption choice : {OnCorruption::kStop, OnCorruption::kCut, OnCorruption::kSkip}) {
+    auto reader = LogReader::open(log.directory, {.on_corruption = choice});
     REQUIRE(reader.ok());
     auto file = (*reader)->next();
-    if (choice != OnDamage::kSkip) {
+    if (choice != OnCorruption::kSkip) {
       REQUIRE_FALSE(file.ok());
       CHECK(file.error().find(path + " is damaged at byte") != std::string::npos);
       continue;
@@ -166,4 +166,4 @@ TEST_CASE("log marks: an older file that is missing or damaged is an error, or l
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -12,10 +12,10 @@
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_files.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-constexpr size_t kCycleRecordBytes = 16;  // alone in its frame
+constexpr size_t kCompactionRecordBytes = 16;  // alone in its frame
 constexpr Bytes kMissing = "the file is missing";
 constexpr Bytes kShort = "the end of the file is missing";
 
@@ -42,13 +42,13 @@ Result<StoredFile> look_at(const std::string& path, uint32_t number,
   found.number = number;
   char bytes[FileHeader::kBytes];
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  struct stat facts {};
-  const bool opened = file >= 0 && fstat(file, &facts) == 0;
+  struct stat file_stat {};
+  const bool opened = file >= 0 && fstat(file, &file_stat) == 0;
   const ssize_t got = opened ? pread(file, bytes, sizeof bytes, 0) : -1;
   const int error = errno;
   if (file >= 0) close(file);
   if (got < 0) return Error{"cannot read " + path + ": " + strerror(error)};
-  found.bytes = static_cast<uint64_t>(facts.st_size);
+  found.bytes = static_cast<uint64_t>(file_stat.st_size);
   const Bytes head(bytes, static_cast<size_t>(got));
   auto header = decode_file_header(head);
   if (header.ok() && header->number == number && header->kind == kind) {
@@ -72,7 +72,7 @@ bool FrameReader::header_at(uint64_t offset, FrameHeader* header) const {
          decode_frame_header(file_.substr(offset, FrameHeader::kBytes), salt_, offset, header);
 }
 
-bool FrameReader::next(Frame* frame) {
+bool FrameReader::next(FileFrame* frame) {
   problem_ = {};
   if (offset_ >= file_.size()) return false;
   if (!header_at(offset_, &frame->header)) {
@@ -115,25 +115,26 @@ bool FrameReader::skip() {
   return false;
 }
 
-CycleEnd cycle_in(const Frame& frame) {
-  std::vector<Bytes> words;
+CompactionEnd compaction_in(const FileFrame& frame) {
+  std::vector<Bytes> argv;
   Record record;
   Bytes records = frame.records;
-  const bool is_cycle = records.size() == kCycleRecordBytes &&
-                        read_record(&records, &words, &record) &&
-                        record.kind == Record::Kind::kCycle;
-  return is_cycle ? CycleEnd{record.from, record.marks} : CycleEnd{};
+  const bool is_compaction = records.size() == kCompactionRecordBytes &&
+                             read_record(&records, &argv, &record) &&
+                             record.kind == Record::Kind::kCompaction;
+  return is_compaction ? CompactionEnd{record.from, record.marks} : CompactionEnd{};
 }
 
 // -- which files count
 
-Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& folder, const ReadHow& how) {
-  auto newest = read_newest(folder);  // before the files: a server may write on meanwhile
+Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& directory,
+                                                   const ReadOptions& how) {
+  auto newest = read_newest(directory);  // before the files: a server may write on meanwhile
   if (!newest.ok()) return Error{newest.error()};
   std::vector<uint32_t> numbers;
-  if (const int error = numbers_in(folder, &numbers); error != 0 && error != ENOENT)
-    return Error{"cannot read the folder " + folder + ": " + strerror(error)};
-  std::unique_ptr<LogReader> reader(new LogReader(folder, how, *newest));
+  if (const int error = numbers_in(directory, &numbers); error != 0 && error != ENOENT)
+    return Error{"cannot read the folder " + directory + ": " + strerror(error)};
+  std::unique_ptr<LogReader> reader(new LogReader(directory, how, *newest));
   std::vector<StoredFile> there;
   for (const uint32_t number : numbers) {
     auto file = look_at(reader->path_of(number), number);
@@ -147,37 +148,37 @@ Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& folder, co
 Status LogReader::damaged(uint32_t number, uint64_t offset, Bytes what) {
   std::string text = path_of(number) + " is damaged at byte " + std::to_string(offset) + ": ";
   text += what;
-  switch (skips_damage_in(number) ? OnDamage::kSkip : how_.on_damage) {
-    case OnDamage::kStop:
+  switch (skips_damage_in(number) ? OnCorruption::kSkip : how_.on_corruption) {
+    case OnCorruption::kStop:
       return Error{text +
                    ". Put back a copy of the folder; or start with log-corrupt = \"skip\", which "
                    "leaves out the damaged part, or \"cut\", which leaves out all that follows. "
                    "`cobnut --check-log " +
-                   folder_ + "` shows what each would keep"};
-    case OnDamage::kCut:
+                   directory_ + "` shows what each would keep"};
+    case OnCorruption::kCut:
       cut_ = true;
       notes_.push_back(text + "; it and all that follows is left out");
       return Ok{};
-    case OnDamage::kSkip:
+    case OnCorruption::kSkip:
       skipped_ = true;
       notes_.push_back(text + "; this part is left out");
   }
   return Ok{};
 }
 
-// Only the folder's name of the newest file tells of this damage. That may be the name of a newer
-// log than the one that is there: a copy that an earlier version made has none of its own.
+// Only the directory's name of the newest file tells of this damage. That may be the name of a
+// newer log than the one that is there: a copy that an earlier version made has none of its own.
 Status LogReader::newest_damaged(uint64_t offset, Bytes what) {
   Status seen = damaged(newest_.number, offset, what);
   if (seen.ok()) return seen;
-  const std::string path = folder_ + "/" + kNewestName;
+  const std::string path = directory_ + "/" + kNewestName;
   std::string text = seen.error() + ". " + path + " tells what was there";
   text += ". If the .log files are a whole older copy that was put back, delete " + path;
   return Error{std::move(text)};
 }
 
 // Without any header nobody knows which files belong together, nor how to check their frames. So
-// OnDamage has no choice.
+// OnCorruption has no choice.
 Status LogReader::unreadable(uint32_t number, Bytes why) const {
   return Error{path_of(number) + " is damaged at byte 0: " + std::string(why) +
                ". No file of the log has a header that can be read, so log-corrupt can't help. Put "
@@ -185,7 +186,7 @@ Status LogReader::unreadable(uint32_t number, Bytes why) const {
                "away, to start with what Redis's files or dump.rdb hold, or else without keys"};
 }
 
-// A file that the folder names was begun, even if it is empty now.
+// A file that the directory names was begun, even if it is empty now.
 void LogReader::drop_unbegun(std::vector<StoredFile>* there) {
   while (!there->empty() && !there->back().problem.empty() &&
          there->back().number > newest_.number && is_unbegun(path_of(there->back().number))) {
@@ -198,7 +199,8 @@ void LogReader::drop_unbegun(std::vector<StoredFile>* there) {
 Status LogReader::check_newest(const std::vector<StoredFile>& there) {
   const auto newest = std::ranges::find(there, newest_.number, &StoredFile::number);
   const bool is_short = newest != there.end() && newest->bytes < newest_.bytes;
-  if (!is_short || !newest->problem.empty() || how_.on_damage != OnDamage::kStop) return Ok{};
+  if (!is_short || !newest->problem.empty() || how_.on_corruption != OnCorruption::kStop)
+    return Ok{};
   return newest_damaged(newest->bytes, kShort);
 }
 
@@ -217,7 +219,7 @@ Status LogReader::choose(std::vector<StoredFile> there) {
     log_id_ = header.log_id;
     from_ = header.from;
     marks_ = header.marks;
-    if (Status found = find_newest_cycle(there, newest); !found.ok()) return found;
+    if (Status found = find_newest_compaction(there, newest); !found.ok()) return found;
     const bool never_held_all =
         from_ == 0 && std::ranges::any_of(there, [&](const StoredFile& file) {
           return file.header.log_id == log_id_ && file.number > newest_.number &&
@@ -249,25 +251,25 @@ void LogReader::leave_out_newest_log(std::vector<StoredFile>* there) {
   log_id_ = from_ = marks_ = 0;
 }
 
-// The header of the newest file does not know a cycle that has finished since.
-Status LogReader::find_newest_cycle(const std::vector<StoredFile>& there, size_t newest) {
+// The header of the newest file does not know a compaction that has finished since.
+Status LogReader::find_newest_compaction(const std::vector<StoredFile>& there, size_t newest) {
   for (size_t i = newest + 1; i-- > 0;) {
     if (there[i].header.log_id != log_id_) return Ok{};
     const std::string path = path_of(there[i].number);
     auto file = FileBytes::read(path);
     if (!file.ok()) return Error{path + ": " + file.error()};
     FrameReader reader(there[i].header, (*file)->bytes());
-    Frame frame;
+    FileFrame frame;
     bool has_frames = false;
     do {
       while (reader.next(&frame)) {
         has_frames = true;
-        if (const CycleEnd cycle = cycle_in(frame); cycle.from > from_) {
-          from_ = cycle.from;
-          marks_ = cycle.marks;
+        if (const CompactionEnd compaction = compaction_in(frame); compaction.from > from_) {
+          from_ = compaction.from;
+          marks_ = compaction.marks;
         }
       }
-    } while (!reader.problem().empty() && how_.on_damage != OnDamage::kCut &&
+    } while (!reader.problem().empty() && how_.on_corruption != OnCorruption::kCut &&
              reader.was_durable() && reader.skip());
     if (has_frames) return Ok{};
   }
@@ -278,7 +280,7 @@ Status LogReader::find_newest_cycle(const std::vector<StoredFile>& there, size_t
 Status LogReader::choose_from(std::vector<StoredFile> there) {
   const uint32_t first = std::max(from_, 1u);
   next_number_ = first;
-  has_cycle_ = from_ == 0;
+  has_compaction_ = from_ == 0;
   for (StoredFile& file : there) {
     if (file.number < first) {
       if (!is_marked(file.number, FileHeader::Kind::kLog)) needless_.push_back(file.number);
@@ -318,9 +320,9 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next() {
     if (!older.ok() || *older != nullptr) return older;
   }
   if (next_ == files_.size()) {
-    const bool whole = !files_.empty() && (has_cycle_ || skipped_);
+    const bool whole = !files_.empty() && (has_compaction_ || skipped_);
     if (log_id_ == 0 || whole) return std::shared_ptr<const CheckedFile>();
-    return Error{"the log in " + folder_ +
+    return Error{"the log in " + directory_ +
                  " ends before it holds all keys. Put back a copy of the folder; or start with "
                  "log-corrupt = \"skip\", which brings back the keys that are there"};
   }
@@ -339,7 +341,7 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next() {
     return Error{read.error()};
   checked->after_gap = skipped_;
   has_lost_ |= skipped_ || (torn_ && next_ != files_.size());
-  follow_bookmarks(*checked);
+  follow_checkpoints(*checked);
   ends_cleanly_ = !checked->frames.empty() &&
                   (checked->frames.back().header.flags & FrameHeader::kCleanEnd) != 0;
   return std::shared_ptr<const CheckedFile>(std::move(checked));
@@ -349,9 +351,9 @@ Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedF
   FrameReader reader(file.header, checked->bytes->bytes());
   const uint64_t known = known_bytes(file);
   for (;;) {
-    for (Frame frame; reader.next(&frame);) {
+    for (FileFrame frame; reader.next(&frame);) {
       checked->frames.push_back(frame);
-      has_cycle_ = has_cycle_ || cycle_in(frame).from == from_;
+      has_compaction_ = has_compaction_ || compaction_in(frame).from == from_;
     }
     end_offset_ = reader.offset();
     if (reader.problem().empty() && file.bytes >= known) return Ok{};
@@ -373,8 +375,8 @@ Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedF
   return Ok{};
 }
 
-// So many bytes of the file were on disk, as the next file says, or the folder of the newest one.
-// 0: unknown.
+// So many bytes of the file were on disk, as the next file says, or the directory of the newest
+// one. 0: unknown.
 uint64_t LogReader::known_bytes(const StoredFile& file) const {
   if (next_ == files_.size()) return file.number == newest_.number ? newest_.bytes : 0;
   const FileHeader& next = files_[next_].header;
@@ -401,4 +403,4 @@ Status LogReader::note_torn_end(const StoredFile& file, Bytes problem) {
   return Ok{};
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,19 +1,21 @@
-// Reads the data log (log_format.h): which files count, their frames with every sum checked, and
+// Reads the AOF (log_format.h): which files count, their frames with every sum checked, and
 // where the stream ends. It changes nothing.
 //
-// The files that count are one stream, from the one that the newest finished cycle names, or from
-// 1.log. Only the last file may end in the middle of a frame, after a power cut or a kill: such a
-// torn end is left out, as nobody was promised what it held. Any other part that cannot be read is
-// damage, which OnDamage decides. A later frame header that says that this part was on disk tells
-// the two apart.
+// The files that count are one stream, from the one that the newest finished compaction names, or
+// from 1.log. Only the last file may end in the middle of a frame, after a power cut or a kill:
+// such a torn end is left out, as nobody was promised what it held. Any other part that cannot be
+// read is damage, which OnCorruption decides. A later frame header that says that this part was on
+// disk tells the two apart.
 //
 // A log of format 2 may have marks. They name records of older files that count too, and of files
-// N.kept: the newest cycle has left these values where they were. next() gives those files first.
+// N.kept: the newest compaction has left these values where they were. next() gives those files
+// first.
 //
-// A log that began beside data, and whose first cycle has not ended, never held everything. The log
-// before it is still there then, and counts instead.
+// A log that began beside data, and whose first compaction has not ended, never held everything.
+// The log before it is still there then, and counts instead.
 //
-// The folder names its newest file (log_newest.h). If that is missing or too short, it is damage.
+// The directory names its newest file (log_newest.h). If that is missing or too short, it is
+// damage.
 #pragma once
 
 #include <cstdint>
@@ -31,9 +33,9 @@
 #include "persist/aof/files/log_newest.h"
 #include "persist/file_bytes.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-struct Frame {
+struct FileFrame {
   uint64_t offset = 0;  // in its file
   FrameHeader header;
   Bytes records;
@@ -45,7 +47,7 @@ class FrameReader {
   FrameReader(const FileHeader& header, Bytes file) : salt_(header.salt), file_(file) {}
 
   // False: the file ends at offset(), or problem() says why no frame can be read there.
-  bool next(Frame* frame);
+  bool next(FileFrame* frame);
   uint64_t offset() const { return offset_; }
   Bytes problem() const { return problem_; }
 
@@ -64,21 +66,21 @@ class FrameReader {
   Bytes problem_;
 };
 
-// What the frame says if it ends a cycle, as in FileHeader; else `from` is 0.
-struct CycleEnd {
+// What the frame says if it ends a compaction, as in FileHeader; else `from` is 0.
+struct CompactionEnd {
   uint32_t from = 0;
   uint32_t marks = 0;
 };
-CycleEnd cycle_in(const Frame& frame);
+CompactionEnd compaction_in(const FileFrame& frame);
 
 // What is done about damage that is no torn end (option log-corrupt).
-enum class OnDamage : uint8_t {
+enum class OnCorruption : uint8_t {
   kStop,  // it is an error, which names file, offset and choices
   kCut,   // all that follows is left out
   kSkip,  // only the damaged part is
 };
-struct ReadHow {
-  OnDamage on_damage = OnDamage::kStop;
+struct ReadOptions {
+  OnCorruption on_corruption = OnCorruption::kStop;
   bool cuts_torn_end = true;  // else that is an error, too (option aof-load-truncated)
   bool may_fall_back = true;  // to the log before one that never held everything
 };
@@ -94,7 +96,7 @@ struct StoredFile {
 struct ShardMarks {
   MarksContent marks;   // whose bits the LogReader keeps
   uint16_t db = 0;      // into which they are loaded
-  int64_t used_ms = 0;  // the last use of the keys that were used since the cycle before
+  int64_t used_ms = 0;  // the last use of the keys that were used since the compaction before
 };
 
 // A file whose frames are all read and right.
@@ -104,7 +106,7 @@ struct CheckedFile {
   std::string path;
   uint64_t hash_seed = 0;
   std::unique_ptr<FileBytes> bytes;  // that the frames are views of
-  std::vector<Frame> frames;
+  std::vector<FileFrame> frames;
   bool after_gap = false;  // something before the end of this file was skipped
   // An older file, of which only the marked records count. nullptr: a file of the stream.
   const std::vector<ShardMarks>* marks = nullptr;
@@ -113,8 +115,9 @@ struct CheckedFile {
 
 class LogReader {
  public:
-  // Looks which files there are and which of them count. No folder is a log without files.
-  static Result<std::unique_ptr<LogReader>> open(const std::string& folder, const ReadHow& how);
+  // Looks which files there are and which of them count. No directory is a log without files.
+  static Result<std::unique_ptr<LogReader>> open(const std::string& directory,
+                                                 const ReadOptions& how);
 
   // The next file that counts; nullptr: that was all.
   Result<std::shared_ptr<const CheckedFile>> next();
@@ -125,47 +128,49 @@ class LogReader {
   uint64_t marked_records() const;                      // in these
   uint64_t older_bytes() const;                         // of these
   uint64_t log_id() const { return log_id_; }
-  uint32_t from() const { return from_; }    // of the newest finished cycle; 0: there is none
-  uint32_t marks() const { return marks_; }  // of this cycle, as in FileHeader
-  std::string path_of(uint32_t number) const { return folder_ + "/" + file_name(number); }
+  uint32_t from() const { return from_; }    // of the newest finished compaction; 0: there is none
+  uint32_t marks() const { return marks_; }  // of this compaction, as in FileHeader
+  std::string path_of(uint32_t number) const { return directory_ + "/" + file_name(number); }
 
   // -- after the last file
   // Where the stream ends, in the last of files().
   uint64_t end_offset() const { return end_offset_; }
-  // The last bookmark, if no change follows it, and nothing is missing before it.
-  std::optional<Bookmark> bookmark() const { return has_lost_ ? std::nullopt : bookmark_; }
+  // The last checkpoint, if no change follows it, and nothing is missing before it.
+  std::optional<ReplicationCheckpoint> checkpoint() const {
+    return has_lost_ ? std::nullopt : checkpoint_;
+  }
   // Whether the server has stopped gracefully after the last change, and nothing is missing.
   bool ends_cleanly() const { return ends_cleanly_ && !has_lost_ && !has_damage(); }
   // The writer goes on with this number.
   uint32_t next_number() const { return next_number_; }
-  const NewestFile& newest() const { return newest_; }  // as the folder names it
-  // Files that hold nothing that counts: older than the cycle, or never begun.
+  const NewestFile& newest() const { return newest_; }  // as the directory names it
+  // Files that hold nothing that counts: older than the compaction, or never begun.
   const std::vector<uint32_t>& needless() const { return needless_; }
   std::vector<std::string> needless_kept() const;  // files N.kept that no mark names: their paths
   // Files that hold something, and are left out because of damage before them, or because their log
   // never held everything.
   const std::vector<uint32_t>& left_out() const { return left_out_; }
-  // Some damage was left out, as OnDamage says. The files may still have it.
+  // Some damage was left out, as OnCorruption says. The files may still have it.
   bool has_damage() const { return cut_ || skipped_; }
   // What was left out and why, in sentences.
   const std::vector<std::string>& notes() const { return notes_; }
   // Whether damage in this file is passed over, now or since an earlier start.
   bool skips_damage_in(uint32_t number) const {
-    return how_.on_damage == OnDamage::kSkip || number < newest_.skipped_before;
+    return how_.on_corruption == OnCorruption::kSkip || number < newest_.skipped_before;
   }
 
  private:
-  LogReader(const std::string& folder, const ReadHow& how, const NewestFile& newest)
-      : folder_(folder), how_(how), newest_(newest) {}
+  LogReader(const std::string& directory, const ReadOptions& how, const NewestFile& newest)
+      : directory_(directory), how_(how), newest_(newest) {}
 
   Status check_newest(const std::vector<StoredFile>& there);
   Status choose(std::vector<StoredFile> there);
   Status unreadable(uint32_t number, Bytes why) const;
   void drop_unbegun(std::vector<StoredFile>* there);
   void leave_out_newest_log(std::vector<StoredFile>* there);
-  Status find_newest_cycle(const std::vector<StoredFile>& there, size_t newest);
+  Status find_newest_compaction(const std::vector<StoredFile>& there, size_t newest);
   Status read_marks(const std::vector<StoredFile>& there);
-  void take_marks(const Frame& frame);
+  void take_marks(const FileFrame& frame);
   bool is_marked(uint32_t number, FileHeader::Kind kind) const;
   Status choose_from(std::vector<StoredFile> there);
   Status check_place(StoredFile* file);
@@ -173,15 +178,15 @@ class LogReader {
   Result<std::shared_ptr<const CheckedFile>> next_older();
   Status read_older(CheckedFile* checked);
   Status older_damaged(const std::string& path, uint64_t offset, Bytes what);
-  void follow_bookmarks(const CheckedFile& file);
+  void follow_checkpoints(const CheckedFile& file);
   uint64_t known_bytes(const StoredFile& file) const;
   void leave_out_rest(uint32_t number);
   Status damaged(uint32_t number, uint64_t offset, Bytes what);
   Status newest_damaged(uint64_t offset, Bytes what);
   Status note_torn_end(const StoredFile& file, Bytes problem);
 
-  const std::string folder_;
-  const ReadHow how_;
+  const std::string directory_;
+  const ReadOptions how_;
   const NewestFile newest_;
   std::vector<StoredFile> files_;
   size_t next_ = 0;  // of files_
@@ -197,18 +202,19 @@ class LogReader {
   std::map<FileName, OlderFile*> older_by_name_;
   size_t next_older_ = 0;
   std::deque<std::string> mark_bits_;
-  std::optional<Bookmark> bookmark_;
+  std::optional<ReplicationCheckpoint> checkpoint_;
   bool ends_cleanly_ = false;
   bool torn_ = false;      // the end of some file
   bool has_lost_ = false;  // a part of the stream, before its end
   uint64_t end_offset_ = 0;
   uint32_t next_number_ = 1;
-  bool has_cycle_ = false;  // the stream has come to the end of the newest cycle, so it is whole
-  bool cut_ = false;        // at damage: nothing counts any more
-  bool skipped_ = false;    // some damage
+  bool has_compaction_ =
+      false;              // the stream has come to the end of the newest compaction, so it is whole
+  bool cut_ = false;      // at damage: nothing counts any more
+  bool skipped_ = false;  // some damage
   std::vector<uint32_t> needless_;
   std::vector<uint32_t> left_out_;
   std::vector<std::string> notes_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

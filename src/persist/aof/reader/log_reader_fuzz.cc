@@ -1,4 +1,4 @@
-// A damaged file of the data log gives back frames that were written, in their order, and nothing
+// A damaged file of the AOF gives back frames that were written, in their order, and nothing
 // else. Records with right sums may still be anything.
 #include <algorithm>
 #include <string>
@@ -10,7 +10,7 @@
 #include "persist/aof/reader/log_reader.h"
 
 using namespace cobnut;
-using namespace cobnut::data_log;
+using namespace cobnut::aof;
 
 namespace {
 
@@ -37,12 +37,12 @@ std::vector<std::string> pieces_of(const std::string& input) {
   return pieces;
 }
 
-void read_records(const Frame& frame) {
-  static_cast<void>(cycle_in(frame));
+void read_records(const FileFrame& frame) {
+  static_cast<void>(compaction_in(frame));
   Bytes records = frame.records;
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
-  while (!records.empty() && read_record(&records, &words, &record))
+  while (!records.empty() && read_record(&records, &argv, &record))
     static_cast<void>(record.key_name());
 }
 
@@ -64,7 +64,7 @@ void check_file(const std::string& file, const std::vector<std::string>& written
   size_t next = 0;  // of written
   uint64_t end = FileHeader::kBytes;
   do {
-    for (Frame frame; reader.next(&frame);) {
+    for (FileFrame frame; reader.next(&frame);) {
       ASSERT_OP(frame.offset, >=, end);
       end = frame.offset + FrameHeader::kBytes + frame.records.size();
       while (next < written.size() && written[next] != frame.records) next++;

@@ -1,4 +1,5 @@
-// Older files of which the newest cycle has left some records where they were, and bookmarks.
+// Older files of which the newest compaction has left some records where they were, and
+// checkpoints.
 #include <sys/stat.h>
 
 #include <bit>
@@ -9,29 +10,30 @@
 #include "persist/aof/files/log_files.h"
 #include "persist/aof/reader/log_reader.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 FileHeader::Kind kind_of(const MarksContent& marks) {
   return marks.kind == MarksContent::File::kLog ? FileHeader::Kind::kLog : FileHeader::Kind::kKept;
 }
 
-bool is_copy(const Frame& frame) { return (frame.header.flags & FrameHeader::kCollector) != 0; }
+bool is_copy(const FileFrame& frame) { return (frame.header.flags & FrameHeader::kCompactor) != 0; }
 
-// The bookmark at the end of these records.
-std::optional<Bookmark> last_bookmark(Bytes records) {
-  std::vector<Bytes> words;
+// The checkpoint at the end of these records.
+std::optional<ReplicationCheckpoint> last_checkpoint(Bytes records) {
+  std::vector<Bytes> argv;
   Record record;
-  std::optional<Bookmark> bookmark;
-  while (!records.empty() && read_record(&records, &words, &record)) bookmark = bookmark_in(record);
-  return bookmark;
+  std::optional<ReplicationCheckpoint> checkpoint;
+  while (!records.empty() && read_record(&records, &argv, &record))
+    checkpoint = checkpoint_in(record);
+  return checkpoint;
 }
 
 }  // namespace
 
 // ---- marks
 
-// They stand in frames of the cycle, between the file that its end names and that end.
+// They stand in frames of the compaction, between the file that its end names and that end.
 Status LogReader::read_marks(const std::vector<StoredFile>& there) {
   if (marks_ == 0) return Ok{};
   for (const StoredFile& file : there) {
@@ -40,8 +42,8 @@ Status LogReader::read_marks(const std::vector<StoredFile>& there) {
     if (!bytes.ok()) return Error{path_of(file.number) + ": " + bytes.error()};
     FrameReader reader(file.header, (*bytes)->bytes());
     do {
-      for (Frame frame; reader.next(&frame);) {
-        if (cycle_in(frame).from == from_) return Ok{};
+      for (FileFrame frame; reader.next(&frame);) {
+        if (compaction_in(frame).from == from_) return Ok{};
         if (is_copy(frame)) take_marks(frame);
       }
     } while (!reader.problem().empty() && reader.skip());
@@ -49,12 +51,12 @@ Status LogReader::read_marks(const std::vector<StoredFile>& there) {
   return Ok{};
 }
 
-// Marks of a cycle that did not end are not of this one.
-void LogReader::take_marks(const Frame& frame) {
-  std::vector<Bytes> words;
+// Marks of a compaction that did not end are not of this one.
+void LogReader::take_marks(const FileFrame& frame) {
+  std::vector<Bytes> argv;
   Record record;
   for (Bytes records = frame.records; !records.empty();) {
-    if (!read_record(&records, &words, &record)) return;
+    if (!read_record(&records, &argv, &record)) return;
     std::optional<MarksContent> marks = marks_in(record);
     if (!marks || marks->from != from_) continue;
     mark_bits_.emplace_back(marks->counts);
@@ -74,9 +76,9 @@ bool LogReader::is_marked(uint32_t number, FileHeader::Kind kind) const {
 uint64_t LogReader::older_bytes() const {
   uint64_t bytes = 0;
   for (const OlderFile& older : older_) {
-    struct stat facts {};
-    if (stat((folder_ + "/" + file_name(older.number, older.kind)).c_str(), &facts) == 0)
-      bytes += static_cast<uint64_t>(facts.st_size);
+    struct stat file_stat {};
+    if (stat((directory_ + "/" + file_name(older.number, older.kind)).c_str(), &file_stat) == 0)
+      bytes += static_cast<uint64_t>(file_stat.st_size);
   }
   return bytes;
 }
@@ -95,10 +97,10 @@ uint64_t LogReader::marked_records() const {
 std::vector<std::string> LogReader::needless_kept() const {
   std::vector<uint32_t> numbers;
   std::vector<std::string> paths;
-  if (numbers_in(folder_, &numbers, FileHeader::Kind::kKept) != 0) return paths;
+  if (numbers_in(directory_, &numbers, FileHeader::Kind::kKept) != 0) return paths;
   for (const uint32_t number : numbers) {
     if (!is_marked(number, FileHeader::Kind::kKept))
-      paths.push_back(folder_ + "/" + file_name(number, FileHeader::Kind::kKept));
+      paths.push_back(directory_ + "/" + file_name(number, FileHeader::Kind::kKept));
   }
   return paths;
 }
@@ -109,7 +111,7 @@ std::vector<std::string> LogReader::needless_kept() const {
 Status LogReader::older_damaged(const std::string& path, uint64_t offset, Bytes what) {
   std::string text = path + " is damaged at byte " + std::to_string(offset) + ": ";
   text += what;
-  if (how_.on_damage != OnDamage::kSkip && newest_.skipped_before == 0) {
+  if (how_.on_corruption != OnCorruption::kSkip && newest_.skipped_before == 0) {
     return Error{
         text +
         ". It holds keys that have not changed for long. Put back a copy of the folder; or "
@@ -126,7 +128,7 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next_older() {
   auto checked = std::make_shared<CheckedFile>();
   checked->number = older.number;
   checked->kind = older.kind;
-  checked->path = folder_ + "/" + file_name(older.number, older.kind);
+  checked->path = directory_ + "/" + file_name(older.number, older.kind);
   checked->marks = &older.marks;
   if (Status read = read_older(checked.get()); !read.ok()) return Error{read.error()};
   if (checked->bytes == nullptr) return std::shared_ptr<const CheckedFile>();
@@ -145,7 +147,7 @@ Status LogReader::read_older(CheckedFile* checked) {
   checked->bytes = std::move(*bytes);
   FrameReader reader(*header, checked->bytes->bytes());
   for (;;) {
-    for (Frame frame; reader.next(&frame);) checked->frames.push_back(frame);
+    for (FileFrame frame; reader.next(&frame);) checked->frames.push_back(frame);
     if (reader.problem().empty()) return Ok{};
     Status seen = older_damaged(checked->path, reader.offset(), reader.problem());
     if (!seen.ok()) return seen;
@@ -154,23 +156,24 @@ Status LogReader::read_older(CheckedFile* checked) {
   }
 }
 
-// ---- bookmarks
+// ---- checkpoints
 
-// What a cycle copies is no change. A frame with changes has its bookmark at its end.
-void LogReader::follow_bookmarks(const CheckedFile& file) {
-  const Frame* changes = nullptr;
-  std::optional<Bookmark> alone;  // and after them
-  for (const Frame& frame : file.frames) {
+// What a compaction copies is no change. A frame with changes has its checkpoint at its end.
+void LogReader::follow_checkpoints(const CheckedFile& file) {
+  const FileFrame* changes = nullptr;
+  std::optional<ReplicationCheckpoint> alone;  // and after them
+  for (const FileFrame& frame : file.frames) {
     if (frame.records.empty()) continue;
     if (!is_copy(frame)) {
       changes = &frame;
       alone.reset();
-    } else if (frame.records.size() == kBookmarkRecordBytes) {
-      if (std::optional<Bookmark> found = last_bookmark(frame.records)) alone = std::move(found);
+    } else if (frame.records.size() == kCheckpointRecordBytes) {
+      if (std::optional<ReplicationCheckpoint> found = last_checkpoint(frame.records))
+        alone = std::move(found);
     }
   }
-  if (changes != nullptr) bookmark_ = last_bookmark(changes->records);
-  if (alone) bookmark_ = std::move(alone);
+  if (changes != nullptr) checkpoint_ = last_checkpoint(changes->records);
+  if (alone) checkpoint_ = std::move(alone);
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

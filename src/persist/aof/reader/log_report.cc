@@ -14,7 +14,7 @@
 #include "persist/aof/reader/log_reader.h"
 #include "persist/aof/reader/marked_records.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 using Count = unsigned long long;
@@ -48,8 +48,8 @@ std::string other_line_of(const Record& record) {
     return std::string(rename->command_name()) + ": the value of " + in_quotes(rename->from) +
            " goes to " + in_quotes(rename->to) + " in database " + std::to_string(rename->to_db);
   }
-  if (const auto bookmark = bookmark_in(record))
-    return "bookmark: offset " + std::to_string(bookmark->offset) + " of " + bookmark->id;
+  if (const auto checkpoint = checkpoint_in(record))
+    return "bookmark: offset " + std::to_string(checkpoint->offset) + " of " + checkpoint->id;
   if (const auto marks = marks_in(record)) {
     const auto kind = static_cast<FileHeader::Kind>(marks->kind);
     return "marks: which of " + std::to_string(marks->count) + " values in " +
@@ -68,7 +68,7 @@ std::string other_line_of(const Record& record) {
 
 std::string line_of(const Record& record) {
   std::string line = record.flags & Record::kJoined ? "  + " : "  ";
-  if (record.kind == Record::Kind::kCycle)
+  if (record.kind == Record::Kind::kCompaction)
     return line + "cycle: the stream from " + file_name(record.from) + " on holds everything" +
            and_marks(record.marks);
   if (record.db != 0) line += "database " + std::to_string(record.db) + ": ";
@@ -76,22 +76,23 @@ std::string line_of(const Record& record) {
   if (record.flags & Record::kGone) line += "gone ";
   if (record.flags & Record::kStays) line += "spared ";
   if (record.has_map_ttl) line += "map-ttl ";
-  if (!record.has_key() && record.kind != Record::Kind::kWords) return line + other_line_of(record);
+  if (!record.has_key() && record.kind != Record::Kind::kCommand)
+    return line + other_line_of(record);
   if (record.kind == Record::Kind::kPart) line += "part of the ";
-  if (record.kind != Record::Kind::kWords) {
+  if (record.kind != Record::Kind::kCommand) {
     line += "value of " + in_quotes(record.key);
     if (record.expiry_ms != -1) line += " until " + std::to_string(record.expiry_ms);
     return line + ": " + in_quotes(record.value);
   }
-  for (const Bytes word : record.words) line += in_quotes(word) + " ";
+  for (const Bytes arg : record.argv) line += in_quotes(arg) + " ";
   line.pop_back();
   return line;
 }
 
 bool dump_records(Bytes records, FILE* out) {
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   for (Record record; !records.empty();) {
-    if (!read_record(&records, &words, &record)) {
+    if (!read_record(&records, &argv, &record)) {
       fprintf(out, "  a malformed record, and %zu bytes after it\n", records.size());
       return false;
     }
@@ -100,18 +101,18 @@ bool dump_records(Bytes records, FILE* out) {
   return true;
 }
 
-// -- a folder
+// -- a directory
 
 struct Counts {
   uint64_t frames = 0, records = 0, malformed = 0;
   int64_t last_ms = 0;
 
-  void add(const Frame& frame) {
+  void add(const FileFrame& frame) {
     frames++;
     last_ms = frame.header.now_ms;
     Record record;
     for (Bytes rest = frame.records; !rest.empty();) {
-      if (!read_record(&rest, &words_, &record)) {
+      if (!read_record(&rest, &argv_, &record)) {
         malformed++;
         return;
       }
@@ -120,7 +121,7 @@ struct Counts {
   }
 
  private:
-  std::vector<Bytes> words_;
+  std::vector<Bytes> argv_;
 };
 
 void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
@@ -146,10 +147,10 @@ void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
     fprintf(out, "  %s does not count\n", file_name(number).c_str());
 }
 
-bool has_log(const std::string& folder) {
+bool has_log(const std::string& directory) {
   std::vector<uint32_t> numbers;
-  auto newest = read_newest(folder);
-  return numbers_in(folder, &numbers) != 0 || !numbers.empty() || !newest.ok() ||
+  auto newest = read_newest(directory);
+  return numbers_in(directory, &numbers) != 0 || !numbers.empty() || !newest.ok() ||
          newest->number != 0;
 }
 
@@ -157,12 +158,12 @@ bool has_log(const std::string& folder) {
 bool fits_its_marks(const CheckedFile& file) {
   MarkedRecords marked(*file.marks);
   if (!marked.are_right() || !file.gaps.empty()) return marked.are_right();
-  std::vector<Bytes> words;
+  std::vector<Bytes> argv;
   Record record;
   bool is_used = false;
-  for (const Frame& frame : file.frames) {
+  for (const FileFrame& frame : file.frames) {
     for (Bytes rest = frame.records; !rest.empty();) {
-      if (!read_record(&rest, &words, &record)) return false;
+      if (!read_record(&rest, &argv, &record)) return false;
       if (record.is_whole()) marked.next(key_position(record.key_name()), &is_used);
     }
   }
@@ -170,12 +171,12 @@ bool fits_its_marks(const CheckedFile& file) {
 }
 
 // False: it cannot be read like this.
-bool check_with(const std::string& folder, const ReadHow& how, FILE* out) {
+bool check_with(const std::string& directory, const ReadOptions& how, FILE* out) {
   const auto fail = [&](const std::string& why) {
     fprintf(out, "  no start: %s\n", printable(why).c_str());
     return false;
   };
-  auto reader = LogReader::open(folder, how);
+  auto reader = LogReader::open(directory, how);
   if (!reader.ok()) return fail(reader.error());
   Counts counts;
   for (;;) {
@@ -189,7 +190,7 @@ bool check_with(const std::string& folder, const ReadHow& how, FILE* out) {
       fprintf(out, "  %s\n", printable(why).c_str());
       continue;
     }
-    for (const Frame& frame : (*file)->frames) counts.add(frame);
+    for (const FileFrame& frame : (*file)->frames) counts.add(frame);
   }
   print_found(**reader, counts, out);
   return counts.malformed == 0;
@@ -219,10 +220,10 @@ bool dump_log(const std::string& path, FILE* out) {
   FrameReader reader(*header, bytes);
   bool whole = true;
   do {
-    for (Frame frame; reader.next(&frame);) {
+    for (FileFrame frame; reader.next(&frame);) {
       fprintf(out, "byte %llu: %llu bytes at %lld%s%s\n", static_cast<Count>(frame.offset),
               static_cast<Count>(frame.header.bytes), static_cast<long long>(frame.header.now_ms),
-              frame.header.flags & FrameHeader::kCollector ? ", copied by a cycle" : "",
+              frame.header.flags & FrameHeader::kCompactor ? ", copied by a cycle" : "",
               frame.header.flags & FrameHeader::kCleanEnd ? ", the server stopped here" : "");
       whole &= dump_records(frame.records, out);
     }
@@ -234,13 +235,13 @@ bool dump_log(const std::string& path, FILE* out) {
   return false;
 }
 
-bool check_log(const std::string& folder, FILE* out) {
-  struct stat facts {};
-  const std::string below = folder + "/log";
+bool check_log(const std::string& directory, FILE* out) {
+  struct stat file_stat {};
+  const std::string below = directory + "/log";
   const std::string place =
-      stat(below.c_str(), &facts) == 0 && S_ISDIR(facts.st_mode) ? below : folder;
+      stat(below.c_str(), &file_stat) == 0 && S_ISDIR(file_stat.st_mode) ? below : directory;
   fprintf(out, "%s\n", printable(place).c_str());
-  if (stat(place.c_str(), &facts) != 0 || !S_ISDIR(facts.st_mode)) {
+  if (stat(place.c_str(), &file_stat) != 0 || !S_ISDIR(file_stat.st_mode)) {
     fprintf(out, "  there is no such folder\n");
     return false;
   }
@@ -255,10 +256,10 @@ bool check_log(const std::string& folder, FILE* out) {
   }
   if (check_with(place, {}, out)) return true;
   fprintf(out, "with log-corrupt = \"skip\"\n");
-  check_with(place, {.on_damage = OnDamage::kSkip}, out);
+  check_with(place, {.on_corruption = OnCorruption::kSkip}, out);
   fprintf(out, "with log-corrupt = \"cut\"\n");
-  check_with(place, {.on_damage = OnDamage::kCut}, out);
+  check_with(place, {.on_corruption = OnCorruption::kCut}, out);
   return false;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -5,12 +5,12 @@
 #include "persist/aof/files/off_mark.h"
 #include "persist/testing/test_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-using testing::cycle_record;
+using testing::command_record;
+using testing::compaction_record;
 using testing::TestLog;
-using testing::words_record;
 
 template <typename Print>
 std::string printed(bool good, const Print& print) {
@@ -28,9 +28,10 @@ std::string printed(bool good, const Print& print) {
 struct SampleLog : TestLog {
   SampleLog() {
     begin(1);
-    frame(words_record({"SET", "k\n", "say \"hi\""}, Record::kMade));
+    frame(command_record({"SET", "k\n", "say \"hi\""}, Record::kMade));
     middle = size();
-    frame(words_record({"DEL", "k\n"}, Record::kGone | Record::kJoined) + cycle_record(1), 1 << 20);
+    frame(command_record({"DEL", "k\n"}, Record::kGone | Record::kJoined) + compaction_record(1),
+          1 << 20);
     std::string value;
     append_record(
         value,
@@ -63,7 +64,7 @@ TEST_CASE("dump-log shows every record, and no word can be taken for another lin
 
 TEST_CASE("check-log says what a start would find, and changes nothing") {
   const SampleLog log;
-  const auto check = [&](FILE* out) { return check_log(log.folder, out); };
+  const auto check = [&](FILE* out) { return check_log(log.directory, out); };
   CHECK(printed(true, check).find("files 1.log to 1.log") != std::string::npos);
   log.damage(log.middle - 1);
   const std::string before = testing::read_file(log.path(1));
@@ -72,14 +73,14 @@ TEST_CASE("check-log says what a start would find, and changes nothing") {
   CHECK(text.find("with log-corrupt = \"skip\"\n  files 1.log to 1.log") != std::string::npos);
   CHECK(testing::read_file(log.path(1)) == before);
   CHECK(log.names() == std::vector<std::string>{"1.log"});
-  auto folder = LogFolder::open(log.folder);
-  REQUIRE(folder.ok());
-  REQUIRE(write_off_mark(**folder, {.last = 1, .dump = {}}) == 0);
+  auto directory = LogDirectory::open(log.directory);
+  REQUIRE(directory.ok());
+  REQUIRE(write_off_mark(**directory, {.last = 1, .dump = {}}) == 0);
   CHECK(printed(false, check).find("a start reads dump.rdb instead") != std::string::npos);
-  printed(false, [&](FILE* out) { return check_log(log.folder + "/none", out); });
+  printed(false, [&](FILE* out) { return check_log(log.directory + "/none", out); });
   const TestLog empty;
-  printed(false, [&](FILE* out) { return check_log(empty.folder, out); });
+  printed(false, [&](FILE* out) { return check_log(empty.directory, out); });
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,4 +1,4 @@
-// Tells which records of an older file count, as the marks of the newest cycle say.
+// Tells which records of an older file count, as the marks of the newest compaction say.
 //
 // Whole records are numbered for each shard, from the beginning of the file. The marks say how many
 // shards there were then, so a start may have others. Owner: one thread that applies the file.
@@ -11,7 +11,7 @@
 #include "base/hash.h"
 #include "persist/aof/reader/log_reader.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class MarkedRecords {
  public:
@@ -81,4 +81,4 @@ class MarkedRecords {
   bool are_right_ = true;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -16,12 +16,12 @@
 #include "persist/aof/compactor/unlogged_maps.h"
 #include "persist/aof/replay/rendezvous.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 // The generation of a kept file is not on disk. What survives either one goes to an old file.
-LogPlace::Area area_of(const CheckedFile& file) {
-  return file.kind == FileHeader::Kind::kLog ? LogPlace::Area::kStream : LogPlace::Area::kOld;
+LogLocation::Area area_of(const CheckedFile& file) {
+  return file.kind == FileHeader::Kind::kLog ? LogLocation::Area::kStream : LogLocation::Area::kOld;
 }
 
 // False: the marks of its older file leave the record out.
@@ -42,20 +42,20 @@ void prefetch_keyed(const CheckedFile& file, const SortedFile::Keyed& record) {
 }  // namespace
 
 LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size_t first,
-                       size_t count, Meetings* meetings)
+                       size_t count, Rendezvous* rendezvous)
     : server_(server),
       reader_(reader),
       skips_(skips),
       shards_(server.shards.all().subspan(first, count)),
-      meetings_(meetings),
+      rendezvous_(rendezvous),
       replay_(server, first, count),
       options_(server.options.current()),
       first_(first),
-      gives_places_(options_.appendonly && !server.data_log.on.load()),
+      gives_locations_(options_.appendonly && !server.aof.on.load()),
       whole_(reader.from() == 0) {}
 
 void LogApplier::begin() {
-  began_ms_ = moment_at(monotonic_clock_ms()).unix_ms;
+  began_ms_ = timestamp_at(monotonic_clock_ms()).unix_ms;
   expires_ = shards_[0]->keyspace.upkeep().active_expire();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
@@ -67,13 +67,13 @@ void LogApplier::drop_unfinished() {
   for (const auto& [db, name] : parts_.unfinished()) {
     const Key key(name);
     Keyspace& home = *replay_.home_of(key);
-    const NothingDue still(home);
+    const IgnoreExpiry still(home);
     const Found found = db >= 0 && db < home.databases() ? home.peek(db, key) : Found();
     if (!found) continue;
     home.remove(db, key, found, Event::kNone);
-    const Bytes words[] = {"DEL", name};
+    const Bytes argv[] = {"DEL", name};
     append_record(removals_,
-                  {.flags = Record::kGone, .db = static_cast<uint16_t>(db), .words = words});
+                  {.flags = Record::kGone, .db = static_cast<uint16_t>(db), .argv = argv});
   }
   if (!removals_.empty())
     log::warning("log",
@@ -106,7 +106,7 @@ Status LogApplier::apply_keyed(const CheckedFile& file,
     if (i + kBatch < records.size()) {
       const SortedFile::Keyed& later = records[i + kBatch];
       const Shard* const shard = &server_.shards.of(later.position);
-      if (std::exchange(fetched, shard) != shard) shard->prefetch_fields(LockMode::kAlone);
+      if (std::exchange(fetched, shard) != shard) shard->prefetch_fields(LockMode::kExclusive);
       prefetch_keyed(file, later);
     }
     take(file, records[i]);
@@ -125,24 +125,24 @@ void LogApplier::take(const CheckedFile& file, const SortedFile::Keyed& keyed) {
   Item& item = add_to_batch(file.frames[keyed.frame], keyed.begin);
   item.key = Key(item.record.key_name(), keyed.position);
   item.home = &home;
-  if (item.record.is_whole()) item.place = count(file, home);
+  if (item.record.is_whole()) item.location = count(file, home);
   if (keyed.marks != nullptr) {
     item.record.db = keyed.marks->db;
-    if (item.record.kind == Record::Kind::kWords) item.used_ms = item.frame->header.now_ms;
+    if (item.record.kind == Record::Kind::kCommand) item.used_ms = item.frame->header.now_ms;
     if (keyed.is_used) item.used_ms = keyed.marks->used_ms;
   }
   if (item.record.db < home.databases()) home.prefetch_root(item.record.db, keyed.position);
 }
 
 // REQUIRES: the record is well formed, and the batch has room.
-LogApplier::Item& LogApplier::add_to_batch(const Frame& frame, const char* record) {
+LogApplier::Item& LogApplier::add_to_batch(const FileFrame& frame, const char* record) {
   Item& item = batch_[batch_size_++];
   Bytes rest = frame.records.substr(static_cast<size_t>(record - frame.records.data()));
-  ASSERT(read_record(&rest, &item.words, &item.record));
+  ASSERT(read_record(&rest, &item.argv, &item.record));
   item.frame = &frame;
   item.home = nullptr;
   item.used_ms = 0;
-  item.place = {};
+  item.location = {};
   return item;
 }
 
@@ -153,13 +153,13 @@ Status LogApplier::end_section(const CheckedFile& file, const SortedFile::Sectio
   return judge(file, *section.frame, Error{section.problem});
 }
 
-LogPlace LogApplier::count(const CheckedFile& file, Keyspace& home) const {
-  return gives_places_ ? home.places().count(area_of(file)) : LogPlace();
+LogLocation LogApplier::count(const CheckedFile& file, Keyspace& home) const {
+  return gives_locations_ ? home.locations().count(area_of(file)) : LogLocation();
 }
 
-void LogApplier::give_place(const Item& item) {
+void LogApplier::give_location(const Item& item) {
   if (const Found found = item.home->stored(item.record.db, item.key))
-    found.entry->set_place(place_by(item.record, *found.entry, item.place));
+    found.entry->set_location(location_by(item.record, *found.entry, item.location));
 }
 
 Status LogApplier::apply_batch(const CheckedFile& file) {
@@ -205,27 +205,28 @@ Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item
 // nullptr: the record needs no cold value.
 const Entry* LogApplier::stub_needed_by(const Item& item) {
   const Record& record = item.record;
-  if (item.home == nullptr || record.kind != Record::Kind::kWords || record.is_whole() ||
+  if (item.home == nullptr || record.kind != Record::Kind::kCommand || record.is_whole() ||
       (record.flags & Record::kGone) != 0 || record.db >= item.home->databases())
     return nullptr;
   const Found found = item.home->stored(record.db, item.key);
   if (!found || !found->is_cold()) return nullptr;
-  const CommandSpec* const spec = replayed_row(record.words);
+  const CommandSpec* const spec = replayed_row(record.argv);
   return spec == nullptr || spec->key_flags.has(KeyFlags::kIgnoresValue) ? nullptr : found.entry;
 }
 
 Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const Record& record = item.record;
-  if (record.kind == Record::Kind::kCycle) {
+  if (record.kind == Record::Kind::kCompaction) {
     whole_ = whole_ || record.from == reader_.from();
     return Ok{};
   }
   if (record.kind != Record::Kind::kPart) parts_.note(record);
   const int64_t now_ms = item.frame->header.now_ms;
-  replay_.set_nothing_due((item.frame->header.flags & FrameHeader::kNothingDue) != 0);
+  replay_.set_ignores_expiry((item.frame->header.flags & FrameHeader::kBeforeAllExpiry) != 0);
   // Before the value is there. The first walk of a shard would add it to the sample once more.
   if (item.home != nullptr) server_.shards.of(item.key.position).repacker.compress_loaded();
-  const bool is_usual = record.kind == Record::Kind::kWords || record.kind == Record::Kind::kValue;
+  const bool is_usual =
+      record.kind == Record::Kind::kCommand || record.kind == Record::Kind::kValue;
   const Status applied = !is_usual ? apply_other(item, file.hash_seed)
                          : item.home == nullptr
                              ? replay_.apply(record, now_ms)
@@ -233,14 +234,14 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const bool says_more = item.used_ms != 0 || record.kind == Record::Kind::kPart ||
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
-  if (item.place && applied.ok()) give_place(item);
+  if (item.location && applied.ok()) give_location(item);
   if (applied.ok()) return Ok{};
   if (replay_.has_met_tier_fault())
     return Error{file.path + ": " + applied.error() +
                  ". The log is sound: check the disk of tier-dir"};
   // A command may fail while the value that it has changed is still to come.
   const bool may_fail =
-      record.kind == Record::Kind::kWords && file.marks == nullptr && (!whole_ || file.after_gap);
+      record.kind == Record::Kind::kCommand && file.marks == nullptr && (!whole_ || file.after_gap);
   if (may_fail) return Ok{};
   // The log is sound, so `log-corrupt` does not apply here: leaving the record out would lose its
   // key.
@@ -259,15 +260,16 @@ void LogApplier::note_use(const Item& item) const {
   int64_t used_ms = item.used_ms;
   if (used_ms == 0 && record.kind == Record::Kind::kPart) {
     if (record.last_use_s == Record::kNoLastUse)
-      home.set_past_use(found, {.frequency = record.frequency});
+      home.set_access_history(found, {.frequency = record.frequency});
     else
       used_ms = int64_t{record.last_use_s} * 1000;
   }
   if (record.kind == Record::Kind::kPart) home.set_map_ttl(record.db, item.key, record.has_map_ttl);
   if (used_ms != 0) {
-    home.set_past_use(found, {.idle_seconds = std::max<int64_t>(began_ms_ - used_ms, 0) / 1000});
+    home.set_access_history(found,
+                            {.idle_seconds = std::max<int64_t>(began_ms_ - used_ms, 0) / 1000});
   }
-  if ((record.flags & Record::kStays) != 0) home.set_stays(record.db, item.key, found, true);
+  if ((record.flags & Record::kStays) != 0) home.set_sticky(record.db, item.key, found, true);
 }
 
 // The kinds of records that the log alone has.
@@ -294,13 +296,13 @@ Status LogApplier::apply_rename(const Record& record) {
   const bool has_source = replay_.home_of(Key(rename.from)) != nullptr;
   const bool has_target = replay_.home_of(Key(rename.to)) != nullptr;
   if (has_source == has_target) return has_source ? replay_.rename(record) : Ok{};
-  return meetings_->meet(
+  return rendezvous_->meet(
       record.value.data(), [&] { return replay_.rename(record); },
       [this] { help_collector(server_, shards_); });
 }
 
 // What it means that a record of this frame could not be applied.
-Status LogApplier::judge(const CheckedFile& file, const Frame& frame, const Status& applied) {
+Status LogApplier::judge(const CheckedFile& file, const FileFrame& frame, const Status& applied) {
   if (applied.ok()) return Ok{};
   if (skips_ || reader_.skips_damage_in(file.number)) {
     failures_++;
@@ -315,11 +317,11 @@ Status LogApplier::judge(const CheckedFile& file, const Frame& frame, const Stat
 void LogApplier::end_file(const CheckedFile& file) {
   constexpr int64_t kSliceUs = 1000;
   for (Shard* shard : shards_) {
-    if (gives_places_) shard->keyspace.places().note_file(area_of(file), file.number);
+    if (gives_locations_) shard->keyspace.locations().note_file(area_of(file), file.number);
     while (shard->keyspace.upkeep().run(kSliceUs)) {
     }
     shard->publish_all_memory();
   }
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,8 +1,9 @@
-// Applies files of the data log to shards that the calling thread holds, each record at the time at
+// Applies files of the AOF to shards that the calling thread holds, each record at the time at
 // which it was written. Nothing expires by itself between begin() and end(): a key that is due by
 // now may have a later record that prolongs its life.
 //
-// At a start it also counts the whole records of each shard, and gives the keys their places (A1).
+// At a start it also counts the whole records of each shard, and gives the keys their locations
+// (A1).
 #pragma once
 
 #include <cstddef>
@@ -17,17 +18,17 @@
 #include "persist/aof/replay/sorted_file.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-class Meetings;
+class Rendezvous;
 
 class LogApplier {
  public:
   // For `count` shards of the server from `first` on; records of other keys are passed over.
   // `skips`: records that cannot be applied are counted, instead of being an error.
-  // `meetings`: with the appliers of the other shards; nullptr: this one has all shards.
+  // `rendezvous`: with the appliers of the other shards; nullptr: this one has all shards.
   LogApplier(Server& server, const LogReader& reader, bool skips, size_t first, size_t count,
-             Meetings* meetings = nullptr);
+             Rendezvous* rendezvous = nullptr);
 
   std::span<Shard* const> shards() const { return shards_; }
 
@@ -46,28 +47,28 @@ class LogApplier {
   static constexpr size_t kBatch = 16;
   struct Item {
     Record record;
-    std::vector<Bytes> words;
-    const Frame* frame = nullptr;
+    std::vector<Bytes> argv;
+    const FileFrame* frame = nullptr;
     Key key{Bytes(), 0};
     Keyspace* home = nullptr;  // nullptr: the record concerns whole databases
     int64_t used_ms = 0;       // the last use of the key; 0: the record says it
-    LogPlace place;            // of a whole record
+    LogLocation location;      // of a whole record
   };
 
   Status apply_keyed(const CheckedFile& file, std::span<const SortedFile::Keyed> records);
   void take(const CheckedFile& file, const SortedFile::Keyed& keyed);
-  Item& add_to_batch(const Frame& frame, const char* record);
+  Item& add_to_batch(const FileFrame& frame, const char* record);
   Status end_section(const CheckedFile& file, const SortedFile::Section& section);
   void note_use(const Item& item) const;
-  LogPlace count(const CheckedFile& file, Keyspace& home) const;
-  static void give_place(const Item& item);
+  LogLocation count(const CheckedFile& file, Keyspace& home) const;
+  static void give_location(const Item& item);
   Status apply_other(const Item& item, uint64_t hash_seed);
   Status apply_rename(const Record& record);
   Status apply_batch(const CheckedFile& file);
   Status apply_with_tier(const CheckedFile& file, std::span<const Item> batch);
   const Entry* stub_needed_by(const Item& item);
   Status apply(const CheckedFile& file, const Item& item);
-  Status judge(const CheckedFile& file, const Frame& frame, const Status& applied);
+  Status judge(const CheckedFile& file, const FileFrame& frame, const Status& applied);
   void drop_unfinished();
   void end_file(const CheckedFile& file);
 
@@ -75,20 +76,20 @@ class LogApplier {
   const LogReader& reader_;
   const bool skips_;
   const std::span<Shard* const> shards_;
-  Meetings* const meetings_;
+  Rendezvous* const rendezvous_;
   Replay replay_;
   PartMerger parts_;
   const Options& options_;
-  const size_t first_;       // the number of its first shard
-  const bool gives_places_;  // not for DEBUG LOADAOF: its files are counted already
-  bool has_store_ = false;   // it has seen a record of a store
-  bool whole_;               // all keys that the log holds are there
-  bool expires_ = true;      // what DEBUG SET-ACTIVE-EXPIRE said before
-  int64_t began_ms_ = 0;     // Unix time of begin(), at which the clocks of the shards stand still
+  const size_t first_;          // the number of its first shard
+  const bool gives_locations_;  // not for DEBUG LOADAOF: its files are counted already
+  bool has_store_ = false;      // it has seen a record of a store
+  bool whole_;                  // all keys that the log holds are there
+  bool expires_ = true;         // what DEBUG SET-ACTIVE-EXPIRE said before
+  int64_t began_ms_ = 0;  // Unix time of begin(), at which the clocks of the shards stand still
   uint64_t failures_ = 0;
   std::string removals_;
   Item batch_[kBatch];
   size_t batch_size_ = 0;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

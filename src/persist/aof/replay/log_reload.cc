@@ -8,7 +8,7 @@
 #include "persist/aof/replay/log_applier.h"
 #include "persist/snapshot/dump_file.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 Status for_files(LogReader& reader, const std::function<Status(const CheckedFile&)>& f) {
@@ -22,15 +22,15 @@ Status for_files(LogReader& reader, const std::function<Status(const CheckedFile
 
 }  // namespace
 
-Status reload_log(Server& server, const std::string& folder, const ReadHow& how) {
-  auto checked = LogReader::open(folder, how);
+Status reload_log(Server& server, const std::string& directory, const ReadOptions& how) {
+  auto checked = LogReader::open(directory, how);
   if (!checked.ok()) return Error{checked.error()};
-  if ((*checked)->files().empty()) return Error{"no data log in " + folder + " holds all keys"};
+  if ((*checked)->files().empty()) return Error{"no data log in " + directory + " holds all keys"};
   Status sound = for_files(**checked, [](const CheckedFile&) { return Status(Ok{}); });
   if (!sound.ok()) return sound;
   for (const std::string& note : (*checked)->notes()) log::warning("log", "%s", note.c_str());
 
-  auto reader = LogReader::open(folder, how);
+  auto reader = LogReader::open(directory, how);
   if (!reader.ok()) return Error{reader.error()};
   if (server.replication.replication != nullptr) server.replication.replication->forget_history();
   ChangePermit permit;  // the caller tells the listeners of the whole load
@@ -49,4 +49,4 @@ Status reload_log(Server& server, const std::string& folder, const ReadHow& how)
                " records of the data log could not be applied"};
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -8,7 +8,7 @@
 #include "executor/tier/loading.h"
 #include "persist/aof/replay/log_applier.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 struct LogReplay::Part {
   LogApplier applier;
@@ -36,7 +36,7 @@ LogReplay::LogReplay(Server& server, const LogReader& reader, bool skips)
   for (size_t i = 0; i < threads; i++) {
     const size_t first = shards * i / threads;
     const size_t count = shards * (i + 1) / threads - first;
-    parts_.emplace_back(new Part{LogApplier(server, reader, skips, first, count, &meetings_)});
+    parts_.emplace_back(new Part{LogApplier(server, reader, skips, first, count, &rendezvous_)});
   }
   for (const std::unique_ptr<Part>& part : parts_) {
     Result<Thread> started = start_thread("log-start", [this, &part] { run(*part); });
@@ -53,7 +53,7 @@ LogReplay::LogReplay(Server& server, const LogReader& reader, bool skips)
 
 LogReplay::~LogReplay() {
   failed_.store(true);  // what is not applied yet will not be
-  meetings_.cancel();
+  rendezvous_.cancel();
   {
     const MutexLock lock(mutex_);
     ended_ = leaves_ = true;
@@ -78,19 +78,19 @@ void LogReplay::run(Part& part) {
   changed_.notify_all();
   while (!leaves_) changed_.wait(lock);
   lock.unlock();
-  leave_shards(server_, part.applier.shards());
+  unlock_shards(server_, part.applier.shards());
 }
 
 // All threads get their shards in the same round, or all leave theirs and try again. If one of them
 // kept its shards while another one waits, a command over several shards could hold up both.
 void LogReplay::enter(std::span<Shard* const> shards) {
   for (uint64_t round = 1;; round++) {
-    const bool entered = try_enter_shards(server_, shards);
-    if (!entered) busy_round_.store(round);
+    const bool locked = try_lock_shards(server_, shards);
+    if (!locked) busy_round_.store(round);
     all_tried_.arrive_and_wait();
     // It may already be the next round, which another thread has begun because this one failed.
     if (busy_round_.load() < round) return;
-    if (entered) leave_shards(server_, shards);
+    if (locked) unlock_shards(server_, shards);
     std::this_thread::yield();
   }
 }
@@ -124,7 +124,7 @@ void LogReplay::await_change(MutexLock& lock) {
 }
 
 void LogReplay::fail(const std::string& why) {
-  meetings_.cancel();  // from now on threads pass over records
+  rendezvous_.cancel();  // from now on threads pass over records
   const MutexLock lock(mutex_);
   if (!failed_.exchange(true)) error_ = why;
 }
@@ -167,4 +167,4 @@ std::string LogReplay::removals() const {
   return records;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,4 +1,4 @@
-// Applies the files of the data log to the shards. Each thread has some shards, which it holds from
+// Applies the files of the AOF to the shards. Each thread has some shards, which it holds from
 // the first record to the last: else loops would remove keys that are due by now, and whose later
 // records prolong their lives. The owner sorts the records of each file by shard (sorted_file.h),
 // and each thread applies those of its shards. Two threads meet at a rename between their shards
@@ -22,7 +22,7 @@
 #include "persist/aof/replay/rendezvous.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class LogReplay {
  public:
@@ -31,7 +31,7 @@ class LogReplay {
 
   // `skips`: records that cannot be applied are counted, instead of being an error.
   LogReplay(Server& server, const LogReader& reader, bool skips);
-  // Ends the threads, which leave their shards.
+  // Ends the threads, which unlock their shards.
   ~LogReplay();
   LogReplay(const LogReplay&) = delete;
   LogReplay& operator=(const LogReplay&) = delete;
@@ -59,7 +59,7 @@ class LogReplay {
   void fail(const std::string& why);
 
   Server& server_;
-  Meetings meetings_;
+  Rendezvous rendezvous_;
   std::vector<std::unique_ptr<Part>> parts_;
   std::atomic<bool> failed_{false};
   std::barrier<> all_tried_;             // in each round of enter()
@@ -75,4 +75,4 @@ class LogReplay {
   std::string error_ GUARDED_BY(mutex_);    // the first one
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

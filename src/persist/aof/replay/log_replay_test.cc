@@ -6,20 +6,20 @@
 #include "executor/testing/test_executor.h"
 #include "persist/testing/test_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 using cobnut::testing::Harness;
 using cobnut::testing::Intruder;
-using cobnut::testing::TestPort;
+using cobnut::testing::TestMailbox;
 
 struct AllShards final : MultiShardJob {
   explicit AllShards(const Server& server) {
     for (Shard* shard : server.shards) locks.push_back(&shard->lock);
   }
   void deliver() override {}
-  void execute(LoopPort&) override {}
-  void finished(LoopPort&) override { ended.store(true); }
+  void execute(Mailbox&) override {}
+  void finished(Mailbox&) override { ended.store(true); }
   std::atomic<bool> ended{false};
 };
 
@@ -27,9 +27,9 @@ void run_until(const Server& server, const std::atomic<bool>& ended) {
   constexpr int64_t kLongestMs = 60'000;
   const int64_t until_ms = monotonic_clock_ms() + kLongestMs;
   while (!ended.load()) {
-    for (LoopPort* port : server.loops) {
-      port->deliver_all();
-      port->run_all();
+    for (Mailbox* mailbox : server.loops) {
+      mailbox->deliver_all();
+      mailbox->run_all();
     }
     std::this_thread::yield();
     ASSERT_OP(monotonic_clock_ms(), <, until_ms);  // threads that wait for ever can't be joined
@@ -39,18 +39,18 @@ void run_until(const Server& server, const std::atomic<bool>& ended) {
 TEST_CASE(
     "log replay: a command over all shards and the threads of a start don't block each other") {
   Harness harness;
-  TestPort second;
+  TestMailbox second;
   harness.server.loops.push_back(&second);  // so there are two threads
   const testing::TestLog log;
-  auto reader = LogReader::open(log.folder, {});
+  auto reader = LogReader::open(log.directory, {});
   REQUIRE(reader.ok());
   AllShards command(harness.server);
   {
     Intruder intruder(*harness.server.shards.all().back());
     LogReplay replay(harness.server, **reader, false);
     while (!harness.server.shards[0]->lock.held()) std::this_thread::yield();
-    submit(&command, harness.port);
-    intruder.leave();
+    submit(&command, harness.mailbox);
+    intruder.unlock();
     std::atomic<bool> finished{false};
     std::thread waiting([&] {
       CHECK(replay.finish().ok());
@@ -66,10 +66,10 @@ TEST_CASE(
 // No address space has room for such a stack, which fails as too many threads do.
 TEST_CASE("log replay: where no thread can be made, there is an error instead of keys") {
   Harness harness;
-  TestPort second;
+  TestMailbox second;
   harness.server.loops.push_back(&second);
   const testing::TestLog log;
-  auto reader = LogReader::open(log.folder, {});
+  auto reader = LogReader::open(log.directory, {});
   REQUIRE(reader.ok());
   pthread_attr_t before, huge;
   REQUIRE(pthread_getattr_default_np(&before) == 0);
@@ -87,4 +87,4 @@ TEST_CASE("log replay: where no thread can be made, there is an error instead of
 #endif
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

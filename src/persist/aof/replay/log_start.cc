@@ -17,33 +17,33 @@
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/replay/log_replay.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 Error start_error(const char* what, const std::string& path) {
   return Error{std::string("cannot ") + what + " " + path + ": " + strerror(errno)};
 }
 
-// The folder must not name what tidy() takes away (N2 of log_newest.h).
-Status name_what_stays(const std::string& folder, const LogReader& reader) {
+// The directory must not name what tidy() takes away (N2 of log_newest.h).
+Status name_what_stays(const std::string& directory, const LogReader& reader) {
   const NewestFile& named = reader.newest();
   const uint32_t last = reader.next_number() - 1;
   const bool is_cut = !reader.files().empty() && reader.files().back().number == named.number &&
                       reader.end_offset() < named.bytes;
   if (named.number <= last && !is_cut) return Ok{};
-  const std::string path = folder + "/" + kNewestName;
+  const std::string path = directory + "/" + kNewestName;
   // A full disk may have no room for another name. Without any, the log is read as it stands.
-  if (write_newest(folder, {.number = last, .skipped_before = named.skipped_before}) != 0 &&
+  if (write_newest(directory, {.number = last, .skipped_before = named.skipped_before}) != 0 &&
       unlink(path.c_str()) != 0)
     return start_error("replace", path);
-  errno = sync_folder(folder);
-  return errno == 0 ? Status(Ok{}) : start_error("sync", folder);
+  errno = sync_directory(directory);
+  return errno == 0 ? Status(Ok{}) : start_error("sync", directory);
 }
 
 // Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
 // same end.
-Status tidy(const std::string& folder, const LogReader& reader) {
-  if (Status named = name_what_stays(folder, reader); !named.ok()) return named;
+Status tidy(const std::string& directory, const LogReader& reader) {
+  if (Status named = name_what_stays(directory, reader); !named.ok()) return named;
   std::vector<uint32_t> left_out = reader.left_out();
   std::ranges::sort(left_out, std::greater());
   for (const uint32_t number : left_out) {
@@ -52,8 +52,8 @@ Status tidy(const std::string& folder, const LogReader& reader) {
     log::warning("log", "%s does not count: it is now %s.dropped", path.c_str(), path.c_str());
   }
   if (!left_out.empty()) {
-    errno = sync_folder(folder);
-    if (errno != 0) return start_error("sync", folder);
+    errno = sync_directory(directory);
+    if (errno != 0) return start_error("sync", directory);
   }
   if (!reader.files().empty()) {
     const StoredFile& last = reader.files().back();
@@ -75,21 +75,21 @@ Status tidy(const std::string& folder, const LogReader& reader) {
   return Ok{};
 }
 
-Begun begun_after(const LogReader& reader, const LogReplay& replay) {
-  Begun begun{.next_number = reader.next_number(),
-              .log_id = reader.log_id(),
-              .from = reader.from(),
-              .marks = reader.marks(),
-              .live_bytes = reader.older_bytes(),
-              .has_damage = reader.has_damage() || replay.failures() > 0,
-              .bookmark = std::nullopt,
-              .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0,
-              .removals = replay.removals()};
-  if (replay.failures() == 0 && begun.removals.empty()) begun.bookmark = reader.bookmark();
-  begun.has_places = !begun.has_damage;
+LoadedLog begun_after(const LogReader& reader, const LogReplay& replay) {
+  LoadedLog begun{.next_number = reader.next_number(),
+                  .log_id = reader.log_id(),
+                  .from = reader.from(),
+                  .marks = reader.marks(),
+                  .live_bytes = reader.older_bytes(),
+                  .has_damage = reader.has_damage() || replay.failures() > 0,
+                  .checkpoint = std::nullopt,
+                  .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0,
+                  .removals = replay.removals()};
+  if (replay.failures() == 0 && begun.removals.empty()) begun.checkpoint = reader.checkpoint();
+  begun.has_locations = !begun.has_damage;
   for (const StoredFile& file : reader.files()) {
     begun.live_bytes += file.bytes;
-    begun.has_places &= (file.header.flags & FileHeader::kAfterFailedSync) == 0;
+    begun.has_locations &= (file.header.flags & FileHeader::kAfterFailedSync) == 0;
   }
   if (!reader.files().empty())
     begun.live_bytes -= reader.files().back().bytes - reader.end_offset();
@@ -125,12 +125,12 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
 
 }  // namespace
 
-std::optional<uint64_t> seed_of_log(const std::string& folder) {
+std::optional<uint64_t> seed_of_log(const std::string& directory) {
   std::vector<uint32_t> numbers;
-  if (numbers_in(folder, &numbers) != 0) return std::nullopt;
+  if (numbers_in(directory, &numbers) != 0) return std::nullopt;
   for (size_t i = numbers.size(); i-- > 0;) {
     char bytes[FileHeader::kBytes];
-    const std::string path = folder + "/" + file_name(numbers[i]);
+    const std::string path = directory + "/" + file_name(numbers[i]);
     const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (file < 0) continue;
     const ssize_t got = read(file, bytes, sizeof bytes);
@@ -141,8 +141,9 @@ std::optional<uint64_t> seed_of_log(const std::string& folder) {
   return std::nullopt;
 }
 
-Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow& how) {
-  auto opened = LogReader::open(folder, how.read);
+Result<LoadedLog> load_log(Server& server, const std::string& directory,
+                           const LogLoadOptions& how) {
+  auto opened = LogReader::open(directory, how.read);
   if (!opened.ok()) return Error{opened.error()};
   LogReader& reader = **opened;
   uint64_t bytes = reader.older_bytes();
@@ -151,16 +152,16 @@ Result<Begun> load_log(Server& server, const std::string& folder, const LoadHow&
   server.saving.loaded_bytes.store(0);
   server.saving.loading_began_s.store(wall_clock_ms() / 1000);
 
-  const ReadsOptions reads(server.options);  // for the threads of `replay`, too
-  LogReplay replay(server, reader, how.read.on_damage == OnDamage::kSkip);
+  const OptionsReadGuard reads(server.options);  // for the threads of `replay`, too
+  LogReplay replay(server, reader, how.read.on_corruption == OnCorruption::kSkip);
   if (Status done = apply_all(server, reader, replay); !done.ok()) return Error{done.error()};
-  if (Status done = tidy(folder, reader); !done.ok()) return Error{done.error()};
+  if (Status done = tidy(directory, reader); !done.ok()) return Error{done.error()};
   server.compression.end_loading();
   demote_loaded(server, server.shards.all());  // each thread could only demote its own values
-  const Begun begun = begun_after(reader, replay);
+  const LoadedLog begun = begun_after(reader, replay);
   if (Status done = how.then ? how.then(begun) : Status(Ok{}); !done.ok())
     return Error{done.error()};
   return begun;
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

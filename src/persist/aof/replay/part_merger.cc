@@ -15,7 +15,7 @@
 #include "types/set/set.h"
 #include "types/zset/zset.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kFreeUs = 1000;
@@ -151,7 +151,7 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
                          const Options& options) {
   const std::optional<PartContent> part = part_in(record);
   if (!part) return Error{"a part of a value is malformed"};
-  const NothingDue still(home);  // what is due is there until it is removed
+  const IgnoreExpiry still(home);  // what is due is there until it is removed
   const Found found = home.edit(record.db, key);
   const bool merges = found && is_mergeable(found->type());
   if (merges && members_ == nullptr) {
@@ -175,7 +175,7 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
     return apply(record, key, home, hash_seed, options);
   } else if (read) {
     if (home.put(record.db, key, found, loaded.value, record.expiry_ms, Event::kNone) !=
-        Written::kOk)
+        WriteResult::kOk)
       return no_memory();
     loaded.stored();
     unfinished_.emplace(record.db, key.bytes);
@@ -184,7 +184,7 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
   return done;
 }
 
-// A walk gives up a value that is renamed, and copies its new key before the cycle ends (K4).
+// A walk gives up a value that is renamed, and copies its new key before the compaction ends (K4).
 void PartMerger::follow(const Record& record) {
   if (const std::optional<RenameContent> rename = rename_in(record)) {
     unfinished_.erase({record.db, std::string(rename->from)});
@@ -193,10 +193,10 @@ void PartMerger::follow(const Record& record) {
     if (record.kind == Record::Kind::kValue ||
         (record.flags & (Record::kMade | Record::kGone)) != 0)
       unfinished_.erase({record.db, std::string(record.key_name())});
-  } else if (record.kind == Record::Kind::kWords && record.words.size() == 3 &&
-             equal_ignore_case(record.words[0], "swapdb")) {
-    const auto a = static_cast<int>(parse_int(record.words[1]).value_or(0));
-    const auto b = static_cast<int>(parse_int(record.words[2]).value_or(0));
+  } else if (record.kind == Record::Kind::kCommand && record.argv.size() == 3 &&
+             equal_ignore_case(record.argv[0], "swapdb")) {
+    const auto a = static_cast<int>(parse_int(record.argv[1]).value_or(0));
+    const auto b = static_cast<int>(parse_int(record.argv[2]).value_or(0));
     Names swapped;
     for (const auto& [db, key] : unfinished_) swapped.emplace(db == a ? b : db == b ? a : db, key);
     unfinished_.swap(swapped);
@@ -209,7 +209,7 @@ Status PartMerger::merge(const Record& record, const MergeTarget& to, const Memb
   const Key name(Bytes("part"));
   Found part;
   if (members != nullptr) {
-    if (members_->put(0, name, {}, members->value, kNoExpiry, Event::kNone) != Written::kOk)
+    if (members_->put(0, name, {}, members->value, kNoExpiry, Event::kNone) != WriteResult::kOk)
       return no_memory();
     members->stored();
     part = members_->peek(0, name);
@@ -224,8 +224,8 @@ Status PartMerger::merge(const Record& record, const MergeTarget& to, const Memb
   const Found now = to.home.peek(to.db, to.key);
   const bool expires =
       !now || now->expiry_ms() == record.expiry_ms ||
-      to.home.set_expiry(to.db, to.key, now, record.expiry_ms, Event::kNone) == Written::kOk;
+      to.home.set_expiry(to.db, to.key, now, record.expiry_ms, Event::kNone) == WriteResult::kOk;
   return merged && expires ? Status(Ok{}) : no_memory();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

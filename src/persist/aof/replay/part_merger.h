@@ -1,5 +1,6 @@
-// Puts a part of a large value into its key (record_content.h): a cycle of the collector may copy a
-// hash, a set or a sorted set in slices, each with all members whose hashes are in one range.
+// Puts a part of a large value into its key (record_content.h): a compaction of the compactor may
+// copy a hash, a set or a sorted set in slices, each with all members whose hashes are in one
+// range.
 //
 // The members replace those that the key has in this range. So it does not matter what has changed
 // between two parts, nor what the key had before the first.
@@ -22,7 +23,7 @@
 #include "memory/pages.h"
 #include "rdb/codec.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 struct MemberRange;
 struct MergeTarget;
@@ -57,4 +58,4 @@ class PartMerger {
   std::unique_ptr<Options> members_options_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

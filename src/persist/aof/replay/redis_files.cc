@@ -10,25 +10,25 @@
 #include "persist/aof/files/off_mark.h"
 #include "persist/snapshot/dump_file.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 // When it was changed, in Unix ns; 0: it is not there.
 int64_t changed_ns(const std::string& path) {
   constexpr int64_t kNsPerSecond = 1'000'000'000;
-  struct stat facts {};
-  if (stat(path.c_str(), &facts) != 0) return 0;
-  return facts.st_mtim.tv_sec * kNsPerSecond + facts.st_mtim.tv_nsec;
+  struct stat file_stat {};
+  if (stat(path.c_str(), &file_stat) != 0) return 0;
+  return file_stat.st_mtim.tv_sec * kNsPerSecond + file_stat.st_mtim.tv_nsec;
 }
 
-int64_t files_changed_ns(const std::string& folder) {
+int64_t files_changed_ns(const std::string& directory) {
   int64_t newest = 0;
-  DIR* const entries = opendir(folder.c_str());
+  DIR* const entries = opendir(directory.c_str());
   if (entries == nullptr) return newest;
   while (const dirent* entry = readdir(entries)) {
     const std::string name = entry->d_name;
     if (name == "." || name == ".." || name == "lock" || name == "off") continue;
-    std::string path = folder + "/";
+    std::string path = directory + "/";
     path += name;
     newest = std::max(newest, changed_ns(path));
   }
@@ -48,14 +48,14 @@ bool is_dump_of_redis(const std::string& path) {
 
 }  // namespace
 
-std::string newer_redis_file(const Options& options, const LogFolder& log) {
+std::string newer_redis_file(const Options& options, const LogDirectory& log) {
   auto sizes = log.sizes();
   if (!sizes.ok() || sizes->empty()) return {};
   const int64_t log_ns = changed_ns(log.path_of(sizes->rbegin()->first));
-  std::string folder = options.dir + "/" + options.appenddirname;
+  std::string directory = options.dir + "/" + options.appenddirname;
   std::string file = options.dir + "/" + options.appendfilename;
   std::string dump = dump_path(options);
-  if (files_changed_ns(folder) > log_ns) return folder;
+  if (files_changed_ns(directory) > log_ns) return directory;
   if (changed_ns(file) > log_ns) return file;
   return changed_ns(dump) > log_ns && is_dump_of_redis(dump) ? dump : std::string();
 }
@@ -64,8 +64,8 @@ std::string log_newer_than_dump(const Options& options) {
   std::string log = options.dir + "/log";
   const int64_t dump_ns = changed_ns(dump_path(options));
   if (files_changed_ns(log) > dump_ns && !is_dump_newer(options, log)) return log;
-  std::string folder = options.dir + "/" + options.appenddirname;
-  return files_changed_ns(folder) > dump_ns ? folder : std::string();
+  std::string directory = options.dir + "/" + options.appenddirname;
+  return files_changed_ns(directory) > dump_ns ? directory : std::string();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

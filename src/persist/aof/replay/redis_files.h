@@ -7,12 +7,12 @@
 #include "config/options.h"
 #include "persist/aof/files/log_files.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // The path of what Redis has written after the newest file of the log; empty: there is nothing.
-std::string newer_redis_file(const Options& options, const LogFolder& log);
-// The path of a data log, or of Redis's append-only files, that is newer than dump.rdb. Only a
+std::string newer_redis_file(const Options& options, const LogDirectory& log);
+// The path of an AOF, or of Redis's append-only files, that is newer than dump.rdb. Only a
 // start with appendonly reads them.
 std::string log_newer_than_dump(const Options& options);
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -7,36 +7,36 @@
 
 #include "persist/testing/test_log.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 using testing::TestLog;
 using testing::write_file;
 
-struct RedisFolder {
-  RedisFolder() {
-    options.dir = log.folder;
-    std::filesystem::create_directory(log.folder + "/appendonlydir");
+struct RedisDirectory {
+  RedisDirectory() {
+    options.dir = log.directory;
+    std::filesystem::create_directory(log.directory + "/appendonlydir");
     log.begin(1);
     log.begin(2);
   }
   std::string newer() const {
-    auto folder = LogFolder::open(log.folder);
-    REQUIRE(folder.ok());
-    return newer_redis_file(options, **folder);
+    auto directory = LogDirectory::open(log.directory);
+    REQUIRE(directory.ok());
+    return newer_redis_file(options, **directory);
   }
   // Writes a file after the log, or before it.
   void write(const std::string& name, const std::string& text, int minutes) const {
-    write_file(log.folder + "/" + name, text);
+    write_file(log.directory + "/" + name, text);
     std::filesystem::last_write_time(
-        log.folder + "/" + name,
+        log.directory + "/" + name,
         std::filesystem::last_write_time(log.path(2)) + std::chrono::minutes(minutes));
   }
   TestLog log;
   Options options;
 };
 
-TEST_CASE_FIXTURE(RedisFolder, "redis files: those that are newer than the log are found") {
+TEST_CASE_FIXTURE(RedisDirectory, "redis files: those that are newer than the log are found") {
   const std::string dump =
       "REDIS0011\xfa\x09redis-ver\x05"
       "7.2.4\xfa\x08used-mem\xc0\x01";
@@ -46,23 +46,23 @@ TEST_CASE_FIXTURE(RedisFolder, "redis files: those that are newer than the log a
     write(name, dump, -1);
     CHECK(newer() == "");
     write(name, dump, 1);
-    CHECK(newer() == log.folder + "/" + name.substr(0, name.find('/')));
-    std::filesystem::remove(log.folder + "/" + name);
+    CHECK(newer() == log.directory + "/" + name.substr(0, name.find('/')));
+    std::filesystem::remove(log.directory + "/" + name);
   }
 }
 
-TEST_CASE_FIXTURE(RedisFolder, "redis files: a log that is newer than dump.rdb is found") {
+TEST_CASE_FIXTURE(RedisDirectory, "redis files: a log that is newer than dump.rdb is found") {
   CHECK(log_newer_than_dump(options) == "");
   write("appendonlydir/appendonly.aof.1.incr.aof", "", 0);
-  CHECK(log_newer_than_dump(options) == log.folder + "/appendonlydir");
+  CHECK(log_newer_than_dump(options) == log.directory + "/appendonlydir");
   write("dump.rdb", "", 1);
   CHECK(log_newer_than_dump(options) == "");
-  std::filesystem::create_directory(log.folder + "/log");
+  std::filesystem::create_directory(log.directory + "/log");
   write("log/lock", "", 2);
   CHECK(log_newer_than_dump(options) == "");
   write("log/1.log", "", 2);
-  CHECK(log_newer_than_dump(options) == log.folder + "/log");
+  CHECK(log_newer_than_dump(options) == log.directory + "/log");
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -15,18 +15,18 @@
 #include "base/mutex.h"
 #include "base/result.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 // A thread of a start that waits for another one helps the tier's collector this often, since the
 // other one may wait for a free segment.
 constexpr std::chrono::milliseconds kHelpInterval{1};
 
-class Meetings {
+class Rendezvous {
  public:
-  // Two threads call it with the same `place`: the address of the record, whose file they share.
+  // Two threads call it with the same `record`: the address of the record, whose file they share.
   // The second one runs `work` and gets its result. The first one gets Ok, after the work.
   // It calls `help` while it waits, but never during the work.
-  Status meet(const void* place, const std::function<Status()>& work,
+  Status meet(const void* record, const std::function<Status()>& work,
               const std::function<void()>& help = {});
   // For good: from now on no thread waits, and no work runs.
   void cancel();
@@ -38,4 +38,4 @@ class Meetings {
   bool is_cancelled_ GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -6,28 +6,28 @@
 #include <thread>
 #include <vector>
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 TEST_CASE("meetings: each work runs once, while both of its threads stand at its place") {
   constexpr size_t kThreads = 4, kPlaces = 300;
-  const auto goes_to = [](size_t thread, size_t place) {
-    return thread == place % kThreads || thread == (place + 1 + place % 3) % kThreads;
+  const auto goes_to = [](size_t thread, size_t record) {
+    return thread == record % kThreads || thread == (record + 1 + record % 3) % kThreads;
   };
-  Meetings meetings;
+  Rendezvous rendezvous;
   std::vector<int> runs(kPlaces);
   std::atomic<size_t> at[kThreads] = {}, errors = 0, elsewhere = 0;
-  const auto work = [&](size_t place) -> Status {
-    runs[place]++;
+  const auto work = [&](size_t record) -> Status {
+    runs[record]++;
     for (size_t each = 0; each < kThreads; each++)
-      elsewhere += goes_to(each, place) && at[each] != place;
+      elsewhere += goes_to(each, record) && at[each] != record;
     return Error{"only one of both hears of it"};
   };
   const auto walk = [&](size_t thread) {
-    for (size_t place = 0; place < kPlaces; place++) {
-      at[thread] = place;
-      if (goes_to(thread, place))
-        errors += !meetings.meet(&runs[place], [&] { return work(place); }).ok();
+    for (size_t record = 0; record < kPlaces; record++) {
+      at[thread] = record;
+      if (goes_to(thread, record))
+        errors += !rendezvous.meet(&runs[record], [&] { return work(record); }).ok();
     }
   };
   std::vector<std::thread> threads;
@@ -39,15 +39,17 @@ TEST_CASE("meetings: each work runs once, while both of its threads stand at its
 }
 
 TEST_CASE("meetings: after cancel() no thread waits, and no work runs") {
-  Meetings meetings;
+  Rendezvous rendezvous;
   int runs = 0;
-  const auto meet = [&] { return meetings.meet(&runs, [&] { return runs++, Status(Ok{}); }).ok(); };
+  const auto meet = [&] {
+    return rendezvous.meet(&runs, [&] { return runs++, Status(Ok{}); }).ok();
+  };
   std::thread alone(meet);
-  meetings.cancel();
+  rendezvous.cancel();
   alone.join();
   CHECK(meet());
   CHECK(runs == 0);
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

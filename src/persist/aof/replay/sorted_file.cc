@@ -7,7 +7,7 @@
 #include "base/prefetch.h"
 #include "persist/aof/reader/marked_records.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 // Prefetches as many bytes as the record has, further on in the file. Each record says where the
@@ -31,7 +31,7 @@ SortedFile::SortedFile(const CheckedFile& file, const ShardMap& shards)
   }
   end_section({});
   unsorted_ = std::vector<Keyed>();
-  words_ = std::vector<Bytes>();
+  argv_ = std::vector<Bytes>();
 }
 
 std::span<const SortedFile::Keyed> SortedFile::records(const Section& section, size_t first,
@@ -45,8 +45,8 @@ std::span<const SortedFile::Keyed> SortedFile::records(const Section& section, s
 }
 
 void SortedFile::add_marked() {
-  static const Frame kNoFrame;
-  const std::vector<Frame>& frames = file_.frames;
+  static const FileFrame kNoFrame;
+  const std::vector<FileFrame>& frames = file_.frames;
   const std::vector<size_t>& gaps = file_.gaps;
   const auto misfit_at = [&](size_t frame) {
     end_section(
@@ -67,8 +67,8 @@ void SortedFile::add_marked() {
 
 void SortedFile::count_rest(size_t first_frame, MarkedRecords& marked) {
   Record record;
-  for (const Frame& frame : std::span(file_.frames).subspan(first_frame)) {
-    for (Bytes rest = frame.records; !rest.empty() && read_record(&rest, &words_, &record);) {
+  for (const FileFrame& frame : std::span(file_.frames).subspan(first_frame)) {
+    for (Bytes rest = frame.records; !rest.empty() && read_record(&rest, &argv_, &record);) {
       if (record.is_whole()) marked.count_rest(key_position(record.key_name()));
     }
   }
@@ -77,18 +77,18 @@ void SortedFile::count_rest(size_t first_frame, MarkedRecords& marked) {
 
 // `marked`: nullptr for a file of the stream.
 void SortedFile::add_frame(size_t index, MarkedRecords* marked) {
-  const Frame& frame = file_.frames[index];
+  const FileFrame& frame = file_.frames[index];
   const Bytes file = file_.bytes->bytes();
   Record record;
   for (Bytes rest = frame.records; !rest.empty();) {
     Bytes bytes = rest;
-    if (!read_record(&rest, &words_, &record))
+    if (!read_record(&rest, &argv_, &record))
       return end_section({.frame = &frame, .problem = "it is malformed"});
     bytes.remove_suffix(rest.size());
     prefetch_later_records(file, bytes);
     if (marked != nullptr && !record.is_whole()) continue;
-    // Each frame of a replica ends with a bookmark, which must not end the section.
-    if (record.kind == Record::Kind::kBookmark || record.kind == Record::Kind::kMarks) continue;
+    // Each frame of a replica ends with a checkpoint, which must not end the section.
+    if (record.kind == Record::Kind::kCheckpoint || record.kind == Record::Kind::kMarks) continue;
     if (!record.has_key()) {
       end_section({.frame = &frame, .record = bytes.data()});
       continue;
@@ -125,4 +125,4 @@ void SortedFile::end_section(Section section) {
   unsorted_.clear();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

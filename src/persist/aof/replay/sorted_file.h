@@ -18,7 +18,7 @@
 #include "persist/aof/reader/log_reader.h"
 #include "shard/shard_map.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class MarkedRecords;
 
@@ -36,7 +36,7 @@ class SortedFile {
   struct Section {
     size_t begin = 0, end = 0;  // among all keyed records
     // What follows them in this frame: a record without a key, a problem, or neither.
-    const Frame* frame = nullptr;
+    const FileFrame* frame = nullptr;
     const char* record = nullptr;
     const char* problem = nullptr;
   };
@@ -64,7 +64,7 @@ class SortedFile {
 
   // -- during the constructor
   std::vector<Keyed> unsorted_;
-  std::vector<Bytes> words_;
+  std::vector<Bytes> argv_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

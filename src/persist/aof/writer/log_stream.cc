@@ -14,7 +14,7 @@
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 static_assert(sizeof(LogStream::Frame) == FrameHeader::kBytes);
@@ -47,7 +47,7 @@ uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32
     return append_block(std::move(large), flags, serial);
   }
   Copier& copier = copiers_[number_of_this_thread() % kCopiers];
-  char* place = nullptr;
+  char* address = nullptr;
   uint64_t begin = 0;
   {
     const MutexLock guard(mutex_, MutexLock::Spinning{});
@@ -57,9 +57,9 @@ uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32
       return append_small(records, now_ms, flags, note);
     begin = appended_.load();
     copier.begin.store(begin, std::memory_order_release);  // of the thread's earlier frames
-    place = reserve(size, flags);
+    address = reserve(size, flags);
   }
-  copy_frame(place, records, now_ms, flags, note);
+  copy_frame(address, records, now_ms, flags, note);
   copier.begin.store(Copier::kIdle, std::memory_order_release);
   return begin + size;
 }
@@ -100,9 +100,9 @@ uint64_t LogStream::append_small(Bytes records, int64_t now_ms, uint32_t flags, 
 
 char* LogStream::reserve(size_t size, uint32_t flags) {
   const Block& block = block_with(size);
-  char* const place = block.bytes.get() + (appended_.load() - block.begin);
+  char* const address = block.bytes.get() + (appended_.load() - block.begin);
   count(size, flags);
-  return place;
+  return address;
 }
 
 LogStream::Block LogStream::new_block(size_t capacity) {
@@ -134,7 +134,7 @@ uint64_t LogStream::end_of(const Block& block) const {
 
 uint64_t LogStream::count(size_t size, uint32_t flags) {
   const uint64_t end = appended_.load() + size;
-  if ((flags & FrameHeader::kCollector) == 0) changed_ = end;
+  if ((flags & FrameHeader::kCompactor) == 0) changed_ = end;
   appended_.store(end);
   return end;
 }
@@ -160,7 +160,7 @@ uint32_t LogStream::end_file(uint32_t least) {
 uint32_t LogStream::begin_file() {
   const MutexLock guard(mutex_);
   next_serial();
-  if (!readers_.empty()) append_small({}, wall_clock_ms(), FrameHeader::kCollector, 0);
+  if (!readers_.empty()) append_small({}, wall_clock_ms(), FrameHeader::kCompactor, 0);
   return serial_;
 }
 
@@ -178,11 +178,11 @@ void LogStream::need_format(uint16_t format) {
 // The other fields change while the log's thread writes the frame (S1).
 bool take_frame(Chunk* chunk, StreamFrame* frame) {
   if (chunk->size == 0) return false;
-  const char* const place = chunk->bytes;
-  const size_t bytes = load_as<uint64_t>(place + offsetof(LogStream::Frame, bytes));
-  frame->records = {place + sizeof(LogStream::Frame), bytes};
-  frame->now_ms = load_as<int64_t>(place + offsetof(LogStream::Frame, now_ms));
-  frame->flags = load_as<uint32_t>(place + offsetof(LogStream::Frame, flags));
+  const char* const address = chunk->bytes;
+  const size_t bytes = load_as<uint64_t>(address + offsetof(LogStream::Frame, bytes));
+  frame->records = {address + sizeof(LogStream::Frame), bytes};
+  frame->now_ms = load_as<int64_t>(address + offsetof(LogStream::Frame, now_ms));
+  frame->flags = load_as<uint32_t>(address + offsetof(LogStream::Frame, flags));
   chunk->bytes += sizeof(LogStream::Frame) + bytes;
   chunk->size -= sizeof(LogStream::Frame) + bytes;
   frame->end = chunk->end - chunk->size;
@@ -310,4 +310,4 @@ void StreamReader::set_waiting_max(uint64_t bytes) {
   stream_.drop_released();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -43,7 +43,7 @@
 #include "command_api/changes/record_buffer.h"
 #include "shard/mailbox.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
 class LogStream;
 
@@ -59,7 +59,7 @@ struct Chunk {
 struct StreamFrame {
   Bytes records;
   int64_t now_ms = 0;  // when its changes happened: Unix time
-  uint32_t flags = 0;  // FrameHeader::Flag: with kCollector nothing has changed
+  uint32_t flags = 0;  // FrameHeader::Flag: with kCompactor nothing has changed
   uint64_t end = 0;    // the position after it
 };
 // Takes the first frame off `chunk`. False: there is none left.
@@ -74,9 +74,9 @@ class StreamReader {
   // Bytes that wait for a reader, above which commands that write are to pause.
   static constexpr uint64_t kWaitingMax = 64 << 20;
 
-  // `port`: of the thread that reads, which is woken when something was appended.
-  StreamReader(LogStream& stream, LoopPort& port, Hold hold)
-      : stream_(stream), port_(port), hold_(hold) {}
+  // `mailbox`: of the thread that reads, which is woken when something was appended.
+  StreamReader(LogStream& stream, Mailbox& mailbox, PauseReason pause_reason)
+      : stream_(stream), mailbox_(mailbox), pause_reason_(pause_reason) {}
   StreamReader(const StreamReader&) = delete;
   StreamReader& operator=(const StreamReader&) = delete;
 
@@ -89,14 +89,14 @@ class StreamReader {
 
   // -- any thread
   void nudge() {  // look at the stream
-    if (!nudge_.posted.load() && !nudge_.posted.exchange(true)) port_.post(&nudge_);
+    if (!nudge_.posted.load() && !nudge_.posted.exchange(true)) mailbox_.post(&nudge_);
   }
   uint64_t waiting() const;  // bytes that were appended and not released
   // Whether commands that write have to pause for it, and whether they may go on.
   bool is_behind() const { return waiting() > waiting_max_.load(std::memory_order_relaxed); }
   bool has_caught_up() const { return waiting() <= waiting_max_.load() / 2; }
   void set_waiting_max(uint64_t bytes);
-  Hold hold() const { return hold_; }
+  PauseReason pause_reason() const { return pause_reason_; }
 
  private:
   friend class LogStream;
@@ -108,8 +108,8 @@ class StreamReader {
   };
 
   LogStream& stream_;
-  LoopPort& port_;
-  const Hold hold_;
+  Mailbox& mailbox_;
+  const PauseReason pause_reason_;
   Nudge nudge_;
   std::atomic<bool> attached_{false};  // written under the stream's mutex, as the next two
   std::atomic<uint64_t> released_{0};  // position
@@ -145,7 +145,7 @@ class LogStream {
   // The same, but it takes over the block of a long batch. REQUIRES: once for each batch.
   uint64_t append(const RecordBuffer& batch, int64_t now_ms, uint32_t flags, uint32_t note,
                   uint32_t* serial = nullptr);
-  // The same if nothing has changed since this position; copies of the log's collector are no
+  // The same if nothing has changed since this position; copies of the log's compactor are no
   // changes. 0: something has changed, or there is no reader, and nothing was appended.
   uint64_t append_unless_changed(uint64_t since, Bytes records, int64_t now_ms, uint32_t flags);
   // What is appended from now on lies in files with the serial that is returned, or a higher one.
@@ -234,4 +234,4 @@ class LogStream {
   std::vector<StreamReader*> readers_;
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

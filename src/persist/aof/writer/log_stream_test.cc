@@ -11,18 +11,18 @@
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_format.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-struct Port final : LoopPort {
+struct IdleMailbox final : Mailbox {
   void wake() override {}
 };
 
 struct TestReader {
-  explicit TestReader(LogStream& stream) : reader(stream, port, Hold::kReplicasBehind) {
+  explicit TestReader(LogStream& stream) : reader(stream, mailbox, PauseReason::kReplicasBehind) {
     stream.add(reader);
   }
-  Port port;
+  IdleMailbox mailbox;
   StreamReader reader;
 };
 
@@ -43,9 +43,9 @@ std::vector<Seen> frames_of(const std::vector<Chunk>& chunks) {
 }
 
 std::string deletion_of(Bytes key, uint8_t flags, bool is_unlogged) {
-  const Bytes words[] = {"DEL", key};
+  const Bytes argv[] = {"DEL", key};
   std::string record;
-  append_record(record, {.flags = flags, .db = 3, .is_unlogged = is_unlogged, .words = words});
+  append_record(record, {.flags = flags, .db = 3, .is_unlogged = is_unlogged, .argv = argv});
   return record;
 }
 
@@ -68,13 +68,13 @@ TEST_CASE("log stream: the logged part lacks the marked records, and keeps trans
   stream.append(begins + joins, 2, 0);
   stream.append(marked, 3, 0, LogStream::kHasUnlogged);
   stream.append(begins + deletion_of("m", Record::kJoined, true) + joins + marked + joins + joins,
-                4, FrameHeader::kNothingDue, LogStream::kHasUnlogged);
+                4, FrameHeader::kBeforeAllExpiry, LogStream::kHasUnlogged);
   const std::vector<Seen> seen = logged_frames();
   REQUIRE(seen.size() == 2);
   CHECK(seen[0].records == begins + joins);
   CHECK(seen[1].records == begins + joins + begins + joins);
   CHECK(seen[1].now_ms == 4);
-  CHECK(seen[1].flags == FrameHeader::kNothingDue);
+  CHECK(seen[1].flags == FrameHeader::kBeforeAllExpiry);
 }
 
 TEST_CASE("log stream: frames come out as they went in, small ones and large ones") {
@@ -126,13 +126,13 @@ TEST_CASE("log stream: it takes over the block of a long batch, and copies a sho
     batch.text() += records;
     const char* const written = batch.records().data();
     batch.seal();
-    const uint64_t end = stream.append(batch, 7, FrameHeader::kNothingDue, 0);
+    const uint64_t end = stream.append(batch, 7, FrameHeader::kBeforeAllExpiry, 0);
     std::vector<Chunk> chunks = test.reader.take();
     REQUIRE(chunks.size() == 1);
     CHECK((chunks[0].bytes + sizeof(LogStream::Frame) == written) == (size >= kLong));
     const Seen seen = frames_of(chunks).at(0);
     CHECK((seen.records == records));
-    CHECK((seen.now_ms == 7 && seen.flags == FrameHeader::kNothingDue && seen.end == end));
+    CHECK((seen.now_ms == 7 && seen.flags == FrameHeader::kBeforeAllExpiry && seen.end == end));
     chunks.clear();
     test.reader.release(end);
     // Other listeners may still read the batch, so the stream must not use its block again.
@@ -146,8 +146,8 @@ TEST_CASE("log stream: it takes over the block of a long batch, and copies a sho
 TEST_CASE("log stream: a reader gets what is appended while the stream has it") {
   LogStream stream;
   TestReader log(stream);
-  Port port;
-  StreamReader late(stream, port, Hold::kReplicasBehind);
+  IdleMailbox mailbox;
+  StreamReader late(stream, mailbox, PauseReason::kReplicasBehind);
   stream.append("before..", 0, 0);
   CHECK(late.take().empty());
   stream.add(late);
@@ -203,7 +203,7 @@ TEST_CASE("log stream: something is appended only if nothing has changed since a
   LogStream stream;
   TestReader log(stream);
   const uint64_t changed = stream.append("a change", 0, 0);
-  stream.append("a copy..", 0, FrameHeader::kCollector);
+  stream.append("a copy..", 0, FrameHeader::kCompactor);
   CHECK(stream.append_unless_changed(changed - 1, "12345678", 0, 0) == 0);
   const uint64_t position = stream.append_unless_changed(changed, "12345678", 0, 0);
   CHECK(position == stream.appended());
@@ -235,8 +235,8 @@ TEST_CASE("log stream: each thread's frames stay in order for each reader, and n
         for (StreamFrame frame; take_frame(&chunk, &frame); total++) {
           REQUIRE(frame.records == "12345678");
           REQUIRE(frame.now_ms == next[frame.flags]++);
-          char* const place = chunk.bytes - sizeof(LogStream::Frame) - frame.records.size();
-          if (completes) complete(place, {.bytes = 8, .durable = 7}, 1, 2);
+          char* const address = chunk.bytes - sizeof(LogStream::Frame) - frame.records.size();
+          if (completes) complete(address, {.bytes = 8, .durable = 7}, 1, 2);
         }
       }
       const uint64_t end = chunks.empty() ? 0 : chunks.back().end;
@@ -300,4 +300,4 @@ TEST_CASE("log stream: a reader gets all that was appended, whole and in the ord
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -2,7 +2,7 @@
 //
 //   1  does what others have asked for: another log, the end of the log, a backup
 //   2  writes the frames that wait in the stream, and begins a new file where that says so
-//   3  ends a cycle of the collector whose copies are on disk, and deletes older files
+//   3  ends a compaction of the compactor whose copies are on disk, and deletes older files
 //   4  syncs, if the rule or somebody asks for it, and tells the loops what is durable now
 //   5  rests: for a millisecond while changes come, then until it is woken
 //
@@ -21,7 +21,7 @@
 #include "base/log.h"
 #include "base/random.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kSyncEveryMs = 1000;  // appendfsync everysec
@@ -32,11 +32,11 @@ constexpr int64_t kSleepMs = 1000;      // and looks after the disk
 constexpr int64_t kRetryMs = 100;       // on a full or broken disk
 constexpr int64_t kGiveUpMs = 1000;     // at the end, on such a disk, which was tried before
 
-// As soon as the thread has the chunk. So a cycle shows its progress on a slow disk too.
+// As soon as the thread has the chunk. So a compaction shows its progress on a slow disk too.
 void count_bytes(Chunk chunk, AppendOnlyLogState& state) {
   state.written.fetch_add(chunk.size);
   for (StreamFrame frame; take_frame(&chunk, &frame);) {
-    if (frame.flags & FrameHeader::kCollector)
+    if (frame.flags & FrameHeader::kCompactor)
       state.copied.fetch_add(FrameHeader::kBytes + frame.records.size());
   }
 }
@@ -47,37 +47,37 @@ void count_bytes(Chunk chunk, AppendOnlyLogState& state) {
 
 LogWriter::~LogWriter() { end(); }
 
-Status LogWriter::begin(std::unique_ptr<LogFolder> folder, const FileHeader& first,
+Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
                         bool has_damage) {
-  auto files = Inventory::of(*folder);
+  auto files = Inventory::of(*directory);
   if (!files.ok()) return Error{files.error()};
   files_ = std::move(*files);
   serial_ = stream_.end_file(first.number);
-  folder_ = std::move(folder);
+  directory_ = std::move(directory);
   next_ = first;
   skipped_before_ = has_damage ? first.number : 0;
   last_needed_ = first.number;
   written_ = stream_.appended();  // by then others may have read the stream for long
-  server_.data_log.durable.store(written_);
+  server_.aof.durable.store(written_);
   is_whole_.store((first.flags & FileHeader::kBesideData) == 0);
   synced_ms_ = worked_ms_ = monotonic_clock_ms();
   int error = has_damage ? name_newest(first.number - 1, 0) : 0;
   if (error == 0) error = make_file(0);
-  if (error == 0 && has_damage) error = folder_->sync();
+  if (error == 0 && has_damage) error = directory_->sync();
   // The keys that the log holds are served while there is no room for more.
   if (is_full(error) && is_whole()) {
     disk_is_full();
   } else if (error != 0) {
-    const std::string path = folder_->path();
-    folder_.reset();  // the next try locks it again
+    const std::string path = directory_->path();
+    directory_.reset();  // the next try locks it again
     return Error{path + ": cannot begin a file of the data log: " + strerror(error)};
   }
   Result<Thread> started = start_thread(
       "log", [this] { run(); }, ThreadKind::kBackground);
   if (!started.ok()) {
-    if (file_ != nullptr && !is_whole()) folder_->remove(file_->header().number);
+    if (file_ != nullptr && !is_whole()) directory_->remove(file_->header().number);
     file_.reset();
-    folder_.reset();
+    directory_.reset();
     return Error{started.error()};
   }
   thread_ = std::move(*started);
@@ -90,7 +90,7 @@ void LogWriter::end() {
   wake();
   thread_.join();
   file_.reset();
-  folder_.reset();
+  directory_.reset();
 }
 
 void LogWriter::sync_soon() {
@@ -99,7 +99,7 @@ void LogWriter::sync_soon() {
 }
 
 void LogWriter::retry_soon() {
-  if (!server_.data_log.failed.load()) return;
+  if (!server_.aof.failed.load()) return;
   retry_wanted_.store(true);
   wake();
 }
@@ -113,31 +113,31 @@ void LogWriter::run() {
     const bool stops = stops_.load();
     const bool sync_wanted = sync_wanted_.exchange(false) || stops;
     if (!is_off_) begin_missing_file();
-    do_asked();
+    run_requests();
     if (is_off_) {
       drop_waiting();
       leave_mark();
       if (stops) return;
-      rest(false);
+      idle(false);
       continue;
     }
     const bool worked = write_waiting();
-    finish_cycle();
+    finish_compaction();
     sync_if_due(sync_wanted);
-    look_at_space();
+    check_free_space();
     end_behind();
     if (stops) {
-      if (server_.data_log.durable.load() == stream_.appended()) break;
+      if (server_.aof.durable.load() == stream_.appended()) break;
       if (stop_by_ms == INT64_MAX) stop_by_ms = monotonic_clock_ms() + kGiveUpMs;
       if (monotonic_clock_ms() >= stop_by_ms) {
         log::warning(
             "log", "the disk does not take the last changes: bytes=%llu are lost",
-            static_cast<unsigned long long>(stream_.appended() - server_.data_log.durable.load()));
+            static_cast<unsigned long long>(stream_.appended() - server_.aof.durable.load()));
         return;
       }
     }
     mark_silence();
-    rest(worked);
+    idle(worked);
   }
   if (file_ != nullptr && write_mark(FrameHeader::kCleanEnd) && file_->sync() == 0)
     name_newest(file_->header().number, file_->size());
@@ -146,7 +146,7 @@ void LogWriter::run() {
 // ---- writing
 
 void LogWriter::begin_missing_file() {
-  if (server_.data_log.failed.load()) {
+  if (server_.aof.failed.load()) {
     recover();
   } else if (file_ == nullptr) {
     next_file(0);  // begin() has found no room
@@ -157,7 +157,7 @@ void LogWriter::begin_missing_file() {
 bool LogWriter::write_waiting() {
   for (Chunk& chunk : reader_.take()) {
     pending_.push_back(logged_part(std::move(chunk)));
-    count_bytes(pending_.back(), server_.data_log);
+    count_bytes(pending_.back(), server_.aof);
   }
   bool worked = false;
   while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
@@ -184,7 +184,7 @@ void LogWriter::drop_waiting() {
     written_ = dropped.back().end;
   pending_.clear();
   reader_.release(written_);
-  server_.data_log.durable.store(written_);
+  server_.aof.durable.store(written_);
 }
 
 bool LogWriter::write_chunk(const Chunk& chunk) {
@@ -209,17 +209,17 @@ void LogWriter::seal(const Chunk& chunk) {
   uint64_t offset = file_->size();
   has_changes_ = false;
   for (size_t at = 0; at < chunk.size;) {
-    char* const place = chunk.bytes + at;
+    char* const address = chunk.bytes + at;
     LogStream::Frame frame;
-    memcpy(&frame, place, sizeof frame);
+    memcpy(&frame, address, sizeof frame);
     const FrameHeader header{.bytes = frame.bytes,
-                             .records_sum = sum_of({place + sizeof frame, frame.bytes}),
+                             .records_sum = sum_of({address + sizeof frame, frame.bytes}),
                              .now_ms = frame.now_ms,
                              .durable = static_cast<uint32_t>(file_->synced() / kUnit),
                              .flags = frame.flags};
-    complete(place, header, file_->header().salt, offset);
+    complete(address, header, file_->header().salt, offset);
     has_changes_ |=
-        (frame.flags & FrameHeader::kCollector) == 0 && (frame.note & LogStream::kExpiry) == 0;
+        (frame.flags & FrameHeader::kCompactor) == 0 && (frame.note & LogStream::kExpiry) == 0;
     at += sizeof frame + frame.bytes;
     offset += sizeof frame + frame.bytes;
   }
@@ -244,10 +244,10 @@ int LogWriter::make_file(uint8_t flags) {
   header.before_bytes =
       flags & FileHeader::kAfterFailedSync ? 0 : files_.bytes_of({.number = header.number - 1});
   std::unique_ptr<StreamFile> made;
-  if (const int error = StreamFile::create(folder_->descriptor(), header, &made); error != 0)
+  if (const int error = StreamFile::create(directory_->descriptor(), header, &made); error != 0)
     return error;
   if (const int error = name_newest(header.number, made->synced()); error != 0) {
-    folder_->remove(header.number);
+    directory_->remove(header.number);
     return error;
   }
   file_ = std::move(made);
@@ -255,16 +255,16 @@ int LogWriter::make_file(uint8_t flags) {
   files_.log_id = header.log_id;
   marked_ = 0;
   next_.number++;
-  if ((header.flags & FileHeader::kBesideData) == 0) remove_off_mark(*folder_);
+  if ((header.flags & FileHeader::kBesideData) == 0) remove_off_mark(*directory_);
   publish_files();
   return 0;
 }
 
-// Tells the folder which file is the newest, and how much of it is on disk (log_newest.h). Where
+// Tells the directory which file is the newest, and how much of it is on disk (log_newest.h). Where
 // the disk keeps the name from before, a start misses nothing.
 int LogWriter::name_newest(uint32_t number, uint64_t bytes) {
   if (next_.flags & FileHeader::kBesideData) return 0;
-  return write_newest(folder_->descriptor(), {number, bytes, skipped_before_});
+  return write_newest(directory_->descriptor(), {number, bytes, skipped_before_});
 }
 
 // An empty frame. Its header tells how much of the file was synced before. REQUIRES: no chunk is
@@ -279,19 +279,19 @@ bool LogWriter::write_mark(uint32_t flags) {
 void LogWriter::mark_silence() {
   if (file_ == nullptr || !pending_.empty() || disk_full_) return;
   const bool silent = monotonic_clock_ms() - worked_ms_ >= kSyncEveryMs;
-  if (silent && written_ == server_.data_log.durable.load() && file_->synced() > marked_)
-    write_mark(0);
+  if (silent && written_ == server_.aof.durable.load() && file_->synced() > marked_) write_mark(0);
 }
 
 // ---- syncing
 
 void LogWriter::sync_if_due(bool wanted) {
-  if (file_ == nullptr || written_ == server_.data_log.durable.load()) return;
-  const SyncRule rule = rule_.load();
+  if (file_ == nullptr || written_ == server_.aof.durable.load()) return;
+  const FsyncPolicy rule = rule_.load();
   const bool second_is_over = monotonic_clock_ms() - synced_ms_ >= kSyncEveryMs;
-  if (wanted || rule == SyncRule::kAlways || (rule == SyncRule::kEverySecond && second_is_over))
+  if (wanted || rule == FsyncPolicy::kAlways ||
+      (rule == FsyncPolicy::kEverySecond && second_is_over))
     sync();
-  if (wanted && server_.data_log.durable.load() != stream_.appended() && !pending_.empty())
+  if (wanted && server_.aof.durable.load() != stream_.appended() && !pending_.empty())
     sync_wanted_.store(true);
 }
 
@@ -299,7 +299,7 @@ bool LogWriter::sync() {
   const int64_t began_ms = monotonic_clock_ms();
   const int error = file_->sync();
   synced_ms_ = monotonic_clock_ms();
-  if (synced_ms_ - began_ms >= kSlowSyncMs) server_.data_log.slow_syncs.fetch_add(1);
+  if (synced_ms_ - began_ms >= kSlowSyncMs) server_.aof.slow_syncs.fetch_add(1);
   if (error != 0) {
     disk_failed("sync", error);
     return false;
@@ -309,8 +309,8 @@ bool LogWriter::sync() {
 }
 
 void LogWriter::publish_durable() {
-  if (server_.data_log.failed.load()) return;
-  server_.data_log.durable.store(written_);
+  if (server_.aof.failed.load()) return;
+  server_.aof.durable.store(written_);
   tell_loops();
 }
 
@@ -318,13 +318,13 @@ void LogWriter::publish_durable() {
 
 void LogWriter::publish_sizes() {
   if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
-  server_.data_log.bytes.store(files_.bytes());
+  server_.aof.bytes.store(files_.bytes());
 }
 
 void LogWriter::publish_files() {
   publish_sizes();
-  server_.data_log.files.store(files_.all().size());
-  server_.data_log.kept_files.store(files_.kept_files());
+  server_.aof.files.store(files_.all().size());
+  server_.aof.kept_files.store(files_.kept_files());
   const MutexLock guard(mutex_);
   has_file_ = file_ != nullptr;
   published_ = files_;
@@ -333,22 +333,22 @@ void LogWriter::publish_files() {
 // Commands that write go on, if only to be refused.
 void LogWriter::end_behind() {
   const bool refuses = server_.write_guards.has(WriteGuard::kLog);
-  if (!server_.holds.has(reader_.hold())) return;
+  if (!server_.pauses.has(reader_.pause_reason())) return;
   if (!reader_.has_caught_up() && !refuses) return;
-  server_.holds.end(reader_.hold());
+  server_.pauses.end(reader_.pause_reason());
   server_.resume_clients();
 }
 
 // ---- resting
 
-void LogWriter::rest(bool worked) {
-  if (disk_full_ || server_.data_log.failed.load()) return sleep(kRetryMs);
+void LogWriter::idle(bool worked) {
+  if (disk_full_ || server_.aof.failed.load()) return sleep(kRetryMs);
   if (stops_.load()) return;
   const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
-  if (rule_.load() != SyncRule::kAlways && (worked || !quiet)) return sleep(kNapMs);
+  if (rule_.load() != FsyncPolicy::kAlways && (worked || !quiet)) return sleep(kNapMs);
   if (!prepare_sleep()) return;
   const bool will_sync =
-      rule_.load() == SyncRule::kEverySecond && written_ != server_.data_log.durable.load();
+      rule_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();
   const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
   sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, kSleepMs) : kSleepMs);
   awake();
@@ -369,4 +369,4 @@ void LogWriter::wake() {
   sleep_end_.notify_one();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -1,6 +1,6 @@
-// The thread that writes the data log: it takes what waits in the stream, writes it to the newest
+// The thread that writes the AOF: it takes what waits in the stream, writes it to the newest
 // file, and syncs that as appendfsync says. It alone makes and deletes the files of the stream, and
-// tells the folder which one is the newest (log_newest.h).
+// tells the directory which one is the newest (log_newest.h).
 //
 //   W1  A frame lies in one file. Where the stream says so (S5), a file is synced and the next
 //       one begins. So only the newest file may be partly on disk.
@@ -9,14 +9,16 @@
 //       in front of it are deleted.
 //   W4  On a full disk nothing is lost: frames stay in memory and are written when there is room.
 //   W5  After a failed write or sync nobody knows what the old file holds, and it is not
-//       synced again. A new file begins, which says so. Until a cycle has copied all keys behind
-//       its beginning, commands that write are refused. If that fails too, the next attempt comes
-//       later each time, and first deletes the files that have nothing but copies of the last one.
-//   W6  The record that ends a cycle does not go through the stream: this thread writes it, syncs
-//       it and deletes the old files in one go. So it stands after all that the cycle has copied,
-//       and in no other log.
+//       synced again. A new file begins, which says so. Until a compaction has copied all keys
+//       behind its beginning, commands that write are refused. If that fails too, the next attempt
+//       comes later each time, and first deletes the files that have nothing but copies of the last
+//       one.
+//   W6  The record that ends a compaction does not go through the stream: this thread writes it,
+//       syncs it and deletes the old files in one go. So it stands after all that the compaction
+//       has copied, and in no other log.
 //   W7  Only a failure or another log begins a file where the stream does not say so. Both raise
-//       the epoch, after which the places of keys mean nothing until a full cycle has ended.
+//       the epoch, after which the locations of keys mean nothing until a full compaction has
+//       ended.
 #pragma once
 
 #include <atomic>
@@ -40,13 +42,13 @@
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-enum class SyncRule : uint8_t { kAlways, kEverySecond, kNever };
+enum class FsyncPolicy : uint8_t { kAlways, kEverySecond, kNever };
 
-class LogWriter final : public LoopPort {
+class LogWriter final : public Mailbox {
  public:
-  static constexpr uint64_t kWaitingMaxInLateCycle = 8 << 20;  // compaction_pace.h
+  static constexpr uint64_t kWaitingMaxInLateCompaction = 8 << 20;  // compaction_pace.h
 
   // `on_failure`: called on the writer's thread when a new file has begun because of W5.
   LogWriter(Server& server, LogStream& stream, std::function<void()> on_failure)
@@ -54,16 +56,18 @@ class LogWriter final : public LoopPort {
   ~LogWriter() override;
 
   // Makes the first file, which `first` describes, and starts the thread. `has_damage`: the start
-  // has left out damage in the files before. The folder keeps a note of that until a cycle has
-  // ended, so that each start until then brings back the same keys.
-  Status begin(std::unique_ptr<LogFolder> folder, const FileHeader& first, bool has_damage = false);
-  // Another log begins, while the thread runs, in `folder` or else in the same. What is appended
+  // has left out damage in the files before. The directory keeps a note of that until a compaction
+  // has ended, so that each start until then brings back the same keys.
+  Status begin(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
+               bool has_damage = false);
+  // Another log begins, while the thread runs, in `directory` or else in the same. What is appended
   // after the return belongs to it. Waits for the disk. After an error the log before goes on. A
-  // cycle that ran is worthless in both cases.
-  Status begin_anew(std::unique_ptr<LogFolder> folder, const FileHeader& first);
-  // The log ends with what was appended before, and the disk gets it. Then the folder gets the mark
-  // (off_mark.h) that dump.rdb was `dump` at this moment. Waits for the disk, but not for long.
-  // What the disk does not take is dropped. No file is made until begin_anew() begins another log.
+  // compaction that ran is worthless in both cases.
+  Status begin_anew(std::unique_ptr<LogDirectory> directory, const FileHeader& first);
+  // The log ends with what was appended before, and the disk gets it. Then the directory gets the
+  // mark (off_mark.h) that dump.rdb was `dump` at this moment. Waits for the disk, but not for
+  // long. What the disk does not take is dropped. No file is made until begin_anew() begins another
+  // log.
   void turn_off(const std::string& dump);
   // Writes and syncs all that waits, and ends the thread.
   void end();
@@ -74,48 +78,50 @@ class LogWriter final : public LoopPort {
   // -- any thread
   void nudge() { reader_.nudge(); }                       // there is something to do
   uint64_t waiting() const { return reader_.waiting(); }  // bytes that are not written yet
-  void set_late_cycle(bool late) {
-    reader_.set_waiting_max(late ? kWaitingMaxInLateCycle : StreamReader::kWaitingMax);
+  void set_late_compaction(bool late) {
+    reader_.set_waiting_max(late ? kWaitingMaxInLateCompaction : StreamReader::kWaitingMax);
   }
   void sync_soon();   // whatever the rule says
   void retry_soon();  // after a failure (W5)
-  void set_rule(SyncRule rule) { rule_.store(rule); }
+  void set_rule(FsyncPolicy rule) { rule_.store(rule); }
   void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
   std::string refusal(uint64_t flags) const;          // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
   // until it returns. An error of the disk means that it was not called.
-  Status while_still(const std::function<Status()>& f);
+  Status while_quiescent(const std::function<Status()>& f);
   void back_up(const std::string& name, AppendOnlyLog::Done done);  // as AppendOnlyLog::back_up()
 
-  // -- for the collector, any thread
-  struct Cycle {
-    uint32_t serial = 0;  // of the file that it begins; 0: no cycle can begin now
-    uint64_t epoch = 0;   // rises when a failure (W5) or another log makes cycles worthless
+  // -- for the compactor, any thread
+  struct Compaction {
+    uint32_t serial = 0;  // of the file that it begins; 0: no compaction can begin now
+    uint64_t incarnation =
+        0;  // rises when a failure (W5) or another log makes compactions worthless
   };
-  bool may_begin_cycle() const;
-  Cycle begin_cycle();
-  uint64_t epoch() const;
-  // The files, as of the moment when the newest one began or the last cycle ended.
+  bool may_begin_compaction() const;
+  Compaction begin_compaction();
+  uint64_t incarnation() const;
+  // The files, as of the moment when the newest one began or the last compaction ended.
   Inventory inventory() const;
-  struct CycleResult {
+  struct CompactionResult {
     uint32_t from = 0;                  // serial: the stream from there on is needed
     uint32_t marks = 0;                 // serial: the marks begin there; 0: there are none
     std::set<FileName> marked;          // the older files that are needed
     std::map<uint32_t, uint64_t> kept;  // the kept files that it has made, and their bytes
   };
-  // The cycle has appended all its copies and marks. When the disk has them, the files that are not
-  // needed are deleted. If it is worthless, a later cycle or a start deletes its kept files.
-  void end_cycle(const Cycle& cycle, CycleResult result);
-  enum class Ended : uint8_t { kNotYet, kYes, kWorthless };
-  Ended has_ended(const Cycle& cycle) const;
+  // The compaction has appended all its copies and marks. When the disk has them, the files that
+  // are not needed are deleted. If it is worthless, a later compaction or a start deletes its kept
+  // files.
+  void end_compaction(const Compaction& compaction, CompactionResult result);
+  enum class Ended : uint8_t { kNotYet, kYes, kInvalidated };
+  Ended has_ended(const Compaction& compaction) const;
 
  private:
   static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
   enum class Space : uint8_t { kEnough, kLow, kNone };
   struct Beginning;
-  struct EndingCycle {
-    CycleResult result;
+  struct EndingCompaction {
+    CompactionResult result;
     uint64_t position;  // after its last frame
   };
 
@@ -138,19 +144,19 @@ class LogWriter final : public LoopPort {
   void end_behind();
   void publish_sizes();
   void publish_files();
-  void rest(bool worked);
+  void idle(bool worked);
   void sleep(int64_t ms);
 
   // -- log_writer_compactions.cc
-  void void_cycles();
-  void finish_cycle();
+  void invalidate_compactions();
+  void finish_compaction();
   bool has_files(uint32_t from, const std::set<FileName>& marked) const;
-  bool write_cycle_end(uint32_t from, uint32_t marks);
+  bool write_compaction_end(uint32_t from, uint32_t marks);
   void drop_files(uint32_t from, const std::set<FileName>& marked);
 
   // -- log_writer_requests.cc
   void ask(std::function<void()> work);
-  void do_asked();
+  void run_requests();
   int begin_log(Beginning& beginning);
   void end_log(const std::string& dump);
   int leave_mark();
@@ -166,7 +172,7 @@ class LogWriter final : public LoopPort {
   void recover();
   void drop_copies();
   void forget_needs();
-  void look_at_space();
+  void check_free_space();
   void tell_loops();
 
   Server& server_;
@@ -175,27 +181,27 @@ class LogWriter final : public LoopPort {
   Thread thread_;
 
   // any thread
-  StreamReader reader_{stream_, *this, Hold::kLogBehind};
+  StreamReader reader_{stream_, *this, PauseReason::kLogBehind};
   std::atomic<bool> stops_{false};
   std::atomic<bool> sync_wanted_{false};
   std::atomic<bool> retry_wanted_{false};
   std::atomic<bool> is_whole_{true};
-  std::atomic<SyncRule> rule_{SyncRule::kEverySecond};
+  std::atomic<FsyncPolicy> rule_{FsyncPolicy::kEverySecond};
   std::atomic<uint64_t> free_least_{0};
   std::atomic<Space> space_{Space::kEnough};
   mutable Mutex mutex_;
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
   Inventory published_ GUARDED_BY(mutex_);
-  uint64_t epoch_ GUARDED_BY(mutex_) = 0;
+  uint64_t incarnation_ GUARDED_BY(mutex_) = 0;
   std::string reason_ GUARDED_BY(mutex_);  // of the last failure
-  std::optional<EndingCycle> ending_ GUARDED_BY(mutex_);
-  std::vector<std::function<void()>> asked_ GUARDED_BY(mutex_);  // at most one for each client
+  std::optional<EndingCompaction> ending_ GUARDED_BY(mutex_);
+  std::vector<std::function<void()>> requests_ GUARDED_BY(mutex_);  // at most one for each client
   Mutex sleep_mutex_;
   std::condition_variable_any sleep_end_;
   bool woken_ GUARDED_BY(sleep_mutex_) = false;
 
   // the writer's thread; times are monotonic
-  std::unique_ptr<LogFolder> folder_;
+  std::unique_ptr<LogDirectory> directory_;
   std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
   FileHeader next_;                   // what the next file says, except salt and time
   Inventory files_;
@@ -204,18 +210,18 @@ class LogWriter final : public LoopPort {
   bool sealed_ = false;          // the first pending chunk has the headers of its frames
   bool has_changes_ = false;     // that chunk, and not only copies and expiry
   uint32_t skipped_before_ = 0;  // for the name of the newest file
-  uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a cycle
+  uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a compaction
   uint64_t chunk_begin_ = 0;     // where it begins in the file
   uint64_t written_ = 0;         // position
   uint64_t marked_ = 0;          // bytes of the file whose sync a frame has told
   bool is_off_ = false;          // since turn_off()
-  OffMark mark_;                 // that the folder has to get
+  OffMark mark_;                 // that the directory has to get
   bool disk_full_ = false;
   int64_t synced_ms_ = 0;
   int64_t worked_ms_ = 0;
-  int64_t space_looked_ms_ = 0;
+  int64_t space_checked_ms_ = 0;
   int64_t failed_ms_ = 0;
   int64_t retry_after_ms_ = kRetryLeastMs;  // failed_ms_
 };
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

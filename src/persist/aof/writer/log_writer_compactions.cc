@@ -1,4 +1,4 @@
-// The beginning and the end of a cycle, as the log's thread sees them (W6).
+// The beginning and the end of a compaction, as the log's thread sees them (W6).
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -9,28 +9,28 @@
 #include "command_api/changes/record.h"
 #include "persist/aof/writer/log_writer.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 
-// ---- for the collector
+// ---- for the compactor
 
-bool LogWriter::may_begin_cycle() const {
+bool LogWriter::may_begin_compaction() const {
   const MutexLock guard(mutex_);
   return has_file_;
 }
 
-LogWriter::Cycle LogWriter::begin_cycle() {
-  Cycle cycle;
+LogWriter::Compaction LogWriter::begin_compaction() {
+  Compaction compaction;
   {
     const MutexLock guard(mutex_);
-    if (has_file_) cycle = {stream_.begin_file(), epoch_};
+    if (has_file_) compaction = {stream_.begin_file(), incarnation_};
   }
   nudge();
-  return cycle;
+  return compaction;
 }
 
-uint64_t LogWriter::epoch() const {
+uint64_t LogWriter::incarnation() const {
   const MutexLock guard(mutex_);
-  return epoch_;
+  return incarnation_;
 }
 
 Inventory LogWriter::inventory() const {
@@ -38,34 +38,34 @@ Inventory LogWriter::inventory() const {
   return published_;
 }
 
-void LogWriter::end_cycle(const Cycle& cycle, CycleResult result) {
+void LogWriter::end_compaction(const Compaction& compaction, CompactionResult result) {
   {
     const MutexLock guard(mutex_);
-    if (cycle.epoch != epoch_) return;
-    ending_ = EndingCycle{std::move(result), stream_.appended()};
+    if (compaction.incarnation != incarnation_) return;
+    ending_ = EndingCompaction{std::move(result), stream_.appended()};
   }
   nudge();
 }
 
-LogWriter::Ended LogWriter::has_ended(const Cycle& cycle) const {
+LogWriter::Ended LogWriter::has_ended(const Compaction& compaction) const {
   const MutexLock guard(mutex_);
-  if (cycle.epoch != epoch_) return Ended::kWorthless;
+  if (compaction.incarnation != incarnation_) return Ended::kInvalidated;
   return ending_ ? Ended::kNotYet : Ended::kYes;
 }
 
 // ---- the log's thread
 
-void LogWriter::void_cycles() {
+void LogWriter::invalidate_compactions() {
   const MutexLock guard(mutex_);
   has_file_ = false;
-  epoch_++;
+  incarnation_++;
   ending_.reset();
 }
 
-// When all that a cycle has copied is written. A disk without room for the record is asked again in
-// the next turn.
-void LogWriter::finish_cycle() {
-  CycleResult ended;
+// When all that a compaction has copied is written. A disk without room for the record is asked
+// again in the next turn.
+void LogWriter::finish_compaction() {
+  CompactionResult ended;
   {
     const MutexLock guard(mutex_);
     if (!ending_ || ending_->position > written_) return;
@@ -75,38 +75,38 @@ void LogWriter::finish_cycle() {
   const uint32_t from = files_.number_of(ended.from);
   const uint32_t marks = ended.marks == 0 ? 0 : files_.number_of(ended.marks);
   if (!has_files(from, ended.marked)) return disk_failed("find what a cycle has written", ENOENT);
-  if (!write_cycle_end(from, marks)) return;
+  if (!write_compaction_end(from, marks)) return;
   for (const auto& [number, bytes] : ended.kept)
     files_.add({FileHeader::Kind::kKept, number}, {.bytes = bytes});
   drop_files(from, ended.marked);
-  AppendOnlyLogState& data_log = server_.data_log;
-  data_log.write_ok.store(!disk_full_);
-  if (data_log.failed.exchange(false)) {
+  AppendOnlyLogState& aof = server_.aof;
+  aof.write_ok.store(!disk_full_);
+  if (aof.failed.exchange(false)) {
     retry_after_ms_ = kRetryLeastMs;
     log::info("log", "all keys are on disk again: commands that write are served");
-    data_log.durable.store(written_);
+    aof.durable.store(written_);
     tell_loops();
   }
   const MutexLock guard(mutex_);
   ending_.reset();
 }
 
-// Somebody may have deleted files. Then the cycle is worthless, and those before it are still
+// Somebody may have deleted files. Then the compaction is worthless, and those before it are still
 // needed.
 bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) const {
-  while (from <= file_->header().number && folder_->has(from)) from++;
+  while (from <= file_->header().number && directory_->has(from)) from++;
   return from > file_->header().number && std::ranges::all_of(marked, [this](FileName name) {
-           return folder_->has(name.number, name.kind);
+           return directory_->has(name.number, name.kind);
          });
 }
 
 // True: the disk has the record, and each new file repeats what it says (W3).
-bool LogWriter::write_cycle_end(uint32_t from, uint32_t marks) {
+bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
   std::string record;
   append_record(record,
-                {.kind = Record::Kind::kCycle, .key_word = 0, .from = from, .marks = marks});
-  const int error = file_->write_frame(record, FrameHeader::kCollector);
-  if (is_full(error)) server_.data_log.write_ok.store(false);
+                {.kind = Record::Kind::kCompaction, .key_index = 0, .from = from, .marks = marks});
+  const int error = file_->write_frame(record, FrameHeader::kCompactor);
+  if (is_full(error)) server_.aof.write_ok.store(false);
   if (error != 0 && !is_full(error)) disk_failed("write", error);
   if (error != 0 || !sync()) return false;
   next_.from = from;
@@ -116,29 +116,29 @@ bool LogWriter::write_cycle_end(uint32_t from, uint32_t marks) {
   is_whole_.store(true);
   skipped_before_ = 0;
   name_newest(last_needed_, file_->size());  // after an error the next file tries again
-  remove_off_mark(*folder_);
+  remove_off_mark(*directory_);
   return true;
 }
 
-// The folder may also have kept files of a worthless cycle. What cannot be deleted costs room
-// alone, and the next start tries again.
+// The directory may also have kept files of a worthless compaction. What cannot be deleted costs
+// room alone, and the next start tries again.
 void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
   std::vector<FileName> names;
   for (const auto& [name, file] : files_.all()) {
     if (name.kind == FileHeader::Kind::kKept || name.number < from) names.push_back(name);
   }
   std::vector<uint32_t> kept;
-  numbers_in(folder_->path(), &kept, FileHeader::Kind::kKept);
+  numbers_in(directory_->path(), &kept, FileHeader::Kind::kKept);
   for (const uint32_t number : kept) names.push_back({FileHeader::Kind::kKept, number});
   for (const FileName name : names) {
     if (marked.contains(name)) continue;
     files_.erase(name);
-    const int error = folder_->remove(name.number, name.kind);
+    const int error = directory_->remove(name.number, name.kind);
     if (error == 0 || error == ENOENT) continue;
-    log::warning("log", "cannot delete %s/%s: %s", folder_->path().c_str(),
+    log::warning("log", "cannot delete %s/%s: %s", directory_->path().c_str(),
                  file_name(name.number, name.kind).c_str(), strerror(error));
   }
   publish_files();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

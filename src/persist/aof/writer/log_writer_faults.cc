@@ -8,7 +8,7 @@
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/writer/log_writer.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kLookEveryMs = 100;  // at the free space
@@ -19,46 +19,45 @@ constexpr uint64_t kNoneBelow = 4;     // all writes are refused below this part
 // ---- a full disk
 
 void LogWriter::disk_is_full() {
-  server_.data_log.write_ok.store(false);
+  server_.aof.write_ok.store(false);
   if (disk_full_) return;
   disk_full_ = true;
   log::warning("log",
                "the disk is full: the last changes wait in memory, and commands that write are "
                "refused until there is room folder=%s",
-               folder_->path().c_str());
+               directory_->path().c_str());
 }
 
 // Nothing waits any more. The next write tells whether that is so.
 void LogWriter::disk_has_room() {
   disk_full_ = false;
-  server_.data_log.write_ok.store(!server_.data_log.failed.load());
+  server_.aof.write_ok.store(!server_.aof.failed.load());
   log::info("log", "the disk has room again: the data log is written on");
 }
 
-void LogWriter::look_at_space() {
+void LogWriter::check_free_space() {
   const int64_t now_ms = monotonic_clock_ms();
-  if (now_ms - space_looked_ms_ < kLookEveryMs || !server_.data_log.on.load()) return;
-  space_looked_ms_ = now_ms;
+  if (now_ms - space_checked_ms_ < kLookEveryMs || !server_.aof.on.load()) return;
+  space_checked_ms_ = now_ms;
   const uint64_t least = free_least_.load();
-  const uint64_t free = least == 0 ? UINT64_MAX : folder_->free_bytes();
+  const uint64_t free = least == 0 ? UINT64_MAX : directory_->free_bytes();
   const Space space = disk_full_ || free < least / kNoneBelow ? Space::kNone
                       : free < least                          ? Space::kLow
                                                               : Space::kEnough;
-  if (space != space_.exchange(space) && !server_.data_log.failed.load()) {
+  if (space != space_.exchange(space) && !server_.aof.failed.load()) {
     const char* const what = space == Space::kEnough ? "commands that write are served again"
                              : space == Space::kLow  ? "commands that need space are refused"
                                                      : "all commands that write are refused";
     log::warning("log", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
-                 folder_->path().c_str(),
-                 static_cast<unsigned long long>(folder_->free_bytes() >> 20),
+                 directory_->path().c_str(),
+                 static_cast<unsigned long long>(directory_->free_bytes() >> 20),
                  static_cast<unsigned long long>(least >> 20), what);
   }
-  server_.write_guards.set(WriteGuard::kLog,
-                           space != Space::kEnough || server_.data_log.failed.load());
+  server_.write_guards.set(WriteGuard::kLog, space != Space::kEnough || server_.aof.failed.load());
 }
 
 std::string LogWriter::refusal(uint64_t flags) const {
-  if (server_.data_log.failed.load()) {
+  if (server_.aof.failed.load()) {
     const MutexLock guard(mutex_);
     return "MISCONF Errors writing to the data log: " + reason_ +
            ". Commands that write are refused until all keys are on disk again.";
@@ -77,15 +76,15 @@ void LogWriter::disk_failed(const char* what, int error) {
   log::warning("log",
                "cannot %s: %s; commands that write are refused until all keys are written to a new "
                "file folder=%s",
-               what, strerror(error), folder_->path().c_str());
+               what, strerror(error), directory_->path().c_str());
   {
     const MutexLock guard(mutex_);
     reason_ = strerror(error);
   }
-  server_.data_log.failed.store(true);
-  server_.data_log.write_ok.store(false);
+  server_.aof.failed.store(true);
+  server_.aof.write_ok.store(false);
   server_.write_guards.set(WriteGuard::kLog, true);
-  void_cycles();
+  invalidate_compactions();
   failed_ms_ = monotonic_clock_ms();
   if (file_ != nullptr) {
     take_back_chunk();
@@ -126,12 +125,12 @@ void LogWriter::recover() {
 }
 
 // Deletes the copies that the last attempt has left at the end of the log: their keys are in the
-// files before them. Numbers may not have gaps, so the newest file goes first, and the folder is
+// files before them. Numbers may not have gaps, so the newest file goes first, and the directory is
 // synced before each deletion.
 void LogWriter::drop_copies() {
   if (files_.newest() <= last_needed_ || name_newest(last_needed_, 0) != 0) return;
   for (uint32_t number = 0; (number = files_.newest()) > last_needed_;) {
-    if (folder_->sync() != 0 || folder_->remove(number) != 0) return;
+    if (directory_->sync() != 0 || directory_->remove(number) != 0) return;
     files_.erase({.number = number});
     next_.number = number;
   }
@@ -142,8 +141,8 @@ void LogWriter::drop_copies() {
 // may wait for this thread.
 void LogWriter::forget_needs() {
   for (size_t i = 0; i < server_.shards.size(); i++) {
-    const HeldShards held(server_, server_.shards.all().subspan(i, 1), nullptr);
-    if (held.entered()) server_.shards[i]->log_needs = {};  // else the next time
+    const ShardGuard guard(server_, server_.shards.all().subspan(i, 1), nullptr);
+    if (guard.locked()) server_.shards[i]->log_needs = {};  // else the next time
   }
 }
 
@@ -153,4 +152,4 @@ void LogWriter::tell_loops() {
   if (replication != nullptr) replication->disk_moved();
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

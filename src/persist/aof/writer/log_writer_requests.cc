@@ -13,7 +13,7 @@
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/writer/log_writer.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
 constexpr std::chrono::seconds kDiskMost{10};  // that somebody waits who holds all shards
@@ -26,16 +26,16 @@ constexpr char kTooSlow[] = "the disk of the data log takes too long";
 void LogWriter::ask(std::function<void()> work) {
   {
     const MutexLock guard(mutex_);
-    asked_.push_back(std::move(work));
+    requests_.push_back(std::move(work));
   }
   wake();
 }
 
-void LogWriter::do_asked() {
+void LogWriter::run_requests() {
   std::vector<std::function<void()>> asked;
   {
     const MutexLock guard(mutex_);
-    asked.swap(asked_);
+    asked.swap(requests_);
   }
   for (const std::function<void()>& work : asked) work();
 }
@@ -43,28 +43,28 @@ void LogWriter::do_asked() {
 // ---- another log
 
 struct LogWriter::Beginning {
-  std::unique_ptr<LogFolder> folder;  // nullptr: the same
+  std::unique_ptr<LogDirectory> directory;  // nullptr: the same
   Inventory files;
   FileHeader first;
   std::promise<int> error;        // 0 or errno
   std::atomic<bool> over{false};  // it counts, or nobody waits for it any more
 };
 
-Status LogWriter::begin_anew(std::unique_ptr<LogFolder> folder, const FileHeader& first) {
+Status LogWriter::begin_anew(std::unique_ptr<LogDirectory> directory, const FileHeader& first) {
   const auto beginning = std::make_shared<Beginning>();
   beginning->first = first;
-  if (folder != nullptr) {
-    auto number = folder->next_number();
-    auto files = Inventory::of(*folder);
+  if (directory != nullptr) {
+    auto number = directory->next_number();
+    auto files = Inventory::of(*directory);
     if (!number.ok() || !files.ok()) return Error{number.ok() ? files.error() : number.error()};
     beginning->first.number = *number;
     beginning->files = std::move(*files);
-    beginning->folder = std::move(folder);
+    beginning->directory = std::move(directory);
   }
   std::future<int> error = beginning->error.get_future();
   ask([this, beginning] {
     const int code = begin_log(*beginning);
-    beginning->folder.reset();  // whoever gets the answer may open it
+    beginning->directory.reset();  // whoever gets the answer may open it
     beginning->error.set_value(code);
   });
   const bool in_time = error.wait_for(kDiskMost) == std::future_status::ready;
@@ -89,17 +89,17 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (file != nullptr) files_.set_bytes(file->header().number, file->size());
   const FileHeader next = std::exchange(next_, beginning.first);
   Inventory files = files_;
-  const bool moves = beginning.folder != nullptr;
+  const bool moves = beginning.directory != nullptr;
   if (moves) {
-    folder_.swap(beginning.folder);
+    directory_.swap(beginning.directory);
     files_ = std::move(beginning.files);
   } else {
     next_.number = next.number;
   }
-  void_cycles();
+  invalidate_compactions();
   int error = make_file(0);
   if (beginning.over.exchange(true) && error == 0) {
-    folder_->remove(file_->header().number);
+    directory_->remove(file_->header().number);
     error = ETIMEDOUT;
   }
   if (error == 0) {
@@ -108,15 +108,15 @@ int LogWriter::begin_log(Beginning& beginning) {
     mark_ = {};
     last_needed_ = file_->header().number;
     retry_after_ms_ = kRetryLeastMs;
-    server_.data_log.write_ok.store(!disk_full_);  // the file was made, whatever happened before
+    server_.aof.write_ok.store(!disk_full_);  // the file was made, whatever happened before
     return 0;
   }
 
-  if (moves) folder_.swap(beginning.folder);
+  if (moves) directory_.swap(beginning.directory);
   file_ = std::move(file);
   next_ = next;
   files_ = std::move(files);
-  void_cycles();
+  invalidate_compactions();
   publish_files();
   return error;
 }
@@ -135,11 +135,11 @@ void LogWriter::turn_off(const std::string& dump) {
 void LogWriter::end_log(const std::string& dump) {
   write_waiting();
   if (file_ != nullptr) sync();
-  void_cycles();
+  invalidate_compactions();
   is_off_ = true;
   drop_waiting();
   disk_full_ = false;
-  server_.data_log.failed.store(false);
+  server_.aof.failed.store(false);
   server_.write_guards.set(WriteGuard::kLog, false);
   // A log that never held everything does not count. So a mark that is there speaks of the log
   // before it, and stays.
@@ -148,15 +148,15 @@ void LogWriter::end_log(const std::string& dump) {
     log::warning("log",
                  "cannot write into %s: %s; until that succeeds, a start with appendonly yes reads "
                  "this log, even if dump.rdb is newer",
-                 folder_->path().c_str(), strerror(error));
+                 directory_->path().c_str(), strerror(error));
   }
 }
 
 // Is tried again each second, and before another log begins.
 int LogWriter::leave_mark() {
   if (mark_.last == 0) return 0;
-  const int error = write_off_mark(*folder_, mark_);
-  if (error != 0 && error != ENOENT) return error;  // ENOENT: somebody has deleted the folder
+  const int error = write_off_mark(*directory_, mark_);
+  if (error != 0 && error != ENOENT) return error;  // ENOENT: somebody has deleted the directory
   mark_ = {};
   return 0;
 }
@@ -167,12 +167,12 @@ int LogWriter::leave_mark() {
 Status LogWriter::settle() {
   if (is_off_) return Ok{};
   write_waiting();
-  const bool written = file_ != nullptr && pending_.empty() && !server_.data_log.failed.load();
+  const bool written = file_ != nullptr && pending_.empty() && !server_.aof.failed.load();
   if (written && sync()) return Ok{};
   return Error{"the disk does not take the last changes of the data log"};
 }
 
-Status LogWriter::while_still(const std::function<Status()>& f) {
+Status LogWriter::while_quiescent(const std::function<Status()>& f) {
   struct Stillness {
     std::promise<Status> begun;
     std::promise<void> over;
@@ -199,7 +199,7 @@ void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
 // Begins a new file first. The backup shares the files that it links, so they may not grow any
 // more.
 Status LogWriter::link_all(const std::string& name) {
-  if (!server_.data_log.on.load()) return Error{"the data log was turned off"};
+  if (!server_.aof.on.load()) return Error{"the data log was turned off"};
   if ((next_.flags & FileHeader::kBesideData) != 0 || !server_.maps.table()->refilled().empty()) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
@@ -212,13 +212,13 @@ Status LogWriter::link_all(const std::string& name) {
   }
   const uint32_t last = file_->header().number - 1;
   std::vector<FileName> names;
-  for (const auto& [file, facts] : files_.all()) {
+  for (const auto& [file, file_stat] : files_.all()) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
   const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
                          server_.cluster.enabled();
-  return link_backup(*folder_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
+  return link_backup(*directory_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
                      name, is_marked);
 }
 
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

@@ -12,18 +12,18 @@
 #include "base/random.h"
 #include "persist/aof/reader/log_reader.h"
 
-namespace cobnut::data_log {
+namespace cobnut::aof {
 namespace {
 
-struct Folder {
+struct Directory {
   std::string path = std::filesystem::temp_directory_path() / ("log_writer." + random_hex(12));
-  ~Folder() { std::filesystem::remove_all(path); }
+  ~Directory() { std::filesystem::remove_all(path); }
 };
 
 struct Setup {
   Setup() { writer.set_free_least(0); }
   Status begin(const FileHeader& first) {
-    auto opened = LogFolder::open(folder.path);
+    auto opened = LogDirectory::open(directory.path);
     REQUIRE(opened.ok());
     Status begun = writer.begin(std::move(*opened), first);
     stream.add(writer.reader());
@@ -31,14 +31,14 @@ struct Setup {
   }
   // The records of all frames that a start would read; "|" for an empty frame.
   std::string read() const {
-    auto reader = LogReader::open(folder.path, {});
+    auto reader = LogReader::open(directory.path, {});
     REQUIRE(reader.ok());
     std::string records;
     for (;;) {
       auto file = (*reader)->next();
       if (!file.ok()) FAIL(file.error());
       if (*file == nullptr) return records;
-      for (const Frame& frame : (*file)->frames)
+      for (const FileFrame& frame : (*file)->frames)
         records += frame.records.empty() ? "|" : frame.records;
     }
   }
@@ -50,10 +50,10 @@ struct Setup {
   }
   void wait_until_durable() {
     writer.sync_soon();
-    while (server.data_log.durable.load() < stream.appended()) std::this_thread::yield();
+    while (server.aof.durable.load() < stream.appended()) std::this_thread::yield();
   }
 
-  Folder folder;
+  Directory directory;
   Server server{Options{}, 1};
   LogStream stream;
   LogWriter writer{server, stream, [] {}};
@@ -61,7 +61,8 @@ struct Setup {
 };
 
 TEST_CASE("log writer: frames are on disk in order, over many files") {
-  for (const SyncRule rule : {SyncRule::kAlways, SyncRule::kEverySecond, SyncRule::kNever}) {
+  for (const FsyncPolicy rule :
+       {FsyncPolicy::kAlways, FsyncPolicy::kEverySecond, FsyncPolicy::kNever}) {
     Setup log;
     log.writer.set_rule(rule);
     REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
@@ -69,8 +70,8 @@ TEST_CASE("log writer: frames are on disk in order, over many files") {
     log.wait_until_durable();
     for (int i = 0; i < 100; i++) log.append(800, 'A' + i % 26);
     log.writer.end();
-    CHECK(log.server.data_log.durable.load() == log.stream.appended());
-    CHECK(log.server.data_log.files.load() >= 2);
+    CHECK(log.server.aof.durable.load() == log.stream.appended());
+    CHECK(log.server.aof.files.load() >= 2);
     std::string read = log.read();
     CHECK(read.back() == '|');  // the clean end
     std::erase(read, '|');
@@ -83,18 +84,18 @@ TEST_CASE("log writer: the end of a cycle deletes the files before its beginning
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   for (int i = 0; i < 7; i++) log.append(2'000'000, 'x');
   log.wait_until_durable();
-  CHECK(log.server.data_log.copied.load() == 0);
-  const LogWriter::Cycle cycle = log.writer.begin_cycle();
-  log.stream.append("a copy..", 0, FrameHeader::kCollector);
+  CHECK(log.server.aof.copied.load() == 0);
+  const LogWriter::Compaction compaction = log.writer.begin_compaction();
+  log.stream.append("a copy..", 0, FrameHeader::kCompactor);
   const uint64_t appended = log.stream.appended();
-  log.writer.end_cycle(cycle, {.from = cycle.serial});
+  log.writer.end_compaction(compaction, {.from = compaction.serial});
   CHECK(log.stream.appended() == appended);  // the record of its end goes another way (W6)
-  while (log.writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
-  CHECK(log.writer.has_ended(cycle) == LogWriter::Ended::kYes);
-  CHECK(log.server.data_log.copied.load() == 2 * FrameHeader::kBytes + 8);
-  CHECK(std::filesystem::exists(log.folder.path + "/3.log"));
-  CHECK_FALSE(std::filesystem::exists(log.folder.path + "/2.log"));
-  CHECK_FALSE(std::filesystem::exists(log.folder.path + "/1.log"));
+  while (log.writer.has_ended(compaction) == LogWriter::Ended::kNotYet) std::this_thread::yield();
+  CHECK(log.writer.has_ended(compaction) == LogWriter::Ended::kYes);
+  CHECK(log.server.aof.copied.load() == 2 * FrameHeader::kBytes + 8);
+  CHECK(std::filesystem::exists(log.directory.path + "/3.log"));
+  CHECK_FALSE(std::filesystem::exists(log.directory.path + "/2.log"));
+  CHECK_FALSE(std::filesystem::exists(log.directory.path + "/1.log"));
   for (int i = 0; i < 12; i++) log.append(2'000'000, 'y');
   log.writer.end();
   CHECK(log.read().find('y') != std::string::npos);
@@ -104,21 +105,22 @@ TEST_CASE(
     "log writer: a cycle whose files somebody has deleted does not take the place of the log") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
-  const auto end_cycle = [&](bool loses_file) {
-    LogWriter::Cycle cycle;
-    while (cycle = log.writer.begin_cycle(), cycle.serial == 0) std::this_thread::yield();
+  const auto end_compaction = [&](bool loses_file) {
+    LogWriter::Compaction compaction;
+    while (compaction = log.writer.begin_compaction(), compaction.serial == 0)
+      std::this_thread::yield();
     log.append(8, 'x');
     if (loses_file) {
       log.wait_until_durable();
-      std::filesystem::remove(log.folder.path + "/2.log");
+      std::filesystem::remove(log.directory.path + "/2.log");
     }
-    log.writer.end_cycle(cycle, {.from = cycle.serial});
-    while (log.writer.has_ended(cycle) == LogWriter::Ended::kNotYet) std::this_thread::yield();
-    return log.writer.has_ended(cycle);
+    log.writer.end_compaction(compaction, {.from = compaction.serial});
+    while (log.writer.has_ended(compaction) == LogWriter::Ended::kNotYet) std::this_thread::yield();
+    return log.writer.has_ended(compaction);
   };
-  CHECK(end_cycle(true) == LogWriter::Ended::kWorthless);
+  CHECK(end_compaction(true) == LogWriter::Ended::kInvalidated);
   log.writer.retry_soon();
-  CHECK(end_cycle(false) == LogWriter::Ended::kYes);
+  CHECK(end_compaction(false) == LogWriter::Ended::kYes);
   log.writer.end();
   CHECK(log.read().starts_with("|xxxxxxxx"));
 }
@@ -126,11 +128,11 @@ TEST_CASE(
 TEST_CASE("log writer: another log makes an unfinished cycle worthless") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
-  const LogWriter::Cycle cycle = log.writer.begin_cycle();
+  const LogWriter::Compaction compaction = log.writer.begin_compaction();
   REQUIRE(log.writer.begin_anew(nullptr, {.flags = FileHeader::kBesideData, .log_id = 8}).ok());
-  log.writer.end_cycle(cycle, {.from = cycle.serial});
-  CHECK(log.writer.has_ended(cycle) == LogWriter::Ended::kWorthless);
-  CHECK(log.writer.begin_cycle().epoch > cycle.epoch);
+  log.writer.end_compaction(compaction, {.from = compaction.serial});
+  CHECK(log.writer.has_ended(compaction) == LogWriter::Ended::kInvalidated);
+  CHECK(log.writer.begin_compaction().incarnation > compaction.incarnation);
   CHECK_FALSE(log.writer.is_whole());
 }
 
@@ -138,28 +140,28 @@ TEST_CASE("log writer: a cycle that began before another log is worthless, howev
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   std::atomic<bool> begun{false};
-  std::vector<LogWriter::Cycle> cycles;
-  std::thread collector([&] {
+  std::vector<LogWriter::Compaction> compactions;
+  std::thread compactor([&] {
     while (!begun.load()) {
-      const LogWriter::Cycle cycle = log.writer.begin_cycle();
-      if (cycle.serial != 0) cycles.push_back(cycle);
+      const LogWriter::Compaction compaction = log.writer.begin_compaction();
+      if (compaction.serial != 0) compactions.push_back(compaction);
       while (!begun.load() && log.writer.waiting() > 0) std::this_thread::yield();
     }
   });
   for (int i = 0; i < 24; i++) log.append(2'000'000, 'x');  // more files of the log before
-  const Folder next;
-  auto opened = LogFolder::open(next.path);
+  const Directory next;
+  auto opened = LogDirectory::open(next.path);
   REQUIRE(opened.ok());
   const FileHeader first{.flags = FileHeader::kBesideData, .log_id = 8};
   REQUIRE(log.writer.begin_anew(std::move(*opened), first).ok());
   begun.store(true);
-  collector.join();
+  compactor.join();
   log.wait_until_durable();
   const Inventory files = log.writer.inventory();
-  for (const LogWriter::Cycle& cycle : cycles) {
-    CAPTURE(cycle.serial);
-    const bool is_of_new_log = cycle.serial > files.all().begin()->second.serial;
-    CHECK((is_of_new_log || log.writer.has_ended(cycle) == LogWriter::Ended::kWorthless));
+  for (const LogWriter::Compaction& compaction : compactions) {
+    CAPTURE(compaction.serial);
+    const bool is_of_new_log = compaction.serial > files.all().begin()->second.serial;
+    CHECK((is_of_new_log || log.writer.has_ended(compaction) == LogWriter::Ended::kInvalidated));
   }
 }
 
@@ -167,12 +169,12 @@ TEST_CASE("log writer: if another log cannot begin, the one before goes on") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   log.append(800, 'x');
-  const Folder gone;
-  auto opened = LogFolder::open(gone.path);
+  const Directory gone;
+  auto opened = LogDirectory::open(gone.path);
   REQUIRE(opened.ok());
   std::filesystem::remove_all(gone.path);
   CHECK_FALSE(log.writer.begin_anew(std::move(*opened), {.number = 1, .log_id = 8}).ok());
-  CHECK(log.writer.may_begin_cycle());
+  CHECK(log.writer.may_begin_compaction());
   log.append(800, 'y');
   log.writer.end();
   std::string read = log.read();
@@ -191,7 +193,7 @@ TEST_CASE("log writer: files have format 1 until a record needs another") {
     log.wait_until_durable();
   }
   log.writer.end();
-  auto reader = LogReader::open(log.folder.path, {});
+  auto reader = LogReader::open(log.directory.path, {});
   REQUIRE(reader.ok());
   const std::vector<StoredFile>& files = (*reader)->files();
   REQUIRE(files.size() == 2);
@@ -217,10 +219,10 @@ TEST_CASE("log writer: a frame lies in the file whose serial the stream has told
   log.wait_until_durable();
   const Inventory files = log.writer.inventory();
   log.writer.end();
-  auto reader = LogReader::open(log.folder.path, {});
+  auto reader = LogReader::open(log.directory.path, {});
   REQUIRE(reader.ok());
   for (auto file = (*reader)->next(); file.ok() && *file != nullptr; file = (*reader)->next()) {
-    for (const Frame& frame : (*file)->frames) {
+    for (const FileFrame& frame : (*file)->frames) {
       if (const auto told = serials.extract(std::string(frame.records)))
         CHECK(files.number_of(told.mapped()) == (*file)->number);
     }
@@ -229,16 +231,16 @@ TEST_CASE("log writer: a frame lies in the file whose serial the stream has told
 }
 
 TEST_CASE("log folder: it is for one server, and must be a folder that can be written") {
-  const Folder folder;
+  const Directory directory;
   {
-    const auto first = LogFolder::open(folder.path);
+    const auto first = LogDirectory::open(directory.path);
     CHECK(first.ok());
-    const auto second = LogFolder::open(folder.path);
+    const auto second = LogDirectory::open(directory.path);
     CHECK_FALSE(second.ok());
   }
-  CHECK(LogFolder::open(folder.path).ok());
-  CHECK_FALSE(LogFolder::open("/dev/null/log").ok());
+  CHECK(LogDirectory::open(directory.path).ok());
+  CHECK_FALSE(LogDirectory::open("/dev/null/log").ok());
 }
 
 }  // namespace
-}  // namespace cobnut::data_log
+}  // namespace cobnut::aof

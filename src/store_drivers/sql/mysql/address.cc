@@ -9,7 +9,7 @@
 #include "base/numbers.h"
 #include "store_drivers/hex.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 struct AddressHalves {
@@ -120,4 +120,4 @@ Result<MysqlAddress> parse_mysql_address(Bytes text) {
   return address;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct MysqlAddress {
   struct Host {
@@ -26,4 +26,4 @@ struct MysqlAddress {
 
 Result<MysqlAddress> parse_mysql_address(Bytes text);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 std::string calendar_text(time_t seconds, const char* format) {
   tm parts{};
@@ -22,4 +22,4 @@ std::optional<int64_t> calendar_seconds(const std::string& text) {
   return seconds;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 constexpr size_t kWholeSecondsBytes = sizeof("2030-01-31 12:00:00") - 1;
 
@@ -15,4 +15,4 @@ std::string calendar_text(time_t seconds, const char* format = "%F %T");
 // The whole seconds of a time in the server's own spelling. nullopt: the text is anything else.
 std::optional<int64_t> calendar_seconds(const std::string& text);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -18,7 +18,7 @@
 #include "store_drivers/serving.h"
 #include "store_drivers/sql/mysql/values.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kHostTimeoutMsMin = 2'000;        // for each of several hosts
@@ -99,19 +99,20 @@ Failure MysqlConnection::note_error(MYSQL_STMT* statement) {
                             mysql_stmt_error(statement)}
                : MysqlError{mysql_errno(get()), mysql_sqlstate(get()), mysql_error(get())};
   if (!is_overdue_) return error_.failure();
-  return away("the database has not answered within " + to_text(settings_.timeout_ms) + " ms");
+  return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
+                     " ms");
 }
 
 // ---- The session
 
 MaybeFailure MysqlConnection::open() {
   static const bool has_library = mysql_library_init(0, nullptr, nullptr) == 0;
-  if (!has_library) return away("libmariadb cannot start");
+  if (!has_library) return unavailable("libmariadb cannot start");
   if (auto failure = read_address()) return failure;
   // A single host may have any role, so loads go on while it is read-only.
   if (address_.hosts.size() == 1) return connect(0, HostRole::kStandby);
   return hosts_.choose(
-      settings_, place_, [this](size_t first, HostRole least) { return connect(first, least); },
+      settings_, endpoint_, [this](size_t first, HostRole least) { return connect(first, least); },
       [](const Settings& settings) { MysqlConnection(settings).open(); });
 }
 
@@ -122,16 +123,16 @@ MaybeFailure MysqlConnection::connect(size_t first, HostRole least) {
   const int share_ms =
       hosts == 1 ? settings_.timeout_ms : std::max(kHostTimeoutMsMin, settings_.timeout_ms / hosts);
   for (int i = 0; i < hosts; i++) {
-    place_ = {.host = (first + i) % hosts, .opened_at_us = monotonic_clock_us()};
-    const MysqlAddress::Host& host = address_.hosts[place_.host];
+    endpoint_ = {.host = (first + i) % hosts, .opened_at_us = monotonic_clock_us()};
+    const MysqlAddress::Host& host = address_.hosts[endpoint_.host];
     MaybeFailure of_host = log_in(host, share_ms);
     if (!of_host) of_host = set_up_session();
-    if (!of_host && place_.role < least) of_host = away("the database is read-only");
+    if (!of_host && endpoint_.role < least) of_host = unavailable("the database is read-only");
     if (!of_host) return {};
     close();
     if (!host.name.empty())
       of_host->text = host.name + ", port " + to_text(host.port) + ": " + of_host->text;
-    if (!failure || failure->cause == Failure::kAway) failure = of_host;
+    if (!failure || failure->cause == Failure::kUnavailable) failure = of_host;
   }
   return failure;
 }
@@ -152,7 +153,7 @@ MaybeFailure MysqlConnection::log_in(const MysqlAddress::Host& host, int timeout
   deadline_ms_ = monotonic_clock_ms() + timeout_ms;
   connection_.reset(mysql_init(nullptr));
   if (!connection_ || mysql_options(get(), MYSQL_OPT_NONBLOCK, nullptr) != 0)
-    return away("there is no memory for a connection");
+    return unavailable("there is no memory for a connection");
   set_options(timeout_ms);
   const bool is_tcp = address_.socket.empty();
   // With CLIENT_FOUND_ROWS, an UPDATE also counts a row that has the values already.
@@ -201,16 +202,16 @@ MaybeFailure MysqlConnection::set_up_session() {
     if (auto failure = query(sql)) return failure;
   }
   packet_bytes_max_ = parse_uint(cell(0)).value_or(0);
-  place_.role = is_on(1) ? HostRole::kReadOnly : HostRole::kWritable;
-  place_.server = cell(2) + ":" + cell(3);
+  endpoint_.role = is_on(1) ? HostRole::kReadOnly : HostRole::kWritable;
+  endpoint_.server = cell(2) + ":" + cell(3);
   // Only this marks a reader of Aurora. It changes with a restart, and not every server has it.
   MaybeFailure failure = query("SELECT @@innodb_read_only");
-  if (!failure && is_on(0)) place_.role = HostRole::kStandby;
+  if (!failure && is_on(0)) endpoint_.role = HostRole::kStandby;
   return failure && failure->ends_session() ? failure : MaybeFailure();
 }
 
 MaybeFailure MysqlConnection::check_host(bool is_read_only) {
-  MaybeFailure failure = hosts_.check(settings_, place_, is_read_only);
+  MaybeFailure failure = hosts_.check(settings_, endpoint_, is_read_only);
   if (failure) shutdown(mysql_get_socket(get()), SHUT_RDWR);
   return failure;
 }
@@ -297,7 +298,7 @@ MaybeFailure MysqlConnection::prepare(const std::string& sql, Statement& stateme
 }
 
 MaybeFailure MysqlConnection::execute(const std::string& sql, const Parameters& parameters,
-                                      Call& call) {
+                                      SqlCall& call) {
   error_ = {};
   auto entry = statements_.find(sql);
   if (entry == statements_.end()) {
@@ -344,7 +345,7 @@ bool MysqlConnection::send_empty_texts(MYSQL_STMT* statement, std::span<const MY
 }
 
 // A procedure may have several results.
-MaybeFailure MysqlConnection::take_results(MYSQL_STMT* statement, Call& call) {
+MaybeFailure MysqlConnection::take_results(MYSQL_STMT* statement, SqlCall& call) {
   do {
     if (mysql_stmt_field_count(statement) > 0 &&
         (await(mysql_stmt_store_result_start, mysql_stmt_store_result_cont, statement) != 0 ||
@@ -360,6 +361,6 @@ MaybeFailure MysqlConnection::take_results(MYSQL_STMT* statement, Call& call) {
   return note_error(statement);
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

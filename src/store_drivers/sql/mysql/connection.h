@@ -16,7 +16,7 @@
 #include "store_drivers/sql/mysql/errors.h"
 #include "store_drivers/sql/mysql/placeholders.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct MysqlSession : DatabaseSession {
   struct CloseStatement {
@@ -27,7 +27,7 @@ struct MysqlSession : DatabaseSession {
     Placeholders placeholders;
   };
 
-  Place place_;
+  Endpoint endpoint_;
   MysqlAddress address_;
   std::unordered_map<std::string, Statement> statements_;  // by SQL
   size_t packet_bytes_max_ = 0;
@@ -44,7 +44,7 @@ class MysqlConnection : private MysqlSession {
   MaybeFailure open();
   bool is_open() const;
   void close();
-  const Place& place() const { return place_; }
+  const Endpoint& endpoint() const { return endpoint_; }
   MaybeFailure check_host(bool is_read_only);  // Q5. A failure breaks the connection
   void swap_session(std::unique_ptr<DatabaseSession>& other);
 
@@ -64,7 +64,7 @@ class MysqlConnection : private MysqlSession {
   // Lets the server check the statement anew.
   MaybeFailure check(const std::string& sql);
   // Runs `sql` in place of the call's own text. The types of the call's parameters repeat.
-  MaybeFailure execute(const std::string& sql, const Parameters& parameters, Call& call);
+  MaybeFailure execute(const std::string& sql, const Parameters& parameters, SqlCall& call);
   void forget_statements() { statements_.clear(); }
 
   const MysqlError& error() const { return error_; }  // of the last request
@@ -81,7 +81,7 @@ class MysqlConnection : private MysqlSession {
   MaybeFailure set_up_session();
   MaybeFailure prepare(const std::string& sql, Statement& statement);
   bool send_empty_texts(MYSQL_STMT* statement, std::span<const MYSQL_BIND> binds);
-  MaybeFailure take_results(MYSQL_STMT* statement, Call& call);
+  MaybeFailure take_results(MYSQL_STMT* statement, SqlCall& call);
   template <typename Value, typename Handle, typename Start, typename... Arguments>
   Value await(Start start, int (*resume)(Value*, Handle*, int), Handle* handle,
               Arguments... arguments);
@@ -99,4 +99,4 @@ class MysqlConnection : private MysqlSession {
   MysqlError error_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -14,7 +14,7 @@
 #include "store_drivers/sql/mysql/calendar.h"
 #include "store_drivers/sql/mysql/connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr char kUtcZoneSql[] = "'+00:00'";
@@ -114,7 +114,7 @@ MaybeFailure MysqlEnvironment::change_to(MysqlConnection& connection, const std:
 // The server knows many spellings of a time. The text stays if the server finds fault with it.
 MaybeFailure MysqlEnvironment::respell(MysqlConnection& connection, std::string& time) {
   static const Sql sql{.text = "SELECT CAST($1 AS DATETIME(6))", .parameters = {Column::kText}};
-  Call call{&sql, {&time}};
+  SqlCall call{&sql, {&time}};
   if (auto failure = change_to(connection, kUtcZoneSql, has_own_mode_)) return failure;
   if (auto failure = connection.execute(sql.text, call.parameters, call)) return failure;
   if (call.rows.empty() || !call.rows[0][0]) return {};
@@ -160,6 +160,6 @@ MaybeFailure MysqlEnvironment::ask_offset(MysqlConnection& connection, int64_t u
   return {};
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

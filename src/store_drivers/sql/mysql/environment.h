@@ -16,7 +16,7 @@
 #include "store_drivers/driver.h"
 #include "store_drivers/sql/table.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class MysqlConnection;
 
@@ -50,4 +50,4 @@ class MysqlEnvironment {
   std::map<int64_t, int64_t> offsets_s_;
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

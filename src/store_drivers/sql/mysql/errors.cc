@@ -10,7 +10,7 @@
 
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // Only MySQL has these, so MariaDB's header lacks them.
@@ -35,7 +35,7 @@ Failure::Cause cause_of_mysql_error(const MysqlError& error) {
   if (is_of_client_library(error) ||
       has_number(error, {ER_CONNECTION_KILLED, ER_SERVER_SHUTDOWN, ER_UNKNOWN_COM_ERROR,
                          ER_USER_LIMIT_REACHED, ER_MAX_PREPARED_STMT_COUNT_REACHED})) {
-    return Failure::kAway;
+    return Failure::kUnavailable;
   }
   // These fail every key, but only when the statement runs.
   if (has_number(error,
@@ -56,7 +56,7 @@ Failure::Cause cause_of_mysql_error(const MysqlError& error) {
                          ER_QUERY_INTERRUPTED, ER_DISK_FULL, ER_RECORD_FILE_FULL, ER_OUTOFMEMORY,
                          ER_OUT_OF_RESOURCES, ER_LOCK_TABLE_FULL, ER_TABLE_DEF_CHANGED,
                          ER_NEED_REPREPARE})) {
-    return Failure::kLater;
+    return Failure::kTryAgain;
   }
   return Failure::kFailed;
 }
@@ -80,7 +80,7 @@ Failure MysqlError::failure_of_login() const {
                  {ER_DBACCESS_DENIED_ERROR, ER_BAD_DB_ERROR, ER_HOST_NOT_PRIVILEGED,
                   ER_MUST_CHANGE_PASSWORD_LOGIN, ER_ACCOUNT_HAS_BEEN_LOCKED, kMysqlAccountLocked,
                   kMysqlNeedsTls, CR_AUTH_PLUGIN_CANNOT_LOAD, CR_PLUGIN_NOT_ALLOWED});
-  return is_wrong ? misconfigured(text) : away(text);
+  return is_wrong ? misconfigured(text) : unavailable(text);
 }
 
 bool MysqlError::is_denied() const {
@@ -95,6 +95,6 @@ bool MysqlError::lacks_character() const {
               ER_CANT_AGGREGATE_NCOLLATIONS, kMysqlCannotConvert, kMysqlImpossibleConversion});
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

@@ -5,7 +5,7 @@
 
 #include "store_drivers/driver.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct MysqlError {
   unsigned number = 0;  // 0: there is none
@@ -18,4 +18,4 @@ struct MysqlError {
   bool lacks_character() const;  // a column's character set cannot hold a parameter
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr int kMysqlLockPauseMs = 5;
@@ -52,21 +52,21 @@ MaybeFailure look_at_lock(MysqlConnection& connection, const std::string& lock,
 }  // namespace
 
 // All databases of a server share its locks.
-MaybeFailure MysqlFence::take(const Bid& bid, Claim& claim, int64_t deadline_ms) {
-  const std::string name = connection_.database() + '\0' + bid.name;
+MaybeFailure MysqlFence::take(const FenceRequest& request, Claim& claim, int64_t deadline_ms) {
+  const std::string name = connection_.database() + '\0' + request.name;
   name_ = lock_literal(name, "name");
   gate_ = lock_literal(name, "gate");
-  owner_mark_ = lock_literal(name + '\0' + bid.owner, "owner");
+  owner_mark_ = lock_literal(name + '\0' + request.owner, "owner");
   MaybeFailure failure =
       connection_.query("DO " + take_mark_sql(own_mark_) +
-                        (bid.owner.empty() ? "" : ", " + take_mark_sql(owner_mark_)));
-  held_ = bid.joins ? gate_ : name_;
-  if (bid.joins) return failure ? failure : join();
+                        (request.owner.empty() ? "" : ", " + take_mark_sql(owner_mark_)));
+  held_ = request.joins ? gate_ : name_;
+  if (request.joins) return failure ? failure : join();
   // A claim that must fail stays away from the gate, where it would look like a successor.
   std::string holder;
-  if (!failure) failure = find_holder(name_, bid, holder);
-  if (!failure) failure = seize(gate_, bid, claim, deadline_ms);
-  if (!failure) failure = seize(name_, bid, claim, deadline_ms);
+  if (!failure) failure = find_holder(name_, request, holder);
+  if (!failure) failure = seize(gate_, request, claim, deadline_ms);
+  if (!failure) failure = seize(name_, request, claim, deadline_ms);
   return failure ? failure : connection_.query("DO RELEASE_LOCK(" + gate_ + ")");
 }
 
@@ -84,21 +84,22 @@ MaybeFailure MysqlFence::join() {
 }
 
 // Fails unless the bid may end the holder's session.
-MaybeFailure MysqlFence::find_holder(const std::string& lock, const Bid& bid, std::string& holder) {
+MaybeFailure MysqlFence::find_holder(const std::string& lock, const FenceRequest& request,
+                                     std::string& holder) {
   LockHolder found;
   if (auto failure = look_at_lock(connection_, lock, owner_mark_, found)) return failure;
   holder = found.id;
-  return found.is_stranger && !bid.is_forced ? held_by_another() : MaybeFailure();
+  return found.is_stranger && !request.is_forced ? held_by_another() : MaybeFailure();
 }
 
-MaybeFailure MysqlFence::seize(const std::string& lock, const Bid& bid, Claim& claim,
+MaybeFailure MysqlFence::seize(const std::string& lock, const FenceRequest& request, Claim& claim,
                                int64_t deadline_ms) {
   claim = Claim::kFree;
   do {
     if (auto failure = connection_.query("SELECT GET_LOCK(" + lock + ", 0)")) return failure;
     if (connection_.cell() == "1") return {};
     std::string holder;
-    if (auto failure = find_holder(lock, bid, holder)) return failure;
+    if (auto failure = find_holder(lock, request, holder)) return failure;
     if (holder.empty()) continue;
     claim = Claim::kKept;
     MaybeFailure failure = connection_.query("KILL " + holder);
@@ -108,7 +109,7 @@ MaybeFailure MysqlFence::seize(const std::string& lock, const Bid& bid, Claim& c
     }
     poll(nullptr, 0, kMysqlLockPauseMs);
   } while (monotonic_clock_ms() < deadline_ms);
-  return away("the session that holds the name does not end");
+  return unavailable("the session that holds the name does not end");
 }
 
 std::string MysqlFence::is_held_sql() const {
@@ -128,6 +129,6 @@ bool MysqlFence::has_successor() const {
                            has_stranger(name_, own_mark_));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

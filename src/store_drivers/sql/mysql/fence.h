@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "store_drivers/sql/mysql/connection.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 class MysqlFence {
  public:
@@ -22,14 +22,16 @@ class MysqlFence {
       : settings_(settings), connection_(connection) {}
 
   // After a failure the caller ends the session.
-  MaybeFailure take(const Bid& bid, Claim& claim, int64_t deadline_ms);
+  MaybeFailure take(const FenceRequest& request, Claim& claim, int64_t deadline_ms);
   std::string is_held_sql() const;  // 1 if the session holds the name (Q1)
   bool has_successor() const;
 
  private:
   MaybeFailure join();
-  MaybeFailure find_holder(const std::string& lock, const Bid& bid, std::string& holder);
-  MaybeFailure seize(const std::string& lock, const Bid& bid, Claim& claim, int64_t deadline_ms);
+  MaybeFailure find_holder(const std::string& lock, const FenceRequest& request,
+                           std::string& holder);
+  MaybeFailure seize(const std::string& lock, const FenceRequest& request, Claim& claim,
+                     int64_t deadline_ms);
 
   const Settings& settings_;
   MysqlConnection& connection_;
@@ -39,4 +41,4 @@ class MysqlFence {
   const std::string own_mark_ = "'cobnut-" + random_hex(16) + "-session'";
 };
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

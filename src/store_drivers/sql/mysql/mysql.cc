@@ -11,7 +11,7 @@
 #include "store_drivers/sql/mysql/connection.h"
 #include "store_drivers/sql/mysql/fence.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 // Columns of the results of SHOW.
@@ -42,7 +42,7 @@ class Mysql final : public Database {
 
   MaybeFailure open() override { return connection_.open(); }
   bool is_open() override { return connection_.is_open(); }
-  const Place* place() const override { return &connection_.place(); }
+  const Endpoint* endpoint() const override { return &connection_.endpoint(); }
   void swap_session(std::unique_ptr<DatabaseSession>& other) override {
     connection_.swap_session(other);
   }
@@ -94,7 +94,7 @@ class Mysql final : public Database {
     return check_columns().value_or(of_whole_store(*failure));
   }
 
-  MaybeFailure read(Call& call) override {
+  MaybeFailure read(SqlCall& call) override {
     if (auto failure = check_session(false)) return failure;
     const MaybeFailure failure = run(call);
     if (!failure) return check_after_read();
@@ -104,10 +104,10 @@ class Mysql final : public Database {
     return is_unknown_key ? check_columns() : blame(*failure, call);
   }
 
-  MaybeFailure change(std::span<Call> calls) override {
+  MaybeFailure change(std::span<SqlCall> calls) override {
     has_met_duplicate_ = false;
     if (auto failure = is_changing_ ? MaybeFailure() : begin()) return abort(*failure);
-    for (Call& call : calls) {
+    for (SqlCall& call : calls) {
       if (auto failure = run(call)) {
         has_met_duplicate_ = connection_.error().number == ER_DUP_ENTRY;
         return blame(abort(*failure), call);
@@ -124,8 +124,8 @@ class Mysql final : public Database {
   MaybeFailure commit() override { return end_transaction("COMMIT"); }
   MaybeFailure roll_back() override { return end_transaction("ROLLBACK"); }
 
-  MaybeFailure take_name(const Bid& bid, Claim& claim) override {
-    MaybeFailure failure = fence_.take(bid, claim, deadline_ms_);
+  MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
+    MaybeFailure failure = fence_.take(request, claim, deadline_ms_);
     holds_name_ = !failure;
     return failure;
   }
@@ -143,14 +143,14 @@ class Mysql final : public Database {
   MaybeFailure check_session(bool writes) {
     connection_.set_deadline(give_up_ms());
     if (auto failure = connection_.limit_statements()) return failure;
-    const bool asks_role = connection_.place().is_chosen_primary() && settings_.table.empty();
+    const bool asks_role = connection_.endpoint().is_chosen_primary() && settings_.table.empty();
     if (!holds_name_ && !writes && !asks_role) return {};
     const std::string is_held = holds_name_ ? fence_.is_held_sql() : "1";
     if (auto failure = connection_.query("SELECT " + is_held + ", @@read_only"))
       return of_whole_store(*failure);
     if (connection_.cell(0) != "1") return name_is_lost();
     const bool is_read_only =
-        connection_.is_on(1) || connection_.place().role == HostRole::kStandby;
+        connection_.is_on(1) || connection_.endpoint().role == HostRole::kStandby;
     if (auto moved = connection_.check_host(is_read_only)) return moved;
     return writes && is_read_only ? read_only() : MaybeFailure();
   }
@@ -181,7 +181,8 @@ class Mysql final : public Database {
   // Q2 and Q5. The optimizer might skip the condition after the user's own `load`. So without a
   // table, check_session() has asked.
   MaybeFailure check_after_read() {
-    if (!connection_.place().is_chosen_primary() || settings_.table.empty()) return check_columns();
+    if (!connection_.endpoint().is_chosen_primary() || settings_.table.empty())
+      return check_columns();
     const MaybeFailure failure = check_columns(kNoRowsIfWritable);
     return connection_.error().number == ER_DATA_OUT_OF_RANGE ? connection_.check_host(true)
                                                               : failure;
@@ -199,7 +200,7 @@ class Mysql final : public Database {
   MaybeFailure end_transaction(const char* sql) {
     is_changing_ = false;
     const MaybeFailure failure = connection_.query(sql);
-    return failure ? away(failure->text) : failure;
+    return failure ? unavailable(failure->text) : failure;
   }
 
   Failure abort(const Failure& failure) {
@@ -207,8 +208,8 @@ class Mysql final : public Database {
   }
 
   // Q4. Preparing finds a missing column or grant, and runs nothing.
-  Failure blame(Failure failure, const Call& call) {
-    if (!failure.ends_session() && failure.cause != Failure::kLater) {
+  Failure blame(Failure failure, const SqlCall& call) {
+    if (!failure.ends_session() && failure.cause != Failure::kTryAgain) {
       const MaybeFailure general = prepare(*call.sql);
       if (general && general->ends_session()) return *general;
       failure = check_columns().value_or(general ? of_whole_store(*general) : failure);
@@ -218,21 +219,21 @@ class Mysql final : public Database {
 
   // Only MariaDB can limit a statement that writes, or wait for a lock less than a second.
   std::string waits_sql(const Sql& sql) const {
-    const Waits& waits = settings_.waits;
-    const bool is_hasty = waits.lock_ms < Waits::kUsualLockMs;
-    if (!is_changing_ || !connection_.is_mariadb() || (!is_hasty && waits.statement_ms == 0))
+    const TransactionTimeouts& timeouts = settings_.timeouts;
+    const bool is_hasty = timeouts.lock_ms < TransactionTimeouts::kUsualLockMs;
+    if (!is_changing_ || !connection_.is_mariadb() || (!is_hasty && timeouts.statement_ms == 0))
       return "";
     const std::string verb = to_upper(Bytes(sql.text).substr(
         std::min(sql.text.find_first_not_of(" \t\r\n"), sql.text.size()), 6));
     if (verb != "INSERT" && verb != "UPDATE" && verb != "DELETE") return "";
-    const int ms = waits.statement_ms > 0 ? waits.statement_ms : settings_.timeout_ms;
+    const int ms = timeouts.statement_ms > 0 ? timeouts.statement_ms : settings_.timeout_ms;
     return "SET STATEMENT max_statement_time = " + to_text(ms) + "e-3" +
            (is_hasty ? ", innodb_lock_wait_timeout = 0" : "") + " FOR ";
   }
 
   // Keys travel in lists of a few sizes, so that few statements are prepared. The last key fills
   // the rest of its list.
-  MaybeFailure run(Call& call) {
+  MaybeFailure run(SqlCall& call) {
     const Sql& sql = *call.sql;
     if (!sql.takes_keys) return execute(waits_sql(sql) + sql.text, call.parameters, call);
     const size_t width = sql.parameters.size(), keys = call.keys();
@@ -252,7 +253,7 @@ class Mysql final : public Database {
     return {};
   }
 
-  MaybeFailure execute(const std::string& sql, Parameters parameters, Call& call) {
+  MaybeFailure execute(const std::string& sql, Parameters parameters, SqlCall& call) {
     // MySQL passes a TIMESTAMP through a view or a subquery as a local time, which may repeat.
     const bool needs_fixed_offset =
         (call.sql->is_own ? call.sql->takes_keys : is_view_) && !connection_.is_mariadb() &&
@@ -300,7 +301,8 @@ class Mysql final : public Database {
                              "AND table_name = $2",
                          .parameters = {Column::kText, Column::kText}};
     const std::vector<std::string>& names = settings_.table;
-    Call call{&sql, {names.size() > 1 ? &names.front() : &connection_.database(), &names.back()}};
+    SqlCall call{&sql,
+                 {names.size() > 1 ? &names.front() : &connection_.database(), &names.back()}};
     if (auto failure = run(call)) return failure;
     is_view_ = !call.rows.empty() && !call.rows[0][0];
     if (settings_.is_read_only || call.rows.empty() || is_view_ || call.rows[0][0] == "InnoDB")
@@ -325,6 +327,6 @@ std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
   return make_sql_driver(settings, std::make_unique<Mysql>(settings));
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

@@ -10,7 +10,7 @@
 #include "store_drivers/sql/mysql/placeholders.h"
 
 using namespace cobnut;
-using namespace cobnut::store_program;
+using namespace cobnut::store_drivers;
 
 namespace {
 
@@ -39,7 +39,7 @@ void check_encoded(const std::string& text) {
 void check_placeholders(const std::string& text) {
   const Placeholders any = replace_placeholders(text, "?");
   ASSERT(any.numbers.empty() == (any.sql == text));
-  const std::string name = Dialect::of({.kind = Kind::kMysql}).name(text);
+  const std::string name = SqlDialect::of({.kind = DriverKind::kMysql}).name(text);
   ASSERT(replace_placeholders("$2 = " + name + "+$1", "?").sql == "? = " + name + "+?");
 }
 

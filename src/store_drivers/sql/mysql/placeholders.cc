@@ -6,7 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 bool is_in_mysql_word(uint8_t c) { return std::isalnum(c) || c == '_' || c == '$' || c >= 0x80; }
@@ -44,4 +44,4 @@ Placeholders replace_placeholders(Bytes sql, Bytes replacement) {
   return result;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 struct Placeholders {
   std::string sql;
@@ -17,4 +17,4 @@ struct Placeholders {
 
 Placeholders replace_placeholders(Bytes sql, Bytes replacement);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

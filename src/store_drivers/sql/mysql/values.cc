@@ -7,7 +7,7 @@
 
 #include "base/numbers.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 namespace {
 
 constexpr unsigned kBinaryCharset = 63;
@@ -174,6 +174,6 @@ bool fetch_stored_rows(MYSQL_STMT* statement, std::vector<Cells>& rows) {
   return status == MYSQL_NO_DATA;
 }
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers
 
 #endif  // COBNUT_HAS_MYSQL

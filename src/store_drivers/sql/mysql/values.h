@@ -9,7 +9,7 @@
 
 #include "store_drivers/sql/column.h"
 
-namespace cobnut::store_program {
+namespace cobnut::store_drivers {
 
 Column column_of_field(const MYSQL_FIELD& field);
 
@@ -19,4 +19,4 @@ MYSQL_BIND bind_parameter(const std::string* text, Column::Type type, uint64_t& 
 // Appends the rows that the statement has stored. False: the statement has an error.
 bool fetch_stored_rows(MYSQL_STMT* statement, std::vector<Cells>& rows);
 
-}  // namespace cobnut::store_program
+}  // namespace cobnut::store_drivers

@@ -14,7 +14,7 @@
 namespace cobnut::json {
 namespace {
 
-using Op = Expression::Kind;
+using Op = FilterExpression::Kind;
 
 constexpr Bytes kBlanks = " \t\n\r";
 
@@ -46,10 +46,10 @@ constexpr Comparison kComparisons[] = {{"==", Op::kEqual},       {"!=", Op::kUne
                                        {"<", Op::kLess},         {">", Op::kLess, true},
                                        {"=~", Op::kPattern}};
 
-bool is_singular(const Segment* segment) {
+bool is_singular(const PathSegment* segment) {
   for (; segment != nullptr; segment = segment->next) {
-    const Selector& first = *segment->selectors;
-    if (segment->descends || first.next != nullptr || first.kind > Selector::Kind::kIndex)
+    const PathSelector& first = *segment->selectors;
+    if (segment->descends || first.next != nullptr || first.kind > PathSelector::Kind::kIndex)
       return false;
   }
   return true;
@@ -66,14 +66,15 @@ class PathParser {
                      (text_.size() > 1 && Bytes(".[ \t\n\r").find(text_[1]) == Bytes::npos);
     if (!path.is_legacy) take("$");
     if (path.is_legacy && !rest_.starts_with('.')) {
-      Segment* const first = after_dot(false);
+      PathSegment* const first = after_dot(false);
       first->next = segments();
       path.segments = first;
     } else {
       path.segments = segments();
     }
     if (!rest_.empty()) expect_one_of("'.', '..', '['");
-    for (const Segment* each = path.segments; each != nullptr; each = each->next) path.last = each;
+    for (const PathSegment* each = path.segments; each != nullptr; each = each->next)
+      path.last = each;
     path.is_singular = is_singular(path.segments);
     path.is_plain = path.is_singular && is_plain_;
     return path;
@@ -137,96 +138,98 @@ class PathParser {
 
   // ---- segments
 
-  const Segment* segments() {
-    const Segment* first = nullptr;
-    for (const Segment** link = &first;;) {
+  const PathSegment* segments() {
+    const PathSegment* first = nullptr;
+    for (const PathSegment** link = &first;;) {
       const Bytes before = rest_;
       skip_blanks();
       if (!take(".") && !rest_.starts_with('[')) return rest_ = before, first;
-      Segment* const segment = after_dot(take("."));
+      PathSegment* const segment = after_dot(take("."));
       *link = segment;
       link = &segment->next;
     }
   }
 
-  Segment* after_dot(bool descends) {
-    if (take("[")) return work_.make(Segment{bracketed(), descends});
+  PathSegment* after_dot(bool descends) {
+    if (take("[")) return work_.make(PathSegment{bracketed(), descends});
     if (take("*"))
-      return work_.make(Segment{work_.make(Selector{Selector::Kind::kWildcard}), descends});
+      return work_.make(
+          PathSegment{work_.make(PathSelector{PathSelector::Kind::kWildcard}), descends});
     const Bytes name = take_while(is_name_letter);
     if (name.empty()) expect_one_of("a name, '*', '['");
-    return work_.make(Segment{work_.make(named(name)), descends});
+    return work_.make(PathSegment{work_.make(named(name)), descends});
   }
 
-  Selector named(Bytes name) {
+  PathSelector named(Bytes name) {
     const bool is_word =
         !name.empty() && !is_digit(name[0]) && std::ranges::all_of(name, is_word_letter);
     if (!is_word && !is_utf8(name)) refuse("a name must be UTF-8");
     is_plain_ &= is_word;
-    return {Selector::Kind::kName, name};
+    return {PathSelector::Kind::kName, name};
   }
 
-  const Selector* bracketed() {
+  const PathSelector* bracketed() {
     skip_blanks();
-    Selector* const first = work_.make(selector());
-    for (Selector* last = first; take_sign(",");) {
-      Selector* const next = work_.make(selector());
+    PathSelector* const first = work_.make(selector());
+    for (PathSelector* last = first; take_sign(",");) {
+      PathSelector* const next = work_.make(selector());
       std::exchange(last, next)->next = next;
     }
     close("]");
     return first;
   }
 
-  Selector selector() {
+  PathSelector selector() {
     if (has_quote()) return named(quoted());
-    if (take("*")) return {Selector::Kind::kWildcard};
-    if (take_sign("?")) return {.kind = Selector::Kind::kFilter, .filter = disjunction()};
+    if (take("*")) return {PathSelector::Kind::kWildcard};
+    if (take_sign("?")) return {.kind = PathSelector::Kind::kFilter, .filter = disjunction()};
     const std::optional<int64_t> start = integer();
     if (take_sign(":")) {
       const std::optional<int64_t> end = integer();
-      return {Selector::Kind::kSlice, {}, start, end, take_sign(":") ? integer().value_or(1) : 1};
+      return {
+          PathSelector::Kind::kSlice, {}, start, end, take_sign(":") ? integer().value_or(1) : 1};
     }
     if (!start) expect_one_of("a name in quotes, an index, a slice, '*', '?'");
     if (start < 0 && dialect_ == Dialect::kRedis) is_plain_ = false;
-    return {.kind = Selector::Kind::kIndex, .start = start};
+    return {.kind = PathSelector::Kind::kIndex, .start = start};
   }
 
   // ---- filters
 
-  Expression* make(Op op, Expression* first, const Expression* second = nullptr) {
+  FilterExpression* make(Op op, FilterExpression* first, const FilterExpression* second = nullptr) {
     first->next = second;
-    return work_.make(Expression{op, first});
+    return work_.make(FilterExpression{op, first});
   }
-  Expression* literal(Bytes packed) {
+  FilterExpression* literal(Bytes packed) {
     return work_.make(
-        Expression{.kind = Op::kLiteral, .literal = Node(work_.keep(packed).begin())});
+        FilterExpression{.kind = Op::kLiteral, .literal = Node(work_.keep(packed).begin())});
   }
   template <typename Parse>
-  Expression* nested(Parse parse) {
+  FilterExpression* nested(Parse parse) {
     if (++nesting_ > kPathNestingMax)
       refuse("it nests deeper than " + std::to_string(kPathNestingMax));
-    Expression* const expression = parse();
+    FilterExpression* const expression = parse();
     nesting_--;
     return expression;
   }
 
   template <typename Parse>
-  Expression* joined(Op op, Bytes sign, Parse parse) {
-    Expression* const first = parse();
-    for (Expression* last = first; take_sign(sign);) {
-      Expression* const next = parse();
+  FilterExpression* joined(Op op, Bytes sign, Parse parse) {
+    FilterExpression* const first = parse();
+    for (FilterExpression* last = first; take_sign(sign);) {
+      FilterExpression* const next = parse();
       std::exchange(last, next)->next = next;
     }
     return first->next == nullptr ? first : make(op, first, first->next);
   }
-  Expression* disjunction() {
+  FilterExpression* disjunction() {
     const auto conjunction = [&] { return joined(Op::kAnd, "&&", [&] { return condition(); }); };
     return nested([&] { return joined(Op::kOr, "||", conjunction); });
   }
 
-  Expression* condition() {
+  FilterExpression* condition() {
     const bool negates = take_sign("!");
-    Expression* test = nullptr;
+    FilterExpression* test = nullptr;
     if (take_sign("(")) {
       test = disjunction();
       close(")");
@@ -238,23 +241,23 @@ class PathParser {
   }
 
   // Returns `left` if no comparison follows.
-  Expression* comparison(Expression* left) {
+  FilterExpression* comparison(FilterExpression* left) {
     for (const Comparison& row : kComparisons) {
       if (!take_sign(row.sign)) continue;
-      Expression* const right = operand();
+      FilterExpression* const right = operand();
       if (left->kind > Op::kQuery || right->kind > Op::kQuery) refuse("a test cannot be compared");
       return row.swaps ? make(row.op, right, left) : make(row.op, left, right);
     }
     return left;
   }
 
-  Expression* operand() {
+  FilterExpression* operand() {
     if (const bool is_relative = take("@"); is_relative || take("$")) {
-      const Segment* const first = segments();
-      return work_.make(Expression{.kind = Op::kQuery,
-                                   .segments = first,
-                                   .is_relative = is_relative,
-                                   .is_singular = is_singular(first)});
+      const PathSegment* const first = segments();
+      return work_.make(FilterExpression{.kind = Op::kQuery,
+                                         .segments = first,
+                                         .is_relative = is_relative,
+                                         .is_singular = is_singular(first)});
     }
     for (const Function& function : kFunctions) {
       if (take(function.opening)) return nested([&] { return call(function.op); });
@@ -262,7 +265,8 @@ class PathParser {
     return constant();
   }
 
-  [[gnu::noinline]] Expression* constant() {  // its Buffer stays out of the frames that recurse
+  [[gnu::noinline]] FilterExpression*
+  constant() {  // its Buffer stays out of the frames that recurse
     if (take("true")) return literal(kPackedTrue);
     if (take("false")) return literal(kPackedFalse);
     if (take("null")) return literal(kPackedNull);
@@ -276,10 +280,10 @@ class PathParser {
     return literal(packed.bytes());
   }
 
-  Expression* call(Op op) {
+  FilterExpression* call(Op op) {
     const auto argument = [&] {
       skip_blanks();
-      Expression* const given = operand();
+      FilterExpression* const given = operand();
       if (op == Op::kCount || op == Op::kValue) {
         if (given->kind != Op::kQuery) refuse("this function takes a query");
       } else if (given->kind > Op::kQuery || !given->is_singular) {
@@ -287,10 +291,10 @@ class PathParser {
       }
       return given;
     };
-    Expression* const first = argument();
+    FilterExpression* const first = argument();
     const bool takes_two = op == Op::kMatch || op == Op::kSearch;
     if (takes_two && !take_sign(",")) expect_one_of("','");
-    Expression* const result = make(op, first, takes_two ? argument() : nullptr);
+    FilterExpression* const result = make(op, first, takes_two ? argument() : nullptr);
     close(")");
     return result;
   }

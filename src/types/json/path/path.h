@@ -31,25 +31,25 @@ enum class Dialect : uint8_t {
   kValkey,
 };
 
-struct Expression;
+struct FilterExpression;
 
-struct Selector {
+struct PathSelector {
   enum class Kind : uint8_t { kName, kIndex, kWildcard, kSlice, kFilter };
   Kind kind;
   Bytes name = {};
   std::optional<int64_t> start = {}, end = {};  // an index is its `start`
   int64_t step = 1;
-  const Expression* filter = nullptr;
-  const Selector* next = nullptr;  // in the same brackets
+  const FilterExpression* filter = nullptr;
+  const PathSelector* next = nullptr;  // in the same brackets
 };
 
-struct Segment {
-  const Selector* selectors;
+struct PathSegment {
+  const PathSelector* selectors;
   bool descends = false;  // ..
-  const Segment* next = nullptr;
+  const PathSegment* next = nullptr;
 };
 
-struct Expression {
+struct FilterExpression {
   enum class Kind : uint8_t {
     // These have a value, or none. A query is also a test.
     kLiteral,
@@ -70,17 +70,17 @@ struct Expression {
     kOr,
   };
   Kind kind;
-  const Expression* operands = nullptr;
-  const Expression* next = nullptr;  // operand of the same expression
+  const FilterExpression* operands = nullptr;
+  const FilterExpression* next = nullptr;  // operand of the same expression
   Node literal = {};
-  const Segment* segments = nullptr;
+  const PathSegment* segments = nullptr;
   bool is_relative = false;  // the query begins with @
   bool is_singular = true;   // it has at most one value
 };
 
 struct Path {
-  const Segment* segments = nullptr;
-  const Segment* last = nullptr;
+  const PathSegment* segments = nullptr;
+  const PathSegment* last = nullptr;
   bool is_legacy = false;
   bool is_singular = true;  // it has only single names and indexes
   bool is_plain = true;     // it is singular, and spelled so that Redis and Valkey read it alike
@@ -98,14 +98,14 @@ class MatchVisitor {
  public:
   template <typename Visit>
   MatchVisitor(const Visit& visit)
-      : visit_(&visit), call_([](const void* its_visit, const Place& match) {
+      : visit_(&visit), call_([](const void* its_visit, const Location& match) {
           (*static_cast<const Visit*>(its_visit))(match);
         }) {}
-  void operator()(const Place& match) const { call_(visit_, match); }
+  void operator()(const Location& match) const { call_(visit_, match); }
 
  private:
   const void* visit_;
-  void (*call_)(const void*, const Place&);
+  void (*call_)(const void*, const Location&);
 };
 
 enum class Keep : uint8_t { kAll, kDistinct, kOutermost };  // the outermost are distinct too
@@ -113,7 +113,7 @@ enum class Keep : uint8_t { kAll, kDistinct, kOutermost };  // the outermost are
 // Visits what the path selects in the RFC's order, until the Work fails. That takes no memory,
 // unless the path may select what `keep` leaves out. With `until`, it ends before that segment.
 void each_match(const Path& path, Node root, Work& work, Keep keep, MatchVisitor visit,
-                const Segment* until = nullptr);
+                const PathSegment* until = nullptr);
 Nodes select_values(const Path& path, Node root, Work& work);
 Matches select(const Path& path, Node root, Work& work, Keep keep = Keep::kAll);
 

@@ -15,12 +15,12 @@ void try_path(Bytes text) {
   const Path path = parse_path(text, work);
   const Matches matches = select(path, Node(document.data()), work);
   ASSERT(!path.is_singular || matches.size() <= 1);
-  for (const Place* place : matches) {
-    for (; place->parent != nullptr; place = place->parent) {
-      const Node around = place->parent->value;
-      const auto found = around.is(Kind::kArray) ? work.element(around, place->index)
-                                                 : work.member(around, place->name());
-      ASSERT(found && found->value.begin() == place->value.begin());
+  for (const Location* location : matches) {
+    for (; location->parent != nullptr; location = location->parent) {
+      const Node around = location->parent->value;
+      const auto found = around.is(Kind::kArray) ? work.element(around, location->index)
+                                                 : work.member(around, location->name());
+      ASSERT(found && found->value.begin() == location->value.begin());
     }
   }
 }
@@ -35,7 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   try_path(input);
   constexpr Bytes kOfPatterns[] = {"\\", "w", "p", "x", "Q", "E", "[", "]",      ":",
                                    "^",  "(", ")", "{", "}", ",", "1", "{1001}", "\xc3"};
-  translate_pattern(Expression::Kind::kPattern, spelled(input.substr(0, 12), kOfPatterns),
+  translate_pattern(FilterExpression::Kind::kPattern, spelled(input.substr(0, 12), kOfPatterns),
                     zones_of("ë"));
   for (const Bytes part : {input, input.substr(0, 2), input.substr(0, 3), input.substr(0, 6)}) {
     for (const char* before : {"$..[", "$..[?@", "$..[?1=="})

@@ -18,7 +18,7 @@ std::string selected(Bytes path, Bytes text = kShelf) {
   std::string shown;
   const Matches matches = select(parse_path(path, work), Node(document.data()), work);
   if (work.failed()) return work.error();
-  for (const Place* match : matches) shown += (shown.empty() ? "" : " ") + text_of(match->value);
+  for (const Location* match : matches) shown += (shown.empty() ? "" : " ") + text_of(match->value);
   return shown;
 }
 

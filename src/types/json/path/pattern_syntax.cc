@@ -13,11 +13,11 @@ namespace {
 
 class PatternTranslator {
  public:
-  PatternTranslator(Expression::Kind how, Bytes pattern, UnicodeZones zones)
+  PatternTranslator(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones)
       : rest_(pattern),
         zones_(zones),
-        is_of_rfc_(how != Expression::Kind::kPattern),
-        is_offset_fixed_(how == Expression::Kind::kMatch || pattern.starts_with('^')) {}
+        is_of_rfc_(how != FilterExpression::Kind::kPattern),
+        is_offset_fixed_(how == FilterExpression::Kind::kMatch || pattern.starts_with('^')) {}
 
   TranslatedPattern translate() {
     while (!rest_.empty() && has_room()) {
@@ -155,7 +155,7 @@ class PatternTranslator {
 
 }  // namespace
 
-TranslatedPattern translate_pattern(Expression::Kind how, Bytes pattern, UnicodeZones zones) {
+TranslatedPattern translate_pattern(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones) {
   return PatternTranslator(how, pattern, zones).translate();
 }
 

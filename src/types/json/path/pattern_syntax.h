@@ -44,6 +44,6 @@ struct TranslatedPattern {
 };
 
 // `how` is kMatch, kSearch or kPattern. The result is right for texts within these zones.
-TranslatedPattern translate_pattern(Expression::Kind how, Bytes pattern, UnicodeZones zones);
+TranslatedPattern translate_pattern(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones);
 
 }  // namespace cobnut::json

@@ -19,7 +19,8 @@ void refuse_large_pattern(Work& work) {
 
 }  // namespace
 
-Patterns::Compiled Patterns::compile(Expression::Kind how, Bytes pattern, UnicodeZones zones) {
+Patterns::Compiled Patterns::compile(FilterExpression::Kind how, Bytes pattern,
+                                     UnicodeZones zones) {
   const TranslatedPattern source = translate_pattern(how, pattern, zones);
   Compiled compiled{how, pattern, source.depends_on_zones ? zones : 0, source.cost};
   if (source.is_too_large) return refuse_large_pattern(work_), compiled;
@@ -39,7 +40,8 @@ Patterns::Compiled Patterns::compile(Expression::Kind how, Bytes pattern, Unicod
   return compiled;
 }
 
-const Patterns::Compiled& Patterns::compiled_for(Expression::Kind how, Bytes pattern, Bytes text) {
+const Patterns::Compiled& Patterns::compiled_for(FilterExpression::Kind how, Bytes pattern,
+                                                 Bytes text) {
   for (Compiled& each : compiled_) {
     if (each.how != how || each.pattern != pattern) continue;
     const UnicodeZones zones = each.zones == 0 ? 0 : each.zones | zones_of(text);
@@ -50,7 +52,7 @@ const Patterns::Compiled& Patterns::compiled_for(Expression::Kind how, Bytes pat
   return compiled_.emplace_back(compile(how, pattern, zones_of(text)));
 }
 
-bool Patterns::matches(Expression::Kind how, Bytes pattern, Bytes text) {
+bool Patterns::matches(FilterExpression::Kind how, Bytes pattern, Bytes text) {
   if (pattern.size() > kPatternBytesMax)
     return work_.fail("ERR a pattern of the path is longer than " +
                       std::to_string(kPatternBytesMax) + " bytes");
@@ -58,7 +60,8 @@ bool Patterns::matches(Expression::Kind how, Bytes pattern, Bytes text) {
   const Compiled& compiled = compiled_for(how, pattern, text);
   if (!work_.spend(compiled.cost.steps_for(text.size())) || compiled.program == nullptr)
     return false;
-  const RE2::Anchor anchor = how == Expression::Kind::kMatch ? RE2::ANCHOR_BOTH : RE2::UNANCHORED;
+  const RE2::Anchor anchor =
+      how == FilterExpression::Kind::kMatch ? RE2::ANCHOR_BOTH : RE2::UNANCHORED;
   return compiled.program->Match({text.data(), text.size()}, 0, text.size(), anchor, nullptr, 0);
 }
 

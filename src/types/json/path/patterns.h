@@ -20,18 +20,18 @@ class Patterns {
 
   // `how` is kMatch or kSearch with a pattern by RFC 9485, or kPattern. An invalid pattern matches
   // nothing.
-  bool matches(Expression::Kind how, Bytes pattern, Bytes text);
+  bool matches(FilterExpression::Kind how, Bytes pattern, Bytes text);
 
  private:
   struct Compiled {
-    Expression::Kind how;
+    FilterExpression::Kind how;
     Bytes pattern;
     UnicodeZones zones = 0;  // it is right for texts within these. 0: for all
     PatternCost cost = {};
     std::shared_ptr<const re2::RE2> program = {};  // nullptr: it is invalid
   };
-  const Compiled& compiled_for(Expression::Kind how, Bytes pattern, Bytes text);
-  Compiled compile(Expression::Kind how, Bytes pattern, UnicodeZones zones);
+  const Compiled& compiled_for(FilterExpression::Kind how, Bytes pattern, Bytes text);
+  Compiled compile(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones);
 
   Work& work_;
   std::vector<Compiled> compiled_;

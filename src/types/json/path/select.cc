@@ -13,7 +13,7 @@ namespace {
 // Where a walk ends, and what it has found there.
 struct Goal {
   const MatchVisitor* visit = nullptr;  // nullptr: it only counts
-  const Segment* until = nullptr;
+  const PathSegment* until = nullptr;
   size_t enough = SIZE_MAX;
   size_t count = 0;
   Node last = {};
@@ -28,17 +28,17 @@ class Walk {
         work_(work),
         patterns_(work) {}
 
-  bool visit(const Segment* segment, const Place& place, Goal& goal) {
+  bool visit(const PathSegment* segment, const Location& location, Goal& goal) {
     if (!work_.spend(1)) return false;
     if (segment == goal.until) {
-      if (goal.visit != nullptr) (*goal.visit)(place);
-      goal.last = place.value;
+      if (goal.visit != nullptr) (*goal.visit)(location);
+      goal.last = location.value;
       return ++goal.count < goal.enough;
     }
-    if (!place.value.is_container() && !tests_itself(*segment, place.value)) return true;
+    if (!location.value.is_container() && !tests_itself(*segment, location.value)) return true;
     if (++depth_ > kWalkDepthMax)
       work_.fail("ERR the path and its filters lead deeper than " + std::to_string(kWalkDepthMax));
-    const bool goes_on = visit_children(*segment, place, goal);
+    const bool goes_on = visit_children(*segment, location, goal);
     depth_--;
     return goes_on;
   }
@@ -46,46 +46,47 @@ class Walk {
  private:
   // Each nested filter may begin at the root again, so the document's depth does not bound this.
   static constexpr int kWalkDepthMax = 512;
-  using Op = Expression::Kind;
+  using Op = FilterExpression::Kind;
 
-  bool tests_itself(const Segment& segment, Node value) const {
+  bool tests_itself(const PathSegment& segment, Node value) const {
     return as_valkey_ && segment.selectors->filter != nullptr && !value.is(Kind::kArray);
   }
 
-  bool visit_children(const Segment& segment, const Place& place, Goal& goal) {
+  bool visit_children(const PathSegment& segment, const Location& location, Goal& goal) {
     const auto go_on = [&](const Child& child) {
-      return visit(segment.next, place.below(child), goal);
+      return visit(segment.next, location.below(child), goal);
     };
-    for (const Selector* each = segment.selectors; each != nullptr; each = each->next) {
-      const bool goes_on =
-          tests_itself(segment, place.value)
-              ? !holds(*segment.selectors->filter, place.value) || visit(segment.next, place, goal)
-              : each_selected(*each, place.value, go_on);
+    for (const PathSelector* each = segment.selectors; each != nullptr; each = each->next) {
+      const bool goes_on = tests_itself(segment, location.value)
+                               ? !holds(*segment.selectors->filter, location.value) ||
+                                     visit(segment.next, location, goal)
+                               : each_selected(*each, location.value, go_on);
       if (!goes_on || !work_.spend(1)) return false;
     }
-    if (!segment.descends || !place.value.is_container()) return true;
-    return each_child(
-        place.value, [&](const Child& child) { return visit(&segment, place.below(child), goal); });
+    if (!segment.descends || !location.value.is_container()) return true;
+    return each_child(location.value, [&](const Child& child) {
+      return visit(&segment, location.below(child), goal);
+    });
   }
 
   template <typename Visit>
-  bool each_selected(const Selector& selector, Node container, const Visit& go_on) {
+  bool each_selected(const PathSelector& selector, Node container, const Visit& go_on) {
     const bool is_array = container.is(Kind::kArray);
     std::optional<Child> found;
     switch (selector.kind) {
-      case Selector::Kind::kName:
+      case PathSelector::Kind::kName:
         if (!is_array) found = work_.member(container, selector.name);
         break;
-      case Selector::Kind::kIndex:
+      case PathSelector::Kind::kIndex:
         if (!is_array) break;
         if (const int64_t index = from_front(*selector.start, container); index >= 0 || as_redis_)
           found = work_.element(container, static_cast<uint64_t>(std::max<int64_t>(index, 0)));
         break;
-      case Selector::Kind::kSlice:
+      case PathSelector::Kind::kSlice:
         return !is_array || selector.step == 0 || each_in_slice(selector, container, go_on);
-      case Selector::Kind::kWildcard:
+      case PathSelector::Kind::kWildcard:
         return each_child(container, go_on);
-      case Selector::Kind::kFilter:
+      case PathSelector::Kind::kFilter:
         return each_child(container, [&](const Child& child) {
           return holds(*selector.filter, child.value) ? go_on(child) : !work_.failed();
         });
@@ -98,7 +99,7 @@ class Walk {
   }
 
   template <typename Visit>
-  bool each_in_slice(const Selector& slice, Node array, const Visit& go_on) {
+  bool each_in_slice(const PathSelector& slice, Node array, const Visit& go_on) {
     const int64_t count = array.count(), back = slice.step < 0;
     const auto bound = [&](std::optional<int64_t> index, bool is_upper) {
       return index ? std::clamp<int64_t>(from_front(*index, array) + back, 0, count)
@@ -129,19 +130,19 @@ class Walk {
 
   // ---- filters
 
-  Goal run(const Expression& query, Node current, size_t enough) {
+  Goal run(const FilterExpression& query, Node current, size_t enough) {
     Goal goal{.enough = enough};
-    visit(query.segments, place_of_root(query.is_relative ? current : root_), goal);
+    visit(query.segments, root_location(query.is_relative ? current : root_), goal);
     return goal;
   }
 
-  bool holds(const Expression& test, Node current) {
+  bool holds(const FilterExpression& test, Node current) {
     if (!work_.spend(1)) return false;
     if (test.kind == Op::kQuery) return run(test, current, 1).count > 0;
     if (test.kind == Op::kNot) return !holds(*test.operands, current);
     if (test.kind == Op::kAnd || test.kind == Op::kOr) {
       const bool decides = test.kind == Op::kOr;
-      for (const Expression* each = test.operands; each != nullptr; each = each->next) {
+      for (const FilterExpression* each = test.operands; each != nullptr; each = each->next) {
         if (holds(*each, current) == decides) return decides;
       }
       return !decides;
@@ -154,7 +155,7 @@ class Walk {
   }
 
   // As in Redis, != says that no values are equal, and not that some differ.
-  [[gnu::noinline]] bool holds_for_any(const Expression& test, Node current) {
+  [[gnu::noinline]] bool holds_for_any(const FilterExpression& test, Node current) {
     const bool negates = test.kind == Op::kUnequal;
     const Op op = negates ? Op::kEqual : test.kind;
     return negates != any_value(*test.operands, current, [&](Node a) {
@@ -164,19 +165,19 @@ class Walk {
   }
 
   template <typename Test>
-  bool any_value(const Expression& operand, Node current, const Test& passes) {
+  bool any_value(const FilterExpression& operand, Node current, const Test& passes) {
     if (operand.is_singular) {
       char number[kScalarRoom];
       const Node only = value(operand, current, number);
       return only && passes(only);
     }
     Goal goal;
-    const auto end_if_passed = [&](const Place& match) {
+    const auto end_if_passed = [&](const Location& match) {
       if (passes(match.value)) goal.enough = 0;
     };
     const MatchVisitor visitor(end_if_passed);
     goal.visit = &visitor;
-    visit(operand.segments, place_of_root(operand.is_relative ? current : root_), goal);
+    visit(operand.segments, root_location(operand.is_relative ? current : root_), goal);
     return goal.enough == 0;
   }
 
@@ -199,7 +200,7 @@ class Walk {
   }
 
   // A result that is computed goes into `number`.
-  Node value(const Expression& expression, Node current, char* number) {
+  Node value(const FilterExpression& expression, Node current, char* number) {
     const auto result = [&](size_t count) { return put_integer(number, count), Node(number); };
     if (expression.kind == Op::kLiteral) return expression.literal;
     if (expression.kind == Op::kQuery) {
@@ -228,7 +229,7 @@ class Walk {
 bool may_select_unwanted(const Path& path, Keep keep) {
   if (keep == Keep::kAll || path.is_singular) return false;
   int descents = 0;
-  for (const Segment* each = path.segments; each != nullptr; each = each->next) {
+  for (const PathSegment* each = path.segments; each != nullptr; each = each->next) {
     if (each->selectors->next != nullptr) return true;
     descents +=
         each->descends + (path.dialect == Dialect::kValkey && each->selectors->filter != nullptr);
@@ -238,19 +239,19 @@ bool may_select_unwanted(const Path& path, Keep keep) {
 
 // Walks twice, so that it has to remember only the address of each match.
 void each_wanted_match(const Path& path, Node root, Work& work, Keep keep, MatchVisitor visit,
-                       const Segment* until) {
+                       const PathSegment* until) {
   std::pmr::vector<const char*> addresses(work.memory());
-  const auto remember = [&](const Place& match) { addresses.push_back(match.value.begin()); };
+  const auto remember = [&](const Location& match) { addresses.push_back(match.value.begin()); };
   work.refunded([&] { each_match(path, root, work, Keep::kAll, remember, until); });
   if (work.failed()) return;
   std::ranges::sort(addresses);
   std::pmr::vector<bool> is_seen(addresses.size(), false, work.memory());
-  const auto visit_if_wanted = [&](const Place& match) {
+  const auto visit_if_wanted = [&](const Location& match) {
     const auto found = std::ranges::lower_bound(addresses, match.value.begin());
     const auto number = static_cast<size_t>(found - addresses.begin());
     if (is_seen[number]) return;
     is_seen[number] = true;
-    for (const Place* around = match.parent; around != nullptr && keep == Keep::kOutermost;
+    for (const Location* around = match.parent; around != nullptr && keep == Keep::kOutermost;
          around = around->parent) {
       if (std::ranges::binary_search(addresses, around->value.begin())) return;
     }
@@ -262,29 +263,29 @@ void each_wanted_match(const Path& path, Node root, Work& work, Keep keep, Match
 }  // namespace
 
 void each_match(const Path& path, Node root, Work& work, Keep keep, MatchVisitor visit,
-                const Segment* until) {
+                const PathSegment* until) {
   if (may_select_unwanted(path, keep))
     return each_wanted_match(path, root, work, keep, visit, until);
-  const auto visit_and_count = [&](const Place& match) {
+  const auto visit_and_count = [&](const Location& match) {
     visit(match);
-    if (match.kept == nullptr) work.spend_place();  // or else keep() has counted it
+    if (match.kept == nullptr) work.spend_location();  // or else keep() has counted it
   };
   const MatchVisitor visitor(visit_and_count);
   Goal goal{&visitor, until};
-  Walk(root, path.dialect, work).visit(path.segments, place_of_root(root), goal);
+  Walk(root, path.dialect, work).visit(path.segments, root_location(root), goal);
 }
 
 Nodes select_values(const Path& path, Node root, Work& work) {
   Nodes values(work.memory());
   each_match(path, root, work, Keep::kAll,
-             [&](const Place& match) { values.push_back(match.value); });
+             [&](const Location& match) { values.push_back(match.value); });
   return values;
 }
 
 Matches select(const Path& path, Node root, Work& work, Keep keep) {
   Matches matches(work.memory());
   each_match(path, root, work, keep,
-             [&](const Place& match) { matches.push_back(work.keep(match)); });
+             [&](const Location& match) { matches.push_back(work.keep(match)); });
   return matches;
 }
 

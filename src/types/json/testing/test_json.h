@@ -11,14 +11,14 @@
 
 namespace cobnut::json {
 
-inline std::string packed(Bytes text, const PackHow& how = {}) {
+inline std::string packed(Bytes text, const PackOptions& how = {}) {
   Buffer out;
   ASSERT(pack(text, how, out).ok());
   return std::string(out.bytes());
 }
 
 // The text as it is printed, or the error.
-inline std::string reprinted(Bytes text, const PackHow& how = {}) {
+inline std::string reprinted(Bytes text, const PackOptions& how = {}) {
   Buffer out;
   const Result<uint32_t> depth = pack(text, how, out);
   return depth.ok() ? text_of(Node(out.data())) : depth.error();
