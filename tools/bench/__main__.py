@@ -25,22 +25,23 @@ from typing import Any
 
 from tests.harness import ROOT, resp
 
-from . import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large, load,
-               log_disk, log_rename, log_rows, maps, memory, observe, pages, replicas, report, snapshot, stores, tls,
-               upkeep)
+from .clients import load
+from .clients.load import CLIENTS, LOAD_CORE, SERVER_CORE, R
+from .clients.log_writes import Writer
 from .compare import comparison
 from .compare.run import Run
-from .figures import Table
-from .hosts import rows as host_rows
-from .hosts.setting import Setting as HostSetting
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
-from .load import CLIENTS, LOAD_CORE, SERVER_CORE, R
-from .log_writes import Writer
-from .placed_rows import PlacedRows
-from .search import rows as search_rows
-from .search.setting import Setting
-from .tier import rows as tier_rows
-from .tier.setting import Setting as TierSetting
+from .report import pages, judged
+from .report.figures import Table
+from .report.placed_rows import PlacedRows
+from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
+                   log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
+from .rows.hosts import rows as host_rows
+from .rows.hosts.setting import Setting as HostSetting
+from .rows.search import rows as search_rows
+from .rows.search.setting import Setting
+from .rows.tier import rows as tier_rows
+from .rows.tier.setting import Setting as TierSetting
 
 KEYS = 1_000_000
 ROUNDS = 3
@@ -129,10 +130,10 @@ class Bench:
     def row(self, figure: str, ours: str, other: str, ratio: float, must: float | None, aim: float | None,
             beside_peer: bool = True) -> None:
         """Prints one line of the table; ratio is what must and aim speak of."""
-        if beside_peer and not report.judges_ratios:
+        if beside_peer and not judged.judges_ratios:
             must = aim = None
         cells = [figure, ours, other, f"{ratio:.2f}" if ratio < 10 else f"{ratio:.0f}",
-                 f"{must or ''}", f"{aim or ''}", report.verdict(ratio, must, aim)]
+                 f"{must or ''}", f"{aim or ''}", judged.verdict(ratio, must, aim)]
         print("| " + " | ".join(cells) + " |", flush=True)
 
     def run_load(self, server: Metered, command: Sequence[str], pipeline: int, operations: int, clients: int = CLIENTS,
@@ -207,7 +208,7 @@ class Bench:
         tables = measure(self.alone)
         print(f"\n{pages.for_terminal(tables)}", flush=True)
         if self.options.write_docs:
-            page = pages.write_section(name, tables, report.machine(), command_of(self.options), Path(ROOT))
+            page = pages.write_section(name, tables, judged.machine(), command_of(self.options), Path(ROOT))
             print(f"\nwrote {page}")
 
     def third_kind(self) -> Kind | None:
@@ -215,11 +216,11 @@ class Bench:
         return None if self.options.peer else fetched_valkey()
 
     def run(self) -> None:
-        print(f"ours is {self.ours.name}, beside {self.peer.name}, on {report.machine()}; "
+        print(f"ours is {self.ours.name}, beside {self.peer.name}, on {judged.machine()}; "
               f"median of {self.options.rounds} rounds of {load.SLICES} runs (P=1: three times as many); "
               f"{self.keys} keys{' (quick)' if self.options.quick else ''}")
         print(f"ours: cobnut {' '.join(self.ours.flags())}\n")
-        print(f"| figure | ours | {report.peer_name} | ratio | must | aim | verdict |\n" + "|---" * 7 + "|")
+        print(f"| figure | ours | {judged.peer_name} | ratio | must | aim | verdict |\n" + "|---" * 7 + "|")
         for data in ("strings", "counters", "types"):
             self.cpu_rows(data, [row for row in CPU_ROWS if row[3] == data])
         if self.ours.is_cobnut:
@@ -365,7 +366,7 @@ def main() -> int:
             compare(options)
         else:
             peer = Kind(options.peer or "redis")
-            report.peer_name, report.judges_ratios = peer.name, not options.peer
+            judged.peer_name, judged.judges_ratios = peer.name, not options.peer
             Bench(options, ours_of(options), peer).run()
     except (AssertionError, RuntimeError, OSError) as error:
         print(f"bench: {error}", file=sys.stderr)

@@ -21,9 +21,9 @@ from collections.abc import Iterator, Sequence
 
 from tests.harness import ROOT, reserved_ports
 
-from . import bloom_rows, cluster, documents, json_rows, maps, stores
-from .exchanges import LIMITER
 from .kinds import Kind, Metered, cobnut, key
+from .rows import bloom_rows, cluster, documents, json_rows, maps, stores
+from .rows.exchanges import LIMITER
 
 KEYS = 100_000
 LOADED_KEYS = 2000  # few, since the instructions of their loading vary from run to run

@@ -13,9 +13,10 @@ import tempfile
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import load, pages, report
-from .cores import SOCKET_US
-from .figures import Figure, Table
+from .clients import load
+from .report import pages, judged
+from .report.figures import Figure, Table
+from .rows.cores import SOCKET_US
 
 CORES = (16, 64)
 SHARDS = (256, 512, 1024, 2048, 4096)
@@ -135,7 +136,7 @@ def main() -> int:
     if min(options.cores) < 2:
         parser.error("--cores must be at least 2")
     try:
-        print(f"The costs are measured on {report.machine()}.",
+        print(f"The costs are measured on {judged.machine()}.",
               *(pages.markdown(table, ()) for table in sweep(options)), sep="\n\n")
     except (RuntimeError, OSError) as error:
         print(f"cores_model: {error}", file=sys.stderr)

@@ -9,12 +9,13 @@ from xml.etree import ElementTree
 
 from tests.harness import ROOT
 
-from . import cores, pages, plot
-from .figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
-from .hosts import rows as host_rows, shard_rows
-from .search import curves, rows
-from .search.setting import Result
-from .tier import cost_rows, rows as tier_rows
+from .report import pages, plot
+from .report.figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
+from .rows import cores
+from .rows.hosts import rows as host_rows, shard_rows
+from .rows.search import curves, rows
+from .rows.search.setting import Result
+from .rows.tier import cost_rows, rows as tier_rows
 
 SVG = "{http://www.w3.org/2000/svg}"
 COMPARISON = Comparison(["Cobnut 1.0", "A & <B> 2.0"], [

@@ -7,11 +7,12 @@ from typing import NamedTuple
 
 from tests.harness import certificates
 
-from .. import cores, exchanges, large, load, tls
-from ..figures import Figure, Limits, Table
+from ..clients import load
+from ..clients.load import R
+from ..clients.log_writes import Writer
 from ..kinds import Metered
-from ..load import R
-from ..log_writes import Writer
+from ..report.figures import Figure, Limits, Table
+from ..rows import cores, exchanges, large, tls
 from .run import VALUE_BYTES, Run, say
 
 CPU = "µs of server CPU per operation"

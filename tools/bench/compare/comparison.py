@@ -1,9 +1,10 @@
 """Measures all parts of a comparison. They are sized so that three servers take about twenty-five minutes."""
 from collections.abc import Callable
 
-from .. import load, report
-from ..figures import Comparison, Table
+from ..clients import load
 from ..kinds import KEY_BYTES
+from ..report import judged
+from ..report.figures import Comparison, Table
 from . import commands, features, footprint, persistence, replication
 from .run import VALUE_BYTES, Run, say
 
@@ -25,4 +26,4 @@ def measure(run: Run, command: str, is_whole: bool) -> Comparison:
         tables += part(run)
     default_load = (f"One server thread, {load.CLIENTS} clients, {run.keys:,} keys of {KEY_BYTES} bytes with "
                     f"{VALUE_BYTES}-byte values and no persistence, unless stated.")
-    return Comparison([kind.name for kind in run.kinds], tables, default_load, report.machine(), command, is_whole)
+    return Comparison([kind.name for kind in run.kinds], tables, default_load, judged.machine(), command, is_whole)

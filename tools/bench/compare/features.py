@@ -2,8 +2,9 @@
 import contextlib
 import statistics
 
-from .. import compression, load, maps, stores
-from ..figures import Figure, Table
+from ..clients import load
+from ..report.figures import Figure, Table
+from ..rows import compression, maps, stores
 from .run import Run
 
 

@@ -2,9 +2,10 @@
 import statistics
 from concurrent.futures import ThreadPoolExecutor
 
-from .. import hits, line_plot, memory
-from ..figures import LEAST, Figure, Limits, Table
 from ..kinds import KEY_BYTES
+from ..report import line_plot
+from ..report.figures import LEAST, Figure, Limits, Table
+from ..rows import hits, memory
 from .run import VALUE_BYTES, Run, say
 
 VALUE_SIZES = (8, VALUE_BYTES, 200, 1000)

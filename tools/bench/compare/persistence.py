@@ -1,8 +1,8 @@
 """What the append-only log and BGSAVE cost, and how long a restart takes."""
-from .. import log_disk, log_rows, snapshot
-from ..figures import Figure, Limits, Table
+from ..clients.log_writes import Writer, set_of
 from ..kinds import Kind
-from ..log_writes import Writer, set_of
+from ..report.figures import Figure, Limits, Table
+from ..rows import log_disk, log_rows, snapshot
 from .run import Run
 
 LOG_ROWS = {"log_everysec": "`appendfsync everysec`, pipeline depth 16",

@@ -2,8 +2,9 @@
 import contextlib
 import statistics
 
-from .. import backups, cluster, load, replicas
-from ..figures import NONE, Figure, Table
+from ..clients import load
+from ..report.figures import NONE, Figure, Table
+from ..rows import backups, cluster, replicas
 from .run import Run
 
 

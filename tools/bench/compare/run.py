@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
-from .. import load
+from ..clients import load
 from ..kinds import Kind, Metered
 
 VALUE_BYTES = 64
