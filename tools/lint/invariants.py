@@ -3,6 +3,7 @@
 
 - A rule cited in a comment, I7 or B4, is defined, and only once: in the table of one of RULE_PAGES, or by a line of the
   comment that opens a header: the number, two blanks, and what always holds.
+- src/INVARIANTS.md lists each series of rules with its file.
 - A .md file named in a comment exists, and no comment cites a section of another document by its number.
 - The table of src/LAYERS.md orders the folders of src/ as tools/lint/layers.py does.
 - The C++ that a page of src/ shows stands in the file that it names, and other files that it names in backquotes exist.
@@ -15,7 +16,7 @@ from collections.abc import Iterator
 import files
 from layers import LAYERS
 
-RULES = "src/README.md"
+RULES = "src/INVARIANTS.md"
 RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_drivers/follow/README.md",
               "src/search_service/README.md", "src/tier/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
@@ -40,6 +41,13 @@ def check_definitions(defined: list[tuple[str, str]]) -> Iterator[str]:
         if rule in first:
             yield f"{path}: {rule} is a rule of {first[rule]} already: take another letter"
         first.setdefault(rule, path)
+
+
+def check_index(defined: list[tuple[str, str]]) -> Iterator[str]:
+    series = {(rule[0], path.removeprefix("src/")) for rule, path in defined if path != RULES}
+    listed = set(re.findall(r"^\| ([A-Z]) \|.*\((.*)\) \|$", files.read(RULES), re.MULTILINE))
+    for letter, path in sorted(series ^ listed):
+        yield f"{RULES}: the index and {path} disagree about the series {letter}"
 
 
 def check_comments(path: str, text: str, known: set[str]) -> Iterator[str]:
@@ -87,7 +95,7 @@ def check_page(path: str) -> Iterator[str]:
 def main() -> int:
     defined = list(definitions())
     known = {rule for rule, _ in defined}
-    problems = [*check_definitions(defined), *check_layers()]
+    problems = [*check_definitions(defined), *check_index(defined), *check_layers()]
     for path in files.ours("src/*.md"):
         problems += check_page(path)
     for path in files.ours("src/*.h", "src/*.cc", "tests/*.h", "tests/*.cc"):
