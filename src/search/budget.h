@@ -1,11 +1,11 @@
 // The time and memory that one piece of work may use: a query, a merge, or the linking of a graph.
 //
 // Every loop whose length depends on the data or on the request calls step(). That is where the
-// owner lets others run: a query rests on its fiber, and a search thread serves its queues. So the
+// owner lets others run: a query yields on its fiber, and a search thread serves its queues. So the
 // caller of step() holds no mutex, and keeps nothing in a `thread_local` across it.
 //
 // The first failure is kept. All loops then end early, and what they return is void.
-// Owner: one thread. The class itself never rests and has no deadline.
+// Owner: one thread. The class itself never yields and has no deadline.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +33,7 @@ class Budget {
   }
 
   // A query counts all memory that grows with the data. False: the work has failed.
-  // It never rests. If the owner has to wait for that memory, it does so in the next step().
+  // It never yields. If the owner has to wait for that memory, it does so in the next step().
   bool take(size_t bytes) {
     bytes_ += bytes;
     if (bytes_ > kBytesMax) fail(kTooLarge);
@@ -57,7 +57,7 @@ class Budget {
  protected:
   static constexpr size_t kUnitsPerCheckpoint = 2000;  // 20 us
 
-  virtual void checkpoint() {}                          // may rest, and may fail()
+  virtual void checkpoint() {}                          // may yield, and may fail()
   void grant(size_t bytes) { bytes_granted_ = bytes; }  // Taking more brings a checkpoint.
   bool is_overdrawn() const { return bytes_ > bytes_granted_; }
 

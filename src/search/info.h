@@ -21,7 +21,7 @@ struct IndexStats;
 struct IndexState {
   bool backfilling = false;
   double backfill_progress = 1;  // from 0 to 1
-  bool out_of_memory = false;    // the backfill rests at maxmemory
+  bool out_of_memory = false;    // the backfill pauses at maxmemory
   double indexing_ms = 0;
   uint64_t uses = 0;
   std::array<bool, 4> dialects_used{};

@@ -46,8 +46,9 @@ class KeyReader {
   using Visit = std::function<void(size_t index, const StoredKey& key, bool may_differ)>;
 
   virtual ~KeyReader() = default;
-  // Visits those of `ids` that exist, in any order. It may rest between two visits, and fail the
-  // query's Budget. `visit` runs inside a shard and only copies. A step() in it does not rest.
+  // Visits those of `ids` that exist, in any order. It may yield between two visits, and fail the
+  // query's Budget. `visit` runs with a shard locked, and only copies. A step() in it does not
+  // yield.
   virtual void read(std::span<const KeyId> ids, Purpose purpose, const Visit& visit) = 0;
 };
 

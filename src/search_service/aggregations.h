@@ -1,6 +1,6 @@
-// Runs FT.AGGREGATE over the reach of a command, and turns results into cursors and pages.
+// Runs FT.AGGREGATE through the command's Coordinator, and turns results into cursors and pages.
 // An aggregation only looks at its input. A key counts as used when a client gets its row (X7).
-// Owner: the task. Every failure is the task's.
+// Owner: the task. Any error fails the task.
 #pragma once
 
 #include "search_service/coordinator.h"

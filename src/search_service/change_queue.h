@@ -38,13 +38,13 @@ class Backpressure {
 class ChangeQueue {
  public:
   using Documents = std::vector<search::Document>;
-  static constexpr size_t kChunkBytes = 256 << 10;  // a chunk takes no further batch
+  static constexpr size_t kChunkBytes = 256 << 10;  // a chunk of this size is full
 
   ChangeQueue(search::Index& index, MemoryBudget& memory, Backpressure& backpressure)
       : index_(index), memory_(memory), backpressure_(backpressure) {}
 
-  // Returns the number of the batch. The share of the index that so many `evicted` keys had counts
-  // as free at once, or else eviction would go too far.
+  // Returns the number of the batch. `evicted` is the number of evicted keys in it. Their share of
+  // the index counts as free at once, or else eviction would go too far.
   uint64_t append(Documents batch, size_t evicted = 0);
   uint64_t appended() const { return appended_.load(); }
   uint64_t published() const { return published_.load(); }
@@ -91,7 +91,7 @@ class ChangeQueue {
   MemoryBudget& memory_;
   Backpressure& backpressure_;
 
-  Mutex publishing_;  // before mutex_
+  Mutex publishing_;  // it is locked before mutex_
   mutable Mutex mutex_;
   std::deque<ChunkPointer> chunks_ GUARDED_BY(mutex_);
   SignalPointer progress_ GUARDED_BY(mutex_);

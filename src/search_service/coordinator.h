@@ -1,6 +1,6 @@
-// How far a command reaches. This class answers from this node, and search_service/cluster has one
-// that asks all masters. So the commands themselves know nothing of clusters.
-// Owner: the task. Every failure is the task's.
+// Gathers the results of a search command. This class answers from this node, and its subclass in
+// search_service/cluster asks all masters. So the commands themselves know nothing of clusters.
+// Owner: the task. Any error fails the task.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,7 @@ class Coordinator {
   explicit Coordinator(Task& task) : task_(task) {}
   virtual ~Coordinator() = default;
 
-  // Before a command changes or lists the catalog, and when it does not find an index there.
+  // Call it before changing or listing the catalog, and when an index is not found there.
   virtual void pull_catalog() {}
   virtual bool may_be_behind() const { return false; }  // a query then pulls it too
   virtual void push_catalog() {}                        // after a command has changed it
@@ -48,7 +48,7 @@ class Coordinator {
 std::unique_ptr<Coordinator> make_coordinator(Task& task);
 
 // The index with this name or alias. During the backfill of FT.ALTER it is the previous one, if
-// these words of a query cannot mean a new field. nullptr: there is none.
+// these arguments of a query cannot mean a new field. nullptr: there is none.
 IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query = {});
 
 }  // namespace cobnut::search_service

@@ -22,7 +22,7 @@ namespace cobnut::search_service {
 class Cursors {
  public:
   static constexpr size_t kPerIndexMax = 128;
-  // All cursors share these two.
+  // These two limits apply to all cursors together.
   static constexpr size_t kRowBytesMax = size_t{256} << 20;
   static constexpr size_t kNameBytesMax = size_t{128} << 20;
   static constexpr int64_t kIdleMsMax = 300'000;
@@ -55,7 +55,7 @@ class Cursors {
   std::optional<Page> read(const Owner& owner, int64_t id, size_t count, int64_t now_ms);
   bool close(const Owner& owner, int64_t id);
   void close_all(Bytes index);
-  void tend(int64_t now_ms);  // closes the idle ones, and frees the rows of the closed
+  void tend(int64_t now_ms);  // closes idle cursors, and frees the rows of closed ones
 
   size_t room_for_rows() const;  // in bytes
   size_t count() const;

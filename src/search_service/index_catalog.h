@@ -1,6 +1,6 @@
 // The definitions of indexes, as the data hold them: one group record "index:NAME" for each (X1).
-// Its value is a RESP array of a version, the number of aliases, these, and the canonical arguments
-// of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments.
+// Its value is a RESP array of a version, the number of aliases, the aliases, and the canonical
+// arguments of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments.
 //
 // An IndexCatalog is a copy of those records. Any thread may make one. A change REQUIRES that all
 // shards have been held since it was made or refreshed, and takes effect with Indexes::follow().
@@ -20,7 +20,8 @@
 namespace cobnut::search_service {
 
 struct CatalogEntry {
-  static constexpr uint64_t kFromRedis = 0;  // the version of what a replayed command has defined
+  // The version of an index that a replayed command has defined.
+  static constexpr uint64_t kFromRedis = 0;
 
   uint64_t version = 0;  // Unix us of the change, or more than all versions before it
   std::vector<std::string> aliases = {};
@@ -34,7 +35,7 @@ struct CatalogEntry {
 };
 
 // From aliases to the names of their indexes. Two nodes may give one alias to different indexes.
-// The least name then has it.
+// The index whose name sorts first then gets it.
 class Aliases {
  public:
   void add(const CatalogEntry& entry);
@@ -47,7 +48,8 @@ class Aliases {
 
 class IndexCatalog {
  public:
-  static constexpr size_t kIndexesMax = 1000;  // tombstones too, of which the oldest make room
+  // Tombstones count too. The oldest ones are removed to make room.
+  static constexpr size_t kIndexesMax = 1000;
   static constexpr size_t kEntryBytesMax = 1 << 20;
   using Entries = std::map<std::string, CatalogEntry, std::less<>>;
   using Names = std::set<std::string>;
@@ -55,7 +57,8 @@ class IndexCatalog {
   explicit IndexCatalog(Server& server) : server_(server) { refresh(nullptr); }
   // Decodes the records that others have changed. `effects` gets the changes that follow.
   void refresh(Effects* effects);
-  Names take_changed() { return std::exchange(changed_, {}); }  // since the last call
+  // Returns the names that have changed since the last call.
+  Names take_changed() { return std::exchange(changed_, {}); }
 
   const Entries& entries() const { return entries_; }
   // By the name of an index, or else by an alias. nullptr: there is none.

@@ -25,7 +25,7 @@ class PacedBudget final : public search::Budget {
   Task& task_;
 };
 
-constexpr size_t kRowsAtOnce = 16;  // whose shards a query shares in one step
+constexpr size_t kRowsAtOnce = 16;  // a query locks the shards of this many rows in one step
 
 Timestamp timestamp_of_read(const Task& task, std::span<Shard* const> shards) {
   int64_t clock_ms = INT64_MIN;
@@ -145,7 +145,7 @@ void IndexView::index_all_keys() {
   snapshot_ = search::Overlay(empty, empty.snapshot()).add(documents, task_);
 }
 
-// ---- questions
+// ---- queries
 
 search::ResultRows IndexView::find(const search::Selection& selection, const search::Slots* slots,
                                    RowAccess access) {

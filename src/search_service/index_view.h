@@ -1,5 +1,5 @@
 // What one query sees of an index of this node: a snapshot with every write that was acknowledged
-// before, and the keys behind it (X4). Owner: the task. Every failure is the task's.
+// before, and the keys behind it (X4). Owner: the task. Any error fails the task.
 #pragma once
 
 #include <vector>
@@ -33,11 +33,11 @@ class IndexView final : private search::KeyReader {
  private:
   struct Reads {
     std::span<const search::KeyId> ids;
-    std::span<const size_t> left;  // places in `ids`, by position
+    std::span<const size_t> left;  // indexes into `ids`, sorted by position
     Purpose purpose;
     const Visit& visit;
-    bool are_loaded = false;            // these keys were put off, and their use is noted
-    std::vector<size_t> deferred = {};  // places of cold keys, whose loads are in `ahead`
+    bool are_loaded = false;            // these keys were deferred, and their use is noted
+    std::vector<size_t> deferred = {};  // indexes of cold keys, whose loads are in `ahead`
     ReadAhead ahead = {};
     std::vector<std::string> damaged = {};  // keys of the current shards
 
@@ -67,8 +67,8 @@ class IndexView final : private search::KeyReader {
   Task& task_;
   IndexPointer index_;
   search::IndexSnapshot snapshot_;
-  uint64_t batch_ = 0;           // the snapshot has the queue up to here, at least
-  bool writes_through_ = false;  // a covered map does
+  uint64_t batch_ = 0;           // the snapshot includes at least the batches up to this one
+  bool writes_through_ = false;  // a covered map has write-through
   bool touches_ = false;         // a row counts as a use of its key
   RequestWait request_wait_;
   ReadContext reading_{task_.server.counters[0]};  // it counts nothing there

@@ -37,7 +37,7 @@ bool only_adds_fields(const search::Definition& before, search::Definition after
   return after == before;
 }
 
-// MAP.FCALL cannot rest here. After about a millisecond it walks all keys instead.
+// MAP.FCALL cannot yield here. After about a millisecond it walks all keys instead.
 class ShortBudget final : public search::Budget {
   void checkpoint() override {
     if (--checkpoints_left_ == 0) fail("there are too many candidates");
@@ -224,7 +224,7 @@ void Indexes::relist(const Replacement& replacement) {
   current_.aliases.add(*after.entry);
 }
 
-// ---- questions
+// ---- queries
 
 bool Indexes::keeps_up_with(Bytes key) const {
   bool lags = false;

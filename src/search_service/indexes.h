@@ -1,5 +1,5 @@
-// All indexes of a server. They follow the catalog (X1), and hear every change of a key (X2).
-// The set changes only while all shards are held, so a writer reads it without a lock.
+// All indexes of a server. They follow the catalog (X1), and are notified of every change of a key
+// (X2). The set changes only while all shards are held, so a writer reads it without a lock.
 #pragma once
 
 #include <future>
@@ -22,12 +22,12 @@
 
 namespace cobnut::search_service {
 
-// The indexes of one moment.
+// The indexes that exist at one time.
 struct IndexSet {
   struct Named {
     std::shared_ptr<const CatalogEntry> entry = nullptr;
     IndexPointer index = nullptr;
-    IndexPointer previous = nullptr;  // from before FT.ALTER. It serves during the backfill
+    IndexPointer previous = nullptr;  // the index before FT.ALTER, which serves during the backfill
 
     bool has(const IndexPointer& one) const { return one == index || one == previous; }
   };
@@ -49,8 +49,8 @@ class Indexes final : public SearchIndexes, private ChangeListener {
 
   IndexCatalog& catalog(Effects* effects);  // for changes. REQUIRES: all shards are held
 
-  // As follow(), for a caller that changes no key before it unlocks the shards. So a new index
-  // hears all later writes, and may do without a backfill.
+  // As follow(), for a caller that changes no key before it unlocks the shards. So a new index gets
+  // all later writes, and may do without a backfill.
   void follow_command() { reconcile(Cause::kCommand); }
   void follow_options();  // REQUIRES: the thread may read them
 
@@ -96,16 +96,17 @@ class Indexes final : public SearchIndexes, private ChangeListener {
 
   mutable Mutex mutex_;
   IndexSet current_ GUARDED_BY(mutex_);
-  mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // of current_, or null
-  std::future<void> retiring_;                                       // of the main thread
+  mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // a copy of current_, or null
+  std::future<void> retiring_;                                       // only the main thread uses it
 
  public:
   Cursors cursors{server_.query_budget};
   Links links;
   PrivateSnapshots private_snapshots{server_};
-  std::atomic<uint64_t> pulled_epoch{UINT64_MAX};  // in which this master last pulled the catalog
-  std::vector<Scheduler> schedulers;               // by loop
-  Workers workers;                                 // last, since its threads use the others
+  // The role epoch in which this master last pulled the catalog.
+  std::atomic<uint64_t> pulled_epoch{UINT64_MAX};
+  std::vector<Scheduler> schedulers;  // by loop
+  Workers workers;                    // last, since its threads use the others
 };
 
 }  // namespace cobnut::search_service

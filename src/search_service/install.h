@@ -1,4 +1,4 @@
-// The one thing that the start of a server needs of this directory.
+// The entry point of this directory, which the server calls at its start.
 #pragma once
 
 namespace cobnut {

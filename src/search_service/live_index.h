@@ -63,15 +63,16 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   Stalls stalls() const;
   void retry_now() { retry_at_ms_.store(0); }
 
-  // -- the end. An index that has ended hears no more changes
+  // -- the end. An index that has ended gets no more changes
   enum class Lifecycle : uint8_t {
     kLive,
-    kSuperseded,  // by one with more fields. Its queries may finish
-    kDropped,     // or its keys were replaced. Its queries fail
+    kSuperseded,  // an index with more fields replaces it. Its queries may finish
+    kDropped,     // it was dropped, or its keys were replaced. Its queries fail
   };
   Lifecycle lifecycle() const { return lifecycle_.load(); }
   bool is_live() const { return lifecycle() == Lifecycle::kLive; }
-  void end(std::shared_ptr<LiveIndex> successor);  // or nullptr. REQUIRES: all shards are held
+  // `successor` may be nullptr. REQUIRES: all shards are held.
+  void end(std::shared_ptr<LiveIndex> successor);
   std::shared_ptr<LiveIndex> successor() const { return successor_; }  // REQUIRES: kSuperseded
 
   // -- for FT.INFO and INFO
@@ -106,7 +107,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   std::atomic<Lifecycle> lifecycle_{Lifecycle::kLive};
   std::shared_ptr<LiveIndex> successor_;
 
-  std::atomic<bool> is_walking_{false};  // who has set it owns walk_
+  std::atomic<bool> is_walking_{false};  // the thread that sets it owns walk_
   CoveredWalk walk_{*definition_, CoveredWalk::ColdReads::kAhead};
   std::atomic<size_t> backfilled_shards_;
   std::atomic<bool> has_missed_write_{false};  // so the backfill has to begin again

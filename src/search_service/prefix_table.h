@@ -47,7 +47,7 @@ class PrefixTable {
  private:
   struct Group {
     size_t length;
-    std::bitset<256> last_bytes = {};  // of its prefixes, also of removed ones
+    std::bitset<256> last_bytes = {};  // a filter, which keeps the bits of removed prefixes
     std::unordered_multimap<Bytes, LiveIndex*, KeyedHash> indexes = {};
   };
 

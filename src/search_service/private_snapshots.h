@@ -1,5 +1,5 @@
 // What the running transaction or script sees of the indexes: its own changes, which no other query
-// may see before it ends (X3). Each query adds only the changes since the one before.
+// may see before it ends (X3). Each query adds only the changes since the previous query.
 // Owner: the thread that holds all shards.
 #pragma once
 
@@ -28,7 +28,7 @@ class PrivateSnapshots {
  private:
   struct Kept {
     search::Overlay overlay;
-    size_t changes;  // how many of the transaction's it has
+    size_t changes;  // the overlay includes this many of the transaction's changes
   };
 
   std::optional<Kept> take_kept(const LiveIndex& index);

@@ -1,5 +1,5 @@
-// Decides when a vector field whose bytes are too coarse gets floats. They need more memory, and
-// must not cost a server its writes. Owner: the main thread.
+// Decides when a vector field switches from 8-bit codes, if they are too coarse, to floats. Floats
+// need more memory, and must not make the server refuse writes. Owner: the main thread.
 #pragma once
 
 #include <cstddef>

@@ -24,7 +24,7 @@ class Workers {
       : server_(server), backpressure_(backpressure), thread_count_(threads) {}
   ~Workers() { stop(); }
 
-  // They free the first indexes, and work on the second. It makes no system call. True: the next
+  // The threads will free `ended`, and work on `begun`. It makes no system call. True: the next
   // poll would be too late, so the caller should wake() them.
   bool replace(const List& ended, const List& begun);
   std::shared_ptr<const List> indexes() const;
@@ -34,7 +34,7 @@ class Workers {
 
   // Near this many used bytes, backfills wait for merges that save memory. 0: there is no limit.
   std::atomic<size_t> memory_limit{0};
-  // Nothing can be evicted or demoted, so backfills rest above the limit.
+  // Nothing can be evicted or demoted, so backfills pause above the limit.
   std::atomic<bool> is_limit_hard{false};
   bool is_over_hard_limit() const;
   bool is_out_of_memory() const;  // The same, and no merge can make room for a backfill.

@@ -43,7 +43,8 @@ class Store {
   const Type type = has_hashes                                   ? Type::kHash
                     : source.value_type == StoreValueType::kJson ? Type::kJson
                                                                  : Type::kString;
-  const bool takes_parts = source.is_sql() && source.save_sql.empty();  // of a row (O8)
+  // It can write parts of a row (O8).
+  const bool takes_parts = source.is_sql() && source.save_sql.empty();
   const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
   bool takes_over(uint64_t role_epoch) const { return writes() && taken_over.load() != role_epoch; }
   // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).
@@ -65,7 +66,7 @@ class Store {
   std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
   // The writer has tried all changes up to this number at least once.
   std::atomic<uint64_t> tried_number{0};
-  // The first change that it has put off: a delete that waits (O15), or a slow write.
+  // The first change that it has deferred: a delete that waits (O15), or a slow write.
   std::atomic<uint64_t> first_deferred{UINT64_MAX};
   // A delete is in a hurry for writes of this map, so the next sweep ignores write-delay.
   std::atomic<bool> is_awaited{false};
@@ -90,7 +91,7 @@ class Store {
   virtual std::string load_outage() const = 0;
   virtual std::string write_outage() const = 0;
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
-  virtual uint64_t ask_columns() = 0;                // anew. Returns the number of the question
+  virtual uint64_t ask_columns() = 0;  // reads them again. Returns the number of the query
   virtual bool has_answered_columns(uint64_t query) const = 0;  // or has failed to
   virtual bool begin_fill() = 0;                                // MAP.LOAD. False: it runs already
   virtual void retry() = 0;                                     // at once, also after it was fenced
@@ -171,7 +172,7 @@ class Stores {
   // The numbers of changes, which give the order of sending.
   uint64_t next_number() { return last_number_.fetch_add(1) + 1; }
   uint64_t last_number() const { return last_number_.load(); }
-  void note_number(uint64_t number);  // that a record has
+  void note_number(uint64_t number);  // a replayed record has this number
 
   // Scripts, by a hash of their name or text, that have filled an outbox with undeclared keys.
   void note_filled_by(uint64_t script, const Store& store);

@@ -74,16 +74,16 @@ struct RetryState {
 
 struct OutboxEntry {
   uint64_t number = 0;  // rises with each change of any key
-  // nullptr: a write-through change of a predecessor, which has travelled without its value
+  // nullptr: a write-through change of a predecessor, which was recorded without its value
   std::shared_ptr<const RowChange> change;
   bool is_through = false;
   std::string set_aside;  // why it waits for the operator; empty: it does not
 
-  // of this process alone
+  // -- These are local to this process.
   Position position = 0;
-  MapNumber map = kNoMap;  // whose store sends it; kNoMap: there is none
-  uint64_t order = 0;      // of sending: the number of its first change, or of its deletion
-  int64_t since_ms = 0;    // monotonic: since when the store lacks a change of the key
+  MapNumber map = kNoMap;  // the store of this map sends it; kNoMap: there is none
+  uint64_t order = 0;    // it is sent by this number: that of its first change, or of its deletion
+  int64_t since_ms = 0;  // monotonic: since when the store lacks a change of the key
   // The same as a number: that of the first change of its batch or transaction, so that a sweep
   // takes these together. A deletion keeps it, so no key evades all sweeps.
   uint64_t since_number = 0;
@@ -134,7 +134,7 @@ class Outbox {
   void count_in(AllOutboxes& all, uint32_t shard);  // before the first entry
 
   // To be called before a change takes its number. A thread that has seen the number then finds
-  // the shard in AllOutboxes::filled until the entry is gone. So it need not enter the others.
+  // the shard in AllOutboxes::filled until the entry is gone. So it need not lock the others.
   void expect_entry() { set_filled(true); }
 
   bool empty() const { return !is_filled_ || entries().empty(); }

@@ -30,7 +30,7 @@ class DeleteOrder {
   void look_at(const OutboxEntry& own, bool is_in_sweep);
   // Before the sweep is sorted. Returns the deletes that follow a write which is set aside.
   std::vector<Sweep::Step> plan(std::span<const StorePointer> reached);
-  std::string refusal() const;  // of those
+  std::string refusal() const;  // the error for the deletes that plan() returns
 
   // -- sending, in the order of the sweep
   // `delete_number`: that of the step's entry now.
@@ -58,14 +58,14 @@ class DeleteOrder {
   uint64_t newest_delayed_ = 0;
   int64_t newest_delayed_ms_ = 0;
   int64_t next_hurry_ms_ = 0;
-  int64_t next_read_us_ = 0;  // of the entries of other maps
+  int64_t next_read_us_ = 0;  // when the entries of other maps may be read again
 
-  // of the current sweep
+  // -- the current sweep
   uint64_t last_number_ = 0;
   bool hurries_ = false, reaches_any_ = false, reaches_own_ = false;
   int64_t began_ms_ = 0, took_ms_ = 0;  // its planning
   PendingWrites pending_;
-  NumberRanges late_steps_;  // from a write of the sweep to its place there
+  NumberRanges late_steps_;  // from a write of the sweep to its position there
   uint64_t first_missed_ = UINT64_MAX, first_delayed_ = UINT64_MAX, first_planned_ = UINT64_MAX;
 };
 

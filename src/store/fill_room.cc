@@ -8,7 +8,7 @@
 namespace cobnut::store {
 namespace {
 
-// Of the tier's size. A fill ends well before the collector begins to evict.
+// A fill ends at this share of the tier's size, well before the collector begins to evict.
 constexpr uint64_t kFilledPercent = 75;
 constexpr int64_t kDemotionUs = 1000;  // for one row; then clients get their turn
 

@@ -7,7 +7,7 @@
 
 namespace cobnut::store {
 
-// An error: a thread cannot be made. A database that is away is none.
+// Fails if a thread cannot be started. An unavailable database is no error.
 Result<StorePointer> open_store(Server& server, Tenure& tenure, const MapDefinition& map);
 
 }  // namespace cobnut::store

@@ -33,7 +33,7 @@ TEST_CASE("O11: a lock, a rate limit and an outage set nothing aside") {
     CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_sweep = 9}) == 0);
 }
 
-TEST_CASE("a refused write is tried again while another write may mend it") {
+TEST_CASE("a refused write is tried again while another write may let it pass") {
   WriteAttempt attempt{.kind = Kind::kRefused, .grace_ms = 1000};
   CHECK(tries_until_given_up(attempt) == 2);
   attempt.was_last_pending = true;

@@ -27,7 +27,7 @@ struct StoreFailure {
 };
 using MaybeStoreFailure = std::optional<StoreFailure>;  // nothing: it has worked
 
-StoreFailure failure_in(Bytes error);  // of an error reply
+StoreFailure failure_in(Bytes error);  // parses an error reply
 
 // The causes that the server finds by itself.
 constexpr char kUnexpected[] = "the store has sent an unexpected reply";

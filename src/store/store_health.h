@@ -1,4 +1,4 @@
-// How the store of one map has fared lately. Its threads report each question and each batch. After
+// How the store of one map has fared lately. Its threads report each query and each batch. After
 // five failures in a row, clients get the error at once instead of waiting for it. Any thread.
 #pragma once
 
@@ -17,12 +17,12 @@ class StoreHealth {
  public:
   explicit StoreHealth(const std::string& map_name);
 
-  // A store may answer questions and yet take no writes.
+  // A store may answer queries and yet take no writes.
   enum Side : uint8_t { kLoads, kWrites };
   // What has worked or failed.
   enum class Operation : uint8_t {
     kSession,  // a ping or a fence
-    kRequest,  // a question or a batch
+    kRequest,  // a query or a batch
     kSameKey,  // a request whose keys may be the cause, or have failed before
   };
   // Only a request shows that requests work again, so only that is logged after they have failed.
@@ -31,7 +31,7 @@ class StoreHealth {
   // The writer's session works. So a few bad keys keep no write-through out for long.
   void note_session(bool is_outbox_empty);
   void note_duration(Side side, int64_t us);  // of a request
-  void note_error(const std::string& cause);  // that says nothing against the store
+  void note_error(const std::string& cause);  // it does not count against the store
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
 

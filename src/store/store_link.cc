@@ -21,8 +21,8 @@ namespace {
 using Reply = StoreReply::Kind;
 using Failure = StoreFailure::Kind;
 
-constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one question
-constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next question
+constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one query
+constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next query
 constexpr int64_t kSilenceLeastMs = 15'000;
 
 MaybeStoreFailure first_error(std::span<const StoreReply> replies) {
@@ -68,7 +68,7 @@ StoreLink::StoreLink(StoreProgram& program, const Store& store, const std::atomi
       stripped_(source_.strips_prefix ? prefix_of_map(store.name) : Bytes()),
       stops_(stops) {}
 
-// ---- questions
+// ---- queries
 
 MaybeStoreFailure StoreLink::ping() {
   add({"PING"});

@@ -1,4 +1,4 @@
-// One connection to a store, and the questions that the server asks on it. Every call waits for the
+// One connection to a store, and the queries that the server sends on it. Every call waits for the
 // answer, except begin_write(). Owner: one thread.
 #pragma once
 
@@ -86,9 +86,9 @@ class StoreLink {
   const StoreSource& source_;
   const std::string stripped_;  // the prefix that the store does not see
   const std::atomic<bool>& stops_;
-  int64_t timeout_ms_ = 0;  // that cobnut-store knows for this connection
+  int64_t timeout_ms_ = 0;  // the last timeout that was sent on this connection
   int socket_ = -1;
-  bool has_fenced_ = false;  // on this connection, which then is never replaced without a word
+  bool has_fenced_ = false;  // a connection that has fenced is never replaced silently
   std::string out_, in_;
   size_t added_ = 0;
   std::vector<StoreReply> replies_;  // views of in_
@@ -102,7 +102,7 @@ class StoreLink {
     MaybeStoreFailure failed;
   } transfer_;
   struct SentWrite {
-    size_t end;  // of its commands in the transaction
+    size_t end;  // the index after its last command in the transaction
     bool has_parts;
   };
   std::vector<SentWrite> sent_writes_;

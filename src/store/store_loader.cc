@@ -111,7 +111,7 @@ std::vector<FetchPointer> StoreLoader::next_query() {
   return query;
 }
 
-// If one key fails a question, the others are asked without it.
+// If one key fails a query, the others are asked without it.
 void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   std::vector<Bytes> keys;
   keys.reserve(loads.size());
@@ -135,7 +135,7 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   }
 }
 
-// A store that is said to be away, and yet answers a ping, may fail for one key alone.
+// A store that is said to be unavailable, and yet answers a ping, may fail for one key alone.
 bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPointer> loads,
                                       const StoreFailure& failure) const {
   if (!failure.ends_session()) return failure.kind != StoreFailure::Kind::kSlowDown;

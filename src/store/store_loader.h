@@ -1,5 +1,5 @@
 // Asks the store of one map for the keys that clients miss, and fills the map for MAP.LOAD. A few
-// threads each ask one question of up to 100 keys at a time. They never touch a shard for a miss:
+// threads each send one query of up to 100 keys at a time. They never touch a shard for a miss:
 // the request that waits takes the answer into the keyspace (executor/stores/store_gate.h).
 #pragma once
 

@@ -79,14 +79,14 @@ int64_t StoreWriter::round() {
   if (sweep_.is_over() && !begin_sweep(role_epoch, now_ms)) {
     const int64_t delay_ms = context_.store.write_delay_ms.load();
     return std::clamp<int64_t>(std::min(delay_ms / 4, sweep_.next_retry_ms() - now_ms), 1,
-                               slow_ ? kWriterSoonMs : kWriterSleepMs);
+                               slow_write_ ? kWriterSoonMs : kWriterSleepMs);
   }
   Batch batch = collect(role_epoch);
   if (batch.unsent.empty()) return 0;
   if (!await_needs(batch.needs, role_epoch)) return swept_session_ = 0, kWriterSoonMs;
   if (send(batch)) return finish(batch, role_epoch), 0;
   deletes_.note_missed(batch.unsent[0].step);
-  slow_ = std::move(batch);
+  slow_write_ = std::move(batch);
   slow_role_epoch_ = role_epoch;
   publish_deferred(deletes_.first_planned());
   return 0;
@@ -175,8 +175,8 @@ void StoreWriter::plan_deletes(uint64_t role_epoch) {
 }
 
 void StoreWriter::publish_deferred(uint64_t first_delete) {
-  context_.store.first_deferred.store(
-      std::min<uint64_t>(first_delete, slow_ ? slow_->unsent[0].step.order : UINT64_MAX));
+  context_.store.first_deferred.store(std::min<uint64_t>(
+      first_delete, slow_write_ ? slow_write_->unsent[0].step.order : UINT64_MAX));
 }
 
 bool StoreWriter::is_sent_here(const OutboxEntry& entry, MapNumber map) const {
@@ -202,7 +202,7 @@ bool StoreWriter::plan_slice(size_t index, uint64_t role_epoch, std::string& fro
         answered.push_back(key);
         if (entry.change != nullptr) deletes_.look_at(entry, false);
       } else if (is_sent_here(entry, map)) {
-        const bool is_under_way = slow_ && slow_->unsent[0].step.key == key;  // O4
+        const bool is_under_way = slow_write_ && slow_write_->unsent[0].step.key == key;  // O4
         if (is_under_way) sweep_.note_age(entry);
         deletes_.look_at(entry, !is_under_way && sweep_.look_at(key, entry, index));
       }
@@ -272,8 +272,8 @@ StoreWriter::Batch StoreWriter::collect(uint64_t role_epoch) {
     if (entry == nullptr || !is_sent_here(*entry, map) || entry->answer != Answer::kNone ||
         (!entry->set_aside.empty() && entry->retry_state.retry_ms == 0))
       return;
-    ASSERT(!entry->is_outdated());                // O9
-    if (slow_ && entry->retry_state.slow_ms > 0)  // slow writes take turns
+    ASSERT(!entry->is_outdated());                      // O9
+    if (slow_write_ && entry->retry_state.slow_ms > 0)  // slow writes take turns
       return sweep_.note_retry(monotonic_clock_ms() + kWriterSleepMs);
     std::tie(unsent.number, unsent.change) = entry->next_write();
     unsent.after = entry->through.after;
@@ -327,7 +327,7 @@ bool StoreWriter::send(Batch& batch) {
     writes.push_back({each.step.key, each.change.get()});
   }
   const int64_t slow_ms = WaitBudget::slow_ms(context_.store.timeout_ms.load());
-  const bool may_be_slow = writes.size() == 1 && !slow_;
+  const bool may_be_slow = writes.size() == 1 && !slow_write_;
   batch.limits = waits_.limits(may_be_slow ? 0 : slow_ms, batch.cut_off_ms, monotonic_clock_ms());
   batch.began_us = monotonic_clock_us();
   StoreLink& link = session_.link();
@@ -342,10 +342,10 @@ bool StoreWriter::send(Batch& batch) {
 }
 
 void StoreWriter::tend_slow_write() {
-  if (!slow_ || !session_.first_link().await_answer(0)) return;
+  if (!slow_write_ || !session_.first_link().await_answer(0)) return;
   session_.close_second();
-  finish(*slow_, slow_role_epoch_);
-  slow_.reset();
+  finish(*slow_write_, slow_role_epoch_);
+  slow_write_.reset();
   context_.store.is_awaited.store(true);  // the sweeps have passed over later changes of its key
 }
 
@@ -456,7 +456,7 @@ void StoreWriter::note_stored(OutboxEntry& entry, const Unsent& sent) {
   entry.change = std::make_shared<const RowChange>(std::move(rest));
 }
 
-// A refused write may need an earlier change that was put off, unless that waits for this write.
+// A refused write may need an earlier change that was deferred, unless that waits for this write.
 bool StoreWriter::have_others_tried(const OutboxEntry& entry, const Unsent& sent,
                                     const Batch& batch) {
   if (batch.others_have_tried < sent.number) return false;

@@ -34,7 +34,7 @@ class StoreWriter {
   // -- any thread
   void wake() { bell_.ring(); }
   void retry();
-  int64_t oldest_wait_ms() const;  // of a change that is not set aside
+  int64_t oldest_wait_ms() const;  // ignores the changes that are set aside
 
  private:
   static constexpr size_t kBatchBytes = 1 << 20;
@@ -60,7 +60,7 @@ class StoreWriter {
     WriteLimits limits;
     int64_t began_us = 0;
     WriteAttempt attempt{};
-    bool has_passed = false;      // some write of it
+    bool has_passed = false;      // at least one of its writes has passed
     bool is_key_specific = true;  // none of its failures speaks against the store
   };
 
@@ -101,7 +101,7 @@ class StoreWriter {
   DeleteOrder deletes_{context_, sweep_};
   BatchSize size_;
   WaitBudget waits_;
-  std::optional<Batch> slow_;  // of one key. It occupies the session's first link
+  std::optional<Batch> slow_write_;  // it has one key, and occupies the session's first link
   uint64_t slow_role_epoch_ = 0;
   int64_t cascade_refreshed_ms_ = 0;
   PipelineOrder pipelines_;
@@ -111,7 +111,7 @@ class StoreWriter {
   uint64_t swept_number_ = 0;     // Stores::last_number() of that time
   int64_t retries_since_ms_ = 0;  // since when this sweep has had only retries; 0: it has others
   uint64_t passed_sweep_ = 0;     // the last one in which the store has taken a write
-  uint32_t failed_keys_ = 0;      // that have failed for the first time since then
+  uint32_t failed_keys_ = 0;      // this many have failed for the first time since then
   uint32_t failed_batches_ = 0;   // in a row, for which the store may be to blame
   int64_t paused_until_ms_ = 0;
 };

@@ -27,7 +27,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A test touches its fields only while no question is under way, except the atomic ones.
+// A test touches its fields only while no query is under way, except the atomic ones.
 class FakeDatabase {
  public:
   explicit FakeDatabase(const std::string& path) {
@@ -361,7 +361,7 @@ TEST_CASE_FIXTURE(Writing,
   CHECK(database.take_log() == "FENCE; m:b 2");
 }
 
-// The first thread of a loader pings when it has no question to ask.
+// The first thread of a loader pings when it has no query to send.
 TEST_CASE_FIXTURE(Started, "O7: no load comes before the fence") {
   StoreLoader loader(context);
   const auto load = std::make_shared<Fetch>("m:a", 1, 0);

@@ -11,7 +11,7 @@ namespace cobnut::store {
 
 void Sweep::begin(bool takes_new, uint64_t last_number, int64_t now_ms) {
   steps_.clear();
-  deletes_ = 0;
+  due_deletes_ = 0;
   number_++;
   takes_new_ = takes_new;
   last_number_ = last_number;
@@ -29,7 +29,7 @@ bool Sweep::look_at(const std::string& key, const OutboxEntry& entry, size_t sha
   if (retry_ms == 0 && !(is_due && entry.set_aside.empty())) return false;
   steps_.push_back({key, static_cast<uint32_t>(shard), entry.retry_state.failures, entry.order,
                     entry.first_write, deleted});
-  deletes_ += deleted != 0;
+  due_deletes_ += deleted != 0;
   return true;
 }
 

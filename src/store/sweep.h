@@ -36,7 +36,7 @@ class Sweep {
   // an earlier change in a shard that this sweep has already passed.
   void begin(bool takes_new, uint64_t last_number, int64_t now_ms);
   bool look_at(const std::string& key, const OutboxEntry& entry, size_t shard);  // true: it is due
-  size_t deletes() const { return deletes_; }
+  size_t deletes() const { return due_deletes_; }
   void keep_deletes_if(const std::function<bool(Step&)>& keeps);
   // `newest_first`: the oldest ones keep failing, so another one is to show whether the store
   // works.
@@ -57,7 +57,7 @@ class Sweep {
 
  private:
   std::deque<Step> steps_;
-  size_t deletes_ = 0;  // that were due
+  size_t due_deletes_ = 0;
   uint64_t number_ = 0;
   bool takes_new_ = false;
   uint64_t last_number_ = 0;

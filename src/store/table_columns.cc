@@ -37,7 +37,7 @@ bool TableColumns::set(const std::vector<std::string>& names) {
   if (names_ && std::ranges::includes(*names_, now))
     std::ranges::set_difference(*names_, now, std::inserter(dropped_, dropped_.end()));
   std::erase_if(dropped_, [&](const std::string& name) { return now.contains(name); });
-  unlogged_ = dropped_;
+  unlogged_drops_ = dropped_;
   std::erase_if(added_ms_, [&](const auto& named) { return !now.contains(named.first); });
   const int64_t now_ms = names_ ? monotonic_clock_ms() : RowOrigin::kUnknown;
   for (const std::string& name : now) {
@@ -59,7 +59,7 @@ std::shared_ptr<const RowChange> TableColumns::without_dropped(const RowChange& 
   }
   if (rest.row.texts.size() == change.row.texts.size()) return nullptr;
   for (const std::string& name : dropped_) {
-    if (rest.fields.erase(name) == 0 || unlogged_.erase(name) == 0) continue;
+    if (rest.fields.erase(name) == 0 || unlogged_drops_.erase(name) == 0) continue;
     log::warning("store", "the column '%s' was dropped, so waiting writes are sent without it",
                  printable(name).c_str());
   }

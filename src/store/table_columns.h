@@ -45,7 +45,7 @@ class TableColumns {
   // When each was first seen, on the monotonic clock. No load comes before the first look (O7).
   std::map<std::string, int64_t> added_ms_ GUARDED_BY(mutex_);
   Names dropped_ GUARDED_BY(mutex_);
-  mutable Names unlogged_ GUARDED_BY(mutex_);  // of these
+  mutable Names unlogged_drops_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut::store

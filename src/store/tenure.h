@@ -55,7 +55,7 @@ class Tenure {
   int64_t had_replicas_ms_ GUARDED_BY(mutex_);
   std::map<std::string, uint64_t> taken_over_ GUARDED_BY(mutex_);  // the last role of each store
   std::string saved_ GUARDED_BY(mutex_);
-  int64_t failed_ms_ GUARDED_BY(mutex_) = 0;  // of the last try to write it; 0: it has worked
+  int64_t failed_ms_ GUARDED_BY(mutex_) = 0;  // when save() last failed; 0: it has worked
 };
 
 }  // namespace cobnut::store

@@ -23,7 +23,7 @@ bool leaves_doubt(const StoreSource& source, const StoreFailure& failure, size_t
 // is sent after the one before it has ended or timed out, or after it in the same transaction.
 class PipelineOrder {
  public:
-  // Whether a write that was held back may now be sent, by a new sweep.
+  // Whether a write that had to wait may now be sent, by a new sweep.
   bool has_released(int64_t now_ms) const;
   void begin_sweep() { obstacles_.clear(); }
 

@@ -37,7 +37,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
     role_began_ms_ = now_ms;
     is_role_judged_ = false;
     close();
-    forces_ = role_epoch != server_.stores.first_role_epoch || server_.cluster.enabled();
+    forces_next_fence_ = role_epoch != server_.stores.first_role_epoch || server_.cluster.enabled();
     failures_ = 0;
     written_off_ = 0;
     context_.health.set_fenced(false);
@@ -52,7 +52,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
 
 // ---- O6 and O9
 
-bool WriterSession::has_entries() const {
+bool WriterSession::has_unsent_entries() const {
   const MapNumber map = server_.maps.table()->find(context_.store.name);
   const OutboxUsage& load = server_.stores.outbox_of(map);
   return load.keys.load() > load.set_aside.load();
@@ -90,33 +90,35 @@ std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t n
 }
 
 bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
-  if (!is_role_judged_) takeover_ = judge_role(role_epoch, now_ms);
-  is_role_judged_ |= takeover_.has_value();
-  if (!takeover_) return is_role_judged_;
+  if (!is_role_judged_) pending_takeover_ = judge_role(role_epoch, now_ms);
+  is_role_judged_ |= pending_takeover_.has_value();
+  if (!pending_takeover_) return is_role_judged_;
   context_.store.taken_over.store(UINT64_MAX);
-  if (!take_over(context_, role_epoch, *takeover_)) return false;
+  if (!take_over(context_, role_epoch, *pending_takeover_)) return false;
   // The next start trusts the log from here on, so that must have what was set aside.
-  const bool awaits_disk = !takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
+  const bool awaits_disk =
+      !pending_takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
   const uint64_t position = awaits_disk ? server_.aof.log->appended() : 0;
   while (server_.aof.must_wait(position) && leads(role_epoch))
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   if (!leads(role_epoch)) return false;
   context_.tenure.note_takeover(context_.store, role_epoch);
-  takeover_.reset();
+  pending_takeover_.reset();
   context_.store.taken_over.store(role_epoch);
   context_.store.note_change();
   return true;
 }
 
 void WriterSession::suspect_other_writer() {
-  takeover_ = Takeover{.stale_reason = outdated::kReplaced};
+  pending_takeover_ = Takeover{.stale_reason = outdated::kReplaced};
 }
 
 // While this node had no session, a promoted replica may have come, written and gone. False: no
-// batch may go yet. Write-through cannot wait for the next word of the replicas.
+// batch may go yet. Only write-behind with pending entries waits until the replicas are heard
+// again. Otherwise it is enough that they were heard recently: write-through has waiting clients.
 bool WriterSession::check_gap(int64_t now_ms) {
   if (gap_ended_ms_ == 0) return true;
-  const bool waits = context_.store.source.write == StoreWrite::kBehind && has_entries();
+  const bool waits = context_.store.source.write == StoreWrite::kBehind && has_unsent_entries();
   const std::optional<bool> are_back =
       waits ? are_replicas_back(gap_ended_ms_, gap_ended_ms_ + kReplicaReturnMs, now_ms)
             : are_replicas_back(now_ms - kReplicaSilenceMs, now_ms, now_ms);
@@ -129,17 +131,17 @@ bool WriterSession::check_gap(int64_t now_ms) {
 // ---- O7
 
 void WriterSession::take_by_force() {
-  forces_ |= context_.health.is_fenced();
+  forces_next_fence_ |= context_.health.is_fenced();
   failures_ = 0;
 }
 
 std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
-  answer_columns(context_.columns.asked());  // nobody waits for a store that is away
+  answer_columns(context_.columns.asked());  // nobody waits for a store that is unavailable
   // A server that has only just come waits until the name is free. One that was replaced does not.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
-  if (was_fenced && !forces_ && !is_newcomer) return kIdleMs;
+  if (was_fenced && !forces_next_fence_ && !is_newcomer) return kIdleMs;
   if (server_.pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover}))
     return kSoonMs;
   // It lasts at most a second if clients wait, or if the store answers the loader again.
@@ -152,7 +154,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   is_open_ = true;
   number_++;
   refused_until_ms_ = 0;
-  if (was_fenced) takeover_ = Takeover{};
+  if (was_fenced) pending_takeover_ = Takeover{};
   if (!server_.cluster.enabled() && !was_fenced) {
     // A name that another owner has had may have been this server's at its old place.
     const bool is_used =
@@ -160,7 +162,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
     if (is_used) suspect_other_writer();
     gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
   }
-  if (takeover_) store.taken_over.store(UINT64_MAX);
+  if (pending_takeover_) store.taken_over.store(UINT64_MAX);
   context_.health.set_fenced(false);
   catalog_due_us_ = 0;
   look_at_catalog();
@@ -174,15 +176,17 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
 MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.enabled();
-  name_ = store.name + " " +
-          (is_node ? server_.cluster.cluster->view()->myself().group_id : store.source.writer);
-  if (!forces_ && link_.knows_claims()) return link_.claim(name_, context_.tenure.owner(), claim);
-  if (!forces_ && number_ > 0 && !is_node) {
+  fence_name_ =
+      store.name + " " +
+      (is_node ? server_.cluster.cluster->view()->myself().group_id : store.source.writer);
+  if (!forces_next_fence_ && link_.knows_claims())
+    return link_.claim(fence_name_, context_.tenure.owner(), claim);
+  if (!forces_next_fence_ && number_ > 0 && !is_node) {
     MaybeStoreFailure failed = link_.ping();
     if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;
   }
-  MaybeStoreFailure failed = link_.fence(name_, context_.tenure.owner());
-  if (!failed) forces_ = false;
+  MaybeStoreFailure failed = link_.fence(fence_name_, context_.tenure.owner());
+  if (!failed) forces_next_fence_ = false;
   return failed;
 }
 
@@ -191,7 +195,7 @@ bool WriterSession::open_second() {
   constexpr int64_t kJoinPauseMs = 5000;
   const bool can_join = link_.knows_claims() && context_.store.source.kind != "sqlite";
   if (!can_join || has_second_ || monotonic_clock_ms() < second_due_ms_) return false;
-  const MaybeStoreFailure failed = second_.join(name_, context_.tenure.owner());
+  const MaybeStoreFailure failed = second_.join(fence_name_, context_.tenure.owner());
   has_second_ = !failed;
   if (!failed) return true;
   second_.close();
@@ -217,8 +221,8 @@ void WriterSession::keep_alive(int64_t now_ms) {
   look_at_catalog();
   checked_ms_ = monotonic_clock_ms();
   if (!is_open_) return;
-  if (!has_entries()) failures_ = 0;
-  context_.health.note_session(!has_entries());
+  if (!has_unsent_entries()) failures_ = 0;
+  context_.health.note_session(!has_unsent_entries());
 }
 
 bool WriterSession::look_at_columns() {
@@ -288,7 +292,7 @@ void WriterSession::step_down() {
       refused_until_ms_ =
           std::min(server_.cluster.serves_until_ms.load(), failed_ms_ + kClaimsMostMs);
     }
-    forces_ |= failed_ms_ > refused_until_ms_;
+    forces_next_fence_ |= failed_ms_ > refused_until_ms_;
   } else if (!context_.health.is_fenced()) {
     context_.store.taken_over.store(UINT64_MAX);
     context_.health.set_fenced(true);

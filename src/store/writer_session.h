@@ -54,7 +54,7 @@ class WriterSession {
   void close();
   void step_down();
   void suspect_other_writer();
-  bool has_entries() const;  // that are not set aside
+  bool has_unsent_entries() const;  // those that are set aside do not count
 
   StoreContext& context_;
   Server& server_;
@@ -62,20 +62,20 @@ class WriterSession {
   StoreLink link_ = context_.make_link(), second_ = context_.make_link();
   bool has_second_ = false;
   int64_t second_due_ms_ = 0;  // after a failure to open it
-  std::string name_;           // of the last fence
+  std::string fence_name_;
 
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t role_began_ms_ = 0;
   bool is_role_judged_ = false;
-  std::optional<Takeover> takeover_;  // that has yet to finish
+  std::optional<Takeover> pending_takeover_;
 
   bool is_open_ = false;
-  bool forces_ = false;  // the next fence
+  bool forces_next_fence_ = false;
   uint64_t number_ = 0;
   int64_t gap_ended_ms_ = 0;  // when a session began whose predecessor is unknown; 0: it is known
   size_t written_off_ = 0;    // replicas whose loss has set the outbox aside already
   int64_t refused_until_ms_ = 0;  // in a cluster: the lease at the first refusal of a claim
-  int64_t checked_ms_ = 0;        // the session, and the columns
+  int64_t checked_ms_ = 0;        // when the session and the columns were last checked
   int64_t catalog_due_us_ = 0;
   uint32_t failures_ = 0;  // in a row
   int64_t failed_ms_ = 0;

@@ -1,4 +1,4 @@
-// One client's conversation: it turns requests into calls of a driver, and their results into
+// Turns one client's requests into calls of a driver, and their results into
 // replies. README.md describes the protocol. A session knows no socket, and belongs to one thread.
 #pragma once
 
@@ -32,7 +32,7 @@ class ClientSession {
   const std::string& subscription() const { return subscription_; }
   // Answers the gathered reads from one query.
   void load();
-  // The client has sent nothing more so far, so its next PEXPIRETIME is a new question.
+  // The client has sent nothing more so far, so its next PEXPIRETIME is a new query.
   void end_query();
   void flush();
 
@@ -45,7 +45,8 @@ class ClientSession {
   };
   struct Queued {
     size_t write;
-    std::string reply;  // if the write passes. Empty: the reply tells what the write has changed
+    // It is sent if the write succeeds. Empty: the reply says what the write has changed.
+    std::string reply;
   };
   struct Transaction {
     std::vector<Write> writes;
@@ -84,7 +85,7 @@ class ClientSession {
   std::vector<Read> reads_;
   Rows rows_;  // has the keys of `reads_`
   size_t read_bytes_ = 0;
-  // The replies to those PEXPIRETIME of the last question that have not arrived yet, by key.
+  // The replies to those PEXPIRETIME of the last query that have not arrived yet, by key.
   std::map<std::string, std::string> owed_expiries_;
 
   std::optional<Transaction> transaction_;  // between MULTI and EXEC

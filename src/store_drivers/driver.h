@@ -21,13 +21,13 @@ constexpr size_t kValueBytesMax = 512 << 20;  // as the server's proto-max-bulk-
 
 struct Failure {
   enum Cause : uint8_t {
-    kUnavailable,    // may pass by itself
+    kUnavailable,    // the failure may be transient
     kMisconfigured,  // needs the operator; only --check tells it from kUnavailable
     kFenced,
     // The store has answered these, and the session goes on.
-    kRefused,   // lies in a key or a value
-    kFailed,    // may lie in a key or a value, or in the store
-    kTryAgain,  // is in the way of some keys for a while: a locked row, a request that was not sent
+    kRefused,   // a key or a value is the cause
+    kFailed,    // the cause may be a key, a value or the store
+    kTryAgain,  // some keys must wait: a row is locked, or a request was not sent
     kSlowDown,  // the store asks for fewer requests
   };
   Cause cause;
@@ -47,10 +47,10 @@ inline std::string in_quotes(Bytes name) { return "'" + printable(name, 100) + "
 inline Failure unknown_command(Bytes name) { return refused("unknown command " + in_quotes(name)); }
 
 struct Row {
-  std::string value;                          // of a string
-  std::map<std::string, std::string> fields;  // of a hash
+  std::string value;                          // if the row is a string
+  std::map<std::string, std::string> fields;  // if it is a hash
   std::optional<int64_t> expires_ms;          // Unix time
-  MaybeFailure failure;  // of a load that has failed for this key alone; all else is then empty
+  MaybeFailure failure;  // the load has failed for this key alone; all else is then empty
 };
 
 using Rows = std::map<std::string, std::optional<Row>>;  // by key
@@ -71,16 +71,16 @@ struct Write {
   };
   Scope scope = kWhole;
   std::vector<std::string> removed;  // fields that become NULL
-  bool has_value = true;             // of a string. False: the value stays
+  bool has_value = true;             // false: the value of a string stays
   bool keeps_expiry = false;         // the expiry column stays
 
   // The driver sets these.
   bool found = false;         // the write has changed a row
   bool has_defaults = false;  // the database has filled fields that the write did not name
-  MaybeFailure failure;       // of this write alone, if the store has no transactions
+  MaybeFailure failure;       // only this write has failed, in a store without transactions
 };
 
-// Who has had a name since its owner last had it.
+// Who has held a fence name since this owner last held it.
 enum class Claim : uint8_t {
   kKept,  // nobody else
   kFree,  // that cannot be known
@@ -101,7 +101,7 @@ class Driver {
   virtual MaybeFailure load(Rows& rows) = 0;
   virtual MaybeFailure write(std::span<Write> writes) = 0;
 
-  // False if the last call has not failed as a whole, but has not shown that the store works.
+  // False: the last call has returned no failure, but does not prove that the store works.
   virtual bool has_worked() const { return true; }
 
   // REQUIRES: rows are hashes.

@@ -12,17 +12,18 @@ void OutageLog::note_failure(unsigned needs, Bytes cause) {
   const MutexLock lock(mutex_);
   failing_ |= needs;
   // A driver may repeat a cause with advice after it.
-  if (std::ranges::any_of(told_, [&](Bytes told) { return line.starts_with(told); })) return;
-  if (told_.size() == kToldCausesMax) told_.pop_front();
-  told_.push_back(line);
+  if (std::ranges::any_of(logged_causes_, [&](Bytes told) { return line.starts_with(told); }))
+    return;
+  if (logged_causes_.size() == kToldCausesMax) logged_causes_.pop_front();
+  logged_causes_.push_back(line);
   tell_(line);
 }
 
 void OutageLog::note_success(unsigned needs) {
   const MutexLock lock(mutex_);
   failing_ &= ~needs;
-  if (failing_ != 0 || told_.empty()) return;
-  told_.clear();
+  if (failing_ != 0 || logged_causes_.empty()) return;
+  logged_causes_.clear();
   tell_("the store works again");
 }
 

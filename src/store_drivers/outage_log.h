@@ -18,7 +18,7 @@ class OutageLog {
   // What a request needs from the store. Each of these can fail while the others work.
   enum Need : uint8_t {
     kReader = 1,  // the session of a client that has not asked for a name
-    kWriter = 2,  // the session of one that has
+    kWriter = 2,  // the session of a client that has asked for one
     kLoad = 4,
     kSave = 8,
     kDelete = 16,
@@ -34,7 +34,7 @@ class OutageLog {
   const std::function<void(Bytes)> tell_;
   Mutex mutex_;
   unsigned failing_ GUARDED_BY(mutex_) = 0;
-  std::deque<std::string> told_ GUARDED_BY(mutex_);  // the last causes of this outage
+  std::deque<std::string> logged_causes_ GUARDED_BY(mutex_);  // the latest ones in this outage
 };
 
 }  // namespace cobnut::store_drivers

@@ -80,7 +80,7 @@ Status set_text(Settings& settings, Bytes text) {
 
 struct Setting {
   Bytes name;
-  Bytes kinds;  // that have it
+  Bytes kinds;  // the kinds of store that have this setting
   Status (*set)(Settings&, Bytes);
 };
 

@@ -1,4 +1,4 @@
-// What the operator says about a store: the flags of cobnut-store, or an array of words.
+// The configuration of a store: the flags of cobnut-store, or a RESP array.
 // No error of this file repeats a value, because the address or a header may contain a password.
 #pragma once
 
@@ -30,15 +30,15 @@ struct Settings {
   std::string address;
   std::string password_file;
   std::string ca_file;
-  std::vector<HeaderLine> headers;  // of each HTTP request
-  std::vector<std::string> table;   // its name, perhaps after that of its schema; or nothing
+  std::vector<HeaderLine> headers;  // each HTTP request has them
+  std::vector<std::string> table;   // its name, optionally preceded by its schema; may be empty
   std::string columns_text;
   ColumnNames columns;  // an empty key stands for the primary key
   std::string load_sql;
   std::string save_sql;
   std::string delete_sql;
   std::string follow_tables;
-  std::string key_prefix;  // with which all keys begin; only --check uses it
+  std::string key_prefix;  // all keys begin with it; only --check uses it
   std::string map_name;    // printable; empty unless the program serves many maps
   int timeout_ms = 10'000;
   TransactionTimeouts timeouts;  // as the client's MULTI says
@@ -55,7 +55,7 @@ struct Settings {
 // `argv` are names and values in turn. An empty value counts as not given.
 Result<Settings> parse_settings(Bytes kind, std::span<const std::string> argv);
 
-// Appends the words of one RESP array, of at most 1 MiB. `input` keeps what was read beyond it.
+// Appends the elements of one RESP array, of at most 1 MiB. `input` keeps what was read beyond it.
 [[nodiscard]] bool read_arguments(int descriptor, std::string& input,
                                   std::vector<std::string>& argv);
 

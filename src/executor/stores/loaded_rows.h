@@ -1,4 +1,4 @@
-// Puts the answers of stores into the keyspace, and takes them out. A load is recorded as a change,
+// Inserts loaded rows into the keyspace, and invalidates them. A load is recorded as a change,
 // so that replicas can apply the changes that follow.
 // REQUIRES (all): the shards of the keys are held.
 #pragma once
@@ -23,17 +23,17 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 // REQUIRES: the key is absent, row.makes_key(), and no command is between its begin and its end.
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
-// The same while writes are paused or refused. Nobody hears of the key, and the caller takes it
-// back before it unlocks the shard.
+// The same while writes are paused or refused. No listener is notified, and the caller removes the
+// key again before it unlocks the shard.
 bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
-// What a request has just seen of this key may not last. So the key leaves memory, and the clients
-// that track or watch it hear of that, also if it is absent (F2).
+// Removes a key whose value, as a request has just seen it, may not last. The clients that track or
+// watch the key are notified, even if it is absent (F2).
 void invalidate_key(Server& server, const Key& key);
-// The same because the row has changed, so its load is outdated too (F1). False: it was absent.
+// Invalidates a key because its row has changed, and outdates its load (F1). False: it was absent.
 bool drop_row(Shard& shard, const Key& key, Event event = Event::kInvalidated);
-// If the key has an outbox entry, that no longer stands for the parts that no client has changed.
+// Marks the key's outbox entry, if any: the parts that no client has changed must be loaded again.
 void mark_entry_stale(Shard& shard, const Key& key);
 
 }  // namespace cobnut

@@ -130,7 +130,7 @@ bool apply_parts(Server& server, std::span<const Bytes> argv, Effects* effects) 
 
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
                       std::shared_ptr<const RowChange> change, bool is_through, Effects* effects) {
-  ASSERT(change != nullptr || is_through);  // O6: only write-through travels without its value
+  ASSERT(change != nullptr || is_through);  // O6: only write-through is recorded without its value
   Shard& shard = server.shards.of(key.position);
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
   const Store* const store = server.stores.of(map);

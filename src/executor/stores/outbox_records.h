@@ -8,7 +8,7 @@
 //   OUTBOX key DONE 9223372036854775806 number
 //
 // The last two follow a PUT. No entry has their first numbers, so a version that does not know such
-// a record passes it over. One names the parts that clients have changed (O8): the scope is patch,
+// a record skips it. One names the parts that clients have changed (O8): the scope is patch,
 // create or replace, and expiry is 0 or 1. Without it, as in 0.1.0, the whole row is written. The
 // other says that the row must exist (O16). Without it, as up to 0.4.0, a missing row is inserted.
 //
@@ -35,7 +35,7 @@ void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
 // dump.rdb or a log snapshot. Returns the records for the log. REQUIRES: all shards are held.
 std::string set_aside_at_start(Server& server, bool is_old_file);
 
-// Repeats a record. False: it is malformed.
+// Replays a record. False: it is malformed.
 bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* effects);
 // Appends the records that make this entry, for a compaction or a snapshot.
 void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry);

@@ -74,7 +74,7 @@ TEST_CASE_FIXTURE(OutboxNode, "O6, O8: records make the same entry, with its cha
   CHECK(other.server.stores.next_number() == 8);
 }
 
-TEST_CASE_FIXTURE(OutboxNode, "O6: a write-through travels without its value") {
+TEST_CASE_FIXTURE(OutboxNode, "O6: a write-through is recorded without its value") {
   OutboxNode other;
   put("m:a", 7, new_string(), true);
   CHECK(copy_to(other, "m:a").is_through);

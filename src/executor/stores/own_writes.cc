@@ -25,9 +25,9 @@ void OwnWrites::begin_command(const Request& request) {
 }
 
 void OwnWrites::end_command(const Request& request, bool is_inner) {
-  for (const auto& [key, changes_before] : targets_) {
+  for (const auto& [key, shard_changes_before] : targets_) {
     Shard& shard = server_.shards.of(key.position);
-    if (shard.keyspace.stats().dirty.get() == changes_before) continue;
+    if (shard.keyspace.stats().dirty.get() == shard_changes_before) continue;
     Store& store = *server_.stores.of_key(0, key.bytes);
     if (!store.source.loads()) {
       store.note_filled(key.bytes);

@@ -26,7 +26,7 @@ class OwnWrites {
  private:
   struct Target {
     Key key;
-    uint64_t changes_before;  // of its shard
+    uint64_t shard_changes_before;
   };
 
   void drop_written(Shard& shard);

@@ -5,7 +5,7 @@
 
 namespace cobnut {
 
-// After the function of the command, and before Effects::end_command(). A write-through change
+// Call it after the command's function, and before Effects::end_command(). A write-through change
 // leaves a ticket with the Effects. REQUIRES: cx.keys.effects().
 void note_store_changes(Context& cx, Args args);
 

@@ -140,7 +140,7 @@ void StoreGate::look_at(const KeyAccess& access) {
     return;
   Keyspace& keyspace = keys_.at(key);
   now_ms_ = keyspace.clock_ms();
-  named_.push_back(key);
+  store_keys_.push_back(key);
   const bool is_replica = server_.replication.is_replica.load();
   if (is_replica && store->source.follows) return refuse_on_replica(key);
   if (!is_replica && is_shut(*store, key)) return wait_until_open(*store);
@@ -150,7 +150,7 @@ void StoreGate::look_at(const KeyAccess& access) {
   if (store->source.write == StoreWrite::kThrough && !is_replica) {
     const bool is_shown =
         access.needs_old() && server_.shards.of(key.position).outbox.unsent(key.bytes) != nullptr;
-    if (is_shown) shown_.push_back(key);
+    if (is_shown) unstored_keys_.push_back(key);
     refuse(turns_.add(*store, access));
     must_defer_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;
   }
@@ -315,7 +315,7 @@ bool StoreGate::insert_answers() {
       only_reads() && (server_.pauses_writes(now_ms_) ||
                        server_.pauses.has(PauseReason::kIndexBehind) || awaits_tier);
   const Bytes error =
-      is_paused ? Bytes() : admit_rows(server_, attempt_.request.session, keys_, named_);
+      is_paused ? Bytes() : admit_rows(server_, attempt_.request.session, keys_, store_keys_);
   if (!error.empty() && !only_reads()) return refuse(std::string(error)), false;
   const bool lends = is_paused || !error.empty();
   for (const Answer& answer : answers_) {
@@ -331,7 +331,7 @@ bool StoreGate::insert_answers() {
 
 // O18. EXEC gets this error from the command itself. False: the request is refused.
 bool StoreGate::keeps_numbers() {
-  if (attempt_.request.spec->type != Type::kJson || named_.empty()) return true;
+  if (attempt_.request.spec->type != Type::kJson || store_keys_.empty()) return true;
   for_each_access(attempt_, [&](const KeyAccess& access) {
     const Store* const store = server_.stores.of_key(access.db, access.name());
     if (store != nullptr && WriteBasis::matters_to(*store) && access.writes() &&
@@ -343,7 +343,7 @@ bool StoreGate::keeps_numbers() {
 
 // O10: the reply shows these changes, whether or not its command changes anything.
 void StoreGate::take_tickets() {
-  for (const Key& key : shown_) {
+  for (const Key& key : unstored_keys_) {
     keys_.effects()->add_ticket(server_.shards.of(key.position).outbox.ticket(key),
                                 server_.stores.of_key(0, key.bytes)->timeout_ms.load());
   }

@@ -62,17 +62,17 @@ class StoreGate {
   const std::string& error() const { return error_; }  // kRefused
   void close();                                        // after the command has run
 
-  // Only begins the loads that a request will need, which stands later in its pipeline.
+  // Prefetches: it only begins the loads of a request that comes later in the pipeline.
   void look_ahead();
 
  private:
   struct Answer {
     Key key;
     const StoreRow* row;  // nullptr: there is none
-    int64_t expiry_ms;    // in place of the row's
-    FetchPointer fetch;   // nullptr: the outbox has said all
+    int64_t expiry_ms;    // overrides the row's expiry
+    FetchPointer fetch;   // nullptr: the outbox had the whole answer
     const Store* store;
-    bool replaces_key;  // if that is in memory, and differs
+    bool replaces_key;  // a key in memory is replaced if it differs
   };
 
   void look_at(const KeyAccess& access);
@@ -104,13 +104,13 @@ class StoreGate {
   WriteTurns turns_{attempt_, wait_, fetches_};
   OwnWrites own_writes_{server_, keys_};
 
-  std::vector<Key> named_;  // the keys of stores
-  std::vector<Key> shown_;  // those with a write-through that the store lacks
+  std::vector<Key> store_keys_;
+  std::vector<Key> unstored_keys_;  // their write-through is still pending
   std::vector<Answer> answers_;
   std::forward_list<StoreRow> laid_over_;     // the rows of answers with pending parts
   std::vector<FetchPointer> absent_;          // see Fetch::absent_for
   std::vector<std::string> lent_, outdated_;  // copies, since EXEC frees its queue
-  bool must_defer_ = false;                   // to where its reply can wait
+  bool must_defer_ = false;  // its reply may have to wait, which a batch does not allow
   bool looks_ahead_ = false;
   std::string error_;
 };

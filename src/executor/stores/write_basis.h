@@ -25,13 +25,13 @@ class WriteBasis {
   WriteBasis(const Server& server, const Store& store, const Key& key);
 
   // -- before a write
-  bool needs_load(const KeyAccess& access) const;  // neither the key nor its entry will do
+  bool needs_load(const KeyAccess& access) const;  // both the key and its entry are too old
   bool is_too_old(const Fetch& load, const KeyAccess& access) const;
   bool has_rounded_number() const;
 
-  // Before the key is made of this row. nullptr: there is none.
+  // Call it before the row is inserted. `row` is nullptr if the store has none.
   void note_load(const Fetch& load, const StoreRow* row, bool is_for_write);
-  // After a write of a document, whose text has just been printed.
+  // Restores the row's spelling of numbers in the printed text of a written document.
   void restore_numbers(std::string& text, bool is_replaced);
   void note_import();  // the key has come from another node
 

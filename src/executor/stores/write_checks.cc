@@ -115,10 +115,10 @@ std::string WriteChecks::check_script(const CommandSpec& spec, const Args& args)
   if (!(spec.flags & kMayYield) || args.size() < 2 || attempt_.client.never_waits ||
       effects == nullptr)
     return {};
-  scripts_.push_back(std::hash<Bytes>()(args[1]));
+  script_hashes_.push_back(std::hash<Bytes>()(args[1]));
   puts_before_ = effects->outbox_puts().size();
   const Server& server = attempt_.server;
-  for (const StorePointer& store : server.stores.filled_by(scripts_.back())) {
+  for (const StorePointer& store : server.stores.filled_by(script_hashes_.back())) {
     const OutboxUsage& load = server.stores.outbox_of(server.maps.table()->find(store->name));
     if (is_late_while(*store, monotonic_clock_ms(), [&] { return store->is_full(load); }))
       return std::string(err::kStoreQueueFull);
@@ -127,7 +127,7 @@ std::string WriteChecks::check_script(const CommandSpec& spec, const Args& args)
 }
 
 void WriteChecks::note_run() {
-  if (scripts_.empty()) return;
+  if (script_hashes_.empty()) return;
   Server& server = attempt_.server;
   const auto is_declared = [&](const Key& key) {
     return std::ranges::count(attempt_.request.args.argv(), key.bytes) > 0;
@@ -137,7 +137,7 @@ void WriteChecks::note_run() {
     const Store* const store = server.stores.of(map);
     if (store == nullptr || !store->is_full(server.stores.outbox_of(map)) || is_declared(key))
       continue;
-    for (const uint64_t script : scripts_) server.stores.note_filled_by(script, *store);
+    for (const uint64_t script : script_hashes_) server.stores.note_filled_by(script, *store);
   }
 }
 

@@ -1,7 +1,7 @@
 // Decides whether a write to a map with a store may run now. It refuses what the store could not
 // follow, and makes the request wait while the outbox is full or is being drained.
 //
-// For one try of one request. Owner: the thread that holds its shards.
+// An object serves one attempt to run one request. Owner: the thread that holds its shards.
 #pragma once
 
 #include <string>
@@ -24,7 +24,7 @@ class WriteChecks {
   // A script cannot wait for keys that it has not declared. If it has filled an outbox with them,
   // its next run waits for room.
   std::string check_script(const CommandSpec& spec, const Args& args);
-  void note_run();  // of the request
+  void note_run();  // the request has run
 
  private:
   std::string check_fields(Store& store, const KeyAccess& access, int64_t now_ms);
@@ -35,8 +35,8 @@ class WriteChecks {
   const AdmissionRequest& attempt_;
   RequestWait* const wait_;
   FetchGate& gate_;
-  std::vector<uint64_t> scripts_;  // hashes of those that the request runs
-  size_t puts_before_ = 0;         // Effects::outbox_puts() before it
+  std::vector<uint64_t> script_hashes_;  // one for each script that the request runs
+  size_t puts_before_ = 0;               // Effects::outbox_puts() before the request ran
 };
 
 }  // namespace cobnut

@@ -4,7 +4,7 @@
 // The request joins the queues of all its keys while it holds all their shards. So two requests
 // have the same order in each queue, and none waits in a circle. It sleeps with no shard held.
 //
-// For one try of one request. Owner: the thread that holds its shards.
+// An object serves one attempt to run one request. Owner: the thread that holds its shards.
 #pragma once
 
 #include <optional>
@@ -23,10 +23,12 @@ class WriteTurns {
   WriteTurns(const AdmissionRequest& attempt, RequestWait* wait, FetchGate& gate)
       : attempt_(attempt), wait_(wait), gate_(gate) {}
 
-  // For each key of a map that writes through. Returns the error that refuses the request, if any.
+  // Call it for each key of a map that writes through. Returns the error that refuses the request,
+  // if any.
   std::string add(Store& store, const KeyAccess& access);
-  // For a request that may write, after all other checks. `error` is their refusal, if any. Returns
-  // the final one; empty: the request runs, or `gate` makes it wait. REQUIRES: it has a `wait`.
+  // Call it after all other checks of a request that may write. `error` is their refusal, if any.
+  // Returns the final one; empty: the request runs, or `gate` makes it wait. REQUIRES: it has a
+  // `wait`.
   std::string take(std::string error, int64_t now_ms);
   void note_run();  // tells the entries what kind of request has changed them
 

@@ -26,11 +26,11 @@ FrameBuilder::FrameBuilder(const Pipeline& pipeline, std::vector<std::string> yi
   for (const auto& [name, source] : pipeline.inputs) {
     if (source == PipelineInput::Source::kYielded && std::ranges::count(yielded_, name) == 0)
       budget.fail(unknown_property(name));
-    numbers_.emplace(name, columns_.size());
+    column_numbers_.emplace(name, columns_.size());
     columns_.push_back({name, source == PipelineInput::Source::kHidden ? kHidden : kShown});
   }
   for (const std::string& name : yielded_) {
-    if (numbers_.emplace(name, columns_.size()).second) columns_.push_back({name});
+    if (column_numbers_.emplace(name, columns_.size()).second) columns_.push_back({name});
   }
   if (pipeline.has_groups()) return;
   if (pipeline.load_all && !pipeline.names_only) columns_.push_back({"", kPairs});
@@ -65,8 +65,8 @@ void FrameBuilder::add_row(const ResultRow& row, Frame& frame) {
 }
 
 void FrameBuilder::add_value(Bytes name, Value value, Frame& frame) {
-  const auto found = numbers_.find(name);
-  if (found == numbers_.end()) {
+  const auto found = column_numbers_.find(name);
+  if (found == column_numbers_.end()) {
     pairs_.insert(pairs_.end(), {Value(name), value});
     return;
   }

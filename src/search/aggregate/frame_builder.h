@@ -27,7 +27,7 @@ class FrameBuilder {
   const std::vector<std::string> yielded_;
   Budget& budget_;
   std::vector<FrameColumn> columns_;
-  std::unordered_map<Bytes, size_t, KeyedHash> numbers_;  // of the columns
+  std::unordered_map<Bytes, size_t, KeyedHash> column_numbers_;
   std::vector<Value> pairs_;
 };
 

@@ -9,7 +9,7 @@ namespace cobnut::search::aggregation {
 
 class PipelineParser {
  public:
-  // Parsing never rests, so all steps together are no longer than one expression may be.
+  // Parsing never yields, so all steps together are no longer than one expression may be.
   static constexpr size_t kBytesMax = Expression::kBytesMax;
 
   PipelineParser(PipelineArgs& args, Pipeline& pipeline, Selection& selection,

@@ -1,7 +1,7 @@
 // Copies the indexed fields of a hash or a JSON document into a Document.
 //
-// Owner: any number of threads, since it never changes. It runs inside the key's shard, so it only
-// checks and copies. Cost: one lookup for each field of the schema, and one allocation.
+// Owner: any number of threads, since it never changes. It runs with the key's shard locked, so it
+// only checks and copies. Cost: one lookup for each field of the schema, and one allocation.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // Checks the values of one field of a key against the field's type, and copies them.
-// Owner: the thread that is inside the key's shard. The cost is linear in the copy.
+// Owner: the thread that has locked the key's shard. The cost is linear in the copy.
 #pragma once
 
 #include "base/result.h"

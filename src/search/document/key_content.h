@@ -1,7 +1,7 @@
 // Finds values inside a stored hash or JSON document, for indexing and for replies.
 //
 // Owner: a Locator never changes, so any thread may use it. A KeyContent belongs to the thread that
-// is inside the key's shard. It allocates nothing for a few short paths.
+// has locked the key's shard. It allocates nothing for a few short paths.
 #pragma once
 
 #include <memory>

@@ -29,7 +29,7 @@ class Expression {
 
   // The names that it reads, each once and without "@".
   std::span<const std::string> properties() const;
-  // Whether it is true for these values of properties(). It never rests. An error counts as false,
+  // Whether it is true for these values of properties(). It never yields. An error counts as false,
   // and so do more than a million steps of work. As in the FILTER of an index of Redis, a
   // comparison with a missing value is false, and a calculation with one is an error.
   bool accepts(std::span<const Value> values) const;

@@ -4,7 +4,7 @@
 // The index has only approximations of vectors. So it picks candidates, and asks the caller for
 // their exact distances, which come from the keys.
 //
-// Owner: the query's thread. Every function may rest in Budget::step(), and may fail the budget.
+// Owner: the query's thread. Every function may yield in Budget::step(), and may fail the budget.
 #pragma once
 
 #include <cstdint>

@@ -44,6 +44,6 @@ class NeighbourSearch {
   Budget& budget_;
 };
 
-bool is_nearer(const Neighbour& a, const Neighbour& b);  // Of equally near ones, the older is.
+bool is_nearer(const Neighbour& a, const Neighbour& b);  // the older document wins a tie
 
 }  // namespace cobnut::search

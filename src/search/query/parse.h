@@ -40,7 +40,7 @@ struct QueryOptions {
 // the front of `words`. Returns how many words it took, or 0 for any other option.
 Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& options);
 
-// With a budget, a long query may rest.
+// With a budget, a long query may yield.
 Result<Query> parse_query(Bytes text, const Definition& definition, const QueryOptions& options,
                           Budget* budget = nullptr);
 

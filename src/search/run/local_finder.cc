@@ -19,7 +19,7 @@
 namespace cobnut::search {
 namespace {
 
-constexpr size_t kBatchKeys = 64;  // that one call of KeyReader::read() gets
+constexpr size_t kBatchKeys = 64;  // one call of KeyReader::read() gets this many
 constexpr size_t kStepsPerKey = 20;
 
 // A match whose key is being read.

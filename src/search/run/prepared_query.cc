@@ -62,7 +62,7 @@ Result<Scorer> scorer_named(Bytes name) {
 
 }  // namespace
 
-// The copy of a long query would hold the loop, while the parser rests.
+// The copy of a long query would hold the loop, while the parser yields.
 bool parse_ahead(Selection& selection, const Definition& definition, Budget& budget) {
   constexpr size_t kKeptQueryBytesMax = 1024;
   Result<Query> query = query_of(selection, definition, budget);

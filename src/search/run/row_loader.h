@@ -1,7 +1,7 @@
 // Copies what a selection returns from a key into a row.
 //
-// Owner: the query's thread. Except for the constructor, it runs inside the key's shard. A value is
-// taken from the budget before it is copied.
+// Owner: the query's thread. Except for the constructor, it runs with the key's shard locked. A
+// value is taken from the budget before it is copied.
 #pragma once
 
 #include <optional>

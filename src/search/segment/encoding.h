@@ -64,7 +64,7 @@ void shrink(Array& array, Budget& budget) {
   array.swap(tight);
 }
 
-// Makes a comparison count steps, so that a long sort rests.
+// Makes a comparison count steps, so that a long sort yields.
 template <typename Less>
 auto stepping(Budget& budget, Less less) {
   return [&budget, less](const auto& a, const auto& b) {

@@ -61,7 +61,7 @@ struct IndexFixture : Index {
       : Index(parsed), definition(parsed) {}
 };
 
-// Calls a function wherever the work could rest.
+// Calls a function wherever the work could yield.
 class InterruptedBudget final : public Budget {
  public:
   explicit InterruptedBudget(std::function<void(Budget&)> interrupt)

@@ -3,7 +3,7 @@
 //   for (Tokenizer words(text, field, stop_words, language); words.next();) add(words.word());
 //
 // A term is valid until the next call of next(). The arguments must outlive the object.
-// Owner: one thread, which may rest between two calls. The cost is linear in the value.
+// Owner: one thread, which may yield between two calls. The cost is linear in the value.
 #pragma once
 
 #include <string>

@@ -51,8 +51,8 @@ class Generation {
 
   void add(uint64_t serial, Bytes code);
   void remove(uint64_t serial);
-  // Keeps a code for copy_from(), which cannot use those of another coder. Serials may come in any
-  // order, and repeatedly. REQUIRES: no View or Job was handed out.
+  // Keeps a code for copy_from(), which cannot use those of another quantizer. Serials may come in
+  // any order, and repeatedly. REQUIRES: no View or Job was handed out.
   void stage(uint64_t serial, Bytes code);
   bool can_copy(const Generation& other, uint64_t serial) const {
     return &other.quantizer_ == &quantizer_ || staged_.contains(serial);

@@ -59,7 +59,7 @@ void Graph::end_mending() {
   entry_ = highest_;
 }
 
-bool Graph::mend(Slot slot, Budget& budget) {
+bool Graph::repair(Slot slot, Budget& budget) {
   MutexLock lock(mutex_, MutexLock::Spinning{});
   if (nodes_[slot].stage != GraphNode::kLinked) return true;
   note_height(slot);

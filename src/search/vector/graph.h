@@ -1,8 +1,8 @@
 // The links of a Hierarchical Navigable Small World graph (Malkov and Yashunin, 2016).
 //
 // Any threads may call it while they hold a pin. They search side by side, and change links under
-// one mutex. Under it, a new link is only made to a live node. So once mend() has passed all linked
-// nodes, none of them leads to a node that was dead before.
+// one mutex. Under it, a new link is only made to a live node. So once repair() has passed all
+// linked nodes, none of them leads to a node that was dead before.
 #pragma once
 
 #include <atomic>
@@ -28,12 +28,12 @@ class Graph {
   // Makes nodes nearby link to this one.
   void adopt(Slot slot, Budget& budget);
 
-  // A sweep calls mend() for each slot between these two.
+  // A sweep calls repair() for each slot between these two.
   void begin_mending();
   void end_mending();
   // Replaces each link to a dead node by a link to one of that node's neighbours.
   // False: it found too few of them, and the node needs connect().
-  bool mend(Slot slot, Budget& budget);
+  bool repair(Slot slot, Budget& budget);
 
  private:
   using SlotList = std::vector<Slot>;

@@ -24,7 +24,7 @@ void GraphSweep::begin() {
 
 void GraphSweep::mend_some(Budget& budget) {
   for (size_t mends = 0; mends < kMendsPerStretch && next_ < end_; mends++, next_++) {
-    lacks_links_[next_] = !graph_.mend(next_, budget);
+    lacks_links_[next_] = !graph_.repair(next_, budget);
     if (nodes_[next_].stage != GraphNode::kLinked) {
       is_reached_[next_] = true;  // if it is linked later, it is no orphan
       continue;

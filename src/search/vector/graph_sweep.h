@@ -1,6 +1,6 @@
 // Takes dead nodes out of a graph, a stretch at a time.
 //
-// The first pass mends the links of all other nodes. The second connects the nodes that were left
+// The first pass repairs the links of all other nodes. The second connects the nodes that were left
 // with too few links, and the orphans, to which no link leads. One thread at a time advances it,
 // while others search and link. Cost: two bits a node.
 #pragma once

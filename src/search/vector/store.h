@@ -40,7 +40,7 @@ struct VectorStats {
   size_t vectors = 0;
   size_t tail = 0;          // wait to be linked into the graph
   size_t bytes = 0;         // all that is allocated
-  size_t bytes_dead = 0;    // of these: what removed vectors have left, to be reused or freed
+  size_t bytes_dead = 0;    // the part that removed vectors have left, to be reused or freed
   size_t bytes_wanted = 0;  // for the floats that it still lacks
 };
 

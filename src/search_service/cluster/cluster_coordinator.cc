@@ -1,9 +1,10 @@
-// The reach of a command in a cluster. The node that got it asks all masters, and merges their
-// answers. It asks again while slots move or catalogs differ, and in the end fails with TRYAGAIN.
+// The coordinator of a command in a cluster. The node that got it asks all masters, and merges
+// their answers. It asks again while slots move or catalogs differ, and in the end fails with
+// TRYAGAIN.
 //
 // A change of the catalog is acknowledged when all owners of slots have it. Other nodes may be
 // behind, and so may an owner after a start, a failover or a migration. These pull the catalog
-// before they look up a name. Beside that, each question compares digests.
+// before they look up a name. Beside that, each request compares digests.
 #include <algorithm>
 #include <iterator>
 
@@ -132,7 +133,7 @@ bool is_dropped(IndexPointer index) {
 
 // The index is looked at after the digest. So a node with that digest means the same index by this
 // name: the one whose prefixes the user may read.
-// There are no answers if a master is too old for the question.
+// There are no answers if a master is too old for the request.
 Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
   request.index = index->definition().name;
   request.field_count = index->definition().fields.size();
@@ -189,7 +190,7 @@ bool ClusterCoordinator::merge_parts(const IndexPointer& index,
   return true;
 }
 
-// A master that is away misses the uses, and the client still gets its rows.
+// A master that is unreachable misses the uses, and the client still gets its rows.
 void ClusterCoordinator::note_uses(const std::vector<std::string>& keys) {
   Coordinator::note_uses(keys);
   if (!tells_uses_ || masters_.has_old_master()) return;

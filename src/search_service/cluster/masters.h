@@ -1,5 +1,5 @@
-// Puts a question to all masters that have keys, and to this node if it is one of them.
-// Owner: the task. A failure that will last is the task's. One that may pass is an Error, whose
+// Sends a request to all masters that have keys, and to this node if it is one of them.
+// Owner: the task. A permanent error fails the task. A transient one is returned as an Error, whose
 // text follows TRYAGAIN.
 #pragma once
 
@@ -22,12 +22,13 @@ class Masters {
 
   explicit Masters(Task& task) : task_(task) {}
 
-  // The answers come by the ids of their nodes, so every asker merges ties alike.
+  // The answers are sorted by node id, so every coordinator breaks ties alike.
   Result<Answers> ask(NodeRequest& request);
   // Sends it to the other masters that are up, and waits briefly. False: one has not answered.
   bool tell(const NodeRequest& request);
-  bool has_old_master() const { return has_old_master_; }  // One has refused a recent question.
-  // Whether the answers of the last ask() stand for each slot once, with all its keys.
+  // Whether a master has refused a kind of request that its version lacks.
+  bool has_old_master() const { return has_old_master_; }
+  // Whether the answers of the last ask() cover each slot once, with all its keys.
   Status check_coverage(const Answers& answers);
 
  private:
@@ -38,7 +39,7 @@ class Masters {
 
   Task& task_;
   std::shared_ptr<const ClusterView> view_;
-  std::vector<const NodeView*> asked_;  // of view_
+  std::vector<const NodeView*> asked_;  // they point into view_
   std::set<std::string> targets_;       // nodes that own no slot, but have got keys by MIGRATE
   bool has_old_master_ = false;
   bool is_exempt_ = false;  // Task::await_exemption() has returned

@@ -1,4 +1,4 @@
-// What nodes ask each other with FT._NODE, and how it is written: the version of the format, then
+// The requests and answers of FT._NODE, and their encoding: the version of the format, then
 // the members in their order. Integers are varints, and a length precedes each string and list.
 // A recipe and a part are written only where they are needed, since 0.4.0 does not know them.
 // Any thread, no state. Time and memory are linear in the bytes.
@@ -20,7 +20,7 @@
 
 namespace cobnut::search_service {
 
-// A node also replies this to a kind of question that it does not know.
+// A node also replies this to a kind of request that it does not know.
 constexpr char kMalformedMessage[] = "ERR a message of FT._NODE is malformed";
 
 using EncodedEntry = std::pair<std::string, std::string>;  // a name, and its CatalogEntry
@@ -37,23 +37,23 @@ struct NodeRequest {
     kMerge,
     kMergeChange,  // a command has just made the entries, so SKIPINITIALSCAN holds
     // -- 0.4.0 lacks these. All but the last are about an index
-    kPeek,  // kFind with another RowAccess, as the next
+    kPeek,  // this and kRetest are kFind with another RowAccess
     kRetest,
     kAggregate,  // A change to the columns of partial frames needs a new kind.
-    kNoteUses,   // of `selection.in_keys`
+    kNoteUses,   // counts `selection.in_keys` as used
   };
 
   Kind kind = Kind::kFind;
   uint64_t timeout_ms = 0;  // 0: none
-  uint64_t digest = 0;      // of the asker's catalog
+  uint64_t digest = 0;      // the digest of the sender's catalog
   std::string index = {};
   uint64_t field_count = 0;  // during FT.ALTER, the previous index may have enough fields
 
   search::Selection selection = {};        // kFind
   search::FieldNumber tag_field = 0;       // kListTags
-  std::vector<uint64_t> hashes = {};       // kCompare: of the asker's entries
+  std::vector<uint64_t> hashes = {};       // kCompare: the hashes of the sender's entries
   std::vector<EncodedEntry> entries = {};  // both merges
-  search::Recipe recipe = {};              // kAggregate. Its defaults travel as `selection.options`
+  search::Recipe recipe = {};  // kAggregate. Its defaults are sent as `selection.options`
 
   bool is_recent() const { return kind >= Kind::kPeek; }
   bool is_query() const {
@@ -67,15 +67,15 @@ struct NodeRequest {
 
 struct NodeAnswer {
   uint64_t digest = 0;
-  std::vector<SlotRange> slots = {};      // that the answer stands for
-  std::vector<std::string> targets = {};  // the nodes to which MIGRATE takes keys of these
+  std::vector<SlotRange> slots = {};      // the answer covers these slots
+  std::vector<std::string> targets = {};  // the nodes to which MIGRATE takes keys of `slots`
 
   search::ResultRows rows = {};        // kFind
   std::vector<std::string> tags = {};  // kListTags
-  search::IndexStats stats = {};       // kReport, as the next
+  search::IndexStats stats = {};       // kReport, like `state`
   search::IndexState state = {};
-  std::vector<uint64_t> hashes = {};       // kCompare: of the node's entries
-  std::vector<EncodedEntry> entries = {};  // kCompare: those that the asker lacks
+  std::vector<uint64_t> hashes = {};       // kCompare: the hashes of the node's entries
+  std::vector<EncodedEntry> entries = {};  // kCompare: those that the sender lacks
   // kAggregate. A target of MIGRATE gives none, since the source may count the same keys.
   std::optional<search::aggregation::PartialResult> part = {};
 };

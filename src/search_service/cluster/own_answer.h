@@ -1,8 +1,8 @@
-// This node's answer to a question, whether another node asks it or this one.
+// This node's answer to a request, whether it comes from another node or from this one.
 //
 // An answer has the keys of the slots that the node owns, and names these slots. It also has the
 // keys that MIGRATE has brought so far. If a slot with keys leaves meanwhile, it names no slot.
-// Owner: the task. Every failure is the task's.
+// Owner: the task. Any error fails the task.
 #pragma once
 
 #include <cstdint>

@@ -10,8 +10,8 @@
 namespace cobnut::store {
 
 struct StoresVerdict {
-  std::vector<std::string> problems;  // of stores that cannot work
-  std::vector<std::string> absences;  // of stores that are away
+  std::vector<std::string> problems;  // one for each store that cannot work
+  std::vector<std::string> absences;  // one for each store that is unavailable
   std::vector<std::string> warnings;
   std::string scripts;  // one for each database, which a comment names
 };

@@ -20,7 +20,7 @@ class PendingDrops {
   void carry_out(StoreContext& context, uint64_t role_epoch);
 
  private:
-  static constexpr size_t kSliceKeys = 256;  // for which it holds a shard: about 100 us
+  static constexpr size_t kSliceKeys = 256;  // dropped under one lock, in about 100 us
 
   struct Pending {
     Position position;

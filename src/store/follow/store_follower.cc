@@ -169,7 +169,8 @@ void StoreFollower::read_stream() {
 }
 
 void StoreFollower::note_change(Bytes row_key, int64_t now_ms) {
-  const Bytes key = store_.source.strips_prefix ? name_.assign(prefix_).append(row_key) : row_key;
+  const Bytes key =
+      store_.source.strips_prefix ? reported_key_.assign(prefix_).append(row_key) : row_key;
   if (!key.starts_with(prefix_)) return;
   invalidations_.add();
   drops_.add(key);

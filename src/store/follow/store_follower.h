@@ -78,7 +78,7 @@ class StoreFollower {
   // the follower's thread; times are monotonic
   ChangeStream stream_{context_.program};
   PendingDrops drops_;
-  std::string name_;  // of the last reported key
+  std::string reported_key_;
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;
   int64_t next_open_ms_ = 0, next_ping_ms_ = 0, pinged_ms_ = 0;

@@ -31,12 +31,13 @@ MaybeFailure try_map(const Settings& settings, bool is_report) {
 }
 
 // A map that passes without a grant is not refused for it: it may never insert a row.
-Findings survey_database(const Settings& settings, const MaybeFailure& of_map) {
+Findings survey_database(const Settings& settings, const MaybeFailure& map_failure) {
   Findings found;
   MaybeFailure failure;
-  if (settings.kind == DriverKind::kPostgres) failure = survey_postgres(settings, of_map, found);
-  if (settings.kind == DriverKind::kMysql) failure = survey_mysql(settings, of_map, found);
-  if (of_map) return found;
+  if (settings.kind == DriverKind::kPostgres)
+    failure = survey_postgres(settings, map_failure, found);
+  if (settings.kind == DriverKind::kMysql) failure = survey_mysql(settings, map_failure, found);
+  if (map_failure) return found;
   if (failure) found.warnings.push_back("grants and limits are not checked: " + failure->text);
   for (const std::string& grant : found.grants)
     found.warnings.push_back("some writes may fail without " + grant);
@@ -60,7 +61,7 @@ int check_store(const Settings& settings, bool is_report) {
   }
   if (!of_stream && !script.empty())
     of_stream = misconfigured("the database is not set up for follow");
-  // The stream's failure comes first if the grants may mend the other one.
+  // The stream's failure comes first if the grants may fix the other one.
   if (of_stream &&
       (!failure || (!found.grants.empty() && of_stream->cause != Failure::kUnavailable)))
     failure = of_stream;

@@ -16,8 +16,10 @@ struct Findings {
   std::vector<std::string> warnings;
 };
 
-// `of_map` is why the map does not work. After a failure, the findings are incomplete.
-MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& of_map, Findings& found);
-MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& of_map, Findings& found);
+// `map_failure` is why the map does not work. After a failure, the findings are incomplete.
+MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& map_failure,
+                             Findings& found);
+MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& map_failure,
+                          Findings& found);
 
 }  // namespace cobnut::store_drivers

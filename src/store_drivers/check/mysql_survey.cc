@@ -61,10 +61,11 @@ void warn_of_zoned_functions(const Settings& settings, Findings& found) {
 
 }  // namespace
 
-MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& of_map, Findings& found) {
+MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& map_failure,
+                          Findings& found) {
   if (settings.own_sql_has_utc) warn_of_zoned_functions(settings, found);
-  const bool is_denied = of_map && lacks_mysql_grant(*of_map);
-  if (of_map && !is_denied) return of_map;
+  const bool is_denied = map_failure && lacks_mysql_grant(*map_failure);
+  if (map_failure && !is_denied) return map_failure;
   Result<MysqlAddress> address = parse_mysql_address(settings.address);
   if (!address) return misconfigured(address.error());
   // A user without any grant cannot log in to the map's database.

@@ -158,9 +158,9 @@ class PostgresSurvey {
 
 }  // namespace
 
-MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& of_map,
+MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& map_failure,
                              Findings& found) {
-  return PostgresSurvey(settings, found).run(!of_map);
+  return PostgresSurvey(settings, found).run(!map_failure);
 }
 
 }  // namespace cobnut::store_drivers

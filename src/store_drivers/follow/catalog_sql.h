@@ -6,7 +6,7 @@
 
 namespace cobnut::store_drivers {
 
-// $1 is an array of names. `named` has their OIDs, `tree` adds all partitions and heirs, and
+// $1 is an array of names. `named` has their OIDs, `tree` adds all partitions and child tables, and
 // `ancestors` has the tables of which they are partitions.
 inline std::string with_tree_sql(const std::string& oid_of_name) {
   return "WITH RECURSIVE named(id) AS (SELECT " + oid_of_name +

@@ -9,7 +9,8 @@
 
 namespace cobnut::store_drivers {
 
-// For the keys that wait for one subscriber. A change that exceeds a limit covers all keys.
+// Limits the keys that are buffered for one subscriber. A change that exceeds a limit covers all
+// keys.
 struct BufferedLimits {
   size_t keys_max = 1'000'000;
   size_t bytes_max = 64 << 20;

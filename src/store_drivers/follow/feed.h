@@ -1,5 +1,5 @@
-// What passes between a shared stream and the thread of one subscriber. The stream never waits for
-// that thread: keys beyond the limits become a report of all keys (P7).
+// The queue of events from a shared stream to the thread of one subscriber. The stream never waits
+// for that thread: keys beyond the limits become a report of all keys (P7).
 #pragma once
 
 #include <atomic>
@@ -18,7 +18,7 @@ class Feed {
     Changes changes;
     bool has_pong = false;
     MaybeFailure end;
-    bool has_stream_ended = false;  // so the cause is not this subscriber's own
+    bool has_stream_ended = false;  // `end` concerns all subscribers of the stream
   };
 
   // The subscriber must be accepted by `deadline_ms`.
@@ -32,11 +32,10 @@ class Feed {
 
   // ---- The subscriber's thread
 
-  int wake_fd() const {
-    return wake_fd_;
-  }  // is readable when there is news; -1 if it could not be made
+  // It is readable while events wait; -1 if it could not be made.
+  int wake_fd() const { return wake_fd_; }
   Events take_events();
-  void ping() { has_ping_ = true; }  // REQUIRES: the last one has its answer
+  void ping() { has_ping_ = true; }  // REQUIRES: the previous ping was answered
   void leave() { has_left_ = true; }
 
   // ---- The stream's thread

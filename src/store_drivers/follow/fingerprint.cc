@@ -140,9 +140,9 @@ MaybeFailure Fingerprint::check_distribution() const {
   return {};
 }
 
-void Fingerprint::prepare_looks(PostgresConnection& connection) { connection.send(kPlanOnceSql); }
+void Fingerprint::prepare_checks(PostgresConnection& connection) { connection.send(kPlanOnceSql); }
 
-size_t Fingerprint::send_look() {
+size_t Fingerprint::send_check() {
   return connection_.send(with_facts_sql_ + kHashOfFactsSql + " FROM facts", parameters_);
 }
 
@@ -161,7 +161,7 @@ MaybeFailure Fingerprint::renew(int64_t deadline_ms, std::set<uint32_t>& new_tab
 }
 
 MaybeFailure Fingerprint::read_facts(int64_t deadline_ms) {
-  prepare_looks(connection_);
+  prepare_checks(connection_);
   const size_t reply =
       connection_.send(with_facts_sql_ + kHashOfFactsSql + " OVER (), * FROM facts", parameters_);
   if (auto failure = connection_.finish(deadline_ms)) return failure;

@@ -24,13 +24,13 @@ class Fingerprint {
   // Fails if Citus keeps the rows of a table in shards.
   MaybeFailure check_distribution() const;
 
-  // A look compares only a hash of the facts. prepare_looks() comes first in its transaction.
-  static void prepare_looks(PostgresConnection& connection);
-  size_t send_look();
-  bool has_changed(size_t look) const { return connection_.text(look) != hash_; }
+  // A check compares only a hash of the facts. prepare_checks() comes first in its transaction.
+  static void prepare_checks(PostgresConnection& connection);
+  size_t send_check();
+  bool has_changed(size_t reply) const { return connection_.text(reply) != hash_; }
 
   // Reads the facts again, and fails unless each change is harmless. The caller must judge the
-  // partitions and heirs that are new.
+  // partitions and child tables that are new.
   MaybeFailure renew(int64_t deadline_ms, std::set<uint32_t>& new_tables);
 
  private:

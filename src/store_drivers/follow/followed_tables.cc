@@ -59,7 +59,7 @@ std::optional<PublishedColumn::Spelling> spelling_of(Bytes output_function) {
 
 // The fingerprint is taken before the facts that it guards are read.
 MaybeFailure FollowedTables::inspect(int64_t deadline_ms, std::vector<std::string>& missing_sql) {
-  deadline_ms_ = deadline_ms;
+  call_deadline_ms_ = deadline_ms;
   Result<std::vector<TableListItem>> items = parse_table_list(settings_.follow_tables);
   if (!items) return misconfigured(items.error());
   begin();
@@ -101,22 +101,22 @@ void FollowedTables::begin() {
 // The user's SQL and a view may make their keys from any column, so only follow-tables can tell.
 MaybeFailure FollowedTables::add_table_of_map() {
   const bool is_own = !settings_.load_sql.empty();
-  key_ = settings_.columns.key;
-  if (settings_.table.empty() || (is_own && !key_.empty())) return {};
+  key_columns_ = settings_.columns.key;
+  if (settings_.table.empty() || (is_own && !key_columns_.empty())) return {};
   const std::string name = qualified_name(settings_.table);
   const size_t kind = connection_.send_once(relation_kind_sql(), {name, "{}"});
   const size_t primary = connection_.send_once(
       kPrimaryKeySql + relation_sql("$1") + " ORDER BY array_position(conkey, attnum)", {name});
   if (auto failure = finish()) return failure;
   if (connection_.rows(kind) == 0) return misconfigured("there is no table " + name);
-  if (key_.empty()) {
+  if (key_columns_.empty()) {
     for (int row = 0; row < connection_.rows(primary); row++)
-      key_.push_back(connection_.text(primary, row));
-    if (const auto settled = settle_key(settings_, key_); !settled)
+      key_columns_.push_back(connection_.text(primary, row));
+    if (const auto settled = settle_key(settings_, key_columns_); !settled)
       return misconfigured(settled.error());
   }
   if (!is_own && (connection_.cell(kind) != "v" || !settings_.loads))
-    tables_.push_back({settings_.table, key_});
+    tables_.push_back({settings_.table, key_columns_});
   return {};
 }
 
@@ -134,7 +134,7 @@ MaybeFailure FollowedTables::add_listed_table(const TableListItem& item) {
     return misconfigured(subject +
                          " is both a column and a table; write TABLE.(COLUMN) or SCHEMA.TABLE.()");
   }
-  const size_t parts = found[0].key.size(), wanted = key_.size();
+  const size_t parts = found[0].key.size(), wanted = key_columns_.size();
   if (parts > 0 && wanted > 0 && parts != wanted) {
     return misconfigured(subject + " must name as many columns as the key has, which is " +
                          to_text(wanted));
@@ -201,11 +201,11 @@ MaybeFailure FollowedTables::take_fingerprint() {
   const size_t standbys = connection_.send(kStandbyNamesSql);
   if (auto failure = finish()) return failure;
   if (auto failure = check_standby_names(connection_.text(standbys))) return failure;
-  return fingerprint_.take(watched_, !settings_.load_sql.empty(), deadline_ms_);
+  return fingerprint_.take(watched_, !settings_.load_sql.empty(), call_deadline_ms_);
 }
 
 MaybeFailure FollowedTables::review(int64_t deadline_ms, const PgoutputReader& reader) {
-  deadline_ms_ = deadline_ms;
+  call_deadline_ms_ = deadline_ms;
   std::set<uint32_t> new_tables;
   if (auto failure = fingerprint_.renew(deadline_ms, new_tables)) return failure;
   for (const uint32_t oid : new_tables) {
@@ -221,7 +221,7 @@ MaybeFailure FollowedTables::add_empty_tables(const std::set<uint32_t>& oids) {
   const size_t unused = connection_.send_once(kUnusedTablesSql, {text_array(texts)});
   if (auto failure = finish()) return failure;
   if (connection_.text(unused) != to_text(oids.size())) return altered_table();
-  if (auto failure = check_tables(connection_, deadline_ms_, tables_, missing_sql))
+  if (auto failure = check_tables(connection_, call_deadline_ms_, tables_, missing_sql))
     return failure->cause == Failure::kMisconfigured ? altered_table() : *failure;
   if (!missing_sql.empty()) return altered_table();
   relations_.clear();

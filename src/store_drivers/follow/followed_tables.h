@@ -13,7 +13,7 @@
 
 namespace cobnut::store_drivers {
 
-// P6
+// These check the setting synchronous_standby_names (P6).
 constexpr char kStandbyNamesSql[] = "SELECT current_setting('synchronous_standby_names')";
 MaybeFailure check_standby_names(Bytes names);
 
@@ -40,13 +40,13 @@ class FollowedTables {
   MaybeFailure find_read_tables();
   MaybeFailure take_fingerprint();
   MaybeFailure add_relations(const TableAndKey& followed);
-  MaybeFailure finish() { return connection_.finish(deadline_ms_); }
+  MaybeFailure finish() { return connection_.finish(call_deadline_ms_); }
 
   const Settings& settings_;
   PostgresConnection& connection_;
-  int64_t deadline_ms_ = 0;  // of the current call
+  int64_t call_deadline_ms_ = 0;
 
-  std::vector<std::string> key_;  // the columns of the map's key
+  std::vector<std::string> key_columns_;
   std::vector<TableAndKey> tables_;
   FollowedRelations relations_;
   std::map<uint32_t, std::string> unfollowed_;  // the names of other tables that loads read, by OID

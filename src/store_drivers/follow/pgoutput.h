@@ -66,7 +66,7 @@ class PgoutputReader {
   };
   using Tuple = std::vector<Cell>;
   struct KeyPart {
-    size_t position;  // in a tuple; beyond it if the relation lacks the column
+    size_t position;  // the index in a tuple; out of range if the relation lacks the column
     PublishedColumn::Spelling spelling;
   };
   struct KeyLayout {
@@ -102,8 +102,8 @@ class PgoutputReader {
   std::unordered_map<uint32_t, Relation> relations_;  // by OID
   std::set<std::string> markers_;
 
-  uint32_t xid_ = 0;          // to which the next change belongs
-  bool is_in_block_ = false;  // of a large transaction, which is streamed before it ends
+  uint32_t xid_ = 0;          // the next change belongs to this transaction
+  bool is_in_block_ = false;  // a large transaction is being streamed before its end
   std::unordered_map<uint32_t, ChangesByFollower> open_;  // by xid
   std::vector<std::pair<uint32_t, ChangesByFollower>> commits_;
 

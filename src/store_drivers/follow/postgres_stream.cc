@@ -244,15 +244,15 @@ class PostgresStream {
     queries_.send(kCommitLocallySql);
     const size_t standbys = queries_.send(kStandbyNamesSql);
     const size_t read_only = queries_.send("SHOW transaction_read_only");
-    Fingerprint::prepare_looks(queries_);
-    std::map<size_t, FollowerId> looks;  // by reply
+    Fingerprint::prepare_checks(queries_);
+    std::map<size_t, FollowerId> checks;  // by reply
     for (auto& [id, member] : members_) {
-      if (member.wants_marker) looks[member.tables->fingerprint().send_look()] = id;
+      if (member.wants_marker) checks[member.tables->fingerprint().send_check()] = id;
     }
     queries_.send("SELECT pg_logical_emit_message(true, 'cobnut', $1::text)", {marker});
     if (auto failure = queries_.finish(next_deadline_ms())) {
-      if (failure->ends_session() || !looks.contains(queries_.failed_reply())) return failure;
-      members_.at(looks[queries_.failed_reply()]).failure = failure;
+      if (failure->ends_session() || !checks.contains(queries_.failed_reply())) return failure;
+      members_.at(checks[queries_.failed_reply()]).failure = failure;
       return {};  // the others get their marker in the next round
     }
     if (auto failure = queries_.check_host(queries_.text(read_only) == "on")) return failure;
@@ -260,11 +260,11 @@ class PostgresStream {
     if (auto failure = replication_.confirm()) return failure;
     reader_.await_marker(marker);
     std::vector<FollowerId> changed;
-    for (const auto& [look, id] : looks) {
+    for (const auto& [reply, id] : checks) {
       Member& member = members_.at(id);
       member.wants_marker = false;
       member.marker = marker;
-      if (member.tables->fingerprint().has_changed(look)) changed.push_back(id);
+      if (member.tables->fingerprint().has_changed(reply)) changed.push_back(id);
     }
     return review(changed);
   }
@@ -373,7 +373,7 @@ MaybeFailure check_postgres_stream(const Settings& settings,
     }
     failure = ReplicationConnection(settings).begin_session(silence_ms_max(settings), deadline_ms);
   }
-  return failure ? of_whole_store(*failure) : failure;
+  return failure ? as_store_wide(*failure) : failure;
 }
 
 }  // namespace cobnut::store_drivers

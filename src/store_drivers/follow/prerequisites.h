@@ -1,5 +1,5 @@
 // What a stream needs from PostgreSQL. Each check changes nothing, and appends the statements that
-// would provide what is missing, as one line each. It fails for what no statement can mend
+// would provide what is missing, as one line each. It fails for what no statement can fix
 // without a risk for the application, now or after its next migration.
 #pragma once
 
@@ -16,7 +16,7 @@ namespace cobnut::store_drivers {
 MaybeFailure check_server(PostgresConnection& connection, int64_t deadline_ms,
                           std::vector<std::string>& missing_sql);
 
-// The tables, with their partitions and heirs.
+// The tables, with their partitions and child tables.
 MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
                           std::span<const TableAndKey> tables,
                           std::vector<std::string>& missing_sql);

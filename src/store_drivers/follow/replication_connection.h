@@ -15,7 +15,8 @@ class ReplicationConnection : private PostgresConnection {
 
   using PostgresConnection::give_up_with;
   using PostgresConnection::socket;
-  // Of the slot and of the session. It is random, so it is no synchronous standby's name (P6).
+  // The slot and the session have this name. It is random, so it is no synchronous standby's name
+  // (P6).
   const std::string& name() const { return name_; }
 
   MaybeFailure begin_session(int64_t silence_ms, int64_t deadline_ms);
@@ -26,7 +27,7 @@ class ReplicationConnection : private PostgresConnection {
   // Passes on a limited number of the messages that have arrived, and does not wait.
   MaybeFailure read(PgoutputReader& reader);
   bool has_more() const { return has_more_; }
-  uint64_t frames() const { return frames_; }  // that read() has seen so far
+  uint64_t frames() const { return frames_; }  // read() has seen this many
   int64_t heard_at_ms() const { return heard_at_ms_; }
   // Lets PostgreSQL free the WAL of all that read() has seen.
   MaybeFailure confirm();

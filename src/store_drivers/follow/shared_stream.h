@@ -17,7 +17,7 @@ class Subscribers {
 
   // It is readable when a subscriber has come, pinged or left. It has POLLRDHUP when all have left.
   virtual int wake_fd() const = 0;
-  // Silences the bell, and returns the subscribers that have come since the last call.
+  // Drains wake_fd(), and returns the subscribers that have come since the last call.
   virtual std::vector<std::shared_ptr<Feed>> take_new_feeds() = 0;
 };
 

@@ -12,7 +12,7 @@ namespace cobnut::store_drivers {
 Failure stream_postgres(const Settings& settings, StreamSubscriber& subscriber);
 Failure stream_sqlite(const Settings& settings, StreamSubscriber& subscriber);
 
-// These find what would keep a stream from starting, and change nothing. What SQL can mend is no
+// These find what would keep a stream from starting, and change nothing. What SQL can fix is no
 // failure, but is appended to `missing_sql` as lines.
 MaybeFailure check_postgres_stream(const Settings& settings, std::vector<std::string>& missing_sql);
 MaybeFailure check_sqlite_stream(const Settings& settings);

@@ -84,7 +84,7 @@ MaybeFailure StreamSubscriber::run(std::span<const Bytes> argv) {
              has_arguments(argv, {"CLIENT", "TRACKING", "ON", "BCAST"})) {
     phase_ = Phase::kTracking;
   } else if (phase_ == Phase::kTracking && has_arguments(argv, {"PING"})) {
-    pings_++;
+    unanswered_pings_++;
   } else {
     return refused("a stream takes HELLO 3, CLIENT TRACKING ON BCAST, and then only PING");
   }
@@ -96,8 +96,8 @@ MaybeFailure StreamSubscriber::run(std::span<const Bytes> argv) {
 void StreamSubscriber::accept() { reply("+OK\r\n"); }
 
 void StreamSubscriber::pong() {
-  ASSERT(pings_ > 0);
-  pings_--;
+  ASSERT(unanswered_pings_ > 0);
+  unanswered_pings_--;
   reply("+PONG\r\n");
 }
 

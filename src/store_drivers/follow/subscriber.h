@@ -34,7 +34,7 @@ class StreamSubscriber {
 
   // Sends the buffer. Then it waits for a request or for one of `others`, for `us` at most.
   MaybeFailure wait(int64_t us, std::span<pollfd> others = {});
-  bool awaits_pong() const { return pings_ > 0; }
+  bool awaits_pong() const { return unanswered_pings_ > 0; }
 
  private:
   enum class Phase : uint8_t { kNew, kGreeted, kTracking };
@@ -48,8 +48,8 @@ class StreamSubscriber {
   const Settings& settings_;
   const int socket_;
   Phase phase_ = Phase::kNew;
-  size_t pings_ = 0;       // without an answer
-  int64_t replied_at_ms_;  // since then it has been the client's turn, unless it awaits a PONG
+  size_t unanswered_pings_ = 0;
+  int64_t replied_at_ms_;  // the client's silence counts from here, unless it awaits a PONG
 
   RequestParser parser_;
   Arena arena_;

@@ -10,13 +10,13 @@
 namespace cobnut::store_drivers {
 
 struct TableAndKey {
-  std::vector<std::string> table;  // its name, perhaps after that of its schema
+  std::vector<std::string> table;  // its name, optionally preceded by its schema
   std::vector<std::string> key;    // the columns; none: a change covers all keys
 };
 
 struct TableListItem {
   std::string text;
-  std::vector<TableAndKey> readings;  // `a.b` has two, between which the catalog decides
+  std::vector<TableAndKey> readings;  // `a.b` is ambiguous, and the catalog decides
 };
 
 Result<std::vector<TableListItem>> parse_table_list(Bytes text);

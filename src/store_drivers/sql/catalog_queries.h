@@ -1,5 +1,5 @@
-// Asks a database what a write to the map's table sets off. It reads no body of a trigger or a
-// view, and no SQL of the user's own: these may reach any table.
+// Asks a database which cascades and triggers a write to the map's table causes. It reads no body
+// of a trigger or a view, and no SQL of the user's own: these may reach any table.
 #pragma once
 
 #include "base/table_catalog.h"

@@ -34,16 +34,16 @@ struct Column {
   std::string name;
   Type type = kOther;
   int64_t limit = INT64_MAX;  // the largest signed integer, or the most characters or bytes
-  bool is_padded = false;     // to its limit, as char(n) and binary(n) are
-  bool is_loose = false;      // it may take different bytes for equal, as citext and NOCASE do
+  bool is_padded = false;     // values are padded to `limit`, as in char(n) and binary(n)
+  bool is_loose = false;      // different bytes may compare equal, as with citext and NOCASE
   bool is_generated = false;
   bool is_unsigned = false;
   KeyForm form;
-  size_t key_rank = 0;   // its place in the primary key, from 1
+  size_t key_rank = 0;   // its position in the primary key, from 1
   std::string type_sql;  // PostgreSQL's name of the type
   std::string default_sql = "DEFAULT";
   std::string sized_type_sql;  // as type_sql, with its length or its digits
-  bool is_vector = false;      // of MySQL
+  bool is_vector = false;      // it has MySQL's type VECTOR
   bool lacks_default = false;  // false if that is unknown
 
   bool operator==(const Column&) const = default;
@@ -55,8 +55,8 @@ struct Column {
   bool takes(Bytes value) const;
   // Whether the column would give the same bytes back.
   bool fits(Bytes key) const;
-  bool fits_keys_after(Bytes prefix) const;  // whether any key that begins so does
-  std::string fitting_keys() const;          // in words, for errors
+  bool fits_keys_after(Bytes prefix) const;  // whether any key with this prefix fits
+  std::string fitting_keys() const;          // describes them, for error messages
 };
 
 bool is_sql_text(Bytes bytes);  // UTF-8 without a zero byte

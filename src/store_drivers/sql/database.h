@@ -26,7 +26,7 @@
 
 namespace cobnut::store_drivers {
 
-constexpr size_t kKeptStatementsMax = 256;  // that a session keeps prepared
+constexpr size_t kPreparedStatementsMax = 256;  // for each session
 
 // One run of a statement.
 struct SqlCall {
@@ -60,8 +60,8 @@ inline Failure nobody_to_join() {
   return unavailable("no session of this owner can share the name");
 }
 
-// For the failure of something that involves no key or value of a client.
-inline Failure of_whole_store(Failure failure) {
+// Reclassifies the failure of an operation that involves no key or value of a client.
+inline Failure as_store_wide(Failure failure) {
   if (failure.ends_session()) return failure;
   failure.cause =
       failure.cause == Failure::kTryAgain ? Failure::kUnavailable : Failure::kMisconfigured;
@@ -89,14 +89,15 @@ class Database {
   virtual bool is_open() = 0;  // as far as can be seen without waiting
   virtual void close() = 0;
   virtual const Endpoint* endpoint() const { return nullptr; }  // a file has none
-  // REQUIRES: it has a place, and neither session holds a name or is in a transaction.
+  // REQUIRES: it has an endpoint, and neither session holds a name or is in a transaction.
   virtual void swap_session(std::unique_ptr<DatabaseSession>& /*other*/) {}
 
   // All that follows must end within the timeout, counted from now.
   void start_clock() { deadline_ms_ = monotonic_clock_ms() + settings_.timeout_ms; }
   int64_t time_left_ms() const { return deadline_ms_ - monotonic_clock_ms(); }
 
-  virtual MaybeFailure describe(std::vector<Column>& columns) = 0;  // of all_columns_sql()
+  // Lists the result columns of all_columns_sql().
+  virtual MaybeFailure describe(std::vector<Column>& columns) = 0;
   bool is_outdated() const { return is_outdated_; }
   // A row for each column of each unique index that covers all rows: the index, and the column's
   // name or NULL. REQUIRES: the setting `table`.
@@ -104,7 +105,7 @@ class Database {
   // Finds what is wrong with the statement, and touches no row.
   virtual MaybeFailure check(const Sql& sql) = 0;
 
-  // A transaction of its own.
+  // Runs the call in a transaction of its own.
   virtual MaybeFailure read(SqlCall& call) = 0;
   // Runs the calls in their order. It begins a transaction that may write, unless one is open.
   virtual MaybeFailure change(std::span<SqlCall> calls) = 0;

@@ -37,7 +37,7 @@ class SqlDialect {
     // rows that others have locked.
     bool locks_rows_first = false;
     const char* lock_rows = "";      // ends a SELECT
-    const char* before_values = "";  // of an INSERT
+    const char* before_values = "";  // an INSERT has this before VALUES
     // table name -> a row if INSERTs may share a statement. Empty: they always may.
     const char* may_group_sql = "";
     // A query for keys has a further text for each of these numbers of keys, in rising order.

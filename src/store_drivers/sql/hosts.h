@@ -17,7 +17,7 @@ HostRole least_role_for(const Settings& settings);  // among several hosts
 
 // Where a session has connected, and what it found there.
 struct Endpoint {
-  bool is_chosen = false;  // by Hosts::choose(). Otherwise DNS, a proxy or libpq has decided
+  bool is_chosen = false;  // Hosts::choose() has picked it, and not DNS, a proxy or libpq
   size_t host = 0;         // its index in the address
   HostRole role = HostRole::kStandby;
   std::string server;  // tells apart the servers behind one name
@@ -29,8 +29,8 @@ struct Endpoint {
 
 class Hosts {
  public:
-  // Connects to a host with at least this role, and fills in the place. It tries all hosts in turn,
-  // from `first` modulo their number.
+  // Connects to a host with at least this role, and fills in the endpoint. It tries all hosts in
+  // turn, from `first` modulo their number.
   using Connect = std::function<MaybeFailure(size_t first, HostRole least)>;
   using Probe = void (*)(const Settings&);  // opens a connection, and closes it
 
@@ -61,7 +61,7 @@ class Hosts {
 
   mutable Mutex mutex_;
   Primary primary_ GUARDED_BY(mutex_) = Primary::kNeverMet;
-  size_t host_ GUARDED_BY(mutex_) = 0;  // is the primary, or was it last
+  size_t host_ GUARDED_BY(mutex_) = 0;  // the current or last primary
   int64_t found_at_us_ GUARDED_BY(mutex_) = 0;
   bool is_searching_ GUARDED_BY(mutex_) = false;
   std::string writer_server_ GUARDED_BY(mutex_);

@@ -14,7 +14,7 @@
 namespace cobnut::store_drivers {
 
 using Parameters = std::vector<const std::string*>;  // nullptr is NULL
-using ParameterTexts = std::deque<std::string>;      // to which parameters can point
+using ParameterTexts = std::deque<std::string>;      // owns the texts that parameters point to
 
 struct KeyColumns {
   std::vector<Column> columns;
@@ -23,7 +23,7 @@ struct KeyColumns {
   std::vector<Column::Type> types() const;
   bool is_loose() const;
 
-  // As those of Column.
+  // These work like the functions of Column.
   bool fits(Bytes key) const;
   bool fits_keys_after(Bytes prefix) const;
   std::string fitting_keys() const;
@@ -40,7 +40,7 @@ struct KeyColumns {
   // Replaces the key columns that begin each row by one cell: its key, or NULL if it has none.
   void join(std::span<Cells> rows) const;
 
-  // The place of a row in the order of these columns. A row that has no key has a place too.
+  // The position of a row in the order of these columns. A row that has no key has a position too.
   std::string position_of(const Cells& row) const;
   // A text for each column. nullopt: position_of() has not made this.
   std::optional<std::vector<std::string>> parse_position(Bytes position) const;

@@ -1,5 +1,5 @@
 // PostgreSQL as a Database. A read takes one round trip, and so does each change() and the commit.
-// The statements that begin a transaction travel in the same pipeline as its first calls.
+// The statements that begin a transaction are sent in the same pipeline as its first calls.
 #ifdef COBNUT_HAS_POSTGRES
 
 #include <algorithm>
@@ -356,7 +356,7 @@ class Postgres final : public Database {
       return name_is_lost();
     }
     if (failure && failed_reply_ <= opening.last) {
-      return sqlstate_.starts_with("40") ? *failure : of_whole_store(*failure);
+      return sqlstate_.starts_with("40") ? *failure : as_store_wide(*failure);
     }
     const bool is_read_only = connection_.cell(opening.set_up) == "on";
     if (auto moved = connection_.check_host(is_read_only)) return moved;
@@ -397,7 +397,7 @@ class Postgres final : public Database {
     const size_t parsed = connection_.send_description(sql.text);
     connection_.send_commit();
     if (auto failure = finish())
-      return failure->cause == Failure::kTryAgain ? *failure : of_whole_store(*failure);
+      return failure->cause == Failure::kTryAgain ? *failure : as_store_wide(*failure);
     if (auto failure = check_parameters(sql, PQnparams(connection_.reply(parsed)))) return failure;
     // A statement may also take the array as text, and take it apart.
     if (!sql.takes_keys || sql.text.find('[') != Bytes::npos ||

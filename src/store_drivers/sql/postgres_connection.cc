@@ -253,7 +253,7 @@ const char* PostgresConnection::prepare(const std::string& sql, bool keeps_plan)
   const char* name = "";
   if (keeps_plan && (is_direct_ || is_pinned_)) {
     if (const auto plan = plans_.find(sql); plan != plans_.end()) return plan->second.name.c_str();
-    if (plans_.size() < kKeptStatementsMax) {
+    if (plans_.size() < kPreparedStatementsMax) {
       name = (plans_[sql] = {name_prefix_ + to_text(requests_), requests_}).name.c_str();
     }
   }
@@ -272,7 +272,7 @@ size_t PostgresConnection::execute(const char* name, const Texts& parameters) {
       PQsendQueryPrepared(get(), name, values.size(), values.data(), nullptr, nullptr, 0));
 }
 
-// Bytes travel in the binary format. The server parses all else from text.
+// Bytes are sent in the binary format. The server parses all else from text.
 size_t PostgresConnection::execute(const char* name, const SqlCall& call) {
   const std::vector<Column::Type>& types = call.sql->parameters;
   if (call.sql->takes_keys) {

@@ -32,12 +32,12 @@ struct PostgresSession : DatabaseSession {
 
   struct Plan {
     std::string name;
-    size_t request;  // that prepares it, counted since open()
+    size_t request;  // the number of the request that prepares it, counted since open()
   };
   std::unordered_map<std::string, Plan> plans_;                   // by SQL
   std::unordered_map<std::string, std::string> planned_columns_;  // by their source
   std::string name_prefix_;
-  std::string unnamed_sql_;  // of the current pipeline
+  std::string unnamed_sql_;  // the unnamed statement of the current pipeline
   size_t requests_ = 0, finished_requests_ = 0;
 };
 
@@ -73,7 +73,7 @@ class PostgresConnection : private PostgresSession {
   size_t send(const SqlCall& call);
   size_t send_once(const std::string& sql, const Texts& parameters = {});
   size_t send_once(const std::string& sql, const SqlCall& call);  // with the parameters of the call
-  size_t send_description(const std::string& sql);                // which does not run it
+  size_t send_description(const std::string& sql);                // the statement does not run
   size_t send_with_nulls(const std::string& sql, int parameters);
   void forget_plans();
   // Forgets them if the source, such as a table, had other columns when they were made.
@@ -82,7 +82,7 @@ class PostgresConnection : private PostgresSession {
   // Waits for all that has been sent, and returns its first failure.
   MaybeFailure finish(int64_t deadline_ms);
 
-  // These tell of the last finish(). The replies before `failed_reply()` are good.
+  // These give the results of the last finish(). The replies before `failed_reply()` are good.
   PGresult* reply(size_t index) const { return replies_[index].get(); }
   std::optional<std::string> cell(size_t index, int row = 0, int column = 0) const;
   std::string text(size_t index, int row = 0, int column = 0) const {

@@ -52,20 +52,20 @@ MaybeFailure PostgresFence::take(const FenceRequest& request, Claim& claim, int6
   failed_pids_.push_back(connection_.cell(pid).value_or("0"));
   connection_.keep_session(parse_int(failed_pids_.back()).value_or(0));
 
-  lock_ = halves_of_lock(request.name);
+  lock_halves_ = halves_of_lock(request.name);
   const auto owner = halves_of_lock(request.name + '\0' + request.owner);
   if (!request.owner.empty()) connection_.send_once(share, owner);
-  if (request.is_forced) connection_.send_once(share, lock_);
+  if (request.is_forced) connection_.send_once(share, lock_halves_);
   MaybeFailure failure = request.joins       ? join(owner, deadline_ms)
                          : request.is_forced ? take_by_force(deadline_ms)
                                              : take_if_free(owner, claim, deadline_ms);
   if (failure) return failure;
   const std::string share_main = "SELECT pg_advisory_lock_shared" + whole_lock();
-  connection_.send_once(share_main, lock_);  // twice in all: see send_check()
+  connection_.send_once(share_main, lock_halves_);  // twice in all: see send_check()
   if (!request.joins) {
-    if (!request.is_forced) connection_.send_once(share, lock_);
-    connection_.send_once(share_main, lock_);
-    connection_.send_once("SELECT pg_advisory_unlock" + whole_lock(), lock_);
+    if (!request.is_forced) connection_.send_once(share, lock_halves_);
+    connection_.send_once(share_main, lock_halves_);
+    connection_.send_once("SELECT pg_advisory_unlock" + whole_lock(), lock_halves_);
   }
   own_pid_ = failed_pids_.back();
   failed_pids_.pop_back();
@@ -74,9 +74,9 @@ MaybeFailure PostgresFence::take(const FenceRequest& request, Claim& claim, int6
 
 MaybeFailure PostgresFence::take_by_force(int64_t deadline_ms) {
   do {
-    connection_.send_once("SELECT pg_terminate_backend(pid)" + from_holder(), lock_);
+    connection_.send_once("SELECT pg_terminate_backend(pid)" + from_holder(), lock_halves_);
     const size_t has_lock =
-        connection_.send_once("SELECT pg_try_advisory_lock" + whole_lock(), lock_);
+        connection_.send_once("SELECT pg_try_advisory_lock" + whole_lock(), lock_halves_);
     if (auto failure = connection_.finish(deadline_ms)) return failure;
     if (connection_.cell(has_lock) == "t") return {};
     poll(nullptr, 0, kLockPauseMs);
@@ -89,7 +89,7 @@ MaybeFailure PostgresFence::take_by_force(int64_t deadline_ms) {
 MaybeFailure PostgresFence::join(const PostgresConnection::Texts& owner, int64_t deadline_ms) {
   const std::string from_first =
       from_owner() + " AND pid IN (SELECT pid" + from_locks("$1", "$2") + " AND objsubid = 2)";
-  const PostgresConnection::Texts locks = {lock_[0], lock_[1], owner[0], owner[1]};
+  const PostgresConnection::Texts locks = {lock_halves_[0], lock_halves_[1], owner[0], owner[1]};
   const size_t has_lock =
       connection_.send_once("SELECT CASE WHEN count(*) > 0 THEN pg_try_advisory_lock_shared" +
                                 whole_lock() + " END" + from_first,
@@ -108,12 +108,13 @@ MaybeFailure PostgresFence::take_if_free(const PostgresConnection::Texts& owner,
                               " HAVING count(pg_terminate_backend(pid)) > 0";
   for (int look = 0; look < kLooksAtStranger; look++) {
     if (look > 0) poll(nullptr, 0, kLockPauseMs);
-    const size_t ended = connection_.send_once(succeed, {lock_[0], lock_[1], owner[0], owner[1]});
+    const size_t ended =
+        connection_.send_once(succeed, {lock_halves_[0], lock_halves_[1], owner[0], owner[1]});
     if (auto failure = connection_.finish(deadline_ms)) return failure;
     claim = connection_.rows(ended) > 0 ? Claim::kKept : Claim::kFree;
     if (claim == Claim::kKept) return {};
     const size_t has_lock =
-        connection_.send_once("SELECT pg_try_advisory_lock" + whole_lock(), lock_);
+        connection_.send_once("SELECT pg_try_advisory_lock" + whole_lock(), lock_halves_);
     if (auto failure = connection_.finish(deadline_ms)) return failure;
     if (connection_.cell(has_lock) == "t") return {};
   }
@@ -127,7 +128,7 @@ size_t PostgresFence::send_check() {
       "SELECT 1 / CASE WHEN pg_backend_pid() <> $3 THEN 0 WHEN pg_advisory_unlock_shared" +
           whole_lock() + " THEN pg_try_advisory_lock_shared" + whole_lock() +
           "::integer ELSE 0 END",
-      {lock_[0], lock_[1], own_pid_});
+      {lock_halves_[0], lock_halves_[1], own_pid_});
 }
 
 // Our own sessions may linger after their connections have broken. One that has joined has
@@ -142,7 +143,7 @@ bool PostgresFence::has_successor() const {
   const size_t others =
       probe.send_once("SELECT" + from_locks("$1", "$2") +
                           " AND pid <> ALL($3) AND (objsubid = 2 OR mode = 'ExclusiveLock')",
-                      {lock_[0], lock_[1], "{" + pids + "}"});
+                      {lock_halves_[0], lock_halves_[1], "{" + pids + "}"});
   return !probe.finish(monotonic_clock_ms() + hasty.timeout_ms) &&
          PQntuples(probe.reply(others)) > 0;
 }

@@ -1,4 +1,4 @@
-// A name as advisory locks of the session that holds it. Older programs know the first two.
+// Implements a fence name with advisory locks of its session. Older programs know the first two.
 //
 // - The main lock has the name's hash as one 64-bit key. A session must get it exclusively, and
 //   then keeps it as a shared lock, so that a second one can JOIN. Every version ends all its
@@ -35,9 +35,9 @@ class PostgresFence {
 
   const Settings& settings_;
   PostgresConnection& connection_;
-  PostgresConnection::Texts lock_;       // its two halves
-  std::string own_pid_;                  // of the last session that has held a name
-  std::deque<std::string> failed_pids_;  // of the latest sessions that have not got one
+  PostgresConnection::Texts lock_halves_;
+  std::string own_pid_;                  // our last session that has held a name
+  std::deque<std::string> failed_pids_;  // our latest sessions that have failed to get one
 };
 
 }  // namespace cobnut::store_drivers

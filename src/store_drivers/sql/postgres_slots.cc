@@ -70,7 +70,7 @@ MaybeFailure check_slots(const Settings& settings, PostgresConnection& connectio
   if (!is_new && slots.empty()) return {};
   if (auto failure = find_slots(slots, connection, deadline_ms)) {
     connection.close();
-    return of_whole_store(*failure);
+    return as_store_wide(*failure);
   }
   passed_at_us = now_us;
   return {};

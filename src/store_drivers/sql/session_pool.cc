@@ -20,7 +20,7 @@ SessionPool* SessionPool::of(const Settings& settings) {
   return settings.map_name.empty() || settings.kind == DriverKind::kSqlite ? nullptr : &pool;
 }
 
-// The server would halve a question that fails in another way, and each half would wait again.
+// The server would halve a query that fails in another way, and each half would wait again.
 MaybeFailure SessionPool::lend(const Settings& settings, Database& database) {
   const std::string& map = settings.map_name;
   MutexLock lock(mutex_);

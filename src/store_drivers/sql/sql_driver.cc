@@ -189,7 +189,7 @@ class SqlDriver final : public Driver {
     is_checked_ = false;
     const MaybeFailure failure = database_->open();
     database_->start_clock();
-    return failure ? of_whole_store(*failure) : failure;
+    return failure ? as_store_wide(*failure) : failure;
   }
 
   bool can_fence() const {
@@ -216,7 +216,7 @@ class SqlDriver final : public Driver {
     last_failure_ = failure->text;
     if (fence_ != Fence::kLost) fence_ = Fence::kEnded;
     if (failure->cause == Failure::kFenced) fence_ = Fence::kLost;
-    return of_whole_store(*failure);
+    return as_store_wide(*failure);
   }
 
   // ---- The columns
@@ -238,7 +238,7 @@ class SqlDriver final : public Driver {
     std::vector<Column> columns;
     if (auto failure = database_->describe(columns)) {
       database_->close();
-      return of_whole_store(*failure);
+      return as_store_wide(*failure);
     }
     MaybeFailure failure = adopt(columns);
     // SQL of the user's own lists its columns. It goes on without those that were added since.
@@ -249,7 +249,7 @@ class SqlDriver final : public Driver {
         std::erase_if(columns, is_new) > 0 && (!adopt(columns) || database_->is_outdated())) {
       return database_->is_outdated() ? failure : MaybeFailure();
     }
-    return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
+    return failure && !database_->is_outdated() ? as_store_wide(*failure) : failure;
   }
 
   // Our own statements are checked once in a session. So frequent changes cannot outrun the checks.
@@ -328,7 +328,7 @@ class SqlDriver final : public Driver {
   MaybeFailure load_nothing() {
     SqlCall call{&table_.statements[SqlTable::kLoad], Parameters(table_.key.size())};
     const MaybeFailure failure = database_->read(call);
-    return failure && !database_->is_outdated() ? of_whole_store(*failure) : failure;
+    return failure && !database_->is_outdated() ? as_store_wide(*failure) : failure;
   }
 
   // Halves a query that fails, until it has the keys of the bad rows.

@@ -21,7 +21,7 @@ namespace {
 
 constexpr int kStepsBetweenClockReads = 10'000;
 
-// name, default, whether it is generated, its place in the primary key
+// name, default, whether it is generated, its position in the primary key
 constexpr char kColumnTraitsSql[] =
     "SELECT name, dflt_value, hidden > 1, pk FROM pragma_table_xinfo($1)";
 // An INTEGER PRIMARY KEY has no index.
@@ -201,7 +201,7 @@ class Sqlite final : public Database {
 
   MaybeFailure roll_back() override {
     const MaybeFailure failure = is_in_transaction() ? execute("ROLLBACK") : MaybeFailure();
-    return failure ? of_whole_store(*failure) : failure;
+    return failure ? as_store_wide(*failure) : failure;
   }
 
   MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
@@ -232,7 +232,7 @@ class Sqlite final : public Database {
     if (!failure) failure = run(version);
     has_noted_wal_ = has_noted_wal_ || note_wal(database_.get());
     if (!failure) failure = fence_.check();
-    if (failure) return of_whole_store(*failure);
+    if (failure) return as_store_wide(*failure);
     if (is_outdated_) version_ = version.rows;  // describe() asks
     return version.rows == version_ ? MaybeFailure() : outdated();
   }
@@ -259,7 +259,7 @@ class Sqlite final : public Database {
     const int code = sqlite3_prepare_v2(database_.get(), sql.c_str(), -1, &statement, &rest);
     prepared.statement.reset(statement);
     if (code != SQLITE_OK) {
-      Failure failure = of_whole_store(last_failure());
+      Failure failure = as_store_wide(last_failure());
       if (failure.text.starts_with("ON CONFLICT clause does not match")) {
         failure.text = "no unique key: " + failure.text;
       } else if (equal_ignore_case(failure.text, "no such function: ANY")) {
@@ -281,7 +281,7 @@ class Sqlite final : public Database {
     if (entry == prepared_.end()) {
       Prepared prepared;
       if (auto failure = compile(call.sql->text, prepared)) return failure;
-      if (prepared_.size() == kKeptStatementsMax) prepared_.clear();
+      if (prepared_.size() == kPreparedStatementsMax) prepared_.clear();
       entry = prepared_.emplace(call.sql->text, std::move(prepared)).first;
     }
     // The user's statement may be on a view. Only the total includes what its triggers change.

@@ -1,4 +1,4 @@
-// A name as a file beside the SQLite database. It has three fields:
+// Implements a fence name with a file beside the SQLite database. It has three fields:
 //
 //   token   48 bytes   each transaction of the holder compares it with its own
 //   token   48 bytes   older programs overwrite only the first, so a difference voids the owner

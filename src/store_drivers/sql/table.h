@@ -32,7 +32,7 @@ struct WriteShape {
   bool inserts = false;
   std::vector<Cell> cells;
   size_t rows = 1;         // only an INSERT can have more
-  bool may_upsert = true;  // is the same for all shapes of a batch
+  bool may_upsert = true;  // all shapes of a batch agree on it
 
   bool operator<(const WriteShape& other) const {
     return std::tie(inserts, rows, cells) < std::tie(other.inserts, other.rows, other.cells);
@@ -40,7 +40,8 @@ struct WriteShape {
 };
 
 struct SqlTable {
-  // A key is a parameter or a cell for each of its columns.
+  // The comments give parameters -> result columns. A key with several columns takes one parameter
+  // or result column for each.
   enum Statement : uint8_t {
     kLoad,       // keys -> key, expiry in Unix ms, values...
     kFirstPage,  // count -> key, expiry in Unix ms

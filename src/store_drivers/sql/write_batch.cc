@@ -176,7 +176,7 @@ MaybeFailure WriteBatch::send(Steps& steps, Steps& missed) {
 
 // Nothing can skip a row of a group. So a group has changed all its rows, or has failed.
 MaybeFailure WriteBatch::run_remotely(std::span<SqlCall> calls, Steps& steps) {
-  // These statements do not depend on their rows, so the query for those can travel with them.
+  // These statements do not depend on their rows, so the query for those can be sent with them.
   const auto lacks_state = [&](const Write& write) {
     return !dialect_.traits.locks_rows_first && write.action != Write::kSave && !is_own(write);
   };

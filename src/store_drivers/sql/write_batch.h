@@ -36,7 +36,7 @@ class WriteBatch {
   enum class State : uint8_t { kAbsent, kLive, kExpired };
   struct Step {
     Write* write;
-    State state = State::kLive;  // of its row
+    State state = State::kLive;  // what is known about the write's row
     bool inserts = false;
     bool is_repeated = false;           // its first statement has missed the row
     const WriteShape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
@@ -79,7 +79,7 @@ class WriteBatch {
   std::map<WriteShape, Sql> statements_;
   // INSERTs may share statements.
   bool may_group_ = has_round_trips() && table_.statements[SqlTable::kMayGroup].text.empty();
-  WriteShape shape_;      // of the last write; kept for its memory
+  WriteShape shape_;      // each write reuses it, which saves allocations
   ParameterTexts texts_;  // expiries, and parts of keys
 };
 

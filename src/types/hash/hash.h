@@ -40,16 +40,16 @@ class HashView {
         pack_(table_ == nullptr ? entry.bytes() : Bytes()),
         now_ms_(now_ms) {}
 
-  size_t size() const {  // HLEN: fields that are due included
+  size_t size() const {  // HLEN: it includes expired fields
     return table_ != nullptr ? table_->elements() : listpack::View(pack_).count() / 2;
   }
   bool is_packed() const { return table_ == nullptr; }  // a listpack
-  size_t living() const;                                // without them; O(n) when some are due
+  size_t living() const;                                // without them; O(n) when some have expired
   std::optional<HashText> value(Bytes field) const;
   // kNoDeadline: it has none. Nothing: there is no such field.
   std::optional<int64_t> deadline_ms(Bytes field) const;
 
-  template <typename Visit>  // (const HashField&), all fields that are not due
+  template <typename Visit>  // (const HashField&), all fields that have not expired
   void for_each(const Visit& visit) const {
     if (table_ != nullptr) {
       table_->for_each([&](const TableMember& element) {
@@ -77,7 +77,7 @@ class HashView {
       if (element.deadline_ms >= now_ms_) visit(field_of(element));
     });
   }
-  // One at random, each with the same probability. Nothing: all are due, or, for the second,
+  // One at random, each with the same probability. Nothing: all have expired, or, for the second,
   // nearly all (types/member_expiry/live_sampler.h).
   std::optional<HashField> random() const;
   std::optional<HashField> try_random() const;
@@ -119,7 +119,7 @@ class HashEdit {
   HashEdit(const HashEdit&) = delete;
   HashEdit& operator=(const HashEdit&) = delete;
 
-  bool there() const { return found_ || table_ != nullptr; }  // perhaps with due fields only
+  bool there() const { return found_ || table_ != nullptr; }  // perhaps with expired fields only
   HashView view() const {                                     // REQUIRES: there(), nothing pending
     return HashView(*found_.entry, keyspace_.now_ms());
   }
@@ -139,7 +139,7 @@ class HashEdit {
     if (fields > limits_.fields) static_cast<void>(promote());  // without memory it stays a pack
   }
   bool set_deadline(Bytes field, int64_t deadline_ms);  // REQUIRES: it is there. False: no memory
-  bool erase(Bytes field);  // whether it was there; what is due is left to be reaped
+  bool erase(Bytes field);  // whether it was there; an expired one is left to be reaped
 
   // The events of what was done, in turn. False: no memory; only a new hash, or the wheel, needs
   // some.

@@ -1,6 +1,6 @@
-// Elements drawn at random from a collection whose members may be due and not yet reaped: each of
-// the others with the same probability, those that are due never. A draw looks for one by itself;
-// where nearly all are due, all of them are looked at once, O(n), and remembered for more draws.
+// Draws elements at random from a collection that may have expired members. Each live member has
+// the same probability. A draw first tries random members. If nearly all have expired, it lists the
+// live ones once, in O(n), and keeps the list for later draws.
 // Owner: the thread that holds the shard; void after a change of the collection.
 #pragma once
 
@@ -11,14 +11,14 @@
 
 namespace cobnut {
 
-// View: try_random() returns an Element, or nothing where all or nearly all are due;
+// View: try_random() returns an Element, or nothing where all or nearly all have expired;
 // for_each(visit) visits those that are not.
 template <typename View, typename Element>
 class LiveSampler {
  public:
   explicit LiveSampler(const View& view) : view_(view) {}  // which outlives this
 
-  std::optional<Element> next() {  // nothing: there is none that is not due
+  std::optional<Element> next() {  // nothing: all have expired
     if (living_.empty()) {
       if (std::optional<Element> element = view_.try_random()) return element;
       view_.for_each([this](const Element& each) { living_.push_back(each); });

@@ -7,7 +7,7 @@ namespace cobnut {
 
 // Call it after committed(). Removes the key if its collection is empty. `armed`: some member got a
 // deadline, so the keyspace has to know when to look. False: there was no memory for that, and
-// members that are due are still not found by readers.
+// members that have expired are still not found by readers.
 [[nodiscard]] inline bool settled(Keyspace& keyspace, int db, const Key& key, Found found,
                                   bool empty, bool armed) {
   if (empty) {

@@ -30,7 +30,7 @@ struct MemberTable::Child {
 struct MemberTable::Node {
   int64_t next_expiry_ms;  // the earliest deadline below, perhaps too early
   uint8_t base;            // bits of the hash above this node
-  uint8_t bits;            // that it places, 1 to kNodeBits
+  uint8_t bits;            // it consumes this many bits of the hash, 1 to kNodeBits
 
   static size_t bytes(unsigned bits) { return sizeof(Node) + (size_t{8} << bits); }
   uintptr_t* slots() { return reinterpret_cast<uintptr_t*>(this + 1); }

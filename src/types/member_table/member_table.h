@@ -19,8 +19,8 @@
 // first 48 bits (by chance: one pair in 16M elements) stand in one leaf, at worst in a chain of
 // leaves.
 //
-// Deadlines are only kept here: find() also returns what is due, the caller looks. Leaves and nodes
-// know a lower bound of their elements' deadlines, so that reap() passes the others by.
+// Deadlines are only kept here: find() also returns expired elements, so the caller checks. Leaves
+// and nodes know a lower bound of their elements' deadlines, so that reap() passes the others by.
 //
 // Owner: the thread that holds the shard. Views and places are void after the next change.
 // Arguments must not be views into the table. Cost: find, insert, set, erase O(log n) in steps of 6
@@ -65,7 +65,7 @@ class MemberTable final : public Collection {
 
   MemberTable(CollectionHeap& heap, Values values, const MemberTableTuning& tuning = {});
 
-  size_t elements() const override { return elements_; }  // those that are due included
+  size_t elements() const override { return elements_; }  // including expired ones
   size_t elements_with_deadline() const { return with_deadline_; }
 
   // Makes the leaves for what was announced. REQUIRES: elements() == 0, nothing was ever inserted.
@@ -95,17 +95,17 @@ class MemberTable final : public Collection {
   // expect; only a leaf with still more of them (none in practice) comes too seldom. REQUIRES:
   // elements() > 0.
   MemberLocation random() const;
-  // The same over the elements that are not due at now_ms. Nothing: all are, or, for the first,
-  // nearly all; the second looks at all of them then, O(n).
+  // The same over the elements that have not expired at now_ms. Nothing: all have, or, for the
+  // first, nearly all; the second looks at all of them then, O(n).
   MemberLocation try_random_living(int64_t now_ms) const;
   MemberLocation random_living(int64_t now_ms) const;
-  // Counts the elements that are not due. It reads only the leaves that may have due ones.
+  // Counts the elements that have not expired. It reads only the leaves that may have expired ones.
   size_t living(int64_t now_ms) const;
 
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
   int64_t next_expiry_ms() const override;
-  // Due: a deadline before now_ms.
+  // An element has expired if its deadline is before now_ms.
   size_t reap(int64_t now_ms, size_t limit, const Reaped& reaped) override;
 
  private:

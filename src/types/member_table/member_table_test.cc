@@ -240,7 +240,7 @@ TEST_CASE("random elements are uniform: chi-square") {
   }
 }
 
-TEST_CASE("reaping takes what is due, some leaves a call, and passes the rest by") {
+TEST_CASE("reaping takes what has expired, some leaves a call, and passes the rest by") {
   Fixture f;
   auto* table = new MemberTable(f.heap, Values::kOne);
   for (int i = 0; i < 20'000; i++) {

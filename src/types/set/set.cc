@@ -354,7 +354,7 @@ SetEdit::Add SetEdit::add_in_table(Bytes member) {
     return Add::kAdded;
   }
   if (location.deadline_ms() >= keyspace_.now_ms()) return Add::kPresent;
-  table_->set_deadline(location, kNoDeadline);  // it was due: a new one of the same name
+  table_->set_deadline(location, kNoDeadline);  // it had expired: a new one of the same name
   return Add::kAdded;
 }
 

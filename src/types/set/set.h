@@ -53,15 +53,15 @@ class SetView {
   SetView(const Entry& entry, int64_t now_ms);
   SetView(const SetContent& content, int64_t now_ms) : content_(content), now_ms_(now_ms) {}
 
-  size_t size() const;    // SCARD: members that are due included
-  size_t living() const;  // without them; O(n) when some are due
+  size_t size() const;    // SCARD: it includes expired members
+  size_t living() const;  // without them; O(n) when some have expired
   bool contains(const SetText& member) const;
   bool contains(Bytes member) const { return contains(set_text(member)); }
   // kNoDeadline: it has none. Nothing: there is no such member.
   std::optional<int64_t> deadline_ms(Bytes member) const;
   const SetContent& content() const { return content_; }
 
-  template <typename Visit>  // (const SetMember&), all members that are not due
+  template <typename Visit>  // (const SetMember&), all members that have not expired
   void for_each(const Visit& visit) const {
     SetMember member;
     switch (content_.form) {
@@ -111,12 +111,12 @@ class SetView {
       count *= 2;
     } while (more && cursor != 0);
   }
-  // One at random, each with the same probability. Nothing: all are due, or, for the second,
+  // One at random, each with the same probability. Nothing: all have expired, or, for the second,
   // nearly all (types/member_expiry/live_sampler.h).
   std::optional<SetMember> random() const;
   std::optional<SetMember> try_random() const;
-  // Parts the members that are not due at random: `taken` sees `count` of them, each with the same
-  // probability, `left` the others. O(n). REQUIRES: count <= living().
+  // Parts the members that have not expired at random: `taken` sees `count` of them, each with the
+  // same probability, `left` the others. O(n). REQUIRES: count <= living().
   template <typename Taken, typename Left>
   void part(size_t count, const Taken& taken, const Left& left) const {
     size_t unseen = living();
@@ -228,9 +228,9 @@ class SetEdit {
   enum class Add : uint8_t { kAdded, kPresent, kNoMemory };
   Add add(Bytes member);
   void expect(size_t members);  // as SetBuilder::expect(), before a command adds them
-  bool erase(Bytes member);     // whether it was there; what is due is left to be reaped
+  bool erase(Bytes member);     // whether it was there; an expired one is left to be reaped
   // Takes one out at random, each with the same probability; `visit` sees it before. False: none is
-  // left that is not due.
+  // left that has not expired.
   template <typename Visit>
   bool pop(const Visit& visit) {
     const std::optional<Drawn> drawn = draw();
@@ -241,7 +241,7 @@ class SetEdit {
   }
   // As pop() until `count` members are left, in one pass over all of them, for few to be left.
   // As on Redis, what is left is an intset only if the set was one. REQUIRES: 0 < count <=
-  // view().size(), none is due.
+  // view().size(), none has expired.
   template <typename Visit>
   void pop_all_but(size_t count, const Visit& visit) {
     SetLimits limits = limits_;
@@ -256,7 +256,7 @@ class SetEdit {
         visit);
     keep_only(kept);
   }
-  // REQUIRES: it is there and not due. False: no memory.
+  // REQUIRES: it is there and not expired. False: no memory.
   bool set_deadline(Bytes member, int64_t deadline_ms);
 
   // The event of what was done; kNone: of nothing that is announced. False: no memory to arm the

@@ -285,7 +285,7 @@ TEST_CASE("drawing and popping are uniform in every form: chi-square") {
   }
 }
 
-TEST_CASE("among many due members the living ones are drawn") {
+TEST_CASE("among many expired members the living ones are drawn") {
   Shard s;
   SetBuilder builder(s.keyspace.heap(), kDefaults);
   for (const std::string& member : numbers(2000)) builder.add(member, kNow + 10);

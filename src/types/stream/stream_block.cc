@@ -10,10 +10,10 @@ using packed::byte_at;
 constexpr uint8_t kDeleted = 0x80;
 constexpr uint8_t kOwnFields = 0x40;
 constexpr int kIdShift = 4;
-constexpr uint8_t kSmall = 0x0f;  // of the head byte, and the largest number in it
+constexpr uint8_t kSmall = 0x0f;  // the mask of the number in the head byte
 enum IdKind : uint8_t { kNextSeq, kNextMs, kLaterMs, kAnyId };
 
-// Bytes of an entry beside its texts, and of each of these.
+// The most bytes that the encoding adds to an entry, and to each of its fields and values.
 constexpr size_t kEntryHeadMax = 1 + 4 * packed::kVarintMax;
 constexpr size_t kTextMax = packed::kIntegerMax;
 static_assert(kTextMax >= packed::kTextHeadMax);
@@ -293,7 +293,7 @@ void BlockReader::open(const StreamBlock& block) {
   names_ = at_ = master.names;
   fields_ = master.fields;
   for (size_t i = 0; i < fields_; i++) packed::read_name(&at_);
-  index_ = 0;
+  next_index_ = 0;
   group_ = {};
   left_ = 0;
 }
@@ -321,9 +321,9 @@ const char* BlockReader::read(const char* at, StreamId before, bool group,
 
 bool BlockReader::next(StreamEntry* entry) {
   if (at_ == end_) return false;
-  const bool group = index_++ % kGroup == 0;
-  at_ = read(at_, group ? first_ : id_, group, entry);
-  id_ = entry->id;
+  const bool group = next_index_++ % kGroup == 0;
+  at_ = read(at_, group ? first_ : previous_id_, group, entry);
+  previous_id_ = entry->id;
   return true;
 }
 
@@ -355,12 +355,12 @@ void BlockReader::seek(StreamId id) {
   if (id <= first_) return;
   const Group group = group_of(id);
   at_ = group.begin;
-  index_ = group.index;
+  next_index_ = group.index;
   while (at_ != end_) {
-    const bool begins = index_ % kGroup == 0;
+    const bool begins = next_index_ % kGroup == 0;
     const uint8_t flags = byte_at(at_);
     StreamId found;
-    const char* at = read_id(at_, begins ? first_ : id_, begins, &found);
+    const char* at = read_id(at_, begins ? first_ : previous_id_, begins, &found);
     if (found >= id) return;
     const size_t small = flags & kSmall;
     if (flags & kOwnFields) {
@@ -369,8 +369,8 @@ void BlockReader::seek(StreamId id) {
     } else {
       at_ = skip_values(at, small, fields_);
     }
-    id_ = found;
-    index_++;
+    previous_id_ = found;
+    next_index_++;
   }
 }
 

@@ -46,7 +46,7 @@ static_assert(sizeof(BlockHeader) == 24);
 
 // A record of the index of blocks.
 struct StreamBlock {
-  StreamId first;  // that its groups' ids are counted from: the id of its first entry
+  StreamId first;  // the id of its first entry, from which its groups' ids are counted
   char* data = nullptr;
 
   BlockHeader& header() const { return *reinterpret_cast<BlockHeader*>(data); }
@@ -133,8 +133,8 @@ class BlockReader {
   // Forward.
   const char* at_ = nullptr;  // the next entry
   const char* end_ = nullptr;
-  size_t index_ = 0;  // of the next entry
-  StreamId id_;       // of the one before
+  size_t next_index_ = 0;
+  StreamId previous_id_;
   // Backward: the entries of a group, since they can only be read forward.
   struct Placed {
     const char* at;

@@ -118,10 +118,10 @@ struct LoadedBlock {
   AccountedCollection& memory;
   StreamBlock block;
   std::vector<Bytes> names;  // of the master
-  StreamId last;             // that was appended
+  StreamId last;             // the last id that was appended
   bool any = false;          // was appended
   StreamId last_live;
-  int64_t live = 0, deleted = 0;  // that were read
+  int64_t live = 0, deleted = 0;  // the entries that were read
   // Deleted entries after the last live one. After XSETID to an id below them, entries may follow
   // whose ids are below theirs: then they are forgotten, so that a block's ids ascend.
   std::vector<LoadedEntry> held;

@@ -70,9 +70,9 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   explicit SortedSet(CollectionHeap& heap) : SortedSet(heap, Limits()) {}
   SortedSet(CollectionHeap& heap, const Limits& limits);
 
-  // -- reads. Ranks count elements that are due but not yet reaped.
+  // -- reads. Ranks count elements that have expired but are not yet reaped.
   size_t elements() const override { return count_; }
-  Location find(uint64_t hash, Bytes member) const;  // due or not
+  Location find(uint64_t hash, Bytes member) const;  // expired or not
   void prefetch(std::span<const Bytes> members) const override;
   size_t rank(Location location) const;
   Location at_rank(size_t rank) const;                           // none when there is no such rank
@@ -81,7 +81,8 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   size_t rank_of_score(double score, bool behind_equal) const;   // elements before that score
   size_t rank_of_member(Bytes member, bool behind_equal) const;  // where all scores are equal
   size_t rank_of(double score, Bytes member) const;              // it need not be there
-  // How many elements of ranks [begin, end) are due. O(leaves), and their elements where some are.
+  // How many elements of ranks [begin, end) have expired. O(leaves), and their elements where some
+  // have.
   size_t expired_between(size_t begin, size_t end, int64_t now_ms) const;
   // Elements in the order of their hash, about `count` of them: returns the next cursor, below
   // 2^48; 0 begins and ends. An element that is there throughout is visited at least once.

@@ -326,7 +326,7 @@ TEST_CASE("sorted set: a scan returns every element that is there throughout") {
   }
 }
 
-TEST_CASE("sorted set: members with deadlines are reaped when due, and no others") {
+TEST_CASE("sorted set: members with deadlines are reaped once expired, and no others") {
   for (const Limits& limits : {kTiny, kSmall, kLarge}) {
     Pair pair(limits, 13);
     CHECK(pair.set->next_expiry_ms() == INT64_MAX);

@@ -159,7 +159,7 @@ ZsetView::Slice ZsetView::slice(size_t begin, size_t end, bool reverse, int64_t 
     slice.first = reverse ? slice.first - skipped : slice.first + skipped;
     return slice.span == 0 ? Slice() : slice;
   }
-  // Some may be due: they are neither skipped over nor counted, so each has to be looked at.
+  // Some may have expired: they are neither skipped over nor counted, so each has to be looked at.
   SortedSet::Location location = large_->at_rank(slice.first);
   size_t looked = 0, first = 0, live = 0;
   for (; looked < slice.span && slice.shown < most; looked++) {

@@ -51,7 +51,7 @@ class ZsetView {
   size_t rank_of_score(double score, bool behind_equal) const;   // elements before it
   size_t rank_of_member(Bytes member, bool behind_equal) const;  // by the member alone
 
-  // How many elements of ranks [begin, end) are not due.
+  // How many elements of ranks [begin, end) have not expired.
   size_t living(size_t begin, size_t end) const {
     const size_t expired = has_expired_ ? large_->expired_between(begin, end, now_ms_) : 0;
     return end - begin - expired;
@@ -74,7 +74,7 @@ class ZsetView {
   void visit_all(Show show) const {
     visit(slice(0, size(), false), std::move(show));
   }
-  // The members of `count` ranks from `first` on, those that are due included.
+  // The members of `count` ranks from `first` on, including expired ones.
   std::vector<std::string> members(size_t first, size_t count) const;
   // ZSCAN: the next cursor; the small form is returned at once.
   using Visit = std::function<void(Bytes member, double score)>;

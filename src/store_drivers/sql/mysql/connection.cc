@@ -230,7 +230,7 @@ MaybeFailure MysqlConnection::limit_statements() {
                 " / 1000, idle_transaction_timeout = " + to_text(ms / 1000 + 2)
           : "max_execution_time = " + to_text(ms);
   if (auto failure = query("SET " + limits + ", lock_wait_timeout = " + to_text((ms + 999) / 1000)))
-    return of_whole_store(*failure);
+    return as_store_wide(*failure);
   statement_limit_ms_ = ms;
   return {};
 }
@@ -304,7 +304,7 @@ MaybeFailure MysqlConnection::execute(const std::string& sql, const Parameters& 
   if (entry == statements_.end()) {
     Statement statement;
     if (auto failure = prepare(sql, statement)) return failure;
-    if (statements_.size() == kKeptStatementsMax) statements_.clear();
+    if (statements_.size() == kPreparedStatementsMax) statements_.clear();
     entry = statements_.emplace(sql, std::move(statement)).first;
   }
   MYSQL_STMT* handle = entry->second.handle.get();

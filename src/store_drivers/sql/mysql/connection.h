@@ -33,7 +33,7 @@ struct MysqlSession : DatabaseSession {
   size_t packet_bytes_max_ = 0;
   int statement_limit_ms_ = 0;
   MysqlEnvironment environment_;
-  // It ends before the statements, which then send nothing.
+  // It is destroyed before the statements, which then send nothing.
   std::unique_ptr<MYSQL, decltype(&mysql_close)> connection_{nullptr, mysql_close};
 };
 
@@ -54,11 +54,12 @@ class MysqlConnection : private MysqlSession {
   MaybeFailure limit_statements();
   MysqlEnvironment& environment() { return environment_; }
 
-  // For SQL that has nothing of a client in it.
+  // Runs SQL that contains no data of a client.
   MaybeFailure query(const std::string& sql);
-  const std::vector<Column>& columns() const { return columns_; }  // of the last query()
+  // These three give the result of the last query().
+  const std::vector<Column>& columns() const { return columns_; }
   const std::vector<Cells>& rows() const { return rows_; }
-  std::string cell(size_t column = 0) const;  // of its first row; NULL is empty
+  std::string cell(size_t column = 0) const;  // reads the first row; NULL is empty
   bool is_on(size_t column) const { return cell(column) != "0" && cell(column) != "OFF"; }
 
   // Lets the server check the statement anew.
@@ -67,7 +68,7 @@ class MysqlConnection : private MysqlSession {
   MaybeFailure execute(const std::string& sql, const Parameters& parameters, SqlCall& call);
   void forget_statements() { statements_.clear(); }
 
-  const MysqlError& error() const { return error_; }  // of the last request
+  const MysqlError& error() const { return error_; }  // why the last request has failed
   bool is_mariadb() const { return mariadb_connection(get()); }
   bool has_warnings() const { return mysql_warning_count(get()) > 0; }
   bool is_in_transaction() const;

@@ -83,7 +83,7 @@ MaybeFailure MysqlFence::join() {
   return {};
 }
 
-// Fails unless the bid may end the holder's session.
+// Fails unless the request may end the holder's session.
 MaybeFailure MysqlFence::find_holder(const std::string& lock, const FenceRequest& request,
                                      std::string& holder) {
   LockHolder found;

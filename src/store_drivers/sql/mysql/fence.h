@@ -1,11 +1,12 @@
-// A name as locks of GET_LOCK(). A session that ends gives them up after its transaction has ended.
+// Implements a fence name with locks of GET_LOCK(). A session that ends gives them up after its
+// transaction has ended.
 //
 // - The holder has the lock of the name.
 // - A session has the gate from before it ends the holder until it has the name. So nobody comes
 //   between the two, and the holder sees a successor at once.
 // - A second session of the holder keeps the gate after JOIN. So every version ends it too.
 // - A mark is a lock that ends with the id of its session. One shows the session's owner. A random
-//   one shows that the session is of this object, since ids repeat after a restart of the server.
+//   one shows that this object owns the session, since ids repeat after a restart of the server.
 #pragma once
 
 #include <cstdint>

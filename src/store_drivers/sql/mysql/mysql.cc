@@ -91,7 +91,7 @@ class Mysql final : public Database {
     if (sql.is_own && to_lower(sql.text).find("any($1)") != Bytes::npos) {
       failure->text += "; with MySQL, $1 is one key, so write '= $1'";
     }
-    return check_columns().value_or(of_whole_store(*failure));
+    return check_columns().value_or(as_store_wide(*failure));
   }
 
   MaybeFailure read(SqlCall& call) override {
@@ -147,7 +147,7 @@ class Mysql final : public Database {
     if (!holds_name_ && !writes && !asks_role) return {};
     const std::string is_held = holds_name_ ? fence_.is_held_sql() : "1";
     if (auto failure = connection_.query("SELECT " + is_held + ", @@read_only"))
-      return of_whole_store(*failure);
+      return as_store_wide(*failure);
     if (connection_.cell(0) != "1") return name_is_lost();
     const bool is_read_only =
         connection_.is_on(1) || connection_.endpoint().role == HostRole::kStandby;
@@ -174,7 +174,7 @@ class Mysql final : public Database {
   MaybeFailure check_columns(const char* end = kNoRows) {
     MaybeFailure failure = probe(end);
     if (failure)
-      return connection_.error().number == ER_LOCK_DEADLOCK ? *failure : of_whole_store(*failure);
+      return connection_.error().number == ER_LOCK_DEADLOCK ? *failure : as_store_wide(*failure);
     return connection_.columns() == described_ ? MaybeFailure() : outdated();
   }
 
@@ -191,7 +191,7 @@ class Mysql final : public Database {
   // A transaction that first reads a table and then writes it would deadlock with ALTER TABLE.
   MaybeFailure begin() {
     if (auto failure = check_session(true)) return failure;
-    if (auto failure = connection_.query("START TRANSACTION")) return of_whole_store(*failure);
+    if (auto failure = connection_.query("START TRANSACTION")) return as_store_wide(*failure);
     is_changing_ = true;
     const bool writes_table = settings_.save_sql.empty() || settings_.delete_sql.empty();
     return check_columns(writes_table ? kNoRowsForUpdate : kNoRows);
@@ -212,7 +212,7 @@ class Mysql final : public Database {
     if (!failure.ends_session() && failure.cause != Failure::kTryAgain) {
       const MaybeFailure general = prepare(*call.sql);
       if (general && general->ends_session()) return *general;
-      failure = check_columns().value_or(general ? of_whole_store(*general) : failure);
+      failure = check_columns().value_or(general ? as_store_wide(*general) : failure);
     }
     return failure;
   }
@@ -231,7 +231,7 @@ class Mysql final : public Database {
            (is_hasty ? ", innodb_lock_wait_timeout = 0" : "") + " FOR ";
   }
 
-  // Keys travel in lists of a few sizes, so that few statements are prepared. The last key fills
+  // Keys are sent in lists of a few sizes, so that few statements are prepared. The last key fills
   // the rest of its list.
   MaybeFailure run(SqlCall& call) {
     const Sql& sql = *call.sql;

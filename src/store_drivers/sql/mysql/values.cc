@@ -32,7 +32,8 @@ int bits_of_integer(enum_field_types type) {
   }
 }
 
-// MariaDB's UUID and INET6 travel as strings. So does ENUM, which is not sorted as it is compared.
+// MariaDB's UUID and INET6 are sent as strings. So does ENUM, which is not sorted as it is
+// compared.
 Column column_of_string(const MYSQL_FIELD& field) {
   MARIADB_CONST_STRING type{};
   mariadb_field_attr(&type, &field, MARIADB_FIELD_ATTR_DATA_TYPE_NAME);

@@ -1,4 +1,5 @@
-// MySQL's types as columns, and its binary protocol as texts. Nothing here uses the network.
+// Converts MySQL's types to columns, and its binary values from and to text. Nothing here uses the
+// network.
 #pragma once
 
 #include <mysql.h>
