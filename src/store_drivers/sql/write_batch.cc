@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <unordered_set>
 
@@ -120,6 +121,18 @@ MaybeFailure WriteBatch::find_rows(Steps& steps, SqlTable::Statement statement) 
   return {};
 }
 
+// Runs the statement for the keys of these items. `rows` is valid until the next call.
+template <typename Items, typename WriteOf>
+MaybeFailure WriteBatch::query_rows(SqlTable::Statement statement, const Items& items,
+                                    WriteOf write_of, RowsByKey& rows) {
+  SqlCall call{&table_.statements[statement]};
+  for (const auto& item : items) add_key(*std::invoke(write_of, item), call);
+  if (auto failure = database_.change({&call, 1})) return failure;
+  queried_rows_ = std::move(call.rows);
+  rows = by_key(queried_rows_);
+  return {};
+}
+
 // A row that kFind returns, and kLock has skipped, is locked by another session.
 MaybeFailure WriteBatch::lock_rows(Steps& steps) {
   std::vector<Step*> wanted;
@@ -128,10 +141,8 @@ MaybeFailure WriteBatch::lock_rows(Steps& steps) {
   }
   // Sets the states of the wanted rows, and keeps only the absent ones, or only the others.
   const auto sift = [&](SqlTable::Statement statement, bool keeps_absent) -> MaybeFailure {
-    SqlCall call{&table_.statements[statement]};
-    for (const Step* step : wanted) add_key(*step->write, call);
-    if (auto failure = database_.change({&call, 1})) return failure;
-    const RowsByKey rows = by_key(call.rows);
+    RowsByKey rows;
+    if (auto failure = query_rows(statement, wanted, &Step::write, rows)) return failure;
     for (Step* step : wanted) step->state = state_of(*step->write, rows);
     std::erase_if(
         wanted, [&](const Step* step) { return (step->state == State::kAbsent) != keeps_absent; });
@@ -229,7 +240,7 @@ MaybeFailure WriteBatch::run_at_once(Step& step, std::optional<SqlCall>& call) {
 }
 
 MaybeFailure WriteBatch::judge_counts(std::span<SqlCall> calls, const Steps& steps, Steps& missed) {
-  std::vector<std::pair<const Write*, SqlCall*>> own_saves;
+  std::vector<OwnSave> own_saves;
   std::vector<std::pair<const Step*, SqlCall*>> saves;
   Steps deletes;
   for (size_t i = 0; i < steps.size(); i++) {
@@ -278,10 +289,8 @@ MaybeFailure WriteBatch::judge_skipped_saves(
 // one of another session, so its DELETE is repeated once.
 MaybeFailure WriteBatch::judge_skipped_deletes(const Steps& deletes, Steps& missed) {
   if (deletes.empty()) return {};
-  SqlCall load{&table_.statements[SqlTable::kLoad]};
-  for (const Step& step : deletes) add_key(*step.write, load);
-  if (auto failure = database_.change({&load, 1})) return failure;
-  const RowsByKey rows = by_key(load.rows);
+  RowsByKey rows;
+  if (auto failure = query_rows(SqlTable::kLoad, deletes, &Step::write, rows)) return failure;
   for (const Step& step : deletes) {
     if (state_of(*step.write, rows) != State::kLive) continue;
     if (!settings_.has_hashes() && !(*rows.at(step.write->key))[2]) continue;
@@ -356,12 +365,10 @@ const std::string* WriteBatch::given_expiry(const Write& write) {
 
 // The user's `save` has counted no row for these. That is right if the batch is sent for the second
 // time, and if a trigger does the work.
-MaybeFailure WriteBatch::judge_uncounted(std::span<const std::pair<const Write*, SqlCall*>> saves) {
+MaybeFailure WriteBatch::judge_uncounted(std::span<const OwnSave> saves) {
   if (saves.empty()) return {};
-  SqlCall load{&table_.statements[SqlTable::kLoad]};
-  for (const auto& save : saves) add_key(*save.first, load);
-  if (auto failure = database_.change({&load, 1})) return failure;
-  const RowsByKey rows = by_key(load.rows);
+  RowsByKey rows;
+  if (auto failure = query_rows(SqlTable::kLoad, saves, &OwnSave::first, rows)) return failure;
   for (const auto& [write, call] : saves) {
     const auto row = rows.find(write->key);
     if (row != rows.end() && is_stored(*write, *row->second)) continue;
@@ -391,10 +398,8 @@ MaybeFailure WriteBatch::find_defaults(Steps& steps) {
            });
   });
   if (steps.empty()) return {};
-  SqlCall filled{&table_.statements[SqlTable::kFilled]};
-  for (const Step& step : steps) add_key(*step.write, filled);
-  if (auto failure = database_.change({&filled, 1})) return failure;
-  const RowsByKey rows = by_key(filled.rows);
+  RowsByKey rows;
+  if (auto failure = query_rows(SqlTable::kFilled, steps, &Step::write, rows)) return failure;
   for (const Step& step : steps) {
     const auto row = rows.find(step.write->key);
     for (size_t i = 0; row != rows.end() && i < table_.values.size(); i++) {

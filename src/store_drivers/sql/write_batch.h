@@ -42,11 +42,15 @@ class WriteBatch {
     const WriteShape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
   };
   using Steps = std::vector<Step>;  // each key occurs once
+  using OwnSave = std::pair<const Write*, SqlCall*>;
   using RowsByKey = std::unordered_map<Bytes, const Cells*>;
 
   MaybeFailure check(const Write& write) const;
   MaybeFailure apply(Steps& steps);
   MaybeFailure find_rows(Steps& steps, SqlTable::Statement statement);
+  template <typename Items, typename WriteOf>
+  MaybeFailure query_rows(SqlTable::Statement statement, const Items& items, WriteOf write_of,
+                          RowsByKey& rows);
   MaybeFailure lock_rows(Steps& steps);
   static State state_of(const Write& write, const RowsByKey& rows);
   MaybeFailure send(Steps& steps, Steps& missed);
@@ -59,7 +63,7 @@ class WriteBatch {
   const std::pair<const WriteShape, Sql>& statement_of(const WriteShape& shape);
   std::optional<const std::string*> given_value(const Write& write, const Column& column) const;
   const std::string* given_expiry(const Write& write);
-  MaybeFailure judge_uncounted(std::span<const std::pair<const Write*, SqlCall*>> saves);
+  MaybeFailure judge_uncounted(std::span<const OwnSave> saves);
   bool is_stored(const Write& write, const Cells& row) const;
   MaybeFailure find_defaults(Steps& steps);
   void add_key(const Write& write, SqlCall& call) {
@@ -79,8 +83,9 @@ class WriteBatch {
   std::map<WriteShape, Sql> statements_;
   // INSERTs may share statements.
   bool may_group_ = has_round_trips() && table_.statements[SqlTable::kMayGroup].text.empty();
-  WriteShape shape_;      // each write reuses it, which saves allocations
-  ParameterTexts texts_;  // expiries, and parts of keys
+  WriteShape shape_;                 // each write reuses it, which saves allocations
+  ParameterTexts texts_;             // expiries, and parts of keys
+  std::vector<Cells> queried_rows_;  // the result of query_rows() points into them
 };
 
 }  // namespace cobnut::store_drivers
