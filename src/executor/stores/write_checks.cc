@@ -2,16 +2,53 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 
 #include "base/clock.h"
 #include "base/errors.h"
+#include "base/table_catalog.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
-#include "executor/stores/key_fields.h"
 #include "rdb/format.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
+
+// A field of a hash may repeat a column of its key, as in `HSET film:1 film_id 1`.
+// Returns the part of `key` that this column holds. Nothing: it is not known to be a key column.
+std::optional<Bytes> key_part_of_field(const Store& store, Bytes key, Bytes field) {
+  const auto catalog = store.catalog();
+  if (catalog == nullptr) return std::nullopt;
+  const std::vector<std::string>& pieces = catalog->key_parts;
+  if (store.source.strips_prefix) key.remove_prefix(prefix_of_map(store.name).size());
+  std::optional<Bytes> part;
+  for (const std::string& column : pieces) {
+    const Bytes piece = &column == &pieces.back() ? key : key.substr(0, key.find(':'));
+    if (column == field) part = Bytes(part.value_or(piece).begin(), piece.end());
+    key.remove_prefix(std::min(piece.size() + 1, key.size()));
+  }
+  return part;
+}
+
+// The error for a write that would give a key column another value; else empty.
+std::string refusal_of_key_fields(const Store& store, const KeyAccess& access) {
+  const bool removes = access.of_row.has(KeyFlags::kDelete);
+  if (removes && store.column_count() > 0) return {};  // then a row does not show its key
+  const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
+  const bool computes = access.spec.key_flags.has(KeyFlags::kAccess);  // as HINCRBY does
+  for (size_t i = 0; i < fields.count; i++) {
+    const size_t arg_index = fields.arg_index(i);
+    const std::optional<Bytes> part =
+        key_part_of_field(store, access.name(), access.args[arg_index]);
+    if (!part) continue;
+    const bool sets = !removes && !computes && arg_index + 1 < access.args.size();
+    if (sets && access.args[arg_index + 1] == *part) continue;
+    return "ERR the column '" + printable(access.args[arg_index], 64) +
+           "' is part of the key, so it can only be set to '" + printable(*part, 64) + "'";
+  }
+  return {};
+}
 
 // Whether COPY or RESTORE brings a string, and so counts as SET.
 bool brings_string(const Stores& stores, const KeyAccess& access, Keys& keys) {

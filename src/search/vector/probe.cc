@@ -3,13 +3,78 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <cstddef>
+#include <limits>
 #include <string>
+#include <utility>
 
 #include "search/vector/graph_walk.h"
-#include "search/vector/shortlist.h"
 
 namespace cobnut::search::ann {
 namespace {
+
+// Collects the documents that may be among the K nearest, or within a radius.
+//
+// A document cannot be among the K nearest if K others have upper bounds below its lower bound.
+// Owner: one query. Cost: 16 bytes a candidate, counted in the budget.
+class Shortlist {
+ public:
+  Shortlist(const VectorSearch& search, Budget& budget);
+
+  bool wants(float lower) const { return lower <= limit_; }
+  void add(VectorCandidate candidate);    // REQUIRES: wants() it
+  std::vector<VectorCandidate> finish();  // by rising lower bound, and then by serial
+
+ private:
+  void drop_unwanted();
+  void make_room();
+
+  const size_t count_;  // 0 for a range
+  Budget& budget_;
+  double limit_;
+  std::vector<float> uppers_;  // a heap of the count_ lowest upper bounds, the highest first
+  std::vector<VectorCandidate> candidates_;
+};
+
+Shortlist::Shortlist(const VectorSearch& search, Budget& budget)
+    : count_(search.radius ? 0 : search.count),
+      budget_(budget),
+      limit_(search.radius.value_or(std::numeric_limits<double>::infinity())) {}
+
+void Shortlist::add(VectorCandidate candidate) {
+  if (candidates_.size() == candidates_.capacity()) make_room();
+  if (!budget_.ok()) return;
+  candidates_.push_back(candidate);
+  if (count_ == 0 || candidate.upper >= limit_) return;
+  if (uppers_.size() == count_) {
+    std::pop_heap(uppers_.begin(), uppers_.end());
+    uppers_.pop_back();
+  }
+  uppers_.push_back(candidate.upper);
+  std::push_heap(uppers_.begin(), uppers_.end());
+  if (uppers_.size() == count_) limit_ = uppers_.front();
+}
+
+std::vector<VectorCandidate> Shortlist::finish() {
+  if (!budget_.ok()) return {};
+  drop_unwanted();
+  std::sort(candidates_.begin(), candidates_.end(), [&](const auto& a, const auto& b) {
+    budget_.step();
+    return a.lower != b.lower ? a.lower < b.lower : a.serial < b.serial;
+  });
+  return std::move(candidates_);
+}
+
+void Shortlist::drop_unwanted() {
+  std::erase_if(candidates_, [&](const auto& candidate) { return !wants(candidate.lower); });
+}
+
+void Shortlist::make_room() {
+  drop_unwanted();
+  const size_t now = candidates_.capacity();
+  const size_t wanted = std::max({size_t{64}, now, 2 * candidates_.size()});
+  if (budget_.take((wanted - now) * sizeof(VectorCandidate))) candidates_.reserve(wanted);
+}
 
 class Probe {
  public:

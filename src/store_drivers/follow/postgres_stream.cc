@@ -7,8 +7,8 @@
 
 #include "base/random.h"
 #include "store_drivers/follow/followed_tables.h"
+#include "store_drivers/follow/prerequisites.h"
 #include "store_drivers/follow/replication_connection.h"
-#include "store_drivers/follow/self_joins.h"
 #include "store_drivers/follow/shared_stream.h"
 #include "store_drivers/follow/streams.h"
 #include "store_drivers/follow/xid_snapshot.h"

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "store_drivers/follow/pgoutput.h"
 #include "store_drivers/follow/table_list.h"
 #include "store_drivers/sql/postgres_connection.h"
 
@@ -24,6 +25,12 @@ MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
 // Tells the operator which later migrations would break the UPDATEs of these tables.
 MaybeFailure warn_of_tables(PostgresConnection& connection, int64_t deadline_ms,
                             std::span<const TableAndKey> tables);
+
+// Finds the tables that a load reads more often than follow-tables names them. A row of such a
+// table may be part of other keys than those that its change drops.
+// It only warns, because each of the reads may be by the same key.
+MaybeFailure warn_of_self_joins(PostgresConnection& connection, int64_t deadline_ms,
+                                const Settings& settings, const FollowedRelations& relations);
 
 // Escapes the control characters in its quoted names.
 std::string statement_as_line(Bytes statement);

@@ -5,14 +5,72 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "base/mutex.h"
-#include "store_drivers/sql/table_graph.h"
 
 namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kListedTablesMax = 10'000;  // a longer list becomes kAnyTable
+
+// How a change of one table spreads to other tables. Pure.
+class TableGraph {
+ public:
+  using Names = std::set<std::string>;
+
+  // A fact is one of these. A trigger or a rule has kAnyTable as its child.
+  //   cascade  a delete in `table` deletes rows of `child`
+  //   set      a delete updates them
+  //   update   an update updates them
+  //   part     `child` is a partition of `table`, or inherits from it
+  void add(const std::string& fact, const std::string& table, const std::string& child) {
+    children_[{fact, table}].push_back(child);
+  }
+
+  Names with_parts(const std::string& table) const { return closure({table}, {"part"}); }
+  // It has `table` itself only if the delete of one row can change another one there.
+  Names reached_by_delete(const std::string& table) const;
+
+ private:
+  Names children(const Names& tables, const char* fact) const;
+  Names closure(Names tables, std::initializer_list<const char*> facts) const;
+
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> children_;
+};
+
+TableGraph::Names TableGraph::reached_by_delete(const std::string& table) const {
+  const Names deleted = closure({table}, {"cascade", "part"});
+  Names reached = closure(children(deleted, "cascade"), {"part"});
+  reached.merge(closure(children(deleted, "set"), {"update", "part"}));
+  return reached;
+}
+
+TableGraph::Names TableGraph::children(const Names& tables, const char* fact) const {
+  Names all;
+  for (const std::string& table : tables) {
+    const auto found = children_.find({fact, table});
+    if (found != children_.end()) all.insert(found->second.begin(), found->second.end());
+  }
+  return all;
+}
+
+TableGraph::Names TableGraph::closure(Names tables,
+                                      std::initializer_list<const char*> facts) const {
+  for (Names last = tables; !last.empty();) {
+    Names next;
+    for (const char* fact : facts) {
+      for (const std::string& child : children(last, fact)) {
+        if (tables.insert(child).second) next.insert(child);
+      }
+    }
+    last = std::move(next);
+  }
+  return tables;
+}
 
 // Each row of the queries for facts is a fact, a table and a child. Beside those of TableGraph:
 //   self    this is the map's table, and it is no view
