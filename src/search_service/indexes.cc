@@ -209,10 +209,10 @@ void Indexes::put_in_force(std::span<const Replacement> replacements, uint64_t d
   server_.change_listeners.set_indexer(current_.by_name.empty() ? nullptr : this);
 }
 
-void Indexes::end(LiveIndex& index, const IndexPointer& heir) {
+void Indexes::end(LiveIndex& index, const IndexPointer& successor) {
   const bool is_altered =
-      heir != nullptr && only_adds_fields(index.definition(), heir->definition());
-  index.end(is_altered ? heir : nullptr);
+      successor != nullptr && only_adds_fields(index.definition(), successor->definition());
+  index.end(is_altered ? successor : nullptr);
   if (!is_altered) cursors.close_all(index.definition().name);
 }
 

@@ -83,7 +83,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   Result<IndexSet::Named> begin(const CatalogEntry& entry, const IndexSet::Named& before,
                                 Cause cause);
   void put_in_force(std::span<const Replacement> replacements, uint64_t digest);
-  void end(LiveIndex& index, const IndexPointer& heir);
+  void end(LiveIndex& index, const IndexPointer& successor);
   void relist(const Replacement& replacement) NEEDS(mutex_);
 
   Server& server_;

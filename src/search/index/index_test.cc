@@ -133,11 +133,11 @@ TEST_CASE("one large dead document counts with its size, and makes its segment b
 TEST_CASE("a large batch is built in steps, as several segments, and may be abandoned") {
   IndexFixture index("t TAG");
   const std::vector<Document> documents = tagged(0, 10'000);
-  int rests = 0;
-  InterruptedBudget patient([&](Budget&) { rests++; });
-  const BuiltBatch built = index.build(documents, patient);
-  CHECK(rests > 100);
-  for (int left : {1, rests / 2, rests - 1}) {
+  int yields = 0;
+  InterruptedBudget counting([&](Budget&) { yields++; });
+  const BuiltBatch built = index.build(documents, counting);
+  CHECK(yields > 100);
+  for (int left : {1, yields / 2, yields - 1}) {
     InterruptedBudget budget([&](Budget& self) {
       if (--left == 0) self.fail("late");
     });

@@ -153,9 +153,9 @@ TEST_CASE("a matcher ends cleanly wherever its budget fails") {
   const Query query =
       line.from_zero("((\"odd one\" | -ev*) ~*ne @v:[VECTOR_RANGE 400 $v] | even)=>[KNN 5 @v $v]");
   for (size_t units = 0, found = 0; found == 0; units += 37) {
-    size_t rests = units / 2000;
+    size_t yields = units / 2000;
     InterruptedBudget budget([&](Budget& self) {
-      if (rests-- == 0) self.fail("late");
+      if (yields-- == 0) self.fail("late");
     });
     budget.step(2000 - units % 2000);
     found = Matcher(line.index.snapshot(), query.root, line.options, budget)

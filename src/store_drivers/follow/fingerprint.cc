@@ -68,7 +68,7 @@ UNION ALL SELECT 'file', oid, 0, CASE
     WHEN oid NOT IN (SELECT prrelid FROM listed) THEN file END::text, '', file::text
   FROM classes, coalesce(nullif(reltoastrelid, 0), relfilenode) file)";
 
-// Composite types have columns too. Partitions and heirs cannot alter what they inherit.
+// Composite types have columns too. Partitions and child tables cannot alter what they inherit.
 constexpr char kColumnFactsSql[] = R"(
 UNION ALL SELECT 'column', attrelid, attnum,
     ROW(attname, atttypid, attcollation, has_column_privilege(attrelid, attnum, 'select'),

@@ -54,14 +54,14 @@ MaybeFailure MysqlEnvironment::set_up(MysqlConnection& connection) {
   return connection.query("SET @cobnut_time_zone = @@time_zone, sql_mode = '" + server_mode_ + "'");
 }
 
-MaybeFailure MysqlEnvironment::enter(MysqlConnection& connection, const Settings& settings,
-                                     bool is_own) {
+MaybeFailure MysqlEnvironment::switch_for(MysqlConnection& connection, const Settings& settings,
+                                          bool is_own) {
   return change_to(connection, zone_for(settings, is_own), is_own);
 }
 
-MaybeFailure MysqlEnvironment::enter(MysqlConnection& connection, const Settings& settings,
-                                     const Sql& sql, bool needs_fixed_offset,
-                                     Parameters& parameters, ParameterTexts& texts) {
+MaybeFailure MysqlEnvironment::switch_for(MysqlConnection& connection, const Settings& settings,
+                                          const Sql& sql, bool needs_fixed_offset,
+                                          Parameters& parameters, ParameterTexts& texts) {
   struct Instant {
     std::string* text;
     int64_t unix_s, offset_s;

@@ -26,10 +26,10 @@ class MysqlEnvironment {
   MaybeFailure set_up(MysqlConnection& connection);
 
   // Prepares the session for a statement without parameters, or one that is only checked.
-  MaybeFailure enter(MysqlConnection& connection, const Settings& settings, bool is_own);
+  MaybeFailure switch_for(MysqlConnection& connection, const Settings& settings, bool is_own);
   // The same for a run of `sql`. Converted parameters point into `texts` afterwards.
-  MaybeFailure enter(MysqlConnection& connection, const Settings& settings, const Sql& sql,
-                     bool needs_fixed_offset, Parameters& parameters, ParameterTexts& texts);
+  MaybeFailure switch_for(MysqlConnection& connection, const Settings& settings, const Sql& sql,
+                          bool needs_fixed_offset, Parameters& parameters, ParameterTexts& texts);
 
   bool takes_empty_for_null() const { return takes_empty_for_null_; }
 

@@ -155,18 +155,18 @@ class Mysql final : public Database {
     return writes && is_read_only ? read_only() : MaybeFailure();
   }
 
-  MaybeFailure enter(bool is_own) {
-    return connection_.environment().enter(connection_, settings_, is_own);
+  MaybeFailure switch_for(bool is_own) {
+    return connection_.environment().switch_for(connection_, settings_, is_own);
   }
 
   MaybeFailure prepare(const Sql& sql) {
-    if (auto failure = enter(sql.is_own)) return failure;
+    if (auto failure = switch_for(sql.is_own)) return failure;
     return connection_.check(sql.text);
   }
 
   // Without a table, the probe contains the user's `load`.
   MaybeFailure probe(const char* end) {
-    if (auto failure = settings_.table.empty() ? enter(true) : MaybeFailure()) return failure;
+    if (auto failure = settings_.table.empty() ? switch_for(true) : MaybeFailure()) return failure;
     return connection_.query(probe_sql_ + end);
   }
 
@@ -259,8 +259,8 @@ class Mysql final : public Database {
         (call.sql->is_own ? call.sql->takes_keys : is_view_) && !connection_.is_mariadb() &&
         std::ranges::count(described_, Column::kInstant, &Column::type) > 0;
     ParameterTexts times;
-    if (auto failure = connection_.environment().enter(connection_, settings_, *call.sql,
-                                                       needs_fixed_offset, parameters, times))
+    if (auto failure = connection_.environment().switch_for(connection_, settings_, *call.sql,
+                                                            needs_fixed_offset, parameters, times))
       return failure;
     return time_left_ms() > 0 ? connection_.execute(sql, parameters, call) : out_of_time();
   }
