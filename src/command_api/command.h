@@ -177,7 +177,8 @@ struct KeyPrefix {
   KeyFlags flags;
 };
 
-// A row. tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
+// A row of the command table. Some fields have defaults (command_rows.h).
+// tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
 // except the function, the route and the sentences. tools/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
 struct CommandSpec {

@@ -5,9 +5,34 @@
 
 #include <span>
 
+#include "command_api/command_rows.h"
 #include "command_api/table.h"
 
 namespace cobnut {
+
+inline constexpr CommandGroup kBitmapGroup{"bitmap", "@bitmap"};
+inline constexpr CommandGroup kClusterGroup{"cluster"};
+inline constexpr CommandGroup kConnectionGroup{"connection", "@connection"};
+inline constexpr CommandGroup kGenericGroup{"generic", "@keyspace"};
+inline constexpr CommandGroup kGeoGroup{"geo", "@geo"};
+inline constexpr CommandGroup kHashGroup{"hash", "@hash"};
+inline constexpr CommandGroup kHyperLogLogGroup{"hyperloglog", "@hyperloglog"};
+inline constexpr CommandGroup kListGroup{"list", "@list"};
+inline constexpr CommandGroup kMapGroup{"map"};
+inline constexpr CommandGroup kPubsubGroup{"pubsub"};
+inline constexpr CommandGroup kScriptingGroup{"scripting", "@scripting"};
+inline constexpr CommandGroup kServerGroup{"server"};
+inline constexpr CommandGroup kSetGroup{"set", "@set"};
+inline constexpr CommandGroup kZsetGroup{"sorted-set", "@sortedset"};
+inline constexpr CommandGroup kStreamGroup{"stream", "@stream"};
+inline constexpr CommandGroup kStringGroup{"string", "@string"};
+inline constexpr CommandGroup kTransactionGroup{"transactions", "@transaction"};
+inline constexpr CommandGroup kBloomGroup{
+    "bf", "@bloom", "8.0.0", "O(K) for each item, where K is the number of hashes of all layers"};
+inline constexpr CommandGroup kJsonGroup{
+    "json", "@json", "8.0.0", "O(N) where N is the size of the values that the path visits"};
+inline constexpr CommandGroup kSearchGroup{"search", "@search", "8.0.0",
+                                           "O(N) where N is the number of indexes"};
 
 // commands/hash
 extern const std::span<const CommandSpec> kHashCommands;

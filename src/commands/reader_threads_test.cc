@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "command_api/command_rows.h"
 #include "command_api/table.h"
-#include "command_api/well_formed.h"
 #include "commands/testing/test_reader.h"
 #include "commands/testing/test_server.h"
 #include "compression/testing/test_records.h"

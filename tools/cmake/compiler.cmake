@@ -41,7 +41,7 @@ if(SANITIZE)
   add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${SANITIZE})
   if(SANITIZE MATCHES "undefined")
-    # g++ 12 takes no function for a constant then, so it cannot check the tables of commands (command_api/well_formed.h).
+    # g++ 12 takes no function for a constant then, so it cannot check the tables of commands (command_api/command_rows.h).
     add_compile_definitions(COBNUT_TABLES_UNCHECKED)
   endif()
   if(NOT "$ENV{COBNUT_QUICK_BUILD}" STREQUAL "" AND SANITIZE STREQUAL "address,undefined")

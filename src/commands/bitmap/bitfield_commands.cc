@@ -1,8 +1,8 @@
 // BITFIELD: integers of 1 to 64 bits at any bit of a string. Redis 7.0.15's replies and texts.
 #include <algorithm>
 
-#include "command_api/well_formed.h"
 #include "commands/bitmap/bit_support.h"
+#include "commands/families.h"
 #include "types/bitmap/bits.h"
 
 namespace cobnut {
@@ -252,12 +252,8 @@ constexpr CommandSpec kBitfieldRows[] = {
      .run = cmd_bitfield,
      .arity = -2,
      .flags = kWrite | kDenyOom | kEditsBits,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update variable_flags",
      .key_flags_of = bitfield_key_flags,
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "3.2.0",
      .complexity = "O(1) for each operation",
      .summary = "Reads and changes integers of any width at any bits of a string.",
@@ -268,21 +264,16 @@ constexpr CommandSpec kBitfieldRows[] = {
      .run = cmd_bitfield_ro,
      .arity = -2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "6.0.0",
      .complexity = "O(1) for each operation",
      .summary = "Reads integers of any width at any bits of a string.",
      .syntax = "key [GET... get-block{encoding offset}]"},
 };
-static_assert(well_formed(kBitfieldRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kBitfieldCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kBitfieldCommands{kBitfieldRows};
+constinit const std::span<const CommandSpec> kBitfieldCommands =
+    command_rows<kBitfieldRows, kBitmapGroup>();
 
 }  // namespace cobnut

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "command_api/well_formed.h"
 #include "commands/bitmap/bit_support.h"
+#include "commands/families.h"
 #include "types/bitmap/bits.h"
 
 namespace cobnut {
@@ -267,11 +267,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .run = cmd_bitcount,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "2.6.0",
      .complexity = "O(N) where N is the number of bytes that are looked at",
      .summary = "Counts the bits of a string that are set.",
@@ -283,9 +279,6 @@ constexpr CommandSpec kBitmapRows[] = {
      .flags = kWrite | kDenyOom | kSolo | kEditsBits,
      .keys = {2, -1, 1},
      .key_uses = kBitopKeys,
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "2.6.0",
      .complexity = "O(N) where N is the length of all strings together",
      .summary = "Combines strings bit by bit and stores the result.",
@@ -294,11 +287,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .run = cmd_bitpos,
      .arity = -3,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "2.8.7",
      .complexity = "O(N) where N is the number of bytes that are looked at",
      .summary = "Finds the first bit of a string that is set, or that is clear.",
@@ -309,11 +298,7 @@ constexpr CommandSpec kBitmapRows[] = {
      .run = cmd_getbit,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "2.2.0",
      .complexity = "O(1)",
      .summary = "Returns the bit at an offset of a string.",
@@ -322,22 +307,17 @@ constexpr CommandSpec kBitmapRows[] = {
      .run = cmd_setbit,
      .arity = 4,
      .flags = kWrite | kDenyOom | kEditsBits,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .least_bytes = [](const Args& args) { return parse_uint(args[2]).value_or(0) / 8; },
-     .acl = "@bitmap",
-     .group = "bitmap",
      .since = "2.2.0",
      .complexity = "O(1)",
      .summary = "Sets or clears the bit at an offset of a string, which grows as needed.",
      .syntax = "key offset value:integer"},
 };
-static_assert(well_formed(kBitmapRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kBitmapCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kBitmapCommands{kBitmapRows};
+constinit const std::span<const CommandSpec> kBitmapCommands =
+    command_rows<kBitmapRows, kBitmapGroup>();
 
 }  // namespace cobnut

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/bloom/bloom_support.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
@@ -278,53 +277,49 @@ void cmd_bf_loadchunk(Context& cx, Args args) {
 }
 
 constexpr CommandSpec kBloomRows[] = {
-    bloom_row({.name = "bf.add",
-               .run = cmd_bf_add,
-               .arity = 3,
-               .flags = kWrite | kDenyOom,
-               .key_flags = "RW insert",
-               .summary = "Adds an item to a Bloom filter.",
-               .syntax = "key item"}),
-    bloom_row(
-        {.name = "bf.insert",
-         .run = cmd_bf_insert,
-         .arity = -4,
-         .flags = kWrite | kDenyOom,
-         .key_flags = "RW insert",
-         .summary = "Adds items to a Bloom filter, and says how to make it if it is absent.",
-         .syntax =
-             "key [CAPACITY capacity:integer] [ERROR error:double] [EXPANSION expansion:integer] "
-             "[TIGHTENING tightening:double] [SEED seed] [NOCREATE] [NONSCALING] ITEMS item..."}),
-    bloom_row({.name = "bf.loadchunk",
-               .run = cmd_bf_loadchunk,
-               .arity = 4,
-               .flags = kWrite | kDenyOom | kSolo,
-               .key_flags = "RW update",
-               .complexity = "O(N) where N is the size of the chunk",
-               .summary = "Restores a piece of a Bloom filter that BF.SCANDUMP has given.",
-               .syntax = "key cursor data"}),
-    bloom_row({.name = "bf.madd",
-               .run = cmd_bf_madd,
-               .arity = -3,
-               .flags = kWrite | kDenyOom,
-               .key_flags = "RW insert",
-               .summary = "Adds several items to a Bloom filter.",
-               .syntax = "key item..."}),
-    bloom_row(
-        {.name = "bf.reserve",
-         .run = cmd_bf_reserve,
-         .arity = -4,
-         .flags = kWrite | kDenyOom | kSolo,
-         .key_flags = {"RW insert", KeyFlags::kIfAbsent},
-         .complexity = "O(N) where N is the size of the filter",
-         .summary = "Makes an empty Bloom filter.",
-         .syntax =
-             "key error-rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]"}),
+    {.name = "bf.add",
+     .run = cmd_bf_add,
+     .arity = 3,
+     .flags = kWrite | kDenyOom,
+     .key_flags = "RW insert",
+     .summary = "Adds an item to a Bloom filter.",
+     .syntax = "key item"},
+    {.name = "bf.insert",
+     .run = cmd_bf_insert,
+     .arity = -4,
+     .flags = kWrite | kDenyOom,
+     .key_flags = "RW insert",
+     .summary = "Adds items to a Bloom filter, and says how to make it if it is absent.",
+     .syntax = "key [CAPACITY capacity:integer] [ERROR error:double] [EXPANSION expansion:integer] "
+               "[TIGHTENING tightening:double] [SEED seed] [NOCREATE] [NONSCALING] ITEMS item..."},
+    {.name = "bf.loadchunk",
+     .run = cmd_bf_loadchunk,
+     .arity = 4,
+     .flags = kWrite | kDenyOom | kSolo,
+     .key_flags = "RW update",
+     .complexity = "O(N) where N is the size of the chunk",
+     .summary = "Restores a piece of a Bloom filter that BF.SCANDUMP has given.",
+     .syntax = "key cursor data"},
+    {.name = "bf.madd",
+     .run = cmd_bf_madd,
+     .arity = -3,
+     .flags = kWrite | kDenyOom,
+     .key_flags = "RW insert",
+     .summary = "Adds several items to a Bloom filter.",
+     .syntax = "key item..."},
+    {.name = "bf.reserve",
+     .run = cmd_bf_reserve,
+     .arity = -4,
+     .flags = kWrite | kDenyOom | kSolo,
+     .key_flags = {"RW insert", KeyFlags::kIfAbsent},
+     .complexity = "O(N) where N is the size of the filter",
+     .summary = "Makes an empty Bloom filter.",
+     .syntax = "key error-rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]"},
 };
-static_assert(well_formed(kBloomRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kBloomCommands{kBloomRows};
+constinit const std::span<const CommandSpec> kBloomCommands =
+    command_rows<kBloomRows, kBloomGroup>();
 
 }  // namespace cobnut

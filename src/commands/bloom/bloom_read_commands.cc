@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/bloom/bloom_support.h"
 #include "commands/families.h"
 #include "types/bloom/chunks.h"
@@ -108,60 +107,60 @@ void cmd_bf_scandump(Context& cx, Args args) {
   cx.reply.bulk(chunk);
 }
 
-constexpr CommandSpec bloom_read_row(CommandSpec row) {
-  row.flags |= kReadonly;
-  row.key_flags = "RO access";
-  return bloom_row(row);
-}
-
 constexpr Bytes kOfLayers = "O(N) where N is the number of layers";
 
 constexpr CommandSpec kBloomReadRows[] = {
-    bloom_read_row({.name = "bf.card",
-                    .run = cmd_bf_card,
-                    .arity = 2,
-                    .flags = kFast | kShares,
-                    .complexity = kOfLayers,
-                    .summary = "Returns how many items were added to a Bloom filter.",
-                    .syntax = "key"}),
-    bloom_read_row({.name = "bf.debug",
-                    .run = cmd_bf_debug,
-                    .arity = 2,
-                    .flags = kFast | kShares,
-                    .complexity = kOfLayers,
-                    .summary = "Describes each layer of a Bloom filter.",
-                    .syntax = "key"}),
-    bloom_read_row({.name = "bf.exists",
-                    .run = cmd_bf_exists,
-                    .arity = 3,
-                    .flags = kFast | kShares,
-                    .summary = "Tells whether a Bloom filter may have an item.",
-                    .syntax = "key item"}),
-    bloom_read_row({.name = "bf.info",
-                    .run = cmd_bf_info,
-                    .arity = -2,
-                    .flags = kFast | kShares,
-                    .complexity = kOfLayers,
-                    .summary = "Returns the capacity and the size of a Bloom filter.",
-                    .syntax = "key [figure{CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION}]"}),
-    bloom_read_row({.name = "bf.mexists",
-                    .run = cmd_bf_mexists,
-                    .arity = -3,
-                    .flags = kFast | kShares,
-                    .summary = "Tells for several items whether a Bloom filter may have them.",
-                    .syntax = "key item..."}),
-    bloom_read_row({.name = "bf.scandump",
-                    .run = cmd_bf_scandump,
-                    .arity = 3,
-                    .flags = kSolo,
-                    .complexity = "O(N) where N is the size of the chunk",
-                    .summary = "Returns the next piece of a Bloom filter.",
-                    .syntax = "key cursor"}),
+    {.name = "bf.card",
+     .run = cmd_bf_card,
+     .arity = 2,
+     .flags = kReadonly | kFast | kShares,
+     .key_flags = "RO access",
+     .complexity = kOfLayers,
+     .summary = "Returns how many items were added to a Bloom filter.",
+     .syntax = "key"},
+    {.name = "bf.debug",
+     .run = cmd_bf_debug,
+     .arity = 2,
+     .flags = kReadonly | kFast | kShares,
+     .key_flags = "RO access",
+     .complexity = kOfLayers,
+     .summary = "Describes each layer of a Bloom filter.",
+     .syntax = "key"},
+    {.name = "bf.exists",
+     .run = cmd_bf_exists,
+     .arity = 3,
+     .flags = kReadonly | kFast | kShares,
+     .key_flags = "RO access",
+     .summary = "Tells whether a Bloom filter may have an item.",
+     .syntax = "key item"},
+    {.name = "bf.info",
+     .run = cmd_bf_info,
+     .arity = -2,
+     .flags = kReadonly | kFast | kShares,
+     .key_flags = "RO access",
+     .complexity = kOfLayers,
+     .summary = "Returns the capacity and the size of a Bloom filter.",
+     .syntax = "key [figure{CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION}]"},
+    {.name = "bf.mexists",
+     .run = cmd_bf_mexists,
+     .arity = -3,
+     .flags = kReadonly | kFast | kShares,
+     .key_flags = "RO access",
+     .summary = "Tells for several items whether a Bloom filter may have them.",
+     .syntax = "key item..."},
+    {.name = "bf.scandump",
+     .run = cmd_bf_scandump,
+     .arity = 3,
+     .flags = kReadonly | kSolo,
+     .key_flags = "RO access",
+     .complexity = "O(N) where N is the size of the chunk",
+     .summary = "Returns the next piece of a Bloom filter.",
+     .syntax = "key cursor"},
 };
-static_assert(well_formed(kBloomReadRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kBloomReadCommands{kBloomReadRows};
+constinit const std::span<const CommandSpec> kBloomReadCommands =
+    command_rows<kBloomReadRows, kBloomGroup>();
 
 }  // namespace cobnut

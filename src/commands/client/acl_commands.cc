@@ -9,7 +9,6 @@
 #include "command_api/arguments.h"
 #include "command_api/introspection.h"
 #include "command_api/table.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/index_permissions.h"
 #include "executor/admission/access_check.h"
@@ -257,7 +256,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_cat,
      .arity = -2,
      .flags = kAnytime | kSolo,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of commands",
      .summary = "Lists the categories of commands, or the commands in one of them.",
@@ -268,7 +266,6 @@ constexpr CommandSpec kAclTable[] = {
      .flags = kManaging | kAtHome,
      .route = Route::kCustom,
      .shards = shards_for_rights,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of clients",
      .summary = "Deletes users, and closes their connections.",
@@ -279,7 +276,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_dryrun,
      .arity = -4,
      .flags = kManaging,
-     .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of arguments",
      .summary = "Tells whether a user may run a request, and does not run it.",
@@ -288,7 +284,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_genpass,
      .arity = -2,
      .flags = kAnytime | kSolo,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(1)",
      .summary = "Makes a random password.",
@@ -297,7 +292,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_getuser,
      .arity = 3,
      .flags = kManaging,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of its rules",
      .summary = "Returns the rules of a user.",
@@ -308,7 +302,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of ACL."},
@@ -316,7 +309,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_list<true>,
      .arity = 2,
      .flags = kManaging,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of users",
      .summary = "Lists all users with their rules."},
@@ -326,7 +318,6 @@ constexpr CommandSpec kAclTable[] = {
      .flags = kManaging | kAtHome,
      .route = Route::kCustom,
      .shards = shards_for_rights,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of users",
      .summary = "Replaces all users by those of the aclfile."},
@@ -334,7 +325,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_log,
      .arity = -2,
      .flags = kManaging,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of entries shown",
      .summary = "Lists the latest logins and requests that were refused.",
@@ -344,7 +334,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_save,
      .arity = 2,
      .flags = kManaging,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of users",
      .summary = "Writes all users to the aclfile.",
@@ -355,7 +344,6 @@ constexpr CommandSpec kAclTable[] = {
      .flags = kManaging | kAtHome,
      .route = Route::kCustom,
      .shards = shards_for_rights,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N+M) where N is the number of rules and M the number of clients",
      .summary = "Makes a user, or changes its rules.",
@@ -367,7 +355,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_list<false>,
      .arity = 2,
      .flags = kManaging,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(N) where N is the number of users",
      .summary = "Lists the names of all users."},
@@ -375,7 +362,6 @@ constexpr CommandSpec kAclTable[] = {
      .run = cmd_acl_whoami,
      .arity = 2,
      .flags = kAnytime,
-     .group = "server",
      .since = "6.0.0",
      .complexity = "O(1)",
      .summary = "Returns the user of the connection."},
@@ -384,16 +370,13 @@ constexpr CommandSpec kAclTable[] = {
 constexpr CommandSpec kAclRows[] = {
     {.name = "acl",
      .arity = -2,
-     .group = "server",
      .since = "6.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands about users and their rights.",
      .subcommands = kAclTable},
 };
-static_assert(well_formed(kAclRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kAclCommands{kAclRows};
+constinit const std::span<const CommandSpec> kAclCommands = command_rows<kAclRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,6 @@
 #include "base/version.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/client/client_names.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
@@ -178,7 +177,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_asking,
      .arity = 1,
      .flags = kFast | kKeepsModes,
-     .acl = "@connection",
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(1)",
@@ -187,8 +185,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_auth,
      .arity = -2,
      .flags = kGreeting,
-     .acl = "@connection",
-     .group = "connection",
      .since = "1.0.0",
      .complexity = "O(N) where N is the length of the password",
      .summary = "Tells the server who the client is.",
@@ -199,8 +195,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_echo,
      .arity = 2,
      .flags = kLoading | kStale | kFast,
-     .acl = "@connection",
-     .group = "connection",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns its argument.",
@@ -209,8 +203,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_hello,
      .arity = -1,
      .flags = kChangingModes,
-     .acl = "@connection",
-     .group = "connection",
      .since = "6.0.0",
      .complexity = "O(1)",
      .summary = "Chooses the protocol's version, and tells what the server is.",
@@ -221,8 +213,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_ping,
      .arity = -1,
      .flags = kFast | kWhileSubscribed,
-     .acl = "@connection",
-     .group = "connection",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns PONG, or its argument.",
@@ -232,8 +222,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_quit,
      .arity = -1,
      .flags = kGreeting | kInMulti | kWhileSubscribed,
-     .acl = "@connection",
-     .group = "connection",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Closes the connection.",
@@ -243,7 +231,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_read_mode<true>,
      .arity = 1,
      .flags = kLoading | kStale | kFast,
-     .acl = "@connection",
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(1)",
@@ -252,7 +239,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_read_mode<false>,
      .arity = 1,
      .flags = kLoading | kStale | kFast,
-     .acl = "@connection",
      .group = "cluster",
      .since = "3.0.0",
      .complexity = "O(1)",
@@ -261,8 +247,6 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_reset,
      .arity = 1,
      .flags = kChangingModes | kInMulti | kWhileSubscribed,
-     .acl = "@connection",
-     .group = "connection",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Puts the connection back to how it began."},
@@ -270,17 +254,15 @@ constexpr CommandSpec kConnectionRows[] = {
      .run = cmd_select,
      .arity = 2,
      .flags = kLoading | kStale | kFast | kSelects,
-     .acl = "@connection",
-     .group = "connection",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Chooses the connection's database.",
      .syntax = "index"},
 };
-static_assert(well_formed(kConnectionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kConnectionCommands{kConnectionRows};
+constinit const std::span<const CommandSpec> kConnectionCommands =
+    command_rows<kConnectionRows, kConnectionGroup>();
 
 }  // namespace cobnut

@@ -1,7 +1,6 @@
 // MONITOR: the connection is shown every command from here on (clients/monitors.h).
 #include "base/errors.h"
 #include "clients/session.h"
-#include "command_api/well_formed.h"
 #include "commands/client/monitoring.h"
 #include "commands/families.h"
 #include "server_state/server.h"
@@ -33,15 +32,14 @@ constexpr CommandSpec kMonitorRows[] = {
      .run = cmd_monitor,
      .arity = 1,
      .flags = kAdmin | kNoscript | kLoading | kStale | kSolo,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1); every command of others costs more from here on",
      .summary = "Shows the connection every command that the server runs."},
 };
-static_assert(well_formed(kMonitorRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMonitorCommands{kMonitorRows};
+constinit const std::span<const CommandSpec> kMonitorCommands =
+    command_rows<kMonitorRows, kServerGroup>();
 
 }  // namespace cobnut

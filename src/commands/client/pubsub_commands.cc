@@ -1,6 +1,5 @@
 // Publish and subscribe. clients/channels.h says who gets which message when.
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "resp/reply_text.h"
@@ -152,7 +151,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_channels<ChannelKind::kChannel>,
      .arity = -2,
      .flags = kPubsubQueryFlags,
-     .group = "pubsub",
      .since = "2.8.0",
      .complexity = "O(N) where N is the number of channels with a subscriber",
      .summary = "Returns the channels that have subscribers.",
@@ -161,7 +159,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "pubsub",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of PUBSUB."},
@@ -169,7 +166,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_numpat,
      .arity = 2,
      .flags = kPubsubQueryFlags,
-     .group = "pubsub",
      .since = "2.8.0",
      .complexity = "O(1)",
      .summary = "Counts the patterns that have subscribers."},
@@ -177,7 +173,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_numsub<ChannelKind::kChannel>,
      .arity = -2,
      .flags = kPubsubQueryFlags,
-     .group = "pubsub",
      .since = "2.8.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Counts the subscribers of channels.",
@@ -186,7 +181,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_channels<ChannelKind::kShardChannel>,
      .arity = -2,
      .flags = kPubsubQueryFlags,
-     .group = "pubsub",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of shard channels with a subscriber",
      .summary = "Returns the shard channels that have subscribers.",
@@ -195,7 +189,6 @@ constexpr CommandSpec kPubsubTable[] = {
      .run = cmd_pubsub_numsub<ChannelKind::kShardChannel>,
      .arity = -2,
      .flags = kPubsubQueryFlags,
-     .group = "pubsub",
      .since = "7.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Counts the subscribers of shard channels.",
@@ -207,7 +200,6 @@ constexpr CommandSpec kPubsubRows[] = {
      .run = cmd_subscribe<ChannelKind::kPattern>,
      .arity = -2,
      .flags = kSubscribing | kSubscribes | kOfPatterns,
-     .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N patterns, where M have a subscriber",
      .summary = "Sends the client what is published to channels that match a pattern.",
@@ -216,23 +208,19 @@ constexpr CommandSpec kPubsubRows[] = {
      .run = cmd_publish<ChannelKind::kChannel>,
      .arity = 3,
      .flags = kPublishing,
-     .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N + M) for N subscribers, where M patterns have a subscriber",
      .summary = "Sends a message to all subscribers of a channel.",
      .syntax = "channel message"},
     {.name = "pubsub",
      .arity = -2,
-     .group = "pubsub",
      .since = "2.8.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at channels.",
      .subcommands = kPubsubTable},
     {.name = "punsubscribe",
      .run = cmd_unsubscribe<ChannelKind::kPattern>,
      .arity = -1,
      .flags = kSubscribing,
-     .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N patterns, where M have a subscriber",
      .summary = "Ends subscriptions to patterns, or all of them.",
@@ -241,9 +229,7 @@ constexpr CommandSpec kPubsubRows[] = {
      .run = cmd_publish<ChannelKind::kShardChannel>,
      .arity = 3,
      .flags = kPublishing,
-     .keys = {1, 1, 1},
      .key_flags = "not_key",
-     .group = "pubsub",
      .since = "7.0.0",
      .complexity = "O(N) for N subscribers",
      .summary = "Sends a message to all subscribers of a shard channel.",
@@ -254,7 +240,6 @@ constexpr CommandSpec kPubsubRows[] = {
      .flags = kSubscribing | kSubscribes,
      .keys = {1, -1, 1},
      .key_flags = "not_key",
-     .group = "pubsub",
      .since = "7.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Sends the client what is published to shard channels.",
@@ -263,7 +248,6 @@ constexpr CommandSpec kPubsubRows[] = {
      .run = cmd_subscribe<ChannelKind::kChannel>,
      .arity = -2,
      .flags = kSubscribing | kSubscribes,
-     .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Sends the client what is published to channels.",
@@ -274,7 +258,6 @@ constexpr CommandSpec kPubsubRows[] = {
      .flags = kSubscribing,
      .keys = {1, -1, 1},
      .key_flags = "not_key",
-     .group = "pubsub",
      .since = "7.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Ends subscriptions to shard channels, or all of them.",
@@ -283,16 +266,15 @@ constexpr CommandSpec kPubsubRows[] = {
      .run = cmd_unsubscribe<ChannelKind::kChannel>,
      .arity = -1,
      .flags = kSubscribing,
-     .group = "pubsub",
      .since = "2.0.0",
      .complexity = "O(N log M) for N channels, where M have a subscriber",
      .summary = "Ends subscriptions to channels, or all of them.",
      .syntax = "[channel...]"},
 };
-static_assert(well_formed(kPubsubRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kPubsubCommands{kPubsubRows};
+constinit const std::span<const CommandSpec> kPubsubCommands =
+    command_rows<kPubsubRows, kPubsubGroup>();
 
 }  // namespace cobnut

@@ -1,7 +1,6 @@
 // MULTI, EXEC, DISCARD, WATCH and UNWATCH. clients/transaction.h has what happens.
 #include "base/errors.h"
 #include "clients/session.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/multi.h"
 
@@ -40,8 +39,6 @@ constexpr CommandSpec kTransactionRows[] = {
      .run = cmd_discard,
      .arity = 1,
      .flags = kTransactionFlags | kFast | kInMulti,
-     .acl = "@transaction",
-     .group = "transactions",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of queued commands",
      .summary = "Forgets the queued commands and the watched keys."},
@@ -50,8 +47,6 @@ constexpr CommandSpec kTransactionRows[] = {
      .arity = 1,
      .flags = kNoscript | kLoading | kStale | kSkipSlowlog | kAtHome | kInMulti,
      .route = Route::kQueued,
-     .acl = "@transaction",
-     .group = "transactions",
      .since = "1.2.0",
      .complexity = "That of the queued commands",
      .summary = "Runs the queued commands, unless a watched key has changed."},
@@ -59,8 +54,6 @@ constexpr CommandSpec kTransactionRows[] = {
      .run = cmd_multi,
      .arity = 1,
      .flags = kTransactionFlags | kFast | kInMulti | kBeginsQueue,
-     .acl = "@transaction",
-     .group = "transactions",
      .since = "1.2.0",
      .complexity = "O(1)",
      .summary = "Queues the commands that follow, until EXEC runs them all at once."},
@@ -68,8 +61,6 @@ constexpr CommandSpec kTransactionRows[] = {
      .run = cmd_unwatch,
      .arity = 1,
      .flags = kTransactionFlags | kFast,
-     .acl = "@transaction",
-     .group = "transactions",
      .since = "2.2.0",
      .complexity = "O(N) where N is the number of watched keys",
      .summary = "Forgets the watched keys."},
@@ -79,19 +70,15 @@ constexpr CommandSpec kTransactionRows[] = {
      .flags = kTransactionFlags | kFast | kInMulti | kAtHome,
      .keys = {1, -1, 1},
      .key_flags = {"RO", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@transaction",
-     .group = "transactions",
      .since = "2.2.0",
      .complexity = "O(1) for each key",
      .summary = "Makes the next EXEC run only if none of these keys changes before it.",
      .syntax = "key..."},
 };
 
-static_assert(well_formed(kTransactionRows));
-
 }  // namespace
 
-constinit const std::span<const CommandSpec> kTransactionCommands{kTransactionRows};
+constinit const std::span<const CommandSpec> kTransactionCommands =
+    command_rows<kTransactionRows, kTransactionGroup>();
 
 }  // namespace cobnut

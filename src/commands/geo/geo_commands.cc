@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "types/geo/units.h"
 
@@ -142,13 +142,9 @@ constexpr CommandSpec kGeoRows[] = {
      .run = cmd_geoadd,
      .arity = -5,
      .flags = kWrite | kDenyOom,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
      .key_flags_of = [](const Args& args) { return if_exists_with("xx", args); },
-     .route = Route::kKeys,
      .record = record_positions,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = "O(log(N)) for each position, where N is the size of the sorted set.",
      .summary = "Adds positions to a sorted set, or moves them.",
@@ -159,11 +155,7 @@ constexpr CommandSpec kGeoRows[] = {
      .run = cmd_geodist,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = "O(1)",
      .summary = "Returns the distance between two members.",
@@ -172,11 +164,7 @@ constexpr CommandSpec kGeoRows[] = {
      .run = cmd_geohash,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = "O(N), where N is the number of members asked for.",
      .summary = "Returns the positions of members as geohash texts.",
@@ -185,21 +173,15 @@ constexpr CommandSpec kGeoRows[] = {
      .run = cmd_geopos,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = "O(N), where N is the number of members asked for.",
      .summary = "Returns longitude and latitude of members.",
      .syntax = "key [member...]"},
 };
-static_assert(well_formed(kGeoRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kGeoCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kGeoCommands{kGeoRows};
+constinit const std::span<const CommandSpec> kGeoCommands = command_rows<kGeoRows, kGeoGroup>();
 
 }  // namespace cobnut

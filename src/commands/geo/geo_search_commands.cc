@@ -7,7 +7,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/geo/geo_commands.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
@@ -365,8 +365,6 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kRadiusKeys<6>,
      .route = Route::kCustom,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = kSearchCost,
      .summary = "Finds the members within a distance of a position, and may store them.",
@@ -380,11 +378,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .run = cmd_georadius_ro,
      .arity = -6,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.10",
      .complexity = kSearchCost,
      .summary = "Finds the members within a distance of a position.",
@@ -401,8 +395,6 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kRadiusKeys<5>,
      .route = Route::kCustom,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.0",
      .complexity = kSearchCost,
      .summary = "Finds the members within a distance of a member, and may store them.",
@@ -417,11 +409,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .run = cmd_georadiusbymember_ro,
      .arity = -5,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "3.2.10",
      .complexity = kSearchCost,
      .summary = "Finds the members within a distance of a member.",
@@ -433,11 +421,7 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .run = cmd_geosearch,
      .arity = -7,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchCost,
      .summary = "Finds the members in a circle, a box or a polygon.",
@@ -455,9 +439,6 @@ constexpr CommandSpec kGeoSearchRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, 2, 1},
      .key_uses = kSearchStoreKeys,
-     .route = Route::kKeys,
-     .acl = "@geo",
-     .group = "geo",
      .since = "6.2.0",
      .complexity = kSearchCost,
      .summary = "Stores the members in a circle, a box or a polygon in another key.",
@@ -470,11 +451,10 @@ constexpr CommandSpec kGeoSearchRows[] = {
                "[order{ASC | DESC}] [count-block{COUNT count [ANY]}] [STOREDIST]",
      .history = "7.0.0 Units in upper case.\n9.0.0 BYPOLYGON.\n"},
 };
-static_assert(well_formed(kGeoSearchRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kGeoSearchCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kGeoSearchCommands{kGeoSearchRows};
+constinit const std::span<const CommandSpec> kGeoSearchCommands =
+    command_rows<kGeoSearchRows, kGeoGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "command_api/scan_arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 #include "commands/values.h"
@@ -189,12 +189,8 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hexists,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Tells whether a hash has a field.",
@@ -203,12 +199,8 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hget,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Returns the value of a field of a hash.",
@@ -217,11 +209,7 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hgetall,
      .arity = 2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields",
      .summary = "Returns all fields of a hash with their values.",
@@ -231,11 +219,7 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hkeys,
      .arity = 2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields",
      .summary = "Returns all fields of a hash.",
@@ -245,11 +229,7 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hlen,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Tells how many fields a hash has.",
@@ -258,12 +238,8 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hmget,
      .arity = -3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields asked for",
      .summary = "Returns the values of fields of a hash.",
@@ -272,11 +248,7 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hrandfield,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "6.2.0",
      .complexity = "O(N) where N is the number of fields returned",
      .summary = "Returns fields of a hash chosen at random.",
@@ -286,11 +258,7 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hscan,
      .arity = -3,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.8.0",
      .complexity = "O(1) a call, O(N) for a whole walk over N fields",
      .summary = "Walks over the fields and values of a hash, some at a time.",
@@ -301,12 +269,8 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hstrlen,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "3.2.0",
      .complexity = "O(1)",
      .summary = "Tells the length of the value of a field of a hash.",
@@ -315,22 +279,16 @@ constexpr CommandSpec kHashRows[] = {
      .run = cmd_hvals,
      .arity = 2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields",
      .summary = "Returns all values of a hash.",
      .syntax = "key",
      .tips = "nondeterministic_output_order"},
 };
-static_assert(well_formed(kHashRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kHashCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHashCommands{kHashRows};
+constinit const std::span<const CommandSpec> kHashCommands = command_rows<kHashRows, kHashGroup>();
 
 }  // namespace cobnut

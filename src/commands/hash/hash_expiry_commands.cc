@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 #include "commands/member_expiry/member_expiry_family.h"
@@ -35,7 +36,6 @@ struct FieldsOfHashes {
   static constexpr Text kPrefix = "h";
   static constexpr Text kWhat = "fields of a hash";
   static constexpr Text kList = "FIELDS fields{numfields:integer field...}";
-  static constexpr std::string_view kGroup = "hash", kAcl = "@hash";
   static constexpr std::string_view kComplexity = "O(N) where N is the number of fields named";
   static constexpr Type kType = Type::kHash;
   static constexpr MemberEvents kEvents = {
@@ -43,7 +43,6 @@ struct FieldsOfHashes {
   static constexpr const MemberListSyntax& kListSyntax = kFieldsSyntax;
   using Members = HashMembers;
 };
-static_assert(well_formed(kMemberExpiryTable<FieldsOfHashes>));
 
 // The fields that HGETDEL and HGETEX name.
 void record_fields(Context& cx, Args args, const Key& key, Found found) {
@@ -279,13 +278,9 @@ constexpr CommandSpec kHashGetexRows[] = {
      .run = cmd_hgetdel,
      .arity = -5,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
      .record = record_fields,
      .fields = {4, -1, 1},
-     .acl = "@hash",
-     .group = "hash",
      .since = "8.0.0",
      .complexity = "O(N) where N is the number of fields named",
      .summary = "Returns the values of fields of a hash and removes them.",
@@ -294,12 +289,8 @@ constexpr CommandSpec kHashGetexRows[] = {
      .run = cmd_hgetex,
      .arity = -5,
      .flags = kWrite | kFast | kGivesMemberTtl,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_fields,
-     .acl = "@hash",
-     .group = "hash",
      .since = "8.0.0",
      .complexity = "O(N) where N is the number of fields named",
      .summary = "Returns the values of fields of a hash and sets their time to live.",
@@ -310,13 +301,9 @@ constexpr CommandSpec kHashGetexRows[] = {
      .run = cmd_hsetex,
      .arity = -6,
      .flags = kWrite | kDenyOom | kFast | kGivesMemberTtl,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
      .key_flags_of = hsetex_key_flags,
-     .route = Route::kKeys,
      .record = record_set_fields,
-     .acl = "@hash",
-     .group = "hash",
      .since = "8.0.0",
      .complexity = "O(N) where N is the number of fields named",
      .summary = "Sets fields of a hash together with their time to live.",
@@ -325,7 +312,6 @@ constexpr CommandSpec kHashGetexRows[] = {
          "milliseconds:integer | EXAT unix-time-seconds | PXAT unix-time-milliseconds | "
          "KEEPTTL}] FIELDS fields{numfields:integer data{field value}...}"},
 };
-static_assert(well_formed(kHashGetexRows));
 
 }  // namespace
 
@@ -345,11 +331,9 @@ void record_hash_fields(Context& cx, const Key& key, Found found, std::span<cons
   record_members(cx, key, members, fields, member_commands<FieldsOfHashes>(), false);
 }
 
-// commands/families.h
-extern const std::span<const CommandSpec> kHashExpiryCommands;
-extern const std::span<const CommandSpec> kHashGetexCommands;
-constinit const std::span<const CommandSpec> kHashExpiryCommands{
-    kMemberExpiryTable<FieldsOfHashes>};
-constinit const std::span<const CommandSpec> kHashGetexCommands{kHashGetexRows};
+constinit const std::span<const CommandSpec> kHashExpiryCommands =
+    command_rows<kMemberExpiryTable<FieldsOfHashes>, kHashGroup>();
+constinit const std::span<const CommandSpec> kHashGetexCommands =
+    command_rows<kHashGetexRows, kHashGroup>();
 
 }  // namespace cobnut

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/numbers.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
 
@@ -139,13 +139,9 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hdel,
      .arity = -3,
      .flags = kWrite | kFast | kRemovesMembers,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW delete",
-     .route = Route::kKeys,
      .fields = {2, -1, 1},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields to remove",
      .summary = "Removes fields from a hash, and the hash with the last of them.",
@@ -155,13 +151,9 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hincrby,
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .fields = {2, 2, 1},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Adds a number to the integer of a field of a hash; 0 if it is absent.",
@@ -170,14 +162,10 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hincrbyfloat,
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_float,
      .fields = {2, 2, 1},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Adds a number to the floating point number of a field of a hash; 0 if it is "
@@ -187,13 +175,9 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hmset,
      .arity = -4,
      .flags = kWrite | kDenyOom | kFast | kSetsMembers,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW update",
-     .route = Route::kKeys,
      .fields = {2, -1, 2},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields to set",
      .summary = "Sets fields of a hash.",
@@ -204,13 +188,9 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hset,
      .arity = -4,
      .flags = kWrite | kDenyOom | kFast | kSetsMembers,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW update",
-     .route = Route::kKeys,
      .fields = {2, -1, 2},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of fields to set",
      .summary = "Sets fields of a hash, which is made if it is absent, and tells how many are new.",
@@ -220,23 +200,18 @@ constexpr CommandSpec kHashSetRows[] = {
      .run = cmd_hsetnx,
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW insert",
-     .route = Route::kKeys,
      .fields = {2, 2, 1},
-     .acl = "@hash",
-     .group = "hash",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Sets a field of a hash if it is absent.",
      .syntax = "key field value"},
 };
-static_assert(well_formed(kHashSetRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kHashSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHashSetCommands{kHashSetRows};
+constinit const std::span<const CommandSpec> kHashSetCommands =
+    command_rows<kHashSetRows, kHashGroup>();
 
 }  // namespace cobnut

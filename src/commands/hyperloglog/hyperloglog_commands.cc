@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <string>
 
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/hyperloglog/hyperloglog_support.h"
 
 namespace cobnut {
@@ -123,11 +123,7 @@ constexpr CommandSpec kHyperLogLogRows[] = {
      .run = cmd_pfadd,
      .arity = -2,
      .flags = kWrite | kDenyOom | kFast | kEditsBits,
-     .keys = {1, 1, 1},
      .key_flags = "RW insert",
-     .route = Route::kKeys,
-     .acl = "@hyperloglog",
-     .group = "hyperloglog",
      .since = "2.8.9",
      .complexity = "O(1) for each element",
      .summary = "Adds elements to a HyperLogLog, or creates it.",
@@ -138,9 +134,6 @@ constexpr CommandSpec kHyperLogLogRows[] = {
      .flags = kReadonly | kMayReplicate,
      .keys = {1, -1, 1},
      .key_flags = "RW access",
-     .route = Route::kKeys,
-     .acl = "@hyperloglog",
-     .group = "hyperloglog",
      .since = "2.8.9",
      .complexity = "O(1) for a key without changes since the last time, else O(N) for N keys, with "
                    "a large constant",
@@ -152,19 +145,15 @@ constexpr CommandSpec kHyperLogLogRows[] = {
      .flags = kWrite | kDenyOom | kSolo | kEditsBits,
      .keys = {1, -1, 1},
      .key_uses = kMergeKeys,
-     .route = Route::kKeys,
-     .acl = "@hyperloglog",
-     .group = "hyperloglog",
      .since = "2.8.9",
      .complexity = "O(N) where N is the number of keys, with a large constant",
      .summary = "Merges HyperLogLogs into the first one.",
      .syntax = "destkey:key [sourcekey:key#1...]"},
 };
-static_assert(well_formed(kHyperLogLogRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kHyperLogLogCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHyperLogLogCommands{kHyperLogLogRows};
+constinit const std::span<const CommandSpec> kHyperLogLogCommands =
+    command_rows<kHyperLogLogRows, kHyperLogLogGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/hyperloglog/hyperloglog_support.h"
 
 namespace cobnut {
@@ -130,9 +130,6 @@ constexpr CommandSpec kHyperLogLogDebugRows[] = {
      .flags = kWrite | kDenyOom | kAdmin | kSystem | kSolo | kEditsBits,
      .keys = {2, 2, 1},
      .key_flags = "RW access",
-     .route = Route::kKeys,
-     .acl = "@hyperloglog",
-     .group = "hyperloglog",
      .since = "2.8.9",
      .complexity = "O(1), with a large constant",
      .summary =
@@ -143,17 +140,14 @@ constexpr CommandSpec kHyperLogLogDebugRows[] = {
      .arity = 1,
      .flags = kAdmin | kSystem | kSolo,
      .route = Route::kLoop,
-     .acl = "@hyperloglog",
-     .group = "hyperloglog",
      .since = "2.8.9",
      .complexity = "O(1), with a very large constant",
      .summary = "Tests registers and estimates of HyperLogLogs with made-up elements."},
 };
-static_assert(well_formed(kHyperLogLogDebugRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kHyperLogLogDebugCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kHyperLogLogDebugCommands{kHyperLogLogDebugRows};
+constinit const std::span<const CommandSpec> kHyperLogLogDebugCommands =
+    command_rows<kHyperLogLogDebugRows, kHyperLogLogGroup>();
 
 }  // namespace cobnut

@@ -4,7 +4,6 @@
 #include "base/errors.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_write.h"
 #include "types/json/writer.h"
@@ -101,41 +100,46 @@ void cmd_json_arrpop(JsonCall& call) {
 }
 
 constexpr CommandSpec kJsonArrayRows[] = {
-    json_write_row({.name = "json.arrappend",
-                    .run = run_json<cmd_json_arrappend>,
-                    .arity = -4,
-                    .flags = kDenyOom,
-                    .key_flags = kJsonInserts,
-                    .key_flags_of = reads_if_filtered<kJsonInserts.bits>,
-                    .summary = "Appends values to JSON arrays.",
-                    .syntax = "key path value..."}),
-    json_write_row({.name = "json.arrinsert",
-                    .run = run_json<cmd_json_arrinsert>,
-                    .arity = -5,
-                    .flags = kDenyOom,
-                    .key_flags = kJsonInserts,
-                    .key_flags_of = reads_if_filtered<kJsonInserts.bits>,
-                    .summary = "Inserts values into JSON arrays.",
-                    .syntax = "key path index value..."}),
-    json_write_row(
-        {.name = "json.arrpop",
-         .run = run_json<cmd_json_arrpop>,
-         .arity = -2,
-         .key_flags = "RW access delete",
-         .summary = "Removes an element from JSON arrays, and returns it.",
-         .syntax = "key [FORMAT format{STRINGS | EXPAND1 | EXPAND}] [place{path [index]}]"}),
-    json_write_row({.name = "json.arrtrim",
-                    .run = run_json<cmd_json_arrtrim>,
-                    .arity = 5,
-                    .key_flags = kJsonDeletes,
-                    .key_flags_of = reads_if_filtered<kJsonDeletes.bits>,
-                    .summary = "Keeps only a range of the elements of JSON arrays.",
-                    .syntax = "key path start:integer stop:integer"}),
+    {.name = "json.arrappend",
+     .run = run_json<cmd_json_arrappend>,
+     .arity = -4,
+     .flags = kWrite | kDenyOom,
+     .key_flags = kJsonInserts,
+     .key_flags_of = reads_if_filtered<kJsonInserts.bits>,
+     .record = record_value,
+     .summary = "Appends values to JSON arrays.",
+     .syntax = "key path value..."},
+    {.name = "json.arrinsert",
+     .run = run_json<cmd_json_arrinsert>,
+     .arity = -5,
+     .flags = kWrite | kDenyOom,
+     .key_flags = kJsonInserts,
+     .key_flags_of = reads_if_filtered<kJsonInserts.bits>,
+     .record = record_value,
+     .summary = "Inserts values into JSON arrays.",
+     .syntax = "key path index value..."},
+    {.name = "json.arrpop",
+     .run = run_json<cmd_json_arrpop>,
+     .arity = -2,
+     .flags = kWrite,
+     .key_flags = "RW access delete",
+     .record = record_value,
+     .summary = "Removes an element from JSON arrays, and returns it.",
+     .syntax = "key [FORMAT format{STRINGS | EXPAND1 | EXPAND}] [place{path [index]}]"},
+    {.name = "json.arrtrim",
+     .run = run_json<cmd_json_arrtrim>,
+     .arity = 5,
+     .flags = kWrite,
+     .key_flags = kJsonDeletes,
+     .key_flags_of = reads_if_filtered<kJsonDeletes.bits>,
+     .record = record_value,
+     .summary = "Keeps only a range of the elements of JSON arrays.",
+     .syntax = "key path start:integer stop:integer"},
 };
-static_assert(well_formed(kJsonArrayRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kJsonArrayCommands{kJsonArrayRows};
+constinit const std::span<const CommandSpec> kJsonArrayCommands =
+    command_rows<kJsonArrayRows, kJsonGroup>();
 
 }  // namespace cobnut

@@ -93,15 +93,4 @@ void run_json(Context& cx, Args args) {
   if (call.failed()) cx.reply.error(call.error());
 }
 
-// Fills in what the rows of all JSON commands have in common.
-constexpr CommandSpec json_row(CommandSpec row) {
-  if (row.keys.first == 0) row.keys = {1, 1, 1};
-  row.route = Route::kKeys;
-  row.acl = "@json";
-  row.group = "json";
-  row.since = "8.0.0";
-  row.complexity = "O(N) where N is the size of the values that the path visits";
-  return row;
-}
-
 }  // namespace cobnut

@@ -5,7 +5,6 @@
 #include <unordered_set>
 
 #include "base/text.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_call.h"
 
@@ -262,91 +261,98 @@ void cmd_json_debug_help(Context& cx, Args) {
   cx.reply.bulk("HELP                - this message");
 }
 
-constexpr CommandSpec json_read_row(CommandSpec row) {
-  row.flags = kReadonly | kShares;
-  row.key_flags = "RO access";
-  return json_row(row);
-}
-
 constexpr CommandSpec kJsonDebugRows[] = {
     {.name = "json.debug|help",
      .run = cmd_json_debug_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .acl = "@json",
-     .group = "json",
-     .since = "8.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of JSON.DEBUG."},
-    json_read_row({.name = "json.debug|memory",
-                   .run = run_json<cmd_json_debug_memory>,
-                   .arity = -3,
-                   .keys = {2, 2, 1},
-                   .summary = "Returns the packed size of JSON values in bytes.",
-                   .syntax = "key [path]"}),
+    {.name = "json.debug|memory",
+     .run = run_json<cmd_json_debug_memory>,
+     .arity = -3,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the packed size of JSON values in bytes.",
+     .syntax = "key [path]"},
 };
 
 constexpr CommandSpec kJsonReadRows[] = {
-    json_read_row({.name = "json.arrindex",
-                   .run = run_json<cmd_json_arrindex>,
-                   .arity = -4,
-                   .summary = "Returns where a value first stands in JSON arrays.",
-                   .syntax = "key path value [range{start:integer [stop:integer]}]"}),
-    json_read_row({.name = "json.arrlen",
-                   .run = run_json<cmd_json_arrlen>,
-                   .arity = -2,
-                   .summary = "Returns the lengths of JSON arrays.",
-                   .syntax = "key [path]"}),
+    {.name = "json.arrindex",
+     .run = run_json<cmd_json_arrindex>,
+     .arity = -4,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns where a value first stands in JSON arrays.",
+     .syntax = "key path value [range{start:integer [stop:integer]}]"},
+    {.name = "json.arrlen",
+     .run = run_json<cmd_json_arrlen>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the lengths of JSON arrays.",
+     .syntax = "key [path]"},
     {.name = "json.debug",
      .arity = -2,
      .acl = "@json",
-     .group = "json",
-     .since = "8.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look into JSON documents.",
      .subcommands = kJsonDebugRows},
-    json_read_row({.name = "json.get",
-                   .run = run_json<cmd_json_get>,
-                   .arity = -2,
-                   .summary = "Returns the values at some paths of a JSON document.",
-                   .syntax = "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT "
-                             "format{STRING | EXPAND1 | EXPAND}] [path...]"}),
-    json_read_row({.name = "json.mget",
-                   .run = run_json<cmd_json_mget>,
-                   .arity = -3,
-                   .keys = {1, -2, 1},
-                   .summary = "Returns the values at one path of several JSON documents.",
-                   .syntax = "key... path"}),
-    json_read_row({.name = "json.objkeys",
-                   .run = run_json<cmd_json_objkeys>,
-                   .arity = -2,
-                   .summary = "Returns the member names of JSON objects.",
-                   .syntax = "key [path]"}),
-    json_read_row({.name = "json.objlen",
-                   .run = run_json<cmd_json_objlen>,
-                   .arity = -2,
-                   .summary = "Returns how many members JSON objects have.",
-                   .syntax = "key [path]"}),
-    json_read_row({.name = "json.resp",
-                   .run = run_json<cmd_json_resp>,
-                   .arity = -2,
-                   .summary = "Returns JSON values as nested arrays of the protocol.",
-                   .syntax = "key [path]"}),
-    json_read_row({.name = "json.strlen",
-                   .run = run_json<cmd_json_strlen>,
-                   .arity = -2,
-                   .summary = "Returns the lengths of JSON strings in bytes.",
-                   .syntax = "key [path]"}),
-    json_read_row({.name = "json.type",
-                   .run = run_json<cmd_json_type>,
-                   .arity = -2,
-                   .summary = "Returns the types of JSON values.",
-                   .syntax = "key [path]"}),
+    {.name = "json.get",
+     .run = run_json<cmd_json_get>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the values at some paths of a JSON document.",
+     .syntax = "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT "
+               "format{STRING | EXPAND1 | EXPAND}] [path...]"},
+    {.name = "json.mget",
+     .run = run_json<cmd_json_mget>,
+     .arity = -3,
+     .flags = kReadonly | kShares,
+     .keys = {1, -2, 1},
+     .key_flags = "RO access",
+     .summary = "Returns the values at one path of several JSON documents.",
+     .syntax = "key... path"},
+    {.name = "json.objkeys",
+     .run = run_json<cmd_json_objkeys>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the member names of JSON objects.",
+     .syntax = "key [path]"},
+    {.name = "json.objlen",
+     .run = run_json<cmd_json_objlen>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns how many members JSON objects have.",
+     .syntax = "key [path]"},
+    {.name = "json.resp",
+     .run = run_json<cmd_json_resp>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns JSON values as nested arrays of the protocol.",
+     .syntax = "key [path]"},
+    {.name = "json.strlen",
+     .run = run_json<cmd_json_strlen>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the lengths of JSON strings in bytes.",
+     .syntax = "key [path]"},
+    {.name = "json.type",
+     .run = run_json<cmd_json_type>,
+     .arity = -2,
+     .flags = kReadonly | kShares,
+     .key_flags = "RO access",
+     .summary = "Returns the types of JSON values.",
+     .syntax = "key [path]"},
 };
-static_assert(well_formed(kJsonReadRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kJsonReadCommands{kJsonReadRows};
+constinit const std::span<const CommandSpec> kJsonReadCommands =
+    command_rows<kJsonReadRows, kJsonGroup>();
 
 }  // namespace cobnut

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/json/json_write.h"
 #include "types/json/writer.h"
@@ -131,42 +130,51 @@ void cmd_json_strappend(JsonCall& call) {
 constexpr KeyFlags kChangesScalar{"RW access update", KeyFlags::kIfExists};
 
 constexpr CommandSpec kJsonScalarRows[] = {
-    json_write_row({.name = "json.numincrby",
-                    .run = run_json<cmd_json_compute<Event::kJsonNumincrby>>,
-                    .arity = 4,
-                    .key_flags = kChangesScalar,
-                    .summary = "Adds to JSON numbers.",
-                    .syntax = "key path value:double"}),
-    json_write_row({.name = "json.nummultby",
-                    .run = run_json<cmd_json_compute<Event::kJsonNummultby>>,
-                    .arity = 4,
-                    .key_flags = kChangesScalar,
-                    .summary = "Multiplies JSON numbers.",
-                    .syntax = "key path value:double"}),
-    json_write_row({.name = "json.numpowby",
-                    .run = run_json<cmd_json_compute<Event::kJsonNumpowby>>,
-                    .arity = 4,
-                    .key_flags = kChangesScalar,
-                    .summary = "Raises JSON numbers to a power.",
-                    .syntax = "key path value:double"}),
-    json_write_row({.name = "json.strappend",
-                    .run = run_json<cmd_json_strappend>,
-                    .arity = -3,
-                    .flags = kDenyOom,
-                    .key_flags = kChangesScalar,
-                    .summary = "Appends to JSON strings.",
-                    .syntax = "key [path] value"}),
-    json_write_row({.name = "json.toggle",
-                    .run = run_json<cmd_json_toggle>,
-                    .arity = -2,
-                    .key_flags = kChangesScalar,
-                    .summary = "Inverts JSON booleans.",
-                    .syntax = "key [path]"}),
+    {.name = "json.numincrby",
+     .run = run_json<cmd_json_compute<Event::kJsonNumincrby>>,
+     .arity = 4,
+     .flags = kWrite,
+     .key_flags = kChangesScalar,
+     .record = record_value,
+     .summary = "Adds to JSON numbers.",
+     .syntax = "key path value:double"},
+    {.name = "json.nummultby",
+     .run = run_json<cmd_json_compute<Event::kJsonNummultby>>,
+     .arity = 4,
+     .flags = kWrite,
+     .key_flags = kChangesScalar,
+     .record = record_value,
+     .summary = "Multiplies JSON numbers.",
+     .syntax = "key path value:double"},
+    {.name = "json.numpowby",
+     .run = run_json<cmd_json_compute<Event::kJsonNumpowby>>,
+     .arity = 4,
+     .flags = kWrite,
+     .key_flags = kChangesScalar,
+     .record = record_value,
+     .summary = "Raises JSON numbers to a power.",
+     .syntax = "key path value:double"},
+    {.name = "json.strappend",
+     .run = run_json<cmd_json_strappend>,
+     .arity = -3,
+     .flags = kWrite | kDenyOom,
+     .key_flags = kChangesScalar,
+     .record = record_value,
+     .summary = "Appends to JSON strings.",
+     .syntax = "key [path] value"},
+    {.name = "json.toggle",
+     .run = run_json<cmd_json_toggle>,
+     .arity = -2,
+     .flags = kWrite,
+     .key_flags = kChangesScalar,
+     .record = record_value,
+     .summary = "Inverts JSON booleans.",
+     .syntax = "key [path]"},
 };
-static_assert(well_formed(kJsonScalarRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kJsonScalarCommands{kJsonScalarRows};
+constinit const std::span<const CommandSpec> kJsonScalarCommands =
+    command_rows<kJsonScalarRows, kJsonGroup>();
 
 }  // namespace cobnut

@@ -1,5 +1,8 @@
 // A write to the document of one key. The command adds edits to `change`, and commit() checks the
 // limits, stores the outcome and records it. A write that is refused changes nothing.
+//
+// A JSON command writes its records itself. Its row still sets `record`, so that a key that the
+// command removes is always recorded as DEL.
 #pragma once
 
 #include <cstdint>
@@ -82,12 +85,5 @@ KeyFlags reads_if_filtered(const Args& args) {
 }
 constexpr KeyFlags kJsonUpdates{"RW update"}, kJsonDeletes{"RW delete"},
     kJsonInserts{"RW insert", KeyFlags::kIfExists};
-
-// A JSON command writes its records itself. With `record` set, a key that goes is always a DEL.
-constexpr CommandSpec json_write_row(CommandSpec row) {
-  row.flags |= kWrite;
-  row.record = record_value;
-  return json_row(row);
-}
 
 }  // namespace cobnut

@@ -5,7 +5,6 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "command_api/scan_arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 
@@ -104,16 +103,15 @@ void cmd_bless_help(Context& cx, Args) {
   reply_help(cx, kLines);
 }
 
+constexpr CommandGroup kBlessGroup{"generic"};  // no default category, since BLESS HELP has none
+
 constexpr CommandSpec kBlessTable[] = {
     {.name = "bless|clear",
      .run = cmd_bless_clear,
      .arity = 4,
      .flags = kWrite | kFast,
-     .keys = {2, 2, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .acl = "@keyspace @dangerous",
-     .group = "generic",
      .since = "8.12.0",
      .complexity = "O(1)",
      .summary = "Lets eviction take a key again.",
@@ -122,11 +120,8 @@ constexpr CommandSpec kBlessTable[] = {
      .run = cmd_bless_get,
      .arity = 3,
      .flags = kReadonly | kFast,
-     .keys = {2, 2, 1},
      .key_flags = {"RO", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .acl = "@keyspace",
-     .group = "generic",
      .since = "8.12.0",
      .complexity = "O(1)",
      .summary = "Returns whether eviction spares a key.",
@@ -135,7 +130,6 @@ constexpr CommandSpec kBlessTable[] = {
      .run = cmd_bless_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "generic",
      .since = "8.12.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of BLESS."},
@@ -147,7 +141,6 @@ constexpr CommandSpec kBlessTable[] = {
      .shards = bless_scan_shards,
      .useful_shards = bless_scan_useful_shards,
      .acl = "@keyspace",
-     .group = "generic",
      .since = "8.12.0",
      .complexity = "O(1) a call, O(N) for a whole walk over N keys",
      .summary = "Walks over the keys that eviction spares, some at a time.",
@@ -157,11 +150,8 @@ constexpr CommandSpec kBlessTable[] = {
      .run = cmd_bless_set,
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {2, 2, 1},
      .key_flags = {"RW update", KeyFlags::kIfExists | KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .acl = "@keyspace @dangerous",
-     .group = "generic",
      .since = "8.12.0",
      .complexity = "O(1)",
      .summary = "Spares a key from eviction.",
@@ -172,9 +162,7 @@ constexpr CommandSpec kBlessRows[] = {
     {.name = "bless",
      .arity = -2,
      .flags = kNotInRedis,
-     .group = "generic",
      .since = "8.12.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that spare keys from eviction.",
      .subcommands = kBlessTable},
     {.name = "stick",
@@ -183,19 +171,17 @@ constexpr CommandSpec kBlessRows[] = {
      .flags = kWrite | kFast | kNotInRedis,
      .keys = {1, -1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_stick,
      .acl = "@keyspace",
-     .group = "generic",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Spares keys from eviction. Returns how many were not spared before.",
      .syntax = "key..."},
 };
-static_assert(well_formed(kBlessRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kBlessCommands{kBlessRows};
+constinit const std::span<const CommandSpec> kBlessCommands =
+    command_rows<kBlessRows, kBlessGroup>();
 
 }  // namespace cobnut

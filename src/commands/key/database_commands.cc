@@ -1,7 +1,6 @@
 // Whole databases: counting, emptying and exchanging them, over all shards at once.
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/batch/shortcut.h"
 #include "server_state/cluster_errors.h"
@@ -86,7 +85,6 @@ constexpr CommandSpec kDatabaseRows[] = {
      .flags = kReadonly | kFast | kSolo | kCountsKeys,
      .route = Route::kAll,
      .acl = "@keyspace",
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Counts the keys of the database.",
@@ -97,7 +95,6 @@ constexpr CommandSpec kDatabaseRows[] = {
      .flags = kWrite | kSolo,
      .route = Route::kAll,
      .acl = "@keyspace @dangerous",
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1); memory is freed in slices afterwards",
      .summary = "Removes all keys of all databases.",
@@ -110,7 +107,6 @@ constexpr CommandSpec kDatabaseRows[] = {
      .flags = kWrite | kSolo,
      .route = Route::kAll,
      .acl = "@keyspace @dangerous",
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1); memory is freed in slices afterwards",
      .summary = "Removes all keys of the database.",
@@ -123,16 +119,15 @@ constexpr CommandSpec kDatabaseRows[] = {
      .flags = kWrite | kFast | kSolo,
      .route = Route::kAll,
      .acl = "@keyspace @dangerous",
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(1)",
      .summary = "Exchanges two databases.",
      .syntax = "index1:integer index2:integer"},
 };
-static_assert(well_formed(kDatabaseRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDatabaseCommands{kDatabaseRows};
+constinit const std::span<const CommandSpec> kDatabaseCommands =
+    command_rows<kDatabaseRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
@@ -108,13 +107,10 @@ constexpr CommandSpec kRestore = {
     .run = cmd_restore,
     .arity = -4,
     .flags = kWrite | kDenyOom | kSolo | kTakesPayload,
-    .keys = {1, 1, 1},
     .key_flags = "OW update",
     .key_flags_of = needs_old_unless_replaced,
-    .route = Route::kKeys,
     .record = record_value,
     .acl = "@keyspace @dangerous",
-    .group = "generic",
     .since = "2.6.0",
     .complexity = "O(N*log(N)) where N is the number of elements, or O(N) of bytes of a string",
     .summary = "Makes a key of a value that DUMP has serialized.",
@@ -138,11 +134,7 @@ constexpr CommandSpec kDumpRows[] = {
      .run = cmd_dump,
      .arity = 2,
      .flags = kReadonly | kSolo,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.6.0",
      .complexity = "O(N) where N is the size of the value",
      .summary = "Serializes the value of a key.",
@@ -151,10 +143,10 @@ constexpr CommandSpec kDumpRows[] = {
     kRestore,
     restore_asking(),
 };
-static_assert(well_formed(kDumpRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDumpCommands{kDumpRows};
+constinit const std::span<const CommandSpec> kDumpCommands =
+    command_rows<kDumpRows, kGenericGroup>();
 
 }  // namespace cobnut

@@ -2,7 +2,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 
 namespace cobnut {
@@ -120,12 +119,8 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_expire,
      .arity = -3,
      .flags = kWrite | kFast | kCountsFromNow,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_expiry,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Sets the time to live of a key in seconds.",
@@ -135,12 +130,8 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_expireat,
      .arity = -3,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_expiry,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "1.2.0",
      .complexity = "O(1)",
      .summary = "Sets the Unix time, in seconds, at which a key expires.",
@@ -150,11 +141,7 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_expiretime,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Tells the Unix time, in seconds, at which a key expires.",
@@ -163,11 +150,7 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_persist,
      .arity = 2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.2.0",
      .complexity = "O(1)",
      .summary = "Removes the time to live of a key.",
@@ -176,12 +159,8 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_pexpire,
      .arity = -3,
      .flags = kWrite | kFast | kCountsFromNow,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_expiry,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Sets the time to live of a key in milliseconds.",
@@ -191,12 +170,8 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_pexpireat,
      .arity = -3,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_expiry,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Sets the Unix time, in milliseconds, at which a key expires.",
@@ -206,11 +181,7 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_pexpiretime,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Tells the Unix time, in milliseconds, at which a key expires.",
@@ -219,11 +190,7 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_pttl,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Tells the time to live of a key in milliseconds.",
@@ -234,11 +201,7 @@ constexpr CommandSpec kExpireRows[] = {
      .run = cmd_ttl,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Tells the time to live of a key in seconds.",
@@ -246,10 +209,10 @@ constexpr CommandSpec kExpireRows[] = {
      .tips = "nondeterministic_output",
      .history = "2.8.0 -2 where there is no key.\n"},
 };
-static_assert(well_formed(kExpireRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kExpireCommands{kExpireRows};
+constinit const std::span<const CommandSpec> kExpireCommands =
+    command_rows<kExpireRows, kGenericGroup>();
 
 }  // namespace cobnut

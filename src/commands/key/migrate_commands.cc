@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "cluster/key_migration/key_migrator.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "server_state/cluster_errors.h"
@@ -124,7 +123,6 @@ constexpr CommandSpec kMigrateRows[] = {
      .route = Route::kCustom,
      .shards = [](const Server&, Args, ShardSet&) {},  // the migrator enters them
      .acl = "@keyspace @dangerous",
-     .group = "generic",
      .since = "2.6.0",
      .complexity = "O(N) where N is the size of the values",
      .summary = "Moves keys to another server.",
@@ -137,10 +135,10 @@ constexpr CommandSpec kMigrateRows[] = {
      .history = "3.0.0 COPY and REPLACE.\n3.0.6 KEYS.\n4.0.7 AUTH.\n6.0.0 AUTH2.\n",
      .secret = migrate_arg_secret},
 };
-static_assert(well_formed(kMigrateRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMigrateCommands{kMigrateRows};
+constinit const std::span<const CommandSpec> kMigrateCommands =
+    command_rows<kMigrateRows, kGenericGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 #include "executor/batch/shortcut.h"
@@ -101,7 +100,6 @@ constexpr CommandSpec kScanRows[] = {
      .flags = kReadonly | kSolo | kListsKeys,
      .route = Route::kAll,
      .acl = "@keyspace @dangerous",
-     .group = "generic",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys of the database",
      .summary = "Returns all keys that match a pattern.",
@@ -112,8 +110,6 @@ constexpr CommandSpec kScanRows[] = {
      .arity = 1,
      .flags = kReadonly | kSolo | kDrawsKey,
      .route = Route::kAll,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns a random key.",
@@ -125,8 +121,6 @@ constexpr CommandSpec kScanRows[] = {
      .route = Route::kCustom,
      .shards = scan_shards,
      .useful_shards = scan_useful_shards,
-     .acl = "@keyspace",
-     .group = "generic",
      .since = "2.8.0",
      .complexity = "O(1) a call, O(N) for a whole walk over N keys",
      .summary = "Walks over the keys of the database, some at a time.",
@@ -134,10 +128,10 @@ constexpr CommandSpec kScanRows[] = {
      .tips = "nondeterministic_output request_policy:special response_policy:special",
      .history = "6.0.0 TYPE.\n"},
 };
-static_assert(well_formed(kScanRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kScanCommands{kScanRows};
+constinit const std::span<const CommandSpec> kScanCommands =
+    command_rows<kScanRows, kGenericGroup>();
 
 }  // namespace cobnut

@@ -16,7 +16,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "executor/admission/access_check.h"
@@ -466,7 +465,6 @@ constexpr CommandSpec kSortRows[] = {
      .route = Route::kCustom,
      .shards = sort_shards,
      .acl = "@set @sortedset @list @dangerous",
-     .group = "generic",
      .since = "1.0.0",
      .complexity = "O(N*log(M)) where N is the number of elements and M of those returned, at most",
      .summary = "Sorts the elements of a list, a set or a sorted set, and may store the result.",
@@ -482,17 +480,16 @@ constexpr CommandSpec kSortRows[] = {
      .route = Route::kCustom,
      .shards = sort_ro_shards,
      .acl = "@set @sortedset @list @dangerous",
-     .group = "generic",
      .since = "7.0.0",
      .complexity = "O(N*log(M)) where N is the number of elements and M of those returned, at most",
      .summary = "Sorts the elements of a list, a set or a sorted set.",
      .syntax = "key [BY by-pattern:pattern#1] [LIMIT limit{offset count}] [GET... "
                "get-pattern:pattern#1] [order{ASC | DESC}] [sorting=ALPHA]"},
 };
-static_assert(well_formed(kSortRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSortCommands{kSortRows};
+constinit const std::span<const CommandSpec> kSortCommands =
+    command_rows<kSortRows, kGenericGroup>();
 
 }  // namespace cobnut

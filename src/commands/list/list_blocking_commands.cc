@@ -1,6 +1,6 @@
 // Lists: commands that wait until there is an element. executor/waits/key_waits.h has what happens
 // then.
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/list/list_support.h"
 #include "executor/waits/key_waits.h"
 
@@ -82,9 +82,6 @@ constexpr CommandSpec kListBlockingRows[] = {
      .flags = kWrite | kDenyOom | kBlocking | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kBlockingMoveKeys,
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary =
@@ -98,9 +95,6 @@ constexpr CommandSpec kListBlockingRows[] = {
      .flags = kWrite | kBlocking | kMovableKeys,
      .keys = {.first = 3, .last = -1, .step = 1, .count_at = 2},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "7.0.0",
      .complexity = "O(N+M) where N is the number of keys and M of the elements that are returned",
      .summary = "Removes and returns elements of the first list that is not empty. Waits until "
@@ -112,9 +106,6 @@ constexpr CommandSpec kListBlockingRows[] = {
      .flags = kWrite | kBlocking,
      .keys = {1, -2, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Removes and returns the first element of the first list that is not empty. Waits "
@@ -127,9 +118,6 @@ constexpr CommandSpec kListBlockingRows[] = {
      .flags = kWrite | kBlocking,
      .keys = {1, -2, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Removes and returns the last element of the first list that is not empty. Waits "
@@ -142,9 +130,6 @@ constexpr CommandSpec kListBlockingRows[] = {
      .flags = kWrite | kDenyOom | kBlocking | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kBlockingMoveKeys,
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.2.0",
      .complexity = "O(1)",
      .summary = "Moves the last element of a list in front of another, and returns it. Waits until "
@@ -154,11 +139,10 @@ constexpr CommandSpec kListBlockingRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`BLMOVE` with `RIGHT` and `LEFT`"},
 };
-static_assert(well_formed(kListBlockingRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kListBlockingCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListBlockingCommands{kListBlockingRows};
+constinit const std::span<const CommandSpec> kListBlockingCommands =
+    command_rows<kListBlockingRows, kListGroup>();
 
 }  // namespace cobnut

@@ -1,7 +1,7 @@
 // Lists: pushes, pops and reads. Redis 7.0.15's replies and error texts.
 #include <algorithm>
 
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/list/list_support.h"
 
 namespace cobnut {
@@ -90,11 +90,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_lindex,
      .arity = 3,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(log N) where N is the length of the list",
      .summary = "Returns the element at an index of a list.",
@@ -103,11 +99,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_llen,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns the length of a list.",
@@ -116,11 +108,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_lpop,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of elements that are returned",
      .summary = "Removes and returns the first elements of a list.",
@@ -130,11 +118,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_lpush,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW insert",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of elements that are added",
      .summary = "Puts elements in front of a list, one after the other, or creates it.",
@@ -144,11 +128,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_lpushx,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW insert", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.2.0",
      .complexity = "O(N) where N is the number of elements that are added",
      .summary = "Puts elements in front of a list that exists, one after the other.",
@@ -158,11 +138,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_lrange,
      .arity = 4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(log N + M) where N is the length of the list, M what is returned of it",
      .summary = "Returns a range of the elements of a list.",
@@ -171,11 +147,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_rpop,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of elements that are returned",
      .summary = "Removes and returns the last elements of a list.",
@@ -185,11 +157,7 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_rpush,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW insert",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of elements that are added",
      .summary = "Appends elements to a list, one after the other, or creates it.",
@@ -199,22 +167,16 @@ constexpr CommandSpec kListRows[] = {
      .run = cmd_rpushx,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW insert", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.2.0",
      .complexity = "O(N) where N is the number of elements that are added",
      .summary = "Appends elements to a list that exists, one after the other.",
      .syntax = "key element...",
      .history = "4.0.0 Several elements.\n"},
 };
-static_assert(well_formed(kListRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kListCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListCommands{kListRows};
+constinit const std::span<const CommandSpec> kListCommands = command_rows<kListRows, kListGroup>();
 
 }  // namespace cobnut

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/list/list_support.h"
 
 namespace cobnut {
@@ -167,11 +167,7 @@ constexpr CommandSpec kListEditRows[] = {
      .run = cmd_linsert,
      .arity = 5,
      .flags = kWrite | kDenyOom | kSolo,
-     .keys = {1, 1, 1},
      .key_flags = {"RW insert", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "2.2.0",
      .complexity = "O(N) where N is the number of elements in front of the pivot",
      .summary = "Puts an element next to the first one that equals the pivot.",
@@ -180,11 +176,7 @@ constexpr CommandSpec kListEditRows[] = {
      .run = cmd_lpos,
      .arity = -3,
      .flags = kReadonly | kSolo,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "6.0.6",
      .complexity = "O(N) where N is the length of the list, or MAXLEN",
      .summary = "Returns the indexes of the elements of a list that equal the given one.",
@@ -193,11 +185,7 @@ constexpr CommandSpec kListEditRows[] = {
      .run = cmd_lrem,
      .arity = 4,
      .flags = kWrite | kSolo,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the length of the list",
      .summary = "Removes elements of a list that equal the given one.",
@@ -206,11 +194,7 @@ constexpr CommandSpec kListEditRows[] = {
      .run = cmd_lset,
      .arity = 4,
      .flags = kWrite | kDenyOom,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(log N) where N is the length of the list",
      .summary = "Overwrites the element at an index of a list.",
@@ -219,21 +203,16 @@ constexpr CommandSpec kListEditRows[] = {
      .run = cmd_ltrim,
      .arity = 4,
      .flags = kWrite,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of packed nodes that are removed",
      .summary = "Removes all elements of a list but those of a range.",
      .syntax = "key start:integer stop:integer"},
 };
-static_assert(well_formed(kListEditRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kListEditCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListEditCommands{kListEditRows};
+constinit const std::span<const CommandSpec> kListEditCommands =
+    command_rows<kListEditRows, kListGroup>();
 
 }  // namespace cobnut

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/numbers.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/list/list_support.h"
 #include "commands/map_room.h"
 
@@ -101,9 +101,6 @@ constexpr CommandSpec kListMoveRows[] = {
      .flags = kWrite | kDenyOom | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kMoveKeys,
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Moves an element from an end of a list to an end of another, and returns it.",
@@ -114,9 +111,6 @@ constexpr CommandSpec kListMoveRows[] = {
      .flags = kWrite | kMovableKeys,
      .keys = {.first = 2, .last = 0, .step = 1, .count_at = 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "7.0.0",
      .complexity = "O(N+M) where N is the number of keys and M of the elements that are returned",
      .summary = "Removes and returns elements of the first list that is not empty.",
@@ -127,9 +121,6 @@ constexpr CommandSpec kListMoveRows[] = {
      .flags = kWrite | kDenyOom | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kMoveKeys,
-     .route = Route::kKeys,
-     .acl = "@list",
-     .group = "list",
      .since = "1.2.0",
      .complexity = "O(1)",
      .summary = "Moves the last element of a list in front of another, and returns it.",
@@ -137,11 +128,10 @@ constexpr CommandSpec kListMoveRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`LMOVE` with `RIGHT` and `LEFT`"},
 };
-static_assert(well_formed(kListMoveRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kListMoveCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kListMoveCommands{kListMoveRows};
+constinit const std::span<const CommandSpec> kListMoveCommands =
+    command_rows<kListMoveRows, kListGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,6 @@
 
 #include "base/errors.h"
 #include "base/log.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "config/map_fields.h"
 #include "keyspace/maps/shard_maps.h"
@@ -195,7 +194,6 @@ constexpr CommandSpec kMapRows[] = {
      .arity = 2,
      .flags = kChangesMaps,
      .route = Route::kAll,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1). A walk in the background then looks at every key",
      .summary = "Deletes the definition of a map. Its keys stay.",
@@ -205,11 +203,8 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_entry,
      .arity = 2,
      .flags = kReadonly | kFast | kBypassesStores,
-     .keys = {1, 1, 1},
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .acl = "@keyspace",
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the map, the TTL, the idle time and the size of a key.",
@@ -219,7 +214,6 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_get,
      .arity = 2,
      .flags = kShowsMaps,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the definition of a map.",
@@ -228,7 +222,6 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_list,
      .arity = 1,
      .flags = kShowsMaps,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the names of all maps."},
@@ -237,7 +230,6 @@ constexpr CommandSpec kMapRows[] = {
      .arity = -2,
      .flags = kChangesMaps,
      .route = Route::kAll,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1). For a new map, a walk in the background then looks at every key",
      .summary = "Defines a map, or changes fields of its definition.",
@@ -248,17 +240,15 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_stats,
      .arity = 2,
      .flags = kShowsMaps,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the size of a map and its hits, misses and evictions.",
      .syntax = "name",
      .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
 };
-static_assert(well_formed(kMapRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMapCommands{kMapRows};
+constinit const std::span<const CommandSpec> kMapCommands = command_rows<kMapRows, kMapGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,6 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "command_api/table.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/map/entry_query.h"
 #include "executor/admission/access_check.h"
@@ -185,7 +184,6 @@ constexpr CommandSpec kMapWalkRows[] = {
      .flags = kWrite | kNoscript | kNoMulti | kSolo | kNotInRedis,
      .prefix = prefix_to_clear,
      .acl = "@keyspace @dangerous",
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys on the node",
      .summary = "Deletes the keys of a map, while other clients go on.",
@@ -198,7 +196,6 @@ constexpr CommandSpec kMapWalkRows[] = {
      .only_reads = names_reading_function,
      .prefix = prefix_to_process,
      .acl = "@scripting",
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys in the database, plus the calls",
      .summary = "Calls a function once for each key that matches a pattern.",
@@ -207,10 +204,10 @@ constexpr CommandSpec kMapWalkRows[] = {
                "[COUNT count:integer] [NORESULT] [ARGS arg...]",
      .tips = "request_policy:all_shards response_policy:special"},
 };
-static_assert(well_formed(kMapWalkRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMapWalkCommands{kMapWalkRows};
+constinit const std::span<const CommandSpec> kMapWalkCommands =
+    command_rows<kMapWalkRows, kMapGroup>();
 
 }  // namespace cobnut

@@ -7,7 +7,6 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "executor/stores/loaded_rows.h"
@@ -199,9 +198,7 @@ constexpr CommandSpec kStoreRows[] = {
      .flags = kWrite | kNotInRedis | kBypassesStores,
      .keys = {1, -1, 1},
      .key_flags = "RM delete",
-     .route = Route::kKeys,
      .acl = "@keyspace",
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Drops keys from memory, and leaves their rows in the store.",
@@ -211,7 +208,6 @@ constexpr CommandSpec kStoreRows[] = {
      .run = cmd_map_load,
      .arity = 2,
      .flags = kAdmin | kNoscript,
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1). The rows are loaded in the background",
      .summary = "Begins to fill a map with the rows of its store.",
@@ -223,7 +219,6 @@ constexpr CommandSpec kStoreRows[] = {
      .flags = kAdmin | kNoscript | kNoMulti | kStale | kMayReplicate,
      .route = Route::kAll,
      .only_reads = [](std::span<const Bytes> argv) { return argv.size() <= 2; },
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of writes that stores still lack",
      .summary = "Shows the state of a map's store, or deals with writes that it has refused.",
@@ -235,17 +230,15 @@ constexpr CommandSpec kStoreRows[] = {
      .flags = kNoscript | kNoMulti | kSolo,
      .prefix = prefix_to_sync,
      .acl = "@keyspace @read",
-     .group = "map",
      .since = "7.2.0",
      .complexity = "O(1). It waits for a round trip through the store's stream of changes",
      .summary = "Waits until a followed map shows all commits from before this command.",
      .syntax = "name",
      .tips = "request_policy:all_shards response_policy:all_succeeded"},
 };
-static_assert(well_formed(kStoreRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kStoreCommands{kStoreRows};
+constinit const std::span<const CommandSpec> kStoreCommands = command_rows<kStoreRows, kMapGroup>();
 
 }  // namespace cobnut

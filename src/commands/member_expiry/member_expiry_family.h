@@ -6,14 +6,14 @@
 //     static constexpr Text kPrefix = "h";
 //     static constexpr Text kWhat = "fields of a hash";
 //     static constexpr Text kList = "FIELDS fields{numfields:integer field...}";
-//     static constexpr std::string_view kGroup = "hash", kAcl = "@hash", kComplexity = "O(N) ...";
+//     static constexpr std::string_view kComplexity = "O(N) ...";
 //     static constexpr Type kType = Type::kHash;
 //     static constexpr MemberEvents kEvents = {...};
 //     static constexpr const MemberListSyntax& kListSyntax = kFieldsSyntax;
 //     using Members = ...;  // an ExpiringMembers, made of (Context&, const Key&, Found)
 //   };
-//   constinit const std::span<const CommandSpec> kHashExpiryCommands{
-//       kMemberExpiryTable<FieldsOfHashes>};
+//   constinit const std::span<const CommandSpec> kHashExpiryCommands =
+//       command_rows<kMemberExpiryTable<FieldsOfHashes>, kHashGroup>();
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,6 @@
 #include <string_view>
 
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/member_expiry/member_expiry.h"
 
 namespace cobnut {
@@ -113,11 +112,7 @@ constexpr CommandSpec member_row(std::string_view name, void (*run)(Context&, Ar
           .run = run,
           .arity = -5,
           .flags = kReadonly | kFast,
-          .keys = {1, 1, 1},
           .key_flags = "RO access",
-          .route = Route::kKeys,
-          .acl = Family::kAcl,
-          .group = Family::kGroup,
           .since = "7.4.0",
           .complexity = Family::kComplexity,
           .summary = summary,

@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "rdb/codec.h"
 #include "rdb/writer.h"
@@ -216,8 +215,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kWrite | kNoscript,
      .route = Route::kCustom,
      .shards = script_change_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Drops a library with its functions.",
@@ -229,8 +226,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kNoscript,
      .route = Route::kCustom,
      .shards = library_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of functions",
      .summary = "Returns all libraries as one text."},
@@ -240,8 +235,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kWrite | kNoscript,
      .route = Route::kCustom,
      .shards = script_change_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of functions",
      .summary = "Drops all libraries.",
@@ -251,8 +244,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .run = cmd_function_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of FUNCTION."},
@@ -260,8 +251,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .run = cmd_function_kill,
      .arity = 2,
      .flags = kNoscript | kAllowBusy,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Ends a function that runs, if it has written nothing yet.",
@@ -272,8 +261,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kNoscript,
      .route = Route::kCustom,
      .shards = library_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of functions",
      .summary = "Returns the libraries and their functions.",
@@ -285,8 +272,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kWrite | kDenyOom | kNoscript,
      .route = Route::kCustom,
      .shards = script_change_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(1), and what the library does while it is loaded",
      .summary = "Brings a library.",
@@ -298,8 +283,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .flags = kWrite | kDenyOom | kNoscript,
      .route = Route::kCustom,
      .shards = script_change_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of functions",
      .summary = "Brings the libraries of a FUNCTION DUMP.",
@@ -309,8 +292,6 @@ constexpr CommandSpec kFunctionTable[] = {
      .run = cmd_function_stats,
      .arity = 2,
      .flags = kNoscript | kAllowBusy,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "O(1)",
      .summary = "Returns the function that runs, and how many there are.",
@@ -327,8 +308,6 @@ constexpr CommandSpec kFunctionRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = fcall_only_reads,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "Depends on the function.",
      .summary = "Runs a function.",
@@ -341,24 +320,20 @@ constexpr CommandSpec kFunctionRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "Depends on the function.",
      .summary = "Runs a function that only reads.",
      .syntax = "function numkeys [key...] [arg...]"},
     {.name = "function",
      .arity = -2,
-     .group = "scripting",
      .since = "7.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look after functions.",
      .subcommands = kFunctionTable},
 };
-static_assert(well_formed(kFunctionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kFunctionCommands{kFunctionRows};
+constinit const std::span<const CommandSpec> kFunctionCommands =
+    command_rows<kFunctionRows, kScriptingGroup>();
 
 }  // namespace cobnut

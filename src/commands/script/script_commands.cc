@@ -2,7 +2,6 @@
 #include "base/errors.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "script/script_replay.h"
 #include "script/script_running.h"
@@ -120,8 +119,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_debug,
      .arity = 3,
      .flags = kScriptAdminFlags,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "3.2.0",
      .complexity = "O(1)",
      .summary = "Accepts NO; there is no debugger for scripts.",
@@ -130,8 +127,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_exists,
      .arity = -3,
      .flags = kScriptAdminFlags,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "O(N) where N is the number of scripts asked for",
      .summary = "Tells which scripts are known.",
@@ -143,8 +138,6 @@ constexpr CommandSpec kScriptTable[] = {
      .flags = kScriptAdminFlags,
      .route = Route::kCustom,
      .shards = script_change_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "O(N) where N is the number of scripts",
      .summary = "Forgets all scripts.",
@@ -155,8 +148,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of SCRIPT."},
@@ -164,8 +155,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_kill,
      .arity = 2,
      .flags = kScriptAdminFlags | kAllowBusy,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Ends a script that runs, if it has written nothing yet.",
@@ -174,8 +163,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_load,
      .arity = 3,
      .flags = kScriptAdminFlags | kStale,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "O(N) where N is the length of the script",
      .summary = "Keeps a script for EVALSHA.",
@@ -185,8 +172,6 @@ constexpr CommandSpec kScriptTable[] = {
      .run = cmd_script_show,
      .arity = 3,
      .flags = kScriptAdminFlags,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "8.0.0",
      .complexity = "O(1)",
      .summary = "Returns the text of a script.",
@@ -203,8 +188,6 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = eval_only_reads,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script.",
@@ -217,8 +200,6 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that only reads.",
@@ -232,8 +213,6 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = evalsha_only_reads,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already.",
@@ -246,24 +225,20 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
-     .acl = "@scripting",
-     .group = "scripting",
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already, and that only reads.",
      .syntax = "sha1 numkeys [key...] [arg...]"},
     {.name = "script",
      .arity = -2,
-     .group = "scripting",
      .since = "2.6.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look after scripts.",
      .subcommands = kScriptTable},
 };
-static_assert(well_formed(kScriptRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kScriptCommands{kScriptRows};
+constinit const std::span<const CommandSpec> kScriptCommands =
+    command_rows<kScriptRows, kScriptingGroup>();
 
 }  // namespace cobnut

@@ -1,7 +1,6 @@
 // The command by which the nodes of a cluster search each other. Its user needs all keys, since
 // only the node that a client has asked checks that client's permissions.
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "search_service/cluster/own_answer.h"
@@ -32,40 +31,40 @@ void cmd_ft_node_help(Context& cx, Args) {
 constexpr uint64_t kBetweenNodes = kAdmin | kNoscript | kNoMulti | kSystem;
 
 constexpr CommandSpec kSearchNodeRows[] = {
-    search_row({.name = "ft._node|help",
-                .run = cmd_ft_node_help,
-                .arity = 2,
-                .flags = kLoading | kStale,
-                .complexity = "O(1)",
-                .summary = "Explains the subcommands of FT._NODE."}),
-    search_row({.name = "ft._node|read",
-                .run = as_task<answer_node>,
-                .arity = 3,
-                .flags = kReadsIndex | kBetweenNodes,
-                .complexity = "O(N) where N is the number of matches",
-                .summary = "Returns this master's part of a query, or its definitions.",
-                .syntax = "message"}),
-    search_row({.name = "ft._node|write",
-                .run = as_task<answer_node>,
-                .arity = 3,
-                .flags = kChangesIndex | kBetweenNodes,
-                .complexity = "O(N) where N is the number of keys, if documents are deleted",
-                .summary = "Takes definitions from another node, or deletes documents for it.",
-                .syntax = "message"}),
+    {.name = "ft._node|help",
+     .run = cmd_ft_node_help,
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .complexity = "O(1)",
+     .summary = "Explains the subcommands of FT._NODE."},
+    {.name = "ft._node|read",
+     .run = as_task<answer_node>,
+     .arity = 3,
+     .flags = kReadsIndex | kBetweenNodes,
+     .complexity = "O(N) where N is the number of matches",
+     .summary = "Returns this master's part of a query, or its definitions.",
+     .syntax = "message"},
+    {.name = "ft._node|write",
+     .run = as_task<answer_node>,
+     .arity = 3,
+     .flags = kChangesIndex | kBetweenNodes,
+     .complexity = "O(N) where N is the number of keys, if documents are deleted",
+     .summary = "Takes definitions from another node, or deletes documents for it.",
+     .syntax = "message"},
 };
 
 constexpr CommandSpec kSearchClusterRows[] = {
-    search_row({.name = "ft._node",
-                .arity = -2,
-                .flags = kSystem,
-                .complexity = "Depends on subcommand.",
-                .summary = "A container for the searches between the nodes of a cluster.",
-                .subcommands = kSearchNodeRows}),
+    {.name = "ft._node",
+     .arity = -2,
+     .flags = kSystem,
+     .acl = "@search",
+     .summary = "A container for the searches between the nodes of a cluster.",
+     .subcommands = kSearchNodeRows},
 };
-static_assert(well_formed(kSearchClusterRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSearchClusterCommands{kSearchClusterRows};
+constinit const std::span<const CommandSpec> kSearchClusterCommands =
+    command_rows<kSearchClusterRows, kSearchGroup>();
 
 }  // namespace cobnut

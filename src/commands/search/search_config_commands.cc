@@ -4,7 +4,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "config/config_command.h"
@@ -95,40 +94,40 @@ void cmd_ft_config_set(Context& cx, Args args) {
 constexpr uint64_t kConfiguresSearch = kAdmin | kNoscript | kLoading | kStale | kSolo;
 
 constexpr CommandSpec kSearchConfigSubcommands[] = {
-    search_row({.name = "ft.config|get",
-                .run = cmd_ft_config_get,
-                .arity = 3,
-                .flags = kConfiguresSearch,
-                .complexity = "O(1)",
-                .summary = "Returns search options.",
-                .syntax = "option"}),
-    search_row({.name = "ft.config|help",
-                .run = cmd_ft_config_help,
-                .arity = -2,
-                .flags = kConfiguresSearch,
-                .complexity = "O(1)",
-                .summary = "Explains the subcommands of FT.CONFIG, or search options.",
-                .syntax = "[option]"}),
-    search_row({.name = "ft.config|set",
-                .run = cmd_ft_config_set,
-                .arity = 4,
-                .flags = kConfiguresSearch,
-                .complexity = "O(1)",
-                .summary = "Changes a search option of this node.",
-                .syntax = "option value"}),
+    {.name = "ft.config|get",
+     .run = cmd_ft_config_get,
+     .arity = 3,
+     .flags = kConfiguresSearch,
+     .complexity = "O(1)",
+     .summary = "Returns search options.",
+     .syntax = "option"},
+    {.name = "ft.config|help",
+     .run = cmd_ft_config_help,
+     .arity = -2,
+     .flags = kConfiguresSearch,
+     .complexity = "O(1)",
+     .summary = "Explains the subcommands of FT.CONFIG, or search options.",
+     .syntax = "[option]"},
+    {.name = "ft.config|set",
+     .run = cmd_ft_config_set,
+     .arity = 4,
+     .flags = kConfiguresSearch,
+     .complexity = "O(1)",
+     .summary = "Changes a search option of this node.",
+     .syntax = "option value"},
 };
 
 constexpr CommandSpec kSearchConfigRows[] = {
-    search_row({.name = "ft.config",
-                .arity = -2,
-                .complexity = "Depends on subcommand.",
-                .summary = "A container for commands on search options.",
-                .subcommands = kSearchConfigSubcommands}),
+    {.name = "ft.config",
+     .arity = -2,
+     .acl = "@search",
+     .summary = "A container for commands on search options.",
+     .subcommands = kSearchConfigSubcommands},
 };
-static_assert(well_formed(kSearchConfigRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSearchConfigCommands{kSearchConfigRows};
+constinit const std::span<const CommandSpec> kSearchConfigCommands =
+    command_rows<kSearchConfigRows, kSearchGroup>();
 
 }  // namespace cobnut

@@ -4,7 +4,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
@@ -239,87 +238,86 @@ void cmd_ft_cursor_help(Context& cx, Args) {
 }
 
 constexpr CommandSpec kSearchCursorRows[] = {
-    search_row({.name = "ft.cursor|del",
-                .run = as_task<delete_cursor>,
-                .arity = 4,
-                .flags = kReadsIndex,
-                .complexity = "O(1)",
-                .summary = "Closes a cursor.",
-                .syntax = "index:string cursor"}),
-    search_row({.name = "ft.cursor|help",
-                .run = cmd_ft_cursor_help,
-                .arity = 2,
-                .flags = kLoading | kStale,
-                .complexity = "O(1)",
-                .summary = "Explains the subcommands of FT.CURSOR."}),
-    search_row({.name = "ft.cursor|read",
-                .run = as_task<read_cursor>,
-                .arity = -4,
-                .flags = kReadsIndex,
-                .complexity = "O(N) where N is the number of rows returned",
-                .summary = "Returns the next rows of a cursor.",
-                .syntax = "index:string cursor [COUNT count]"}),
+    {.name = "ft.cursor|del",
+     .run = as_task<delete_cursor>,
+     .arity = 4,
+     .flags = kReadsIndex,
+     .complexity = "O(1)",
+     .summary = "Closes a cursor.",
+     .syntax = "index:string cursor"},
+    {.name = "ft.cursor|help",
+     .run = cmd_ft_cursor_help,
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .complexity = "O(1)",
+     .summary = "Explains the subcommands of FT.CURSOR."},
+    {.name = "ft.cursor|read",
+     .run = as_task<read_cursor>,
+     .arity = -4,
+     .flags = kReadsIndex,
+     .complexity = "O(N) where N is the number of rows returned",
+     .summary = "Returns the next rows of a cursor.",
+     .syntax = "index:string cursor [COUNT count]"},
 };
 
 constexpr CommandSpec kSearchQueryRows[] = {
-    search_row(
-        {.name = "ft.aggregate",
-         .run = as_task<with_arrays_for_glide<aggregate_index>>,
-         .arity = -3,
-         .flags = kReadsIndex,
-         .complexity = "O(N) where N is the number of matches",
-         .summary = "Groups, computes and sorts over the matches of a query.",
-         .syntax =
-             "index:string query [LOAD load{count field...}] [GROUPBY... groupby{count property... "
-             "[REDUCE... reduce{function count argument... [AS name]}]}] [APPLY... "
-             "apply{expression AS name}] [FILTER... expression] [SORTBY sortby{count property...}] "
-             "[LIMIT limit{offset count}] [WITHCURSOR] [PARAMS params{count pair{name value}...}] "
-             "[TIMEOUT milliseconds] [DIALECT dialect:integer]"}),
-    search_row({.name = "ft.cursor",
-                .arity = -2,
-                .complexity = "Depends on subcommand.",
-                .summary = "A container for commands on the cursors of aggregations.",
-                .subcommands = kSearchCursorRows}),
-    search_row({.name = "ft.hybrid",
-                .run = as_task<search_hybrid>,
-                .arity = -3,
-                .flags = kReadsIndex,
-                .complexity = "O(N) where N is the number of matches",
-                .summary = "Fuses the best matches of a text query and of a vector query.",
-                .syntax = "index:string SEARCH query VSIM vsim{field vector [option...]} [COMBINE "
-                          "combine{method{RRF | LINEAR} count [option...]}] [LOAD load{count "
-                          "field...}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
-                          "value}...}] [TIMEOUT milliseconds]"}),
-    search_row({.name = "ft.info",
-                .run = as_task<with_arrays_for_glide<describe_index>>,
-                .arity = -2,
-                .flags = kSolo | kSearches,  // as on Redis, @read does not allow it
+    {.name = "ft.aggregate",
+     .run = as_task<with_arrays_for_glide<aggregate_index>>,
+     .arity = -3,
+     .flags = kReadsIndex,
+     .complexity = "O(N) where N is the number of matches",
+     .summary = "Groups, computes and sorts over the matches of a query.",
+     .syntax =
+         "index:string query [LOAD load{count field...}] [GROUPBY... groupby{count property... "
+         "[REDUCE... reduce{function count argument... [AS name]}]}] [APPLY... "
+         "apply{expression AS name}] [FILTER... expression] [SORTBY sortby{count property...}] "
+         "[LIMIT limit{offset count}] [WITHCURSOR] [PARAMS params{count pair{name value}...}] "
+         "[TIMEOUT milliseconds] [DIALECT dialect:integer]"},
+    {.name = "ft.cursor",
+     .arity = -2,
+     .acl = "@search",
+     .summary = "A container for commands on the cursors of aggregations.",
+     .subcommands = kSearchCursorRows},
+    {.name = "ft.hybrid",
+     .run = as_task<search_hybrid>,
+     .arity = -3,
+     .flags = kReadsIndex,
+     .complexity = "O(N) where N is the number of matches",
+     .summary = "Fuses the best matches of a text query and of a vector query.",
+     .syntax = "index:string SEARCH query VSIM vsim{field vector [option...]} [COMBINE "
+               "combine{method{RRF | LINEAR} count [option...]}] [LOAD load{count "
+               "field...}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
+               "value}...}] [TIMEOUT milliseconds]"},
+    {.name = "ft.info",
+     .run = as_task<with_arrays_for_glide<describe_index>>,
+     .arity = -2,
+     .flags = kSolo | kSearches,  // as on Redis, @read does not allow it
 
-                .complexity = "O(N) where N is the number of fields",
-                .summary = "Returns the definition and the sizes of an index.",
-                .syntax = "index:string [scope{LOCAL | PRIMARY | CLUSTER}]"}),
-    search_row({.name = "ft.search",
-                .run = as_task<with_arrays_for_glide<search_index>>,
-                .arity = -3,
-                .flags = kReadsIndex,
-                .complexity = "O(N) where N is the number of matches",
-                .summary = "Returns the documents that match a query.",
-                .syntax = "index:string query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN "
-                          "return{count field...}] [SCORER scorer] [SORTBY sortby{field [order{ASC "
-                          "| DESC}]}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
-                          "value}...}] [TIMEOUT milliseconds] [DIALECT dialect:integer]"}),
-    search_row({.name = "ft.tagvals",
-                .run = as_task<list_tags>,
-                .arity = 3,
-                .flags = kReadsIndex,
-                .complexity = "O(N) where N is the number of tags",
-                .summary = "Returns the distinct tags of a field.",
-                .syntax = "index:string field"}),
+     .complexity = "O(N) where N is the number of fields",
+     .summary = "Returns the definition and the sizes of an index.",
+     .syntax = "index:string [scope{LOCAL | PRIMARY | CLUSTER}]"},
+    {.name = "ft.search",
+     .run = as_task<with_arrays_for_glide<search_index>>,
+     .arity = -3,
+     .flags = kReadsIndex,
+     .complexity = "O(N) where N is the number of matches",
+     .summary = "Returns the documents that match a query.",
+     .syntax = "index:string query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN "
+               "return{count field...}] [SCORER scorer] [SORTBY sortby{field [order{ASC "
+               "| DESC}]}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
+               "value}...}] [TIMEOUT milliseconds] [DIALECT dialect:integer]"},
+    {.name = "ft.tagvals",
+     .run = as_task<list_tags>,
+     .arity = 3,
+     .flags = kReadsIndex,
+     .complexity = "O(N) where N is the number of tags",
+     .summary = "Returns the distinct tags of a field.",
+     .syntax = "index:string field"},
 };
-static_assert(well_formed(kSearchQueryRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSearchQueryCommands{kSearchQueryRows};
+constinit const std::span<const CommandSpec> kSearchQueryCommands =
+    command_rows<kSearchQueryRows, kSearchGroup>();
 
 }  // namespace cobnut

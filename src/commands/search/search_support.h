@@ -37,15 +37,6 @@ void as_task(Context& cx, Args args) {
   search_service::Task::run(cx, args, kBody);
 }
 
-// Fills in what the rows of all FT commands have in common.
-constexpr CommandSpec search_row(CommandSpec row) {
-  if (row.acl.empty()) row.acl = "@search";
-  row.group = "search";
-  row.since = "8.0.0";
-  if (row.complexity.empty()) row.complexity = "O(N) where N is the number of indexes";
-  return row;
-}
-
 constexpr uint64_t kReadsIndex = kReadonly | kSolo | kSearches;
 constexpr uint64_t kChangesIndex = kWrite | kSolo | kSearches | kNotInRedis;
 

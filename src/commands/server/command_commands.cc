@@ -9,7 +9,6 @@
 #include "command_api/introspection.h"
 #include "command_api/key_access.h"
 #include "command_api/table.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
 #include "server_state/server.h"
@@ -277,7 +276,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = 2,
      .flags = kIntrospectionFlags,
      .acl = "@connection",
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Counts the commands."},
@@ -286,7 +284,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = -2,
      .flags = kIntrospectionFlags | kSolo,
      .acl = "@connection",
-     .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of commands asked for",
      .summary = "Returns what a reader wants to know of some commands.",
@@ -297,7 +294,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = -3,
      .flags = kIntrospectionFlags,
      .acl = "@connection",
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(N) where N is the number of arguments",
      .summary = "Finds the keys in a request.",
@@ -307,7 +303,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = -3,
      .flags = kIntrospectionFlags,
      .acl = "@connection",
-     .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of arguments",
      .summary = "Finds the keys in a request, and what it does to each.",
@@ -317,7 +312,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = 2,
      .flags = kIntrospectionFlags,
      .acl = "@connection",
-     .group = "server",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of COMMAND."},
@@ -326,7 +320,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = -2,
      .flags = kIntrospectionFlags | kSolo,
      .acl = "@connection",
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(N) where N is the number of commands asked for",
      .summary = "Returns what the server tells of some commands.",
@@ -338,7 +331,6 @@ constexpr CommandSpec kCommandTable[] = {
      .arity = -2,
      .flags = kIntrospectionFlags | kSolo,
      .acl = "@connection",
-     .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of commands",
      .summary = "Lists the names of the commands.",
@@ -352,17 +344,16 @@ constexpr CommandSpec kIntrospectionRows[] = {
      .arity = -1,
      .flags = kIntrospectionFlags | kSolo,
      .acl = "@connection",
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(N) where N is the number of commands",
      .summary = "Returns what the server tells of all its commands.",
      .tips = "nondeterministic_output_order",
      .subcommands = kCommandTable},
 };
-static_assert(well_formed(kIntrospectionRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kIntrospectionCommands{kIntrospectionRows};
+constinit const std::span<const CommandSpec> kIntrospectionCommands =
+    command_rows<kIntrospectionRows, kServerGroup>();
 
 }  // namespace cobnut

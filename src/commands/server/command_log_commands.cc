@@ -2,7 +2,6 @@
 // the slow ones alone.
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "server_state/server.h"
 
@@ -106,7 +105,6 @@ constexpr CommandSpec kCommandlogTable[] = {
      .run = cmd_commandlog_get,
      .arity = 4,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "8.1.0",
      .complexity = "O(N) where N is the number of entries returned",
      .summary = "Returns the latest commands that took long, or had a large request or reply.",
@@ -116,7 +114,6 @@ constexpr CommandSpec kCommandlogTable[] = {
      .run = cmd_commandlog_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "8.1.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of COMMANDLOG."},
@@ -124,7 +121,6 @@ constexpr CommandSpec kCommandlogTable[] = {
      .run = cmd_commandlog_len,
      .arity = 3,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "8.1.0",
      .complexity = "O(1)",
      .summary = "Counts the commands of a type that are kept.",
@@ -134,7 +130,6 @@ constexpr CommandSpec kCommandlogTable[] = {
      .run = cmd_commandlog_reset,
      .arity = 3,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "8.1.0",
      .complexity = "O(N) where N is the number of entries of the type",
      .summary = "Forgets the commands of a type.",
@@ -147,7 +142,6 @@ constexpr CommandSpec kSlowlogTable[] = {
      .run = cmd_slowlog_get,
      .arity = -2,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "2.2.12",
      .complexity = "O(N) where N is the number of entries returned",
      .summary = "Returns the latest slow commands.",
@@ -158,7 +152,6 @@ constexpr CommandSpec kSlowlogTable[] = {
      .run = cmd_slowlog_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of SLOWLOG."},
@@ -166,7 +159,6 @@ constexpr CommandSpec kSlowlogTable[] = {
      .run = cmd_slowlog_len,
      .arity = 2,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "2.2.12",
      .complexity = "O(1)",
      .summary = "Counts the slow commands that are kept.",
@@ -175,7 +167,6 @@ constexpr CommandSpec kSlowlogTable[] = {
      .run = cmd_slowlog_reset,
      .arity = 2,
      .flags = kCommandLogFlags,
-     .group = "server",
      .since = "2.2.12",
      .complexity = "O(N) where N is the number of entries in the slow log",
      .summary = "Forgets the slow commands.",
@@ -185,23 +176,19 @@ constexpr CommandSpec kSlowlogTable[] = {
 constexpr CommandSpec kCommandLogRows[] = {
     {.name = "commandlog",
      .arity = -2,
-     .group = "server",
      .since = "8.1.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at slow and large commands.",
      .subcommands = kCommandlogTable},
     {.name = "slowlog",
      .arity = -2,
-     .group = "server",
      .since = "2.2.12",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at slow commands.",
      .subcommands = kSlowlogTable},
 };
-static_assert(well_formed(kCommandLogRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kCommandLogCommands{kCommandLogRows};
+constinit const std::span<const CommandSpec> kCommandLogCommands =
+    command_rows<kCommandLogRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -15,7 +15,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
 #include "commands/values.h"
@@ -541,15 +540,14 @@ constexpr CommandSpec kDebugRows[] = {
      .flags = kAdmin | kNoscript | kLoading | kStale | kSystem,
      .route = Route::kCustom,
      .shards = debug_shards,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "Depends on subcommand.",
      .summary = "For tests of servers and clients."},
 };
-static_assert(well_formed(kDebugRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kDebugCommands{kDebugRows};
+constinit const std::span<const CommandSpec> kDebugCommands =
+    command_rows<kDebugRows, kServerGroup>();
 
 }  // namespace cobnut

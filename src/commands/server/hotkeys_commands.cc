@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "cluster/slot_sets.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/hot_keys/tracker.h"
@@ -209,7 +208,6 @@ constexpr CommandSpec kHotkeysTable[] = {
      .run = cmd_hotkeys_get,
      .arity = 2,
      .flags = kAdmin | kNoscript | kSolo,
-     .group = "server",
      .since = "8.6.0",
      .complexity = "O(N) where N is the number of threads",
      .summary = "Returns the keys whose commands took the most time or bytes.",
@@ -218,7 +216,6 @@ constexpr CommandSpec kHotkeysTable[] = {
      .run = cmd_hotkeys_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "8.6.1",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of HOTKEYS."},
@@ -226,7 +223,6 @@ constexpr CommandSpec kHotkeysTable[] = {
      .run = cmd_hotkeys_reset,
      .arity = 2,
      .flags = kAdmin | kNoscript | kSolo,
-     .group = "server",
      .since = "8.6.0",
      .complexity = "O(N) where N is the number of threads",
      .summary = "Frees the results of hot key tracking.",
@@ -235,7 +231,6 @@ constexpr CommandSpec kHotkeysTable[] = {
      .run = cmd_hotkeys_start,
      .arity = -2,
      .flags = kAdmin | kNoscript | kSolo,
-     .group = "server",
      .since = "8.6.0",
      .complexity = "O(N) where N is the number of threads",
      .summary = "Begins to count the time or the bytes of commands for their keys.",
@@ -247,7 +242,6 @@ constexpr CommandSpec kHotkeysTable[] = {
      .run = cmd_hotkeys_stop,
      .arity = 2,
      .flags = kAdmin | kNoscript | kSolo,
-     .group = "server",
      .since = "8.6.0",
      .complexity = "O(N) where N is the number of threads",
      .summary = "Ends hot key tracking, and keeps its results.",
@@ -257,16 +251,14 @@ constexpr CommandSpec kHotkeysTable[] = {
 constexpr CommandSpec kHotkeysRows[] = {
     {.name = "hotkeys",
      .arity = -2,
-     .group = "server",
      .since = "8.6.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that find the busiest keys.",
      .subcommands = kHotkeysTable},
 };
-static_assert(well_formed(kHotkeysRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kHotkeysCommands{kHotkeysRows};
+constinit const std::span<const CommandSpec> kHotkeysCommands =
+    command_rows<kHotkeysRows, kServerGroup>();
 
 }  // namespace cobnut

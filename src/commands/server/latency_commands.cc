@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/server_stats.h"
 #include "server_state/server.h"
@@ -172,7 +171,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_doctor,
      .arity = 2,
      .flags = kLatencyFlags,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Tells what the latency spikes say.",
@@ -181,7 +179,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_graph,
      .arity = 3,
      .flags = kLatencyFlags,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Draws the latency spikes of an event.",
@@ -191,7 +188,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of LATENCY."},
@@ -199,7 +195,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_histogram,
      .arity = -2,
      .flags = kLatencyFlags | kSolo,
-     .group = "server",
      .since = "7.0.0",
      .complexity = "O(N) where N is the number of commands",
      .summary = "Returns how long commands take, as cumulative distributions.",
@@ -209,7 +204,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_history,
      .arity = 3,
      .flags = kLatencyFlags,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Returns the latency spikes of an event.",
@@ -219,7 +213,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_latest,
      .arity = 2,
      .flags = kLatencyFlags,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Returns the latest latency spike of each event.",
@@ -228,7 +221,6 @@ constexpr CommandSpec kLatencyTable[] = {
      .run = cmd_latency_reset,
      .arity = -2,
      .flags = kLatencyFlags,
-     .group = "server",
      .since = "2.8.13",
      .complexity = "O(1)",
      .summary = "Forgets the latency spikes of some events, or of all.",
@@ -239,16 +231,14 @@ constexpr CommandSpec kLatencyTable[] = {
 constexpr CommandSpec kLatencyRows[] = {
     {.name = "latency",
      .arity = -2,
-     .group = "server",
      .since = "2.8.13",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at how long things take.",
      .subcommands = kLatencyTable},
 };
-static_assert(well_formed(kLatencyRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kLatencyCommands{kLatencyRows};
+constinit const std::span<const CommandSpec> kLatencyCommands =
+    command_rows<kLatencyRows, kServerGroup>();
 
 }  // namespace cobnut

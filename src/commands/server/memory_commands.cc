@@ -6,7 +6,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/server_stats.h"
 #include "memory/large.h"
@@ -239,7 +238,6 @@ constexpr CommandSpec kMemoryTable[] = {
      .run = cmd_memory_doctor,
      .arity = 2,
      .flags = kSolo,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(N) where N is the number of shards",
      .summary = "Tells what is noticeable about the memory.",
@@ -248,7 +246,6 @@ constexpr CommandSpec kMemoryTable[] = {
      .run = cmd_memory_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of MEMORY."},
@@ -257,7 +254,6 @@ constexpr CommandSpec kMemoryTable[] = {
      .arity = 2,
      .flags = kSolo,
      .route = Route::kAll,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "Depends on how much memory is allocated: about 1 ms for each GB of keys",
      .summary = "Returns the size classes of the pools and the report of the general heap.",
@@ -266,7 +262,6 @@ constexpr CommandSpec kMemoryTable[] = {
      .run = cmd_memory_purge,
      .arity = 2,
      .flags = kSolo,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "Depends on how much memory is free; may take milliseconds",
      .summary = "Gives free pages back to the system.",
@@ -275,7 +270,6 @@ constexpr CommandSpec kMemoryTable[] = {
      .run = cmd_memory_stats,
      .arity = 2,
      .flags = kSolo,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(N) where N is the number of shards",
      .summary = "Returns where the bytes are.",
@@ -284,10 +278,7 @@ constexpr CommandSpec kMemoryTable[] = {
      .run = cmd_memory_usage,
      .arity = -3,
      .flags = kReadonly | kBypassesStores,
-     .keys = {2, 2, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(1)",
      .summary = "Returns the bytes of a key and its value.",
@@ -297,16 +288,14 @@ constexpr CommandSpec kMemoryTable[] = {
 constexpr CommandSpec kMemoryRows[] = {
     {.name = "memory",
      .arity = -2,
-     .group = "server",
      .since = "4.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at memory.",
      .subcommands = kMemoryTable},
 };
-static_assert(well_formed(kMemoryRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kMemoryCommands{kMemoryRows};
+constinit const std::span<const CommandSpec> kMemoryCommands =
+    command_rows<kMemoryRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "replication/master/replica_peer.h"
@@ -284,7 +283,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .arity = -1,
      .flags = kAdmin | kNoscript | kStale,
      .route = Route::kAll,
-     .group = "server",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Gives the role of the master to a replica that has everything.",
@@ -295,7 +293,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti | kAtHome,
      .route = Route::kCustom,
      .shards = psync_shards,
-     .group = "server",
      .since = "2.8.0",
      .complexity = "O(1)",
      .summary = "Of replicas: asks for the changes from an offset on, or for all keys.",
@@ -305,7 +302,6 @@ constexpr CommandSpec kReplicationRows[] = {
         .run = cmd_replconf,
         .arity = -1,
         .flags = kAdmin | kNoscript | kLoading | kStale | kAllowBusy,
-        .group = "server",
         .since = "3.0.0",
         .complexity = "O(1)",
         .summary = "Of replicas: tells the master what the replica can do.",
@@ -315,7 +311,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .arity = 3,
      .flags = kReplicaofFlags,
      .route = Route::kAll,
-     .group = "server",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Makes the server a replica of another one, or a master.",
@@ -325,7 +320,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .arity = 1,
      .flags = kNoscript | kLoading | kStale | kFast,
      .acl = "@admin @dangerous",
-     .group = "server",
      .since = "2.8.12",
      .complexity = "O(1)",
      .summary = "Tells whether the server is a master or a replica, and of whom."},
@@ -334,7 +328,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .arity = 3,
      .flags = kReplicaofFlags,
      .route = Route::kAll,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "The old name of REPLICAOF.",
@@ -345,7 +338,6 @@ constexpr CommandSpec kReplicationRows[] = {
      .run = cmd_psync,
      .arity = 1,
      .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti | kSolo,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Of replicas: asks for all keys, and the changes after them."},
@@ -372,10 +364,10 @@ constexpr CommandSpec kReplicationRows[] = {
      .syntax = "numlocal:integer numreplicas:integer timeout:integer",
      .tips = "request_policy:all_shards response_policy:agg_min"},
 };
-static_assert(well_formed(kReplicationRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kReplicationCommands{kReplicationRows};
+constinit const std::span<const CommandSpec> kReplicationCommands =
+    command_rows<kReplicationRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "server_state/server.h"
@@ -89,7 +88,6 @@ constexpr CommandSpec kSaveRows[] = {
      .run = cmd_backup,
      .arity = 2,
      .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti | kSolo,
-     .group = "server",
      .since = "7.2.0",
      .complexity = "O(N) where N is the number of files of the data log",
      .summary = "Keeps the data log as it is now in a folder of its own, by hard links.",
@@ -98,7 +96,6 @@ constexpr CommandSpec kSaveRows[] = {
      .run = cmd_bgrewriteaof,
      .arity = 1,
      .flags = kAdmin | kNoscript | kNoAsyncLoading,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Writes the data log anew, without what has changed since, while clients go on."},
@@ -107,7 +104,6 @@ constexpr CommandSpec kSaveRows[] = {
      .arity = -1,
      .flags = kAdmin | kNoscript | kNoAsyncLoading,
      .route = Route::kAll,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Saves all keys, as they are now, while clients go on.",
@@ -118,7 +114,6 @@ constexpr CommandSpec kSaveRows[] = {
      .arity = 1,
      .flags = kLoading | kStale | kFast,
      .acl = "@admin @dangerous",
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns the Unix time at which all keys were last saved.",
@@ -128,15 +123,14 @@ constexpr CommandSpec kSaveRows[] = {
      .arity = 1,
      .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti,
      .route = Route::kAll,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Saves all keys; other clients wait meanwhile."},
 };
-static_assert(well_formed(kSaveRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSaveCommands{kSaveRows};
+constinit const std::span<const CommandSpec> kSaveCommands =
+    command_rows<kSaveRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/server/keysizes.h"
 #include "commands/server/server_stats.h"
@@ -270,7 +269,6 @@ constexpr CommandSpec kConfigTable[] = {
      .run = cmd_config_get,
      .arity = -3,
      .flags = kOperator,
-     .group = "server",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of options times the number of patterns",
      .summary = "Returns options.",
@@ -280,7 +278,6 @@ constexpr CommandSpec kConfigTable[] = {
      .run = cmd_config_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .group = "server",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of CONFIG."},
@@ -288,7 +285,6 @@ constexpr CommandSpec kConfigTable[] = {
      .run = cmd_config_resetstat,
      .arity = 2,
      .flags = kOperator,
-     .group = "server",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of shards",
      .summary = "Sets the counters of INFO to zero.",
@@ -297,7 +293,6 @@ constexpr CommandSpec kConfigTable[] = {
      .run = cmd_config_rewrite,
      .arity = 2,
      .flags = kOperator,
-     .group = "server",
      .since = "2.8.0",
      .complexity = "O(1)",
      .summary = "Writes the options in force into the configuration file.",
@@ -308,7 +303,6 @@ constexpr CommandSpec kConfigTable[] = {
      .flags = kOperator | kAtHome,
      .route = Route::kCustom,
      .shards = config_set_shards,
-     .group = "server",
      .since = "2.0.0",
      .complexity = "O(N) where N is the number of options given",
      .summary = "Changes options.",
@@ -321,9 +315,7 @@ constexpr CommandSpec kConfigTable[] = {
 constexpr CommandSpec kServerRows[] = {
     {.name = "config",
      .arity = -2,
-     .group = "server",
      .since = "2.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at options.",
      .subcommands = kConfigTable},
     {.name = "info",
@@ -331,7 +323,6 @@ constexpr CommandSpec kServerRows[] = {
      .arity = -1,
      .flags = kLoading | kStale | kSolo,
      .acl = "@dangerous",
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of shards, or of keys for the section keysizes",
      .summary = "Returns facts and counters of the server.",
@@ -342,7 +333,6 @@ constexpr CommandSpec kServerRows[] = {
      .run = cmd_shutdown,
      .arity = -1,
      .flags = kOperator | kNoMulti | kAllowBusy,
-     .group = "server",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys, if they are saved",
      .summary = "Ends the server.",
@@ -353,16 +343,15 @@ constexpr CommandSpec kServerRows[] = {
      .run = cmd_time,
      .arity = 1,
      .flags = kLoading | kStale | kFast,
-     .group = "server",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Returns the server's time: Unix seconds, and the microseconds of the current one.",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kServerRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kServerCommands{kServerRows};
+constinit const std::span<const CommandSpec> kServerCommands =
+    command_rows<kServerRows, kServerGroup>();
 
 }  // namespace cobnut

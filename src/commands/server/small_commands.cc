@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "base/version.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
 #include "server_state/server.h"
@@ -71,7 +70,6 @@ constexpr CommandSpec kModuleTable[] = {
      .run = cmd_module_help,
      .arity = 2,
      .flags = kHelp,
-     .group = "server",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of MODULE."},
@@ -79,7 +77,6 @@ constexpr CommandSpec kModuleTable[] = {
      .run = cmd_module_list,
      .arity = 2,
      .flags = kAdmin | kNoscript,
-     .group = "server",
      .since = "4.0.0",
      .complexity = "O(1)",
      .summary = "Lists the modules that are loaded.",
@@ -91,23 +88,20 @@ constexpr CommandSpec kSmallRows[] = {
      .run = cmd_lolwut,
      .arity = -1,
      .flags = kReadonly | kFast,
-     .group = "server",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Draws something, and tells the version.",
      .syntax = "[VERSION version:integer]"},
     {.name = "module",
      .arity = -2,
-     .group = "server",
      .since = "4.0.0",
-     .complexity = "Depends on subcommand.",
      .summary = "A container for commands that look at modules.",
      .subcommands = kModuleTable},
 };
-static_assert(well_formed(kSmallRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kSmallCommands{kSmallRows};
+constinit const std::span<const CommandSpec> kSmallCommands =
+    command_rows<kSmallRows, kServerGroup>();
 
 }  // namespace cobnut

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/map_room.h"
 #include "commands/set/set_support.h"
 
@@ -192,9 +192,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kReadonly,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Returns the members of the first set that are in none of the others.",
@@ -206,9 +203,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
      .key_uses = kSetStoreKeys,
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Stores the members of the first set that are in none of the others, and returns "
@@ -220,9 +214,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kReadonly | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N*M) at worst, where N is the size of the smallest set and M the number of "
                    "sets",
@@ -235,9 +226,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kReadonly | kMovableKeys | kShares,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "7.0.0",
      .complexity = "O(N*M) at worst, where N is the size of the smallest set and M the number of "
                    "sets",
@@ -249,9 +237,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
      .key_uses = kSetStoreKeys,
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N*M) at worst, where N is the size of the smallest set and M the number of "
                    "sets",
@@ -263,9 +248,6 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kReadonly,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Returns the members that any of some sets has.",
@@ -277,19 +259,15 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 1},
      .key_uses = kSetStoreKeys,
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of members in all sets",
      .summary = "Stores the members that any of some sets has, and returns how many they are.",
      .syntax = "destination:key key#1..."},
 };
-static_assert(well_formed(kSetAlgebraRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kSetAlgebraCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetAlgebraCommands{kSetAlgebraRows};
+constinit const std::span<const CommandSpec> kSetAlgebraCommands =
+    command_rows<kSetAlgebraRows, kSetGroup>();
 
 }  // namespace cobnut

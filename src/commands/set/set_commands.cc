@@ -1,7 +1,7 @@
 // Sets: members added, removed, looked up and listed. Redis 7.0.15's replies and error texts.
 #include "command_api/changes/effects.h"
 #include "command_api/scan_arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/set/set_support.h"
 
 namespace cobnut {
@@ -161,12 +161,8 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_sadd,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW insert",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N log M) where N is the number of members that are given, M the set's size",
      .summary = "Adds members to a set, or creates it.",
@@ -176,11 +172,7 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_scard,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns how many members a set has.",
@@ -189,12 +181,8 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_sismember,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(log N) where N is the set's size",
      .summary = "Tells whether a member is in a set.",
@@ -203,11 +191,7 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_smembers,
      .arity = 2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N) where N is the set's size",
      .summary = "Returns all members of a set.",
@@ -217,12 +201,8 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_smismember,
      .arity = -3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "6.2.0",
      .complexity = "O(N log M) where N is the number of members that are given, M the set's size",
      .summary = "Tells of each of some members whether it is in a set.",
@@ -233,10 +213,7 @@ constexpr CommandSpec kSetRows[] = {
      .flags = kWrite | kFast | kMovesElement,
      .keys = {1, 2, 1},
      .key_uses = kSmoveKeys,
-     .route = Route::kKeys,
      .record = record_moved,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(log N) where N is the size of the larger set",
      .summary = "Moves a member from one set to another.",
@@ -245,12 +222,8 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_srem,
      .arity = -3,
      .flags = kWrite | kFast | kRemovesMembers,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N log M) where N is the number of members that are given, M the set's size",
      .summary = "Removes members from a set, and the set with the last of them.",
@@ -260,22 +233,16 @@ constexpr CommandSpec kSetRows[] = {
      .run = cmd_sscan,
      .arity = -3,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "2.8.0",
      .complexity = "O(N) for a walk through all, where N is the set's size; a call visits COUNT",
      .summary = "Walks through the members of a set, some at each call.",
      .syntax = "key cursor [MATCH pattern] [COUNT count]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kSetRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetCommands{kSetRows};
+constinit const std::span<const CommandSpec> kSetCommands = command_rows<kSetRows, kSetGroup>();
 
 }  // namespace cobnut

@@ -1,6 +1,7 @@
 // Sets: members with a time to live. No version of Redis has these commands. They work as the
 // HEXPIRE family of Redis 7.4 does for hashes, with MEMBERS for FIELDS. The rules are in
 // commands/member_expiry.
+#include "commands/families.h"
 #include "commands/member_expiry/member_expiry_family.h"
 #include "commands/set/set_support.h"
 
@@ -32,7 +33,6 @@ struct MembersOfSets {
   static constexpr Text kPrefix = "s";
   static constexpr Text kWhat = "members of a set";
   static constexpr Text kList = "MEMBERS members{nummembers:integer member...}";
-  static constexpr std::string_view kGroup = "set", kAcl = "@set";
   static constexpr std::string_view kComplexity = "O(N) where N is the number of members named";
   static constexpr Type kType = Type::kSet;
   static constexpr MemberEvents kEvents = {
@@ -40,11 +40,10 @@ struct MembersOfSets {
   static constexpr const MemberListSyntax& kListSyntax = kMembersSyntax;
   using Members = SetMembers;
 };
-static_assert(well_formed(kMemberExpiryTable<MembersOfSets>));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kSetExpiryCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetExpiryCommands{kMemberExpiryTable<MembersOfSets>};
+constinit const std::span<const CommandSpec> kSetExpiryCommands =
+    command_rows<kMemberExpiryTable<MembersOfSets>, kSetGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/set/set_support.h"
 #include "commands/values.h"
 #include "types/member_expiry/live_sampler.h"
@@ -153,11 +153,7 @@ constexpr CommandSpec kSetRandomRows[] = {
      .run = cmd_spop,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N log M) where N is the number of members taken, M the set's size",
      .summary = "Takes members out of a set at random and returns them.",
@@ -168,11 +164,7 @@ constexpr CommandSpec kSetRandomRows[] = {
      .run = cmd_srandmember,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@set",
-     .group = "set",
      .since = "1.0.0",
      .complexity = "O(N log M) where N is the absolute count, M the set's size",
      .summary = "Returns members of a set, drawn at random.",
@@ -180,11 +172,10 @@ constexpr CommandSpec kSetRandomRows[] = {
      .tips = "nondeterministic_output",
      .history = "2.6.0 A count.\n"},
 };
-static_assert(well_formed(kSetRandomRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kSetRandomCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kSetRandomCommands{kSetRandomRows};
+constinit const std::span<const CommandSpec> kSetRandomCommands =
+    command_rows<kSetRandomRows, kSetGroup>();
 
 }  // namespace cobnut

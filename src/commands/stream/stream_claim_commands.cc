@@ -1,7 +1,7 @@
 // XCLAIM and XAUTOCLAIM: pending entries change hands.
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/stream/stream_parts.h"
 
 namespace cobnut {
@@ -244,11 +244,7 @@ constexpr CommandSpec kStreamClaimRows[] = {
      .run = cmd_xautoclaim,
      .arity = -6,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "6.2.0",
      .complexity = "O(log N) for each of up to 10 * COUNT entries that are looked at",
      .summary = "Claims entries that have been pending for long, from an id on.",
@@ -260,11 +256,7 @@ constexpr CommandSpec kStreamClaimRows[] = {
      .run = cmd_xclaim,
      .arity = -6,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) for each entry, where N is the number of pending ones",
      .summary = "Makes pending entries those of another consumer.",
@@ -272,11 +264,10 @@ constexpr CommandSpec kStreamClaimRows[] = {
                "unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kStreamClaimRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStreamClaimCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamClaimCommands{kStreamClaimRows};
+constinit const std::span<const CommandSpec> kStreamClaimCommands =
+    command_rows<kStreamClaimRows, kStreamGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/stream/stream_parts.h"
 #include "commands/stream/stream_producers.h"
 #include "server_state/server.h"
@@ -441,12 +441,8 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xackdel,
      .arity = -6,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update delete",
-     .route = Route::kKeys,
      .record = record_deleted,
-     .acl = "@stream",
-     .group = "stream",
      .since = "8.2.0",
      .complexity = "O(log N) for each entry, with the consumer groups for DELREF and ACKED",
      .summary = "Acknowledges entries for a consumer group and deletes them from the stream.",
@@ -455,13 +451,9 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xadd,
      .arity = -5,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
      .key_flags_of = [](const Args& args) { return if_exists_with("nomkstream", args); },
-     .route = Route::kKeys,
      .record = record_value,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1), and O(N) where N is the number of entries that are trimmed",
      .summary = "Appends an entry to a stream, which is created if it does not exist.",
@@ -477,11 +469,7 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xdel,
      .arity = -3,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) for each entry",
      .summary = "Deletes entries of a stream and tells how many were there.",
@@ -490,12 +478,8 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xdelex,
      .arity = -5,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update delete",
-     .route = Route::kKeys,
      .record = record_deleted,
-     .acl = "@stream",
-     .group = "stream",
      .since = "8.2.0",
      .complexity = "O(log N) for each entry, with the consumer groups for DELREF and ACKED",
      .summary = "Deletes entries of a stream, with a say on what consumer groups hold of them.",
@@ -504,11 +488,7 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xlen,
      .arity = 2,
      .flags = kReadonly | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Returns the number of entries of a stream.",
@@ -517,11 +497,7 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xrange,
      .arity = -4,
      .flags = kReadonly,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N + M) where M is the number of entries returned",
      .summary = "Returns the entries of a stream between two ids.",
@@ -531,11 +507,7 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xrevrange,
      .arity = -4,
      .flags = kReadonly,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N + M) where M is the number of entries returned",
      .summary = "Returns the entries of a stream between two ids, the last one first.",
@@ -545,11 +517,7 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xsetid,
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Sets the last id of a stream, as replication does.",
@@ -560,12 +528,8 @@ constexpr CommandSpec kStreamRows[] = {
      .run = cmd_xtrim,
      .arity = -4,
      .flags = kWrite,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
      .record = record_value,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of entries that go; whole blocks go at once",
      .summary = "Deletes the oldest entries of a stream, down to a length or an id.",
@@ -574,11 +538,10 @@ constexpr CommandSpec kStreamRows[] = {
      .tips = "nondeterministic_output",
      .history = "6.2.0 MINID and LIMIT.\n8.2.0 KEEPREF, DELREF and ACKED.\n"},
 };
-static_assert(well_formed(kStreamRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStreamCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamCommands{kStreamRows};
+constinit const std::span<const CommandSpec> kStreamCommands =
+    command_rows<kStreamRows, kStreamGroup>();
 
 }  // namespace cobnut

@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/stream/stream_parts.h"
 
 namespace cobnut {
@@ -275,13 +275,9 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_create,
      .arity = -5,
      .flags = kWrite | kDenyOom,
-     .keys = {2, 2, 1},
      .key_flags = "RW insert",
      .key_flags_of = create_key_flags,
-     .route = Route::kKeys,
      .record = record_group,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) where N is the number of groups",
      .summary = "Makes a consumer group.",
@@ -291,11 +287,7 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_createconsumer,
      .arity = 5,
      .flags = kWrite | kDenyOom,
-     .keys = {2, 2, 1},
      .key_flags = {"RW insert", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "6.2.0",
      .complexity = "O(log N) where N is the number of consumers",
      .summary = "Makes a consumer of a consumer group.",
@@ -304,11 +296,7 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_delconsumer,
      .arity = 5,
      .flags = kWrite,
-     .keys = {2, 2, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(N log M) for a consumer with N of the group's M pending entries",
      .summary = "Removes a consumer of a consumer group, with its pending entries.",
@@ -317,11 +305,7 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_destroy,
      .arity = 4,
      .flags = kWrite,
-     .keys = {2, 2, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of its pending entries",
      .summary = "Removes a consumer group.",
@@ -330,8 +314,6 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of XGROUP."},
@@ -339,12 +321,8 @@ constexpr CommandSpec kGroupTable[] = {
      .run = cmd_xgroup_setid,
      .arity = -5,
      .flags = kWrite,
-     .keys = {2, 2, 1},
      .key_flags = "RW update",
-     .route = Route::kKeys,
      .record = record_group,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) where N is the number of groups",
      .summary = "Sets the id behind which a consumer group reads on.",
@@ -357,18 +335,13 @@ constexpr CommandSpec kStreamGroupRows[] = {
      .run = cmd_xack,
      .arity = -4,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) for each entry",
      .summary = "Acknowledges entries: they are no longer pending for the consumer group.",
      .syntax = "key group id..."},
     {.name = "xgroup",
      .arity = -2,
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "depends on the subcommand",
      .summary = "Makes, changes and removes consumer groups.",
@@ -377,11 +350,7 @@ constexpr CommandSpec kStreamGroupRows[] = {
      .run = cmd_xpending,
      .arity = -3,
      .flags = kReadonly,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N + M) for M entries looked at; the summary O(N) for N consumers",
      .summary = "Tells what is pending for a consumer group.",
@@ -389,11 +358,10 @@ constexpr CommandSpec kStreamGroupRows[] = {
      .tips = "nondeterministic_output",
      .history = "6.2.0 IDLE, and ends that do not belong to the range.\n"},
 };
-static_assert(well_formed(kStreamGroupRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStreamGroupCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamGroupCommands{kStreamGroupRows};
+constinit const std::span<const CommandSpec> kStreamGroupCommands =
+    command_rows<kStreamGroupRows, kStreamGroup>();
 
 }  // namespace cobnut

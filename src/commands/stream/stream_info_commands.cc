@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/stream/stream_parts.h"
 #include "commands/stream/stream_producers.h"
 
@@ -213,11 +213,7 @@ constexpr CommandSpec kInfoTable[] = {
      .run = cmd_xinfo_consumers,
      .arity = 4,
      .flags = kReadonly,
-     .keys = {2, 2, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of consumers",
      .summary = "Lists the consumers of a consumer group.",
@@ -227,11 +223,7 @@ constexpr CommandSpec kInfoTable[] = {
      .run = cmd_xinfo_groups,
      .arity = 3,
      .flags = kReadonly,
-     .keys = {2, 2, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(N) where N is the number of groups",
      .summary = "Lists the consumer groups of a stream.",
@@ -241,8 +233,6 @@ constexpr CommandSpec kInfoTable[] = {
      .run = cmd_xinfo_help,
      .arity = 2,
      .flags = kLoading | kStale,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Explains the subcommands of XINFO."},
@@ -250,11 +240,7 @@ constexpr CommandSpec kInfoTable[] = {
      .run = cmd_xinfo_stream,
      .arity = -3,
      .flags = kReadonly,
-     .keys = {2, 2, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(1); with FULL O(N) where N is the number of entries and groups shown",
      .summary = "Tells of a stream, in short or with all that belongs to it.",
@@ -266,17 +252,15 @@ constexpr CommandSpec kInfoTable[] = {
 constexpr CommandSpec kStreamInfoRows[] = {
     {.name = "xinfo",
      .arity = -2,
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "depends on the subcommand",
      .summary = "Tells of streams, consumer groups and consumers.",
      .subcommands = kInfoTable},
 };
-static_assert(well_formed(kStreamInfoRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStreamInfoCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamInfoCommands{kStreamInfoRows};
+constinit const std::span<const CommandSpec> kStreamInfoCommands =
+    command_rows<kStreamInfoRows, kStreamGroup>();
 
 }  // namespace cobnut

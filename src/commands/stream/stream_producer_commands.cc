@@ -2,7 +2,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/stream/stream_producers.h"
 #include "server_state/server.h"
@@ -81,11 +80,7 @@ constexpr CommandSpec kStreamProducerRows[] = {
      .run = cmd_xcfgset,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "8.6.0",
      .complexity = "O(N log N) where N is the number of idempotent ids that are forgotten",
      .summary = "Sets for how long a stream keeps idempotent ids, and how many of them.",
@@ -94,20 +89,16 @@ constexpr CommandSpec kStreamProducerRows[] = {
      .run = cmd_xidmprecord,
      .arity = 5,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW update", KeyFlags::kIfExists},
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "8.6.2",
      .complexity = "O(log N)",
      .summary = "Gives an entry of a stream an idempotent id, as replication does.",
      .syntax = "key pid iid stream-id"},
 };
-static_assert(well_formed(kStreamProducerRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kStreamProducerCommands{kStreamProducerRows};
+constinit const std::span<const CommandSpec> kStreamProducerCommands =
+    command_rows<kStreamProducerRows, kStreamGroup>();
 
 }  // namespace cobnut

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/stream/stream_delivery.h"
 #include "commands/stream/stream_parts.h"
 #include "executor/waits/key_waits.h"
@@ -372,10 +372,7 @@ constexpr CommandSpec kStreamReadRows[] = {
      .flags = kReadonly | kBlocking,
      .keys = {.first = 1, .last = -1, .step = 1, .keyword = "STREAMS", .find = read_keys},
      .key_flags = "RO access",
-     .route = Route::kKeys,
      .may_wait = may_wait,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N + M) for each stream, where M is the number of entries returned",
      .summary = "Returns the entries behind an id from each of several streams.",
@@ -386,21 +383,17 @@ constexpr CommandSpec kStreamReadRows[] = {
      .flags = kWrite | kBlocking,
      .keys = {.first = 4, .last = -1, .step = 1, .keyword = "STREAMS", .find = read_keys},
      .key_flags = "RO access",
-     .route = Route::kKeys,
      .may_wait = may_wait,
-     .acl = "@stream",
-     .group = "stream",
      .since = "5.0.0",
      .complexity = "O(log N) for each stream and each of the entries returned",
      .summary = "Returns new or pending entries of several streams to a consumer of a group.",
      .syntax = "GROUP group-block{group consumer} [COUNT count] [BLOCK milliseconds] "
                "[CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS streams{key... id...}"},
 };
-static_assert(well_formed(kStreamReadRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStreamReadCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStreamReadCommands{kStreamReadRows};
+constinit const std::span<const CommandSpec> kStreamReadCommands =
+    command_rows<kStreamReadRows, kStreamGroup>();
 
 }  // namespace cobnut

@@ -2,7 +2,6 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 #include "commands/stream/stream_parts.h"
 #include "server_state/server.h"
@@ -103,21 +102,17 @@ constexpr CommandSpec kStreamReleaseRows[] = {
      .run = cmd_xnack,
      .arity = -7,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
-     .route = Route::kKeys,
-     .acl = "@stream",
-     .group = "stream",
      .since = "8.8.0",
      .complexity = "O(log N) for each entry, where N is the number of pending ones",
      .summary = "Gives pending entries back to their group, so that any consumer can claim them.",
      .syntax = "key group mode{SILENT | FAIL | FATAL} IDS ids{numids:integer id...} [RETRYCOUNT "
                "count] [FORCE]"},
 };
-static_assert(well_formed(kStreamReleaseRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kStreamReleaseCommands{kStreamReleaseRows};
+constinit const std::span<const CommandSpec> kStreamReleaseCommands =
+    command_rows<kStreamReleaseRows, kStreamGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -309,11 +309,7 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_decr,
      .arity = 2,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Subtracts one from the integer of a key.",
@@ -322,11 +318,7 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_decrby,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Subtracts a number from the integer of a key.",
@@ -335,11 +327,7 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_incr,
      .arity = 2,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Adds one to the integer of a key.",
@@ -348,11 +336,7 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_incrby,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Adds a number to the integer of a key.",
@@ -361,12 +345,8 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_incrbyfloat,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Adds a number to the floating point number of a key.",
@@ -375,12 +355,8 @@ constexpr CommandSpec kCounterRows[] = {
      .run = cmd_increx,
      .arity = -2,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "8.8.0",
      .complexity = "O(1)",
      .summary = "Adds to the number of a key within bounds and sets its time to live.",
@@ -389,11 +365,10 @@ constexpr CommandSpec kCounterRows[] = {
          "[UBOUND upperbound] [SATURATE] [expiration{EX seconds | PX milliseconds | EXAT "
          "unix-time-seconds | PXAT unix-time-milliseconds | PERSIST}] [ENX]"},
 };
-static_assert(well_formed(kCounterRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kCounterCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kCounterCommands{kCounterRows};
+constinit const std::span<const CommandSpec> kCounterCommands =
+    command_rows<kCounterRows, kStringGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/map_room.h"
 #include "commands/string/comparison.h"
 #include "commands/values.h"
@@ -269,11 +269,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_append,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW insert",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "2.0.0",
      .complexity = "O(1) amortized, as the string keeps room to grow",
      .summary = "Appends bytes to the string of a key, or creates it.",
@@ -282,13 +278,9 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_delex,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW delete variable_flags", KeyFlags::kDeletes},
      .key_flags_of = delex_key_flags,
-     .route = Route::kKeys,
      .record = record_value,
-     .acl = "@string",
-     .group = "string",
      .since = "8.4.0",
      .complexity = "O(N) where N is the length of the value that is compared",
      .summary = "Deletes a key if its value or digest equals, or differs from, the given one.",
@@ -297,12 +289,8 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_delifeq,
      .arity = 3,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW access delete", KeyFlags::kDeletes},
-     .route = Route::kKeys,
      .record = record_value,
-     .acl = "@string",
-     .group = "string",
      .since = "9.0.0",
      .complexity = "O(N) where N is the length of the value that is compared",
      .summary = "Deletes a key if its value equals the given one.",
@@ -311,11 +299,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_digest,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "8.4.0",
      .complexity = "O(N) where N is the length of the string",
      .summary = "Returns the digest of the string of a key, for IFDEQ and IFDNE.",
@@ -324,11 +308,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_get,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Returns the string of a key.",
@@ -337,12 +317,8 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_getdel,
      .arity = 2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"RW access delete", KeyFlags::kDeletes},
-     .route = Route::kKeys,
      .record = record_value,
-     .acl = "@string",
-     .group = "string",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Returns the string of a key and deletes the key.",
@@ -351,11 +327,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_getrange,
      .arity = 4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "2.4.0",
      .complexity = "O(N) where N is the length of the part that is returned",
      .summary = "Returns a part of the string of a key.",
@@ -366,9 +338,6 @@ constexpr CommandSpec kStringRows[] = {
      .flags = kReadonly | kSolo,
      .keys = {1, 2, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "7.0.0",
      .complexity = "O(N*M) where N and M are the lengths of the strings",
      .summary = "Finds the longest common subsequence of two strings.",
@@ -379,9 +348,6 @@ constexpr CommandSpec kStringRows[] = {
      .flags = kReadonly | kFast | kShares,
      .keys = {1, -1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Returns the strings of several keys.",
@@ -391,13 +357,9 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_setrange,
      .arity = 4,
      .flags = kWrite | kDenyOom,
-     .keys = {1, 1, 1},
      .key_flags = "RW update",
      .key_flags_of = [](const Args& a) { return KeyFlags(a[3].empty() ? KeyFlags::kIfExists : 0); },
-     .route = Route::kKeys,
      .least_bytes = [](const Args& a) { return a[3].empty() ? 0 : parse_uint(a[2]).value_or(0); },
-     .acl = "@string",
-     .group = "string",
      .since = "2.2.0",
      .complexity = "O(N) where N is the length of the value, if the string need not move",
      .summary = "Overwrites a part of a string from an offset on; gaps become zero bytes.",
@@ -406,11 +368,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_strlen,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = {"RO", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "2.2.0",
      .complexity = "O(1)",
      .summary = "Returns the length of the string of a key.",
@@ -419,11 +377,7 @@ constexpr CommandSpec kStringRows[] = {
      .run = cmd_getrange,
      .arity = 4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(N) where N is the length of the part that is returned",
      .summary = "Returns a part of the string of a key; the old name of GETRANGE.",
@@ -431,11 +385,10 @@ constexpr CommandSpec kStringRows[] = {
      .deprecated_since = "2.0.0",
      .replaced_by = "`GETRANGE`"},
 };
-static_assert(well_formed(kStringRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStringCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStringCommands{kStringRows};
+constinit const std::span<const CommandSpec> kStringCommands =
+    command_rows<kStringRows, kStringGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/string/comparison.h"
 #include "commands/values.h"
 #include "memory/loan.h"
@@ -327,12 +327,8 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_getex,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_expiry,
-     .acl = "@string",
-     .group = "string",
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Returns the string of a key and sets or removes its time to live.",
@@ -342,12 +338,8 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_getset,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key and returns the old one.",
@@ -360,10 +352,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 2},
      .key_flags = "OW update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.1",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Sets the strings of several keys at once.",
@@ -376,10 +365,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .keys = {.first = 2, .last = -1, .step = 2, .count_at = 1},
      .key_flags = "OW update",
      .key_flags_of = msetex_key_flags,
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "8.4.0",
      .complexity = "O(N) where N is the number of keys",
      .summary =
@@ -393,10 +379,7 @@ constexpr CommandSpec kStringSetRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, -1, 2},
      .key_flags = {"OW insert", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.1",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Sets the strings of several keys at once, if none of them exists.",
@@ -405,12 +388,8 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_psetex,
      .arity = 4,
      .flags = kWrite | kDenyOom | kCountsFromNow,
-     .keys = {1, 1, 1},
      .key_flags = "OW update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "2.6.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key with a time to live in milliseconds.",
@@ -421,13 +400,9 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_set,
      .arity = -3,
      .flags = kWrite | kDenyOom,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update variable_flags",
      .key_flags_of = set_key_flags,
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key, whatever it held before.",
@@ -441,12 +416,8 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_setex,
      .arity = 4,
      .flags = kWrite | kDenyOom | kCountsFromNow,
-     .keys = {1, 1, 1},
      .key_flags = "OW update",
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "2.0.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key with a time to live in seconds.",
@@ -457,12 +428,8 @@ constexpr CommandSpec kStringSetRows[] = {
      .run = cmd_setnx,
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .key_flags = {"OW insert", KeyFlags::kIgnoresValue},
-     .route = Route::kKeys,
      .record = record_string,
-     .acl = "@string",
-     .group = "string",
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "Sets the string of a key that does not exist.",
@@ -470,11 +437,10 @@ constexpr CommandSpec kStringSetRows[] = {
      .deprecated_since = "2.6.12",
      .replaced_by = "`SET` with `NX`"},
 };
-static_assert(well_formed(kStringSetRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kStringSetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kStringSetCommands{kStringSetRows};
+constinit const std::span<const CommandSpec> kStringSetCommands =
+    command_rows<kStringSetRows, kStringGroup>();
 
 }  // namespace cobnut

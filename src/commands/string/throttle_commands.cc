@@ -8,7 +8,6 @@
 #include "base/numbers.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
 #include "commands/families.h"
 
 namespace cobnut {
@@ -105,21 +104,18 @@ constexpr CommandSpec kThrottleRows[] = {
      .run = cmd_cl_throttle,
      .arity = -5,
      .flags = kWrite | kDenyOom | kFast | kCountsFromNow,
-     .keys = {1, 1, 1},
      .key_flags = "RW access update",
-     .route = Route::kKeys,
      .record = record_string,
      .acl = "@throttle",
-     .group = "string",
      .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Takes tokens from the rate limiter of a key, if it has enough.",
      .syntax = "key max-burst:integer count:integer period:integer [quantity:integer]"},
 };
-static_assert(well_formed(kThrottleRows));
 
 }  // namespace
 
-constinit const std::span<const CommandSpec> kThrottleCommands{kThrottleRows};
+constinit const std::span<const CommandSpec> kThrottleCommands =
+    command_rows<kThrottleRows, kStringGroup>();
 
 }  // namespace cobnut

@@ -6,7 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
 #include "types/set/set.h"
@@ -307,9 +307,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = kDiffCost,
      .summary = "Returns what is in the first sorted set and in none of the others.",
@@ -321,8 +318,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = kDiffCost,
      .summary = "Stores what is in the first sorted set and in none of the others.",
@@ -333,9 +328,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = kInterCost,
      .summary = "Returns what is in all of the sorted sets.",
@@ -347,9 +339,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "7.0.0",
      .complexity = "O(N*K), where N is the size of the smallest input and K the number of inputs.",
      .summary = "Counts what is in all of the sorted sets.",
@@ -361,8 +350,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = kInterCost,
      .summary = "Stores what is in all of the sorted sets.",
@@ -374,9 +361,6 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = kUnionCost,
      .summary = "Returns what is in any of the sorted sets.",
@@ -389,19 +373,16 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .keys = {1, 1, 1},
      .key_uses = kStoreKeys,
      .route = Route::kCustom,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = kUnionCost,
      .summary = "Stores what is in any of the sorted sets.",
      .syntax = "destination:key numkeys key#1... [WEIGHTS weight:integer...] [AGGREGATE "
                "aggregate{SUM | MIN | MAX}]"},
 };
-static_assert(well_formed(kZsetAlgebraRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetAlgebraCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetAlgebraCommands{kZsetAlgebraRows};
+constinit const std::span<const CommandSpec> kZsetAlgebraCommands =
+    command_rows<kZsetAlgebraRows, kZsetGroup>();
 
 }  // namespace cobnut

@@ -1,7 +1,7 @@
 // Sorted sets: commands that wait until there is an element. executor/waits/key_waits.h has what
 // happens then.
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "executor/waits/key_waits.h"
 
@@ -58,9 +58,6 @@ constexpr CommandSpec kZsetBlockingRows[] = {
      .flags = kWrite | kBlocking | kMovableKeys,
      .keys = {.first = 3, .last = -1, .step = 1, .count_at = 2},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "7.0.0",
      .complexity = "O(K+M*log(N)), where K is the number of keys, M the number of elements taken "
                    "and N the size of the set.",
@@ -73,9 +70,6 @@ constexpr CommandSpec kZsetBlockingRows[] = {
      .flags = kWrite | kBlocking | kFast,
      .keys = {1, -2, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "5.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .summary = "Takes the element with the highest score off the first sorted set that has any. "
@@ -88,9 +82,6 @@ constexpr CommandSpec kZsetBlockingRows[] = {
      .flags = kWrite | kBlocking | kFast,
      .keys = {1, -2, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "5.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .summary = "Takes the element with the lowest score off the first sorted set that has any. "
@@ -98,11 +89,10 @@ constexpr CommandSpec kZsetBlockingRows[] = {
      .syntax = "key... timeout:double",
      .history = "6.0.0 A timeout with a fraction.\n"},
 };
-static_assert(well_formed(kZsetBlockingRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetBlockingCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetBlockingCommands{kZsetBlockingRows};
+constinit const std::span<const CommandSpec> kZsetBlockingCommands =
+    command_rows<kZsetBlockingRows, kZsetGroup>();
 
 }  // namespace cobnut

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/map_room.h"
 #include "server_state/server.h"
 
@@ -268,13 +268,9 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zadd,
      .arity = -4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 3,
      .key_flags = "RW update",
      .key_flags_of = [](const Args& args) { return if_exists_with("xx", args); },
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = "O(log(N)) for each element, where N is the size of the sorted set.",
      .summary = "Adds elements to a sorted set, or gives them other scores.",
@@ -285,11 +281,7 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zcard,
      .arity = 2,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = "O(1)",
      .summary = "Returns how many elements a sorted set has.",
@@ -298,12 +290,8 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zincrby,
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
-     .keys = {1, 1, 1},
      .member = 3,
      .key_flags = "RW access update",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .summary = "Adds a number to the score of an element.",
@@ -312,12 +300,8 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zmscore,
      .arity = -3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members asked for.",
      .summary = "Returns the scores of some members.",
@@ -326,12 +310,8 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zrank,
      .arity = -3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .summary = "Returns how many elements stand before a member, by ascending score.",
@@ -341,12 +321,8 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zrem,
      .arity = -3,
      .flags = kWrite | kFast | kRemovesMembers,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = "O(M*log(N)), where M is the number of members and N the size of the set.",
      .summary = "Removes members from a sorted set, and the key with the last of them.",
@@ -356,12 +332,8 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zrevrank,
      .arity = -3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .summary = "Returns how many elements stand before a member, by descending score.",
@@ -371,22 +343,16 @@ constexpr CommandSpec kZsetRows[] = {
      .run = cmd_zscore,
      .arity = 3,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .member = 2,
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = "O(1)",
      .summary = "Returns the score of a member.",
      .syntax = "key member"},
 };
-static_assert(well_formed(kZsetRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetCommands{kZsetRows};
+constinit const std::span<const CommandSpec> kZsetCommands = command_rows<kZsetRows, kZsetGroup>();
 
 }  // namespace cobnut

@@ -1,5 +1,6 @@
 // Sorted sets: members with a time to live, by the rules of Redis 7.4's HEXPIRE family
 // (commands/member_expiry). ZADD removes the deadline of a member; ZINCRBY and ZADD INCR keep it.
+#include "commands/families.h"
 #include "commands/member_expiry/member_expiry_family.h"
 #include "types/zset/zset.h"
 
@@ -33,7 +34,6 @@ struct MembersOfSortedSets {
   static constexpr Text kPrefix = "z";
   static constexpr Text kWhat = "members of a sorted set";
   static constexpr Text kList = "MEMBERS members{nummembers:integer member...}";
-  static constexpr std::string_view kGroup = "sorted-set", kAcl = "@sortedset";
   static constexpr std::string_view kComplexity =
       "O(M*log(N)), where M is the number of members named and N the size of the sorted set.";
   static constexpr Type kType = Type::kZset;
@@ -42,12 +42,10 @@ struct MembersOfSortedSets {
   static constexpr const MemberListSyntax& kListSyntax = kMembersSyntax;
   using Members = ZsetMembers;
 };
-static_assert(well_formed(kMemberExpiryTable<MembersOfSortedSets>));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetExpiryCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetExpiryCommands{
-    kMemberExpiryTable<MembersOfSortedSets>};
+constinit const std::span<const CommandSpec> kZsetExpiryCommands =
+    command_rows<kMemberExpiryTable<MembersOfSortedSets>, kZsetGroup>();
 
 }  // namespace cobnut

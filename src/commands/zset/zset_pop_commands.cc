@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/values.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
@@ -265,9 +265,6 @@ constexpr CommandSpec kZsetPopRows[] = {
      .flags = kWrite | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "7.0.0",
      .complexity = "O(K+M*log(N)), where K is the number of keys, M the number of elements taken "
                    "and N the size of the set.",
@@ -278,11 +275,7 @@ constexpr CommandSpec kZsetPopRows[] = {
      .run = cmd_zpopmax,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "5.0.0",
      .complexity =
          "O(M*log(N)), where M is the number of elements taken and N the size of the sorted set.",
@@ -292,11 +285,7 @@ constexpr CommandSpec kZsetPopRows[] = {
      .run = cmd_zpopmin,
      .arity = -2,
      .flags = kWrite | kFast,
-     .keys = {1, 1, 1},
      .key_flags = "RW access delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "5.0.0",
      .complexity =
          "O(M*log(N)), where M is the number of elements taken and N the size of the sorted set.",
@@ -306,11 +295,7 @@ constexpr CommandSpec kZsetPopRows[] = {
      .run = cmd_zrandmember,
      .arity = -2,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = "O(M*log(N)), where M is the number of elements returned and N the size of the "
                    "sorted set.",
@@ -321,22 +306,17 @@ constexpr CommandSpec kZsetPopRows[] = {
      .run = cmd_zscan,
      .arity = -3,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.8.0",
      .complexity = "O(1) for each call, O(N) for a whole walk over N elements.",
      .summary = "Walks over the elements of a sorted set, some at a time.",
      .syntax = "key cursor [MATCH pattern] [COUNT count] [NOSCORES@8.0.0]",
      .tips = "nondeterministic_output"},
 };
-static_assert(well_formed(kZsetPopRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetPopCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetPopCommands{kZsetPopRows};
+constinit const std::span<const CommandSpec> kZsetPopCommands =
+    command_rows<kZsetPopRows, kZsetGroup>();
 
 }  // namespace cobnut

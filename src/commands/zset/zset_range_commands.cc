@@ -7,7 +7,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
-#include "command_api/well_formed.h"
+#include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
 
@@ -304,11 +304,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zcount,
      .arity = 4,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = kCountCost,
      .summary = "Counts the elements within a range of scores.",
@@ -317,11 +313,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zlexcount,
      .arity = 4,
      .flags = kReadonly | kFast | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.8.9",
      .complexity = kCountCost,
      .summary = "Counts the elements within a range of members.",
@@ -330,11 +322,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrange,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = kRangeCost,
      .summary = "Returns the elements of a range of ranks, scores or members.",
@@ -345,11 +333,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrangebylex,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.8.9",
      .complexity = kRangeCost,
      .summary = "Returns the elements within a range of members.",
@@ -360,11 +344,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrangebyscore,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.0.5",
      .complexity = kRangeCost,
      .summary = "Returns the elements within a range of scores.",
@@ -378,9 +358,6 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .flags = kWrite | kDenyOom,
      .keys = {1, 2, 1},
      .key_uses = kRangeStoreKeys,
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "6.2.0",
      .complexity = "O(log(N)+M*log(M)), where N is the size of the source and M the number of "
                    "elements stored.",
@@ -391,11 +368,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zremrangebylex,
      .arity = 4,
      .flags = kWrite,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.8.9",
      .complexity = kRemoveCost,
      .summary = "Removes the elements within a range of members.",
@@ -404,11 +377,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zremrangebyrank,
      .arity = 4,
      .flags = kWrite,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.0.0",
      .complexity = kRemoveCost,
      .summary = "Removes the elements within a range of ranks.",
@@ -417,11 +386,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zremrangebyscore,
      .arity = 4,
      .flags = kWrite,
-     .keys = {1, 1, 1},
      .key_flags = "RW delete",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = kRemoveCost,
      .summary = "Removes the elements within a range of scores.",
@@ -430,11 +395,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrevrange,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "1.2.0",
      .complexity = kRangeCost,
      .summary = "Returns the elements of a range of ranks, from the highest score down.",
@@ -445,11 +406,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrevrangebylex,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.8.9",
      .complexity = kRangeCost,
      .summary = "Returns the elements within a range of members, from the last to the first.",
@@ -460,11 +417,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .run = cmd_zrevrangebyscore,
      .arity = -4,
      .flags = kReadonly | kShares,
-     .keys = {1, 1, 1},
      .key_flags = "RO access",
-     .route = Route::kKeys,
-     .acl = "@sortedset",
-     .group = "sorted-set",
      .since = "2.2.0",
      .complexity = kRangeCost,
      .summary = "Returns the elements within a range of scores, from the highest down.",
@@ -473,11 +426,10 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` and `BYSCORE` arguments"},
 };
-static_assert(well_formed(kZsetRangeRows));
 
 }  // namespace
 
-extern const std::span<const CommandSpec> kZsetRangeCommands;  // commands/families.h
-constinit const std::span<const CommandSpec> kZsetRangeCommands{kZsetRangeRows};
+constinit const std::span<const CommandSpec> kZsetRangeCommands =
+    command_rows<kZsetRangeRows, kZsetGroup>();
 
 }  // namespace cobnut

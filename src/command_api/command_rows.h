@@ -1,13 +1,77 @@
-// What every family's table must satisfy, checked when it is compiled.
+// Completes and checks the table of a family of commands at compile time. A row leaves out what
+// follows from its group or from its other fields:
+//
+//   field            default
+//   keys             with key_flags: one key, right after the name of the command
+//   route            with keys: Route::kKeys. Shard channels ("not_key") need no shard
+//   group, since     those of the CommandGroup
+//   acl, complexity  the same. A container of subcommands inherits neither, as in Redis
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <span>
+#include <string_view>
 
 #include "command_api/command.h"
 
 namespace cobnut {
+
+// A group of COMMAND DOCS, with the defaults of its rows. A value in a row replaces the default.
+struct CommandGroup {
+  std::string_view name;
+  std::string_view acl = {};
+  std::string_view since = {};
+  std::string_view complexity = {};
+};
+
+namespace row_defaults {
+
+constexpr CommandSpec complete(CommandSpec row, const CommandGroup& group, int16_t first_arg) {
+  if (row.key_flags.bits != 0 && row.keys.first == 0) row.keys = {first_arg, first_arg, 1};
+  const bool has_keys = row.keys.first != 0 && !row.key_flags.has(KeyFlags::kNotKey);
+  if (has_keys && row.route == Route::kLoop) row.route = Route::kKeys;
+
+  const bool is_container = !row.subcommands.empty();
+  if (row.group.empty()) row.group = group.name;
+  if (row.since.empty()) row.since = group.since;
+  if (row.acl.empty() && !is_container) row.acl = group.acl;
+  if (row.complexity.empty())
+    row.complexity = is_container ? "Depends on subcommand." : group.complexity;
+  return row;
+}
+
+constexpr size_t count_subcommands(std::span<const CommandSpec> rows) {
+  size_t count = 0;
+  for (const CommandSpec& row : rows) count += row.subcommands.size();
+  return count;
+}
+
+// The subcommands of all containers in kTable, one container after the other.
+template <const auto& kTable, const CommandGroup& kGroup>
+constexpr auto kCompleteSubcommands = [] {
+  std::array<CommandSpec, count_subcommands(kTable)> all{};
+  size_t count = 0;
+  for (const CommandSpec& row : kTable) {
+    for (const CommandSpec& sub : row.subcommands) all[count++] = complete(sub, kGroup, 2);
+  }
+  return all;
+}();
+
+template <const auto& kTable, const CommandGroup& kGroup>
+constexpr auto kCompleteRows = [] {
+  std::array<CommandSpec, std::size(kTable)> rows{};
+  std::span<const CommandSpec> subcommands = kCompleteSubcommands<kTable, kGroup>;
+  for (size_t i = 0; i < rows.size(); i++) {
+    rows[i] = complete(kTable[i], kGroup, 1);
+    rows[i].subcommands = subcommands.first(kTable[i].subcommands.size());
+    subcommands = subcommands.subspan(rows[i].subcommands.size());
+  }
+  return rows;
+}();
+
+}  // namespace row_defaults
 
 constexpr bool lower_case(std::string_view name) {
   for (char c : name) {
@@ -74,6 +138,13 @@ constexpr bool well_formed(std::span<const CommandSpec> table) {
     if (i > 0 && !(table[i - 1].name < table[i].name)) return false;
   }
   return !table.empty();
+}
+
+// Returns the rows of the array kTable, and their subcommands, with all defaults filled in.
+template <const auto& kTable, const CommandGroup& kGroup>
+constexpr std::span<const CommandSpec> command_rows() {
+  static_assert(well_formed(row_defaults::kCompleteRows<kTable, kGroup>));
+  return row_defaults::kCompleteRows<kTable, kGroup>;
 }
 
 }  // namespace cobnut
