@@ -1,6 +1,6 @@
 // Commands and categories that Redis 8.8, its bundled modules or Valkey 9.1 have, and that this
 // server lacks. Files of those servers have rules about them. Such a rule allows and forbids
-// nothing here, but it is kept, so that it holds wherever the command exists. Every other unknown
+// nothing here, but it is kept, so that it applies wherever the command exists. Every other unknown
 // name is an error: "-flushal" must not pass for a rule that forbids something. Pure.
 #pragma once
 

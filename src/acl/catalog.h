@@ -1,4 +1,5 @@
-// The names that rules may use. This directory knows no command: its caller fills a Catalog in.
+// The command and category names that ACL rules may use. This directory knows no command: its
+// caller fills a Catalog in.
 #pragma once
 
 #include <bitset>
@@ -13,7 +14,7 @@ using CommandSet = std::bitset<kCommandBits>;
 
 struct Catalog {
   struct Command {
-    size_t number = 0;         // its bit
+    size_t number = 0;         // its index in a CommandSet
     CommandSet family;         // itself and its subcommands
     CommandSet synonyms = {};  // other commands that a rule with this name covers too
   };
@@ -22,7 +23,7 @@ struct Catalog {
   std::map<std::string, CommandSet, std::less<>> categories;
 };
 
-// What rules depend on besides their words.
+// The settings that affect the meaning of a rule.
 struct RuleContext {
   const Catalog& catalog;
   bool all_channels = false;  // acl-pubsub-default: what a new user or selector may use

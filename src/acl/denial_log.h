@@ -13,15 +13,15 @@
 
 namespace cobnut::acl {
 
-// If the selectors of a user refuse a request for several reasons, the last of these is told.
+// If the selectors of a user refuse a request for several reasons, the last of these is reported.
 enum class Reason : uint8_t { kAuth, kCommand, kKey, kChannel, kCertificate };
 constexpr size_t kReasons = 5;
 
 class DenialLog {
  public:
   static constexpr int64_t kJoinsWithinMs = 60'000;
-  static constexpr size_t kJoinsAmong = 10;      // so many of the newest entries are compared
-  static constexpr size_t kTextBytesMax = 1024;  // of a key or a name; the rest is cut off
+  static constexpr size_t kJoinsAmong = 10;      // only this many of the newest are compared
+  static constexpr size_t kTextBytesMax = 1024;  // a longer key or name is truncated
 
   struct Entry {
     Reason reason;
@@ -31,12 +31,12 @@ class DenialLog {
     int64_t created_ms = 0, updated_ms = 0;  // Unix time
   };
 
-  // An equal entry of the last minute counts it, and becomes the newest one.
+  // If an equal entry was updated in the last minute, its count rises and it becomes the newest.
   void add(Reason reason, Bytes context, Bytes object, Bytes user, std::string client,
            int64_t now_ms);
   std::vector<Entry> newest(size_t count);
   void clear();
-  // acllog-max-len. The next refusal drops what is too much.
+  // Sets acllog-max-len. The next refusal drops the excess entries.
   void set_length_max(size_t entries) { length_max_.store(entries); }
 
   // For INFO.

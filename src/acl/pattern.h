@@ -1,5 +1,5 @@
 // A pattern of a rule, for keys or for channels. It matches as the patterns of KEYS do. Pure.
-// Cost: one comparison if its only special sign is a final star, else O(pattern x name).
+// Cost: one comparison if its only special character is a final star, else O(pattern x name).
 #pragma once
 
 #include <string>
@@ -26,7 +26,7 @@ class Pattern {
 
  private:
   std::string text_;
-  size_t prefix_bytes_;  // before the final star; 0: the pattern is no such prefix
+  size_t prefix_bytes_;  // 0 unless the pattern is a plain prefix with a final star
 };
 
 }  // namespace cobnut::acl

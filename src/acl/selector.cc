@@ -143,7 +143,7 @@ void Selector::remember(const std::string& rule) {
   command_rules_.push_back(rule);
 }
 
-// ---- questions
+// ---- queries
 
 bool Selector::allows_first_argument(size_t number, Bytes argument) const {
   return std::ranges::any_of(first_arguments_, [&](const auto& first) {

@@ -1,4 +1,5 @@
-// One set of rights: commands, keys and channels. A user has one, and may have more in parentheses.
+// A selector is one set of permissions: commands, keys and channels. A user has one, and may have
+// more in parentheses.
 // One set must allow a whole request. Pure.
 #pragma once
 
@@ -25,7 +26,8 @@ class Selector {
  public:
   explicit Selector(bool all_channels) : all_channels_(all_channels) {}
 
-  // Applies one rule: "+get", "~app:*", "allchannels". Returns what is wrong with it, or nothing.
+  // Applies one rule: "+get", "~app:*", "allchannels". Returns an error text, which is empty on
+  // success.
   Bytes apply(Bytes rule, const Catalog& catalog);
 
   bool allows_everything() const { return all_keys_ && all_channels_ && commands_.all(); }
@@ -38,8 +40,8 @@ class Selector {
     }
     return all_keys_;
   }
-  // Whether one rule allows every key that begins so. "user:?" matches the text "user:*", but does
-  // not allow that prefix.
+  // Whether one rule allows every key that begins with `prefix`. "user:?" matches the text
+  // "user:*", but does not allow that prefix.
   bool allows_prefix(Bytes prefix, KeyNeeds needs) const;
   bool reads_all_keys() const { return allows_prefix("", kReads); }
   bool allows_channel(Bytes channel) const;
@@ -49,7 +51,7 @@ class Selector {
   std::string commands_text() const;
   std::string keys_text() const;
   std::string channels_text() const;
-  // Rules that make this set from any new one.
+  // Returns the rules that turn a new selector into this one.
   std::string text() const;
 
  private:
@@ -71,7 +73,7 @@ class Selector {
   bool all_keys_ = false;
   bool all_channels_;
   bool from_all_commands_ = false;          // command_rules_ follow "+@all", and not "-@all"
-  std::vector<std::string> command_rules_;  // in lower case, in the order in which they hold
+  std::vector<std::string> command_rules_;  // in lower case, in the order in which they apply
   std::vector<std::pair<size_t, std::string>> first_arguments_;  // with the command's number
   std::vector<Pattern> channels_;                                // empty if all_channels_
 };

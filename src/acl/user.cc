@@ -162,7 +162,7 @@ Bytes User::add_selector(Bytes rules, const RuleContext& context) {
   return {};
 }
 
-// ---- questions
+// ---- queries
 
 bool User::accepts(const std::string& password_hash) const {
   bool is_known = nopass_;

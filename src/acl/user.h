@@ -13,27 +13,27 @@
 namespace cobnut::acl {
 
 constexpr Bytes kDefaultUser = "default";
-constexpr size_t kRulesBytesMax = 64 * 1024;  // of one user, as text()
+constexpr size_t kRulesBytesMax = 64 * 1024;  // the limit of User::text()
 constexpr size_t kNameBytesMax = 1024;
 
 class User {
  public:
   // It is off, has no password and may run nothing.
   User(Bytes name, bool all_channels) : name_(name), root_(all_channels) {}
-  // `default` as a server without rules has it. An empty password: it needs none.
+  // Returns the `default` user of a server without rules. An empty password means nopass.
   static User initial(Bytes password);
 
-  // The same user after these words. A selector may be one word, or several from "(" to ")". The
-  // error is in Redis's words, without "ERR ". `shows_secrets`: it may repeat a password.
+  // Returns a copy with these rules applied. A selector may be one word, or several from "(" to
+  // ")". An error has Redis's text, without "ERR ". With `shows_secrets` it may contain a password.
   Result<User> with_rules(std::span<const Bytes> words, const RuleContext& context,
                           bool shows_secrets = true) const;
-  // What requirepass does: this password in place of all others. An empty one: it needs none.
+  // Replaces all passwords, as requirepass does. An empty password means nopass.
   User with_password(Bytes password) const;
 
   const std::string& name() const { return name_; }
   bool is_on() const { return on_; }
   bool needs_password() const { return !nopass_; }
-  // Whether it is on and has this password. The time tells nothing about its hashes.
+  // Whether it is on and has this password. The hashes are compared in constant time.
   bool accepts(const std::string& password_hash) const;
 
   const Selector& root() const { return root_; }
@@ -50,7 +50,8 @@ class User {
 
   std::vector<Bytes> flags() const;  // "on", "nopass", "sanitize-payload"
   const std::vector<std::string>& password_hashes() const { return hashes_; }
-  // Rules that make this user from a new one: its line in ACL LIST, after "user NAME ".
+  // Returns the rules that turn a new user into this one. They are its line in ACL LIST, after
+  // "user NAME ".
   std::string text() const;
 
  private:
@@ -71,9 +72,9 @@ using UserPointer = std::shared_ptr<const User>;
 
 // SHA-256, as 64 hex digits.
 std::string password_hash(Bytes password);
-// What is wrong with a name, or nothing.
+// Returns an error text, which is empty for a valid name.
 Bytes name_error(Bytes name);
-// The words of a line of rules. Quotes mean nothing in it.
+// Splits a line of rules into words. Quotes have no special meaning.
 std::vector<Bytes> rule_words(Bytes line);
 
 }  // namespace cobnut::acl

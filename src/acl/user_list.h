@@ -23,9 +23,9 @@ class UserReader {
   // `requirepass`: the password of `default`, if no line defines that user.
   UserReader(const RuleContext& context, Bytes requirepass);
 
-  // `place` begins its problems: "users.acl:3: user alice".
+  // Each error message starts with `place`: "users.acl:3: user alice".
   void add(Bytes name, std::span<const Bytes> rules, const std::string& place);
-  // An aclfile. Lines that are empty or begin with '#' say nothing.
+  // Reads an aclfile. Lines that are empty or begin with '#' are skipped.
   void add_file(Bytes text, const std::string& path);
   // The error has a line for each problem, and no password.
   Result<UserList> finish();

@@ -36,13 +36,13 @@ struct KeyWait;
 struct BlockingState {
   int64_t until_ms = INT64_MAX;                   // monotonic; INT64_MAX: never
   void (*timed_out)(Session&, Reply&) = nullptr;  // its reply when the time is over
-  std::shared_ptr<KeyWait> keys = nullptr;        // those that it waits for; nullptr: none
-  // -- of WAITAOF
-  uint64_t log_position = 0;  // what is to be on disk; 0: it is, or nothing is
+  std::shared_ptr<KeyWait> keys = nullptr;        // nullptr: it waits for no key
+  // -- for WAITAOF
+  uint64_t log_position = 0;  // the log must be on disk up to here; 0: no need to wait
   bool needs_log = false;     // it ends with an error when the log is turned off
-  // -- of WAIT and WAITAOF
-  uint64_t position = 0;  // of the stream of changes, up to which replicas are to have all
-  size_t replicas = 0;    // so many
+  // -- for WAIT and WAITAOF
+  uint64_t position = 0;  // replicas must acknowledge the stream of changes up to here
+  size_t replicas = 0;    // how many replicas must do so
 };
 
 // The client of the command waits for an event or a time. Inside EXEC and scripts its time is over
@@ -72,9 +72,9 @@ class BlockStatus {
   }
 
   // -- who holds the shards of the keys that a command of the client waits for
-  // The client waits from now on, but its loop has not heard of it yet, if the command runs
-  // elsewhere. Until then only a holder of such a shard may claim it: its message to the loop comes
-  // after the news. Returns what to claim.
+  // The client waits from now on, but its loop does not know yet, if the command runs elsewhere.
+  // Until then only a holder of such a shard may claim it: its message to the loop comes after the
+  // news. Returns what to claim.
   uint64_t register_wait() {
     const uint64_t block = (word_.load() & ~kStateBits) + kOneBlock;
     word_.store(block + kRegistered);

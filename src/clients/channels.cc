@@ -36,7 +36,7 @@ size_t Subscriber::count(ChannelKind kind) const {
                                             : names_[0].size() + names_[1].size();
 }
 
-// ---- letters
+// ---- mailbox messages
 
 // A message on its way to one loop.
 class Channels::PublishedMessage final : public ::cobnut::Message {

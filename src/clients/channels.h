@@ -2,14 +2,14 @@
 //
 // The registry of the process counts, for each channel and pattern, the subscribers on each loop.
 // Each loop has a table of its own with the subscribers themselves. SUBSCRIBE, UNSUBSCRIBE and
-// PUBLISH use the registry under one mutex. While they hold it, they post letters to the loops: a
-// message, or a change of the loop's table. So all loops learn of messages and changes in one
+// PUBLISH use the registry under one mutex. While they hold it, they post to the loops' mailboxes:
+// a message, or a change of the loop's table. So all loops learn of messages and changes in one
 // order, and that gives users three promises:
 //
 //  C1  All subscribers see the messages of all channels in the same order.
 //  C2  A client gets exactly what was published between its SUBSCRIBE and its UNSUBSCRIBE, and
-//      PUBLISH has counted it. UNSUBSCRIBE is therefore answered by a letter, after all messages
-//      that were published before it.
+//      PUBLISH has counted it. UNSUBSCRIBE is therefore answered through the mailbox, after all
+//      messages that were published before it.
 //  C3  Messages on their way to loops take at most kWaitingMax bytes. Above it, clients that want
 //      to publish wait in their input until half of it is delivered.
 //
@@ -51,7 +51,7 @@ struct Subscriber {
   size_t count(ChannelKind kind) const;
   size_t count() const { return names_[0].size() + names_[1].size() + names_[2].size(); }
 
-  Session* session;           // nullptr: the client has left, and letters to it are dropped
+  Session* session;           // nullptr: the client has left, and messages to it are dropped
   bool is_registered = true;  // false: its names count for nobody. The mutex of Channels guards it
 
  private:
@@ -73,7 +73,7 @@ class Channels {
   bool unsubscribe(Session& session, ChannelKind kind, Bytes name);
   // Calls `then` on the loop after everything that was published before now.
   void fence(Mailbox& loop, std::function<void()> then);
-  void forget(Session& session);  // without a word: RESET, or the client has left
+  void forget(Session& session);  // without a reply: RESET, or the client has left
   // What it has subscribed to; nullptr: it never did. The loop may read it until the next call.
   Subscriber* find(const Session& session);
   // The subscribers on this loop leave the shard channels that `is_gone` names, and are told so.
@@ -100,7 +100,7 @@ class Channels {
   size_t clients() const { return clients_.load(std::memory_order_relaxed); }  // that have some
 
  private:
-  // The subscribers of one loop. Owner: the loop; only letters change it.
+  // The subscribers of one loop. Owner: the loop; it changes only through the mailbox.
   struct LoopTable {
     explicit LoopTable(Mailbox& loop) : mailbox(loop) {}
     Mailbox& mailbox;

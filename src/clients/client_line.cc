@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kConnectionBytes = 750;  // of an idle connection (net/connection.h), for tot-mem
 
 // What changes while a client is served. For the client that asks it is read from its session,
-// since the published facts are those of the end of the last turn.
+// since the published fields are those of the end of the last turn.
 struct ClientLoad {
   uint64_t input = 0;   // bytes received and not executed, its request counted
   uint64_t output = 0;  // bytes that it is owed

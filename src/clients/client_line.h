@@ -1,4 +1,4 @@
-// A client as a line of CLIENT LIST or ACL LOG, and the facts in it that filters ask for. Any
+// A client as a line of CLIENT LIST or ACL LOG, and the fields in it that filters ask for. Any
 // thread. `asking` is the session whose command runs on this thread, or nullptr.
 #pragma once
 

@@ -122,7 +122,7 @@ class Clients {
   ClientLibrary library(const ClientInfo& info);
   void set_user(ClientInfo& info, std::shared_ptr<const acl::User> user);
   std::string user_name(const ClientInfo& info);
-  // In the order of their ids. A listed client may disconnect any time; its facts stay readable.
+  // In the order of their ids. A listed client may disconnect any time; its info stays readable.
   std::vector<std::shared_ptr<ClientInfo>> all();
   // Calls f(const ClientInfo&) for each client, under the mutex.
   template <typename F>

@@ -59,9 +59,9 @@ class Input {
   // A struct of its own, since few clients ever need one and an idle connection should be small.
   struct BigArgs {
     std::vector<BigArg> args;
-    size_t missing = 0;     // bytes of the last one
-    bool consumed = false;  // their request was
-    size_t bytes() const;   // that have come, of all
+    size_t missing = 0;     // bytes that the last argument still lacks
+    bool consumed = false;  // their request has been consumed
+    size_t bytes() const;   // the total received so far
   };
 
   void grow(size_t least);

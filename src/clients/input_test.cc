@@ -71,7 +71,7 @@ struct Taken {
 
 }  // namespace
 
-TEST_CASE("a long word is received into a block of its own, wherever it stands") {
+TEST_CASE("a big argument is received into a block of its own, wherever it stands") {
   const std::string arg = filled(3 * kLong, 1);
   for (const Argv& argv : {Argv{"SET", "k", arg}, Argv{"SET", "k", arg, "EX", "10"}, Argv{arg},
                            Argv{"MSET", "a", arg, "b", arg}, Argv{arg, arg}}) {
@@ -113,7 +113,7 @@ TEST_CASE("a long word is received into a block of its own, wherever it stands")
   }
 }
 
-TEST_CASE("an input that ends in the middle of a long word is forgotten") {
+TEST_CASE("an input that ends in the middle of a big argument is forgotten") {
   Sender client;
   client.receive("*2\r\n$4\r\nECHO\r\n$3000000\r\n" + std::string(100'000, 'x'));
   CHECK(!client.parse());
@@ -126,7 +126,7 @@ TEST_CASE("an input that ends in the middle of a long word is forgotten") {
   CHECK(client.session.input.big_arg_missing() == 0);
 }
 
-TEST_CASE("requests with long words, cut and consumed at random, come out as they were sent") {
+TEST_CASE("requests with big arguments, cut and consumed at random, come out as they were sent") {
   std::mt19937 random(5);
   const auto below = [&](size_t n) { return random() % n; };
   const auto size = [&] {

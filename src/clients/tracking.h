@@ -47,7 +47,7 @@ class Session;
 struct TrackingMode {
   enum class Choice : uint8_t { kAll, kOptIn, kOptOut };  // which reads are noted
   bool broadcast = false;
-  bool no_loop = false;  // it does not hear of its own changes
+  bool no_loop = false;  // it is not notified of its own changes
   Choice choice = Choice::kAll;
   std::set<std::string, std::less<>> prefixes;     // BCAST; "" for all keys
   std::shared_ptr<ClientInfo> redirect = nullptr;  // who is told instead; nullptr: itself

@@ -44,17 +44,17 @@ void Transaction::queue(const Request& request, Arena& arena) {
 }
 
 void Transaction::keep_args() {
-  while (kept_.size() < queue_.size()) {
-    Args& args = queue_[kept_.size()].args;
-    args = kept_.emplace_back(args).args();
-    bytes_ += kept_.back().bytes();
+  while (owned_args_.size() < queue_.size()) {
+    Args& args = queue_[owned_args_.size()].args;
+    args = owned_args_.emplace_back(args).args();
+    bytes_ += owned_args_.back().bytes();
   }
 }
 
 void Transaction::clear_queue() {
   queue_.clear();
-  if (queue_.capacity() > kRoomKept) queue_.shrink_to_fit();
-  if (!kept_.empty()) kept_.clear();
+  if (queue_.capacity() > kCapacityKept) queue_.shrink_to_fit();
+  if (!owned_args_.empty()) owned_args_.clear();
   flags_ = 0;
   only_keys_ = true;
   key_count_ = bytes_ = 0;

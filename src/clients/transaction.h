@@ -39,14 +39,14 @@ class Transaction {
   };
 
   // The arguments stay where they are until keep_args(), since EXEC often comes in the same turn.
-  // `arena`: of that turn.
+  // `arena` belongs to that turn.
   void queue(const Request& request, Arena& arena);
-  // Copies the arguments that views of this turn still show (I18): at its end, and before EXEC has
-  // to wait for shards.
+  // Copies the arguments that are still views into the input (I18). It is called at the end of the
+  // turn, and before EXEC has to wait for shards.
   void keep_args();
   std::span<const Queued> queued() const { return queue_; }
-  uint64_t flags() const { return flags_; }  // of all queued commands
-  size_t bytes() const { return bytes_; }    // of the arguments that it keeps
+  uint64_t flags() const { return flags_; }  // the union over all queued commands
+  size_t bytes() const { return bytes_; }    // the size of the copied arguments
   // How many keys the queued commands name.
   size_t key_count() const { return key_count_; }
   // Whether EXEC can run in a batch, because each queued command could: it needs its keys and
@@ -63,7 +63,7 @@ class Transaction {
   // REQUIRES: the key's shard is held.
   void watch(const ShardMap& shards, int db, const Key& key);
   const std::vector<Watched>& watched() const { return watched_; }
-  // The shards of all watched keys are held: looks once more, and forgets them all.
+  // Returns whether a watched key has changed, and unwatches all. REQUIRES: their shards are held.
   bool changed_and_unwatch(const ShardMap& shards);
   // Forgets them all without holding a shard: jobs remove them from the shards' tables.
   void unwatch(const ShardMap& shards, Mailbox& mailbox);
@@ -73,11 +73,11 @@ class Transaction {
   TransactionAdmission* admission = nullptr;
 
  private:
-  static constexpr size_t kJoinMax = 32;   // commands, and keys
-  static constexpr size_t kRoomKept = 16;  // places of queue_ that stay when it is empty
+  static constexpr size_t kJoinMax = 32;       // commands, and keys
+  static constexpr size_t kCapacityKept = 16;  // the capacity that an empty queue_ keeps
 
   std::vector<Queued> queue_;
-  std::deque<OwnedArgs> kept_;  // the arguments of the first so many commands
+  std::deque<OwnedArgs> owned_args_;  // owned_args_[i] backs queue_[i]; later ones are still views
   uint64_t flags_ = 0;
   bool only_keys_ = true;
   size_t key_count_ = 0;

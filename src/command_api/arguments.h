@@ -11,7 +11,7 @@
 namespace cobnut {
 
 std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error = err::kNotInteger);
-// A 32-bit number; whether there is such a database is not checked. `malformed` is the error for
+// Reads a 32-bit number, without checking that the database exists. `malformed` is the error for
 // text that is no such number; if it is empty, Redis's usual errors are used.
 std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed = {});
 // Whether one of the arguments is one of the options, in any case.
@@ -20,19 +20,19 @@ bool has_option(std::span<const Bytes> argv, std::initializer_list<Bytes> option
 KeyFlags if_exists_with(Bytes option, const Args& args);
 // The same: kNeedsOld, unless the request has the option REPLACE.
 KeyFlags needs_old_unless_replaced(const Args& args);
-// SETEX, SET EX ...: positive; `scale` 1000 for seconds, 1 for milliseconds; relative to the
-// command's time or Unix time.
+// The positive time of SETEX, SET EX and the like. `scale` is 1000 for seconds and 1 for
+// milliseconds. It is relative to the command's time, or else a Unix time.
 struct ExpiryArgument {
   Bytes text;
   int64_t scale = 1;
   bool relative = false;
 };
-// Whether `name` is EX, PX, EXAT or PXAT; then sets scale and relative.
+// If `name` is EX, PX, EXAT or PXAT, sets `scale` and `relative` and returns true.
 bool expiry_option(Bytes name, ExpiryArgument* argument);
 std::optional<int64_t> expiry_argument(Context& cx, const ExpiryArgument& argument);
 // How long a command may wait, in milliseconds, not negative.
 std::optional<int64_t> timeout_argument(Context& cx, Bytes text);
-// When a command that waits gives up, monotonic ms. Zero means never.
+// Returns the deadline of a blocking command in monotonic ms. A timeout of zero never ends.
 int64_t wait_until(int64_t timeout_ms);
 // The same from seconds, which may have a fraction: BLPOP.
 std::optional<int64_t> wait_until_argument(Context& cx, Bytes seconds);
@@ -44,7 +44,7 @@ void reply_wrong_arity(Context& cx);
 // The reply of "OBJECT HELP" and the like: the container's name, then `lines`, then HELP itself.
 void reply_help(Context& cx, std::span<const Bytes> lines);
 
-// False: the key holds another type, WRONGTYPE is replied. An absent key is fine.
+// Replies WRONGTYPE and returns false if the key has another type. An absent key is fine.
 inline bool type_or_absent(Context& cx, const Entry* entry, Type type) {
   if (entry == nullptr || entry->type() == type) return true;
   cx.reply.error(err::kWrongType);
@@ -57,7 +57,7 @@ inline bool string_or_absent(Context& cx, const Entry* entry) {
   return type_or_absent(cx, entry, Type::kString);
 }
 inline bool string_or_absent(Context& cx, Found found) { return string_or_absent(cx, found.entry); }
-// True when the write was made; else -OOM is replied.
+// Replies OOM and returns false if the write has failed.
 inline bool written(Context& cx, WriteResult result) {
   if (result == WriteResult::kOk) return true;
   cx.reply.error(err::kOutOfMemory);

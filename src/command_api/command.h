@@ -37,16 +37,16 @@ struct Client {
   bool monitor = false;        // after MONITOR: it may not use keys any more
   bool in_script = false;      // the command is called by a script
   bool over_limit = false;     // maxmemory does not stop it
-  bool replays = false;        // it repeats what was allowed once (replay.h): nor do other limits
-  bool speaks_valkey = false;  // its JSON commands mean what they mean to valkey-json
-  // For EXEC and scripts: a command that would wait is answered as if its time were over.
+  bool replays = false;        // it replays accepted writes (replay.h), so no limit applies
+  bool speaks_valkey = false;  // its JSON commands behave as in valkey-json
+  // For EXEC and scripts: a command that would wait times out at once.
   bool never_waits = false;
   bool has_one_key = false;   // MAP.FCALL calls its function, which may use only KEYS[1]
-  bool tracks_reads = false;  // tracking.h wants to know which keys it reads
+  bool tracks_reads = false;  // CLIENT TRACKING records the keys that it reads
   ClientInfo* info = nullptr;
 };
 
-// All that the function of a command gets. Lives for one command.
+// The environment of a command's function. It lives for one command.
 struct Context {
   const struct CommandSpec& spec;
   const Client& client;
@@ -83,41 +83,42 @@ enum CommandFlag : uint64_t {
   kTouchesArbitraryKeys = 1u << 20,
   kAsking = 1u << 21,  // it runs as if ASKING had come before it
 
-  // Ours. The command runs alone and not in a batch, because it takes longer than O(log N), makes a
-  // system call, blocks its client, or changes something that the rest of the batch relies on.
+  // The remaining flags are Cobnut's own. With kSolo the command runs alone and not in a batch,
+  // because it takes longer than O(log N), makes a system call, blocks its client, or changes
+  // something that the rest of the batch relies on.
   kSolo = 1u << 24,
   kSystem = 1u << 25,  // COMMAND DOCS: "syscmd", for servers and developers
   // It runs on the loop of its connection and may use cx.session, though it needs shards (implies
   // kSolo).
   kAtHome = 1u << 26,
   kInMulti = 1u << 27,  // it runs at once between MULTI and EXEC, where others are queued
-  // It may take long and rest meanwhile (base/fiber.h), so that its loop serves others: scripts.
+  // Like a script, it may run long and yield (base/fiber.h), so that its loop serves others.
   // Implies kAtHome.
   kMayYield = 1u << 28,
   kWhileSubscribed = 1u << 29,  // a RESP2 client that has subscribed to something may still use it
   // Redis and Valkey lack this write, so the replication stream hides it from them (converter.h).
   kNotInRedis = 1u << 30,
 
-  // What it does, for code that must not guess so from its name. A source is at argument 1.
-  kMovesKey = 1ull << 31,        // from the source to another name or database
-  kMovesElement = 1ull << 32,    // from the source to another key
-  kCopiesKey = 1ull << 33,       // from the source
+  // These describe the command, so that no code has to compare names. The source key is argument 1.
+  kMovesKey = 1ull << 31,        // it moves the source key to another name or database
+  kMovesElement = 1ull << 32,    // it moves an element of the source key to another key
+  kCopiesKey = 1ull << 33,       // it copies the source key
   kTakesPayload = 1ull << 34,    // argument 3 is a value as DUMP writes it
   kReachesFurther = 1ull << 35,  // it may use another database, or keys that it does not name
   kBypassesStores = 1ull << 36,  // it concerns only what is in this server's memory
   kMigrates = 1ull << 37,        // it sends keys to another server, also while their slot moves
   kEditsBits = 1ull << 38,       // it treats a string as a collection: bitmaps, HyperLogLog
-  kSetsMembers = 1ull << 39,     // those that it names, whatever they were before
-  kRemovesMembers = 1ull << 40,  // those that it names
-  kGivesMemberTtl = 1ull << 41,  // or may do so
+  kSetsMembers = 1ull << 39,     // it overwrites the members that it names
+  kRemovesMembers = 1ull << 40,  // it removes the members that it names
+  kGivesMemberTtl = 1ull << 41,  // it may give members a TTL
   kCountsFromNow = 1ull << 42,   // the TTL that it gives is always relative
   kTouches = 1ull << 43,         // it marks keys as used even after CLIENT NO-TOUCH
-  kSelects = 1ull << 44,         // the database at argument 1
+  kSelects = 1ull << 44,         // it selects the database in argument 1
   kBeginsQueue = 1ull << 45,     // later requests are queued for EXEC
-  kKeepsModes = 1ull << 46,      // ASKING and CLIENT CACHING still hold for the next request
-  kSubscribes = 1ull << 47,      // to each of its arguments
+  kKeepsModes = 1ull << 46,      // ASKING and CLIENT CACHING still apply to the next request
+  kSubscribes = 1ull << 47,      // it subscribes to each of its arguments
   kOfPatterns = 1ull << 48,      // with kSubscribes: they are patterns
-  kOrdersCluster = 1ull << 49,   // it may take all shards by itself
+  kOrdersCluster = 1ull << 49,   // it may lock all shards by itself
   // It only reads, by Keys::read() and look(). So it may run beside other readers of its shards.
   kShares = 1ull << 50,
   // It locks shards by itself, and replies later. In EXEC or a script it needs all shards.
@@ -152,9 +153,9 @@ struct KeySpec {
   int16_t last = 0;
   int16_t step = 0;
   int16_t count_at = 0;
-  // The keys follow this argument, which is searched from argument `first` on. With `last` -1 they
-  // are the first half of all arguments after it (XREAD), else it is one (GEORADIUS ... STORE).
-  // `find` finds them, or nothing if the argument is missing or the request is wrong.
+  // The keys follow this keyword, which is searched from argument `first` on. If `last` is -1, they
+  // are the first half of the arguments after it (XREAD). Otherwise there is one key (GEORADIUS ...
+  // STORE). `find` returns no keys if the keyword is missing or the request is malformed.
   const char* keyword = nullptr;
   // Without a keyword, and with `first` 0: keys that only `find` can find (SORT's STORE), or that
   // cannot be found in the request (SORT's BY). COMMAND INFO says "unknown" for both.
@@ -166,8 +167,8 @@ struct KeySpec {
 // Some of a command's keys and what it does with them.
 struct KeyUse {
   KeySpec keys;
-  KeyFlags flags;  // COMMAND does not show a use without any of Redis's words
-  int (*database)(const Args&, int selected) = nullptr;  // of these keys; null: the selected one
+  KeyFlags flags;  // COMMAND does not show a use that has none of Redis's flags
+  int (*database)(const Args&, int selected) = nullptr;  // null: the selected database
 };
 
 // All keys that begin with `text`, which argument `arg_index` of a request names.
@@ -182,24 +183,24 @@ struct KeyPrefix {
 // except the function, the route and the sentences. tools/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
 struct CommandSpec {
-  std::string_view name;                  // lower case; of a subcommand: "client|list"
+  std::string_view name;                  // in lower case; a subcommand is "client|list"
   void (*run)(Context&, Args) = nullptr;  // null: only its subcommands can be run
   int16_t arity = 0;  // number of arguments, the name (or both names) included; -3: at least 3
   uint64_t flags = 0;
   KeySpec keys;
-  // Which argument usually names a member of the key's value: a batch fetches the place of that
-  // member into the cache. 0: none.
+  // The index of the argument that usually names a member, which the batch prefetches. 0: none.
   uint8_t member = 0;
   KeyFlags key_flags;  // "RW access update"
   // COMMAND INFO's key specifications, for a command that does not use all keys alike (COPY). Empty
   // for all others, whose only specification is `keys` with `key_flags`.
   std::span<const KeyUse> key_uses;
-  // The key flags of one request, if they depend on its arguments. With any of Redis's words they
-  // replace those of the row, which then says "variable_flags". Other bits are added to them.
+  // The key flags of one request, if they depend on its arguments. If they include one of Redis's
+  // flags, they replace those of the row, which then says "variable_flags". Other bits are added to
+  // them.
   KeyFlags (*key_flags_of)(const Args&) = nullptr;
   Route route = Route::kLoop;
-  Type type = Type::kEnd;  // of its family. Set by CommandTable
-  uint16_t number = 0;     // its place among all rows, for its statistics. Set by CommandTable
+  Type type = Type::kEnd;  // CommandTable copies it from the family
+  uint16_t number = 0;     // CommandTable numbers all rows, to index their statistics
   // Route::kCustom: adds the shards that it wants. null: those of all keys in key_uses.
   void (*shards)(const Server&, Args, ShardSet& wanted) = nullptr;
   // For a command with kBlocking that waits only if its arguments say so (XREAD). null: it always
@@ -208,16 +209,16 @@ struct CommandSpec {
   // For a command with kMayReplicate: whether this request of it changes nothing, so that CLIENT
   // PAUSE WRITE lets it run (a script with the flag no-writes). null: no request does.
   bool (*only_reads)(std::span<const Bytes> argv) = nullptr;
-  // More shards that the command makes use of where it holds them (Keys::holds), of this database.
+  // Adds optional shards. The command uses those that it finds locked (Keys::holds).
   void (*useful_shards)(const Server&, int db, Args, ShardSet& wanted) = nullptr;
-  // Writes how a key that the command has changed is now, where the arguments of the request would
-  // not repeat the change: by Effects::write(), once for each changed key that is there.
-  // command_api/ changes/effects.h has the rules.
+  // Records the new state of a key with Effects::write(), if replaying the request would not repeat
+  // the change. It is called once for each changed key that still exists (changes/effects.h).
   void (*record)(Context&, Args, const Key&, Found) = nullptr;
   // For a command over all keys with some prefix. Its user needs the rights for all such keys.
   KeyPrefix (*prefix)(std::span<const Bytes> argv) = nullptr;
   KeySpec fields;  // the fields of a hash that it sets or deletes, which a store has to know
-  uint64_t (*least_bytes)(const Args&) = nullptr;  // of the string afterwards, if an offset tells
+  // Returns the minimum size of the resulting string, for a command that takes an offset.
+  uint64_t (*least_bytes)(const Args&) = nullptr;
   // ACL categories beyond those that follow from the flags: "@string", "@keyspace".
   std::string_view acl;
 

@@ -18,11 +18,12 @@ struct KeyAccess {
   const CommandSpec& spec;
   const Args& args;
   int selected_db;
-  // Of the key. For the target of COPY and MOVE it may be out of range: the command then fails.
+  // The key's database. For the target of COPY and MOVE it may be out of range: the command then
+  // fails.
   int db;
-  size_t arg_index;               // where the key stands
-  KeyFlags of_row;                // whatever the options of the request are
-  mutable KeyFlags of_request{};  // flags() keeps its answer here
+  size_t arg_index;
+  KeyFlags of_row;
+  mutable KeyFlags of_request{};  // cached by flags()
   mutable bool knows_of_request = false;
 
   Bytes name() const { return args[arg_index]; }
@@ -31,8 +32,8 @@ struct KeyAccess {
     if (spec.route != Route::kKeys || args.key_count() == 0) return Key(name());
     return args.key((arg_index - args.key_index()) / static_cast<size_t>(spec.keys.step));
   }
-  // Those of the row, as the options of this request change them. kAccess says that it reads the
-  // value, and kDeletes that it may delete the key.
+  // Returns the row's flags, adjusted for the options of this request. kAccess says that it reads
+  // the value, and kDeletes that it may delete the key.
   KeyFlags flags() const {
     if (spec.key_flags_of == nullptr) return of_row;
     if (!std::exchange(knows_of_request, true)) of_request = spec.key_flags_of(args);
@@ -43,7 +44,7 @@ struct KeyAccess {
     return !of_row.has(KeyFlags::kRo) && !(spec.flags & (kReadonly | kPubsub)) &&
            (flags_of(spec, args.argv()) & (kWrite | kMayReplicate));
   }
-  // The key may take more memory afterwards. Of a script, only the commands that it calls tell.
+  // The key may take more memory afterwards. For a script, each command that it calls is asked.
   bool grows() const {
     const bool is_target =
         spec.key_uses.empty() || of_row.has(KeyFlags::kInsert | KeyFlags::kUpdate);
@@ -64,7 +65,8 @@ inline bool speaks_for_client(const CommandSpec& spec) {
 }
 
 // Calls f(const KeyAccess&) for each key, in the order of COMMAND GETKEYS. A key that is named
-// twice comes twice, and so does that of MOVE. Keys that a malformed request hides do not come.
+// twice comes twice, and so does that of MOVE. Keys that cannot be found in a malformed request are
+// skipped.
 // `db`: the selected database. REQUIRES: the number of arguments fits the command.
 template <typename F>
 void for_each_access(const CommandSpec& spec, const Args& args, int db, F f) {

@@ -32,13 +32,13 @@ class Keys {
 
   int db() const { return db_; }
   int64_t now_ms() const { return now_ms_; }
-  // The time by which deadlines have passed. It is now_ms(), except for an import source.
+  // Expiry times are compared with this time. It is now_ms(), except for an import source.
   int64_t expiry_cutoff_ms() const { return expiry_cutoff_ms_; }
   void show_expired() { expiry_cutoff_ms_ = kBeforeAllExpiry; }
   // For commands of Route::kAll, which hold all shards, and of Route::kCustom, which hold only
   // those that they asked for.
   std::span<Shard* const> shards() const { return shards_; }
-  // A command over whole databases applies to these shards only, and finds no key by its name.
+  // Restricts a command over whole databases to these shards. Keys cannot be looked up afterwards.
   void narrow(std::span<Shard* const> shards) { shards_ = shards; }
   const ShardSet* held() const { return held_; }
   // Where changes are recorded (command_api/changes/effects.h); nullptr: nobody listens.
@@ -48,13 +48,13 @@ class Keys {
   // Whether a shard is held that CommandSpec::useful_shards may have asked for.
   bool holds(size_t shard) const { return held_ != nullptr && held_->has(shard); }
   size_t shard_index(Position position) const { return slot_of(position) >> slot_shift_; }
-  Keyspace& at(const Key& key) {  // REQUIRES: its shard is held alone
+  Keyspace& at(const Key& key) {  // REQUIRES: its shard is locked exclusively
     Shard& shard = *shards_[shard_index(key.position)];
     DEBUG_ASSERT(shard.lock.held_by_this_thread());
     return shard.keyspace;
   }
 
-  // All that a command with kShares may use: find() and peek() for a key that it only reads.
+  // These are the read-only forms of find() and peek(). A command with kShares may use only them.
   // nullptr: there is no such key. REQUIRES: for such a command, the key is one of Args::key().
   const Entry* read(const Key& key) {
     return reading_ == nullptr ? find(key).entry : reading_->read(shared_at(key), db_, key);

@@ -1,4 +1,4 @@
-// A request whose arguments have been read: its command, and its keys.
+// A parsed request, with its command and its keys.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace cobnut {
 
 // A request that found its row and its keys, and whose shards are held.
 struct Request {
-  Session* session = nullptr;         // nullptr when it runs away from its connection
+  Session* session = nullptr;         // nullptr when it runs on another thread
   const CommandSpec* spec = nullptr;  // nullptr: unknown command
   Args args;
   // It has one key, the same as the request before it in the batch. That is only a hint, except
@@ -44,9 +44,9 @@ enum class Outcome : uint8_t {
   kRan,       // its function was called, which may have replied an error
   kRejected,  // it may not run as it stands, or not now
   kUnknown,   // there is no such command
-  kWaits,     // for a store or the tier. It has not run, and has no reply (waits/fetch.h)
-  // A reader has met what it may not do. The request has left no trace, and is to run again with
-  // its shards held alone (keyspace/read_context.h).
+  kWaits,     // it waits for a store or the tier, and has not run or replied (waits/fetch.h)
+  // The request needed to write under a shared lock. It has left no trace, and runs again with
+  // exclusive locks (keyspace/read_context.h).
   kNeedsExclusive,
 };
 

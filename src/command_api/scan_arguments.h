@@ -10,7 +10,7 @@
 
 namespace cobnut {
 
-// "*" is no pattern: it also takes the empty name.
+// "*" is a special case: it also matches the empty name.
 struct ScanPattern {
   Bytes text = "*";
   bool takes(Bytes name) const { return text == "*" || glob_match(text, name); }
@@ -27,13 +27,14 @@ struct ScanArguments {
   }
 };
 
-// What Redis 7.2 takes: a number below 2^64, also with blanks, a sign or zeros before it, but not a
-// negative one that is written plainly.
+// Accepts what Redis 7.2 accepts: a number below 2^64, also with leading blanks, a sign or zeros. A
+// negative number in its canonical form is refused.
 std::optional<uint64_t> parse_scan_cursor(Bytes text);
-// COUNT's value among arguments that may be malformed; 10 as long as there is none.
+// Returns the value of COUNT, or 10 if there is none. The arguments may be malformed.
 uint64_t scan_count(std::span<const Bytes> argv);
-// [MATCH pattern] [COUNT count], and what `extra` allows beside them. False: an error is replied.
+// The option that a command accepts besides MATCH and COUNT.
 enum class ScanExtra : uint8_t { kNone, kType, kNoValues, kNoScores };
+// On a mistake it replies an error and returns false.
 bool parse_scan_arguments(Context& cx, std::span<const Bytes> argv, ScanExtra extra,
                           ScanArguments* arguments);
 void reply_scan_cursor(Context& cx, uint64_t cursor);  // the reply's head; an array follows

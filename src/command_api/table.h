@@ -14,7 +14,7 @@ namespace cobnut {
 
 struct CommandFamily {
   const std::span<const CommandSpec>* rows;
-  Type type = Type::kEnd;  // of the values that its commands use; kEnd: any, or none
+  Type type = Type::kEnd;  // the value type of its commands; kEnd: any, or none
 };
 
 class CommandTable {
@@ -22,11 +22,11 @@ class CommandTable {
   explicit CommandTable(std::span<const CommandFamily> families);
 
   // rename-command: from now on clients write `to`; an empty one disables the command. The row
-  // keeps its name, which COMMAND, errors and statistics show, as on Redis. Before the first
-  // client.
+  // keeps its name, which COMMAND, errors and statistics show, as on Redis. REQUIRES: no client has
+  // connected yet.
   Status rename(Bytes from, Bytes to);
 
-  // The row of a top-level command, any case; nullptr: unknown.
+  // Finds a top-level command, ignoring case. Returns nullptr if it is unknown.
   const CommandSpec* find(Bytes name) const;
   // The same for a name in a log or from another server, which may be the one before
   // rename-command. If both fit, the original name wins.
@@ -36,7 +36,7 @@ class CommandTable {
   // The row that runs for these arguments: a subcommand's where the command is a container. For an
   // unknown subcommand the container's row (its run is null).
   const CommandSpec* resolve(std::span<const Bytes> argv) const;
-  // The row of a subcommand, any case; the container's own row: unknown.
+  // Finds a subcommand, ignoring case. Returns the container's row if it is unknown.
   static const CommandSpec* subcommand(const CommandSpec& container, Bytes name);
   // Top-level rows, in the order of their names.
   std::span<const CommandSpec* const> all() const { return sorted_; }
@@ -59,9 +59,9 @@ class CommandTable {
     Packed name;
     const CommandSpec* spec = nullptr;
   };
-  static constexpr size_t kBuckets = 1024;  // about 250 names: a second step is rare
+  static constexpr size_t kBuckets = 1024;  // about 250 names: collisions are rare
   void add(Bytes name, const CommandSpec* spec);
-  Bytes called(const CommandSpec* spec) const;  // what clients write
+  Bytes called(const CommandSpec* spec) const;  // after rename-command
   const CommandSpec* probe(Bytes name, const Packed& packed, size_t at) const;  // from bucket `at`
 
   std::vector<CommandSpec> rows_;  // never grows after construction

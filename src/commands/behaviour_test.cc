@@ -32,7 +32,7 @@ TEST_CASE("time passes") {
 }
 
 // Every command that looks at two keys must survive that the look at one removes it.
-TEST_CASE("due keys of commands with two keys") {
+TEST_CASE("expired keys of commands with two keys") {
   for (const char* request : {"rename a b", "renamenx a b", "copy a b replace", "copy a b",
                               "lcs a b", "lcs b a", "rename b a", "msetnx a 1 b 2", "mget a b a"}) {
     for (const char* expiring : {"a", "b", "a b"}) {
@@ -50,7 +50,7 @@ TEST_CASE("due keys of commands with two keys") {
         for (const std::string& key : split_line(expiring))
           server.run(tagged("pexpire " + key + " 5"));
         server.now_ms += 10;
-        TestServer fresh;  // where the due keys never were
+        TestServer fresh;  // where the expired keys never were
         fresh.run(tagged("mset a left b right"));
         for (const std::string& key : split_line(expiring)) fresh.run(tagged("del " + key));
         CHECK_EQ(server.run(tagged(request)), fresh.run(tagged(request)));
@@ -151,7 +151,7 @@ TEST_CASE("SCAN and KEYS over all shards") {
   }
 }
 
-TEST_CASE("RANDOMKEY finds every key and no due one") {
+TEST_CASE("RANDOMKEY finds every key and no expired one") {
   TestServer server;
   for (int i = 0; i < 20; ++i) server.run({"set", "key:" + std::to_string(i), "v"});
   for (int i = 0; i < 500; ++i) server.run({"set", "due:" + std::to_string(i), "v", "px", "5"});

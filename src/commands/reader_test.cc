@@ -53,7 +53,7 @@ struct Shared {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(Shared, "reader: a due key needs its shard alone, and the try leaves no trace") {
+TEST_CASE_FIXTURE(Shared, "reader: an expired key needs an exclusive lock, and leaves no trace") {
   set_up({"set a 1", "set due 2 px 100"});
   node.now_ms += 100;
   CHECK_EQ(reader.run("pttl due"), ":0");
@@ -68,7 +68,7 @@ TEST_CASE_FIXTURE(Shared, "reader: a due key needs its shard alone, and the try 
   CHECK_EQ(reader.run("mget a none due"), R"(["1", nil, nil])");
 }
 
-TEST_CASE_FIXTURE(Shared, "reader: a due key that a replica keeps is left to a holder each time") {
+TEST_CASE_FIXTURE(Shared, "reader: a replica's expired key always needs an exclusive lock") {
   set_up({"set due v px 100"});
   shard_of("due").keyspace.leave_expiry_to_master(true);
   node.now_ms += 101;
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(Shared, "reader: a due key that a replica keeps is left to a h
   CHECK_EQ(node.run("dbsize"), ":1");
 }
 
-TEST_CASE_FIXTURE(Shared, "reader: a due member needs its shard alone") {
+TEST_CASE_FIXTURE(Shared, "reader: an expired member needs an exclusive lock") {
   set_up({"hset h a 1 b 2", "hpexpire h 100 fields 1 a", "sadd s a b", "spexpire s 100 members 1 a",
           "zadd z 1 a 2 b", "zpexpire z 100 members 1 a"});
   const char* const requests[] = {"hlen h", "scard s", "zcard z"};

@@ -85,8 +85,7 @@ class Twin {
       REQUIRE_MESSAGE(applied.ok(), applied.error());
     });
   }
-  // Nothing is due for a replica, so it is compared with what is there, and not with what clients
-  // see.
+  // A replica ignores expiry, so it is compared with what is there, and not with what clients see.
   int64_t time_to_compare(int64_t now_ms) const { return reads_ == Reads::kAsReplica ? 0 : now_ms; }
   TestServer server;
 
@@ -127,7 +126,7 @@ class Twin {
 class TwinTest {
  public:
   explicit TwinTest(uint64_t seed) : seed_(seed), generator_(server_, seed) {
-    // The replica first: to look at a key removes it if it is due, but not for a replica.
+    // The replica first: to look at a key removes it if it has expired, but not for a replica.
     for (const auto reads :
          {Twin::Reads::kAsReplica, Twin::Reads::kAsStart, Twin::Reads::kAsClient})
       twins_.emplace_back(reads);
@@ -287,9 +286,9 @@ class TwinTest {
                                             << "\n  and not " << wanted);
     }
   }
-  // After all that is due has gone, with the keys that no record named.
+  // After all that has expired has gone, with the keys that no record named.
   void compare_all() {
-    if (has_maps_) server_.run_background();  // the sorting walk sets timers
+    if (has_maps_) server_.run_background();  // the walk that assigns keys to maps sets timers
     server_.now_ms += 10'000;
     server_.run_background();
     replay();

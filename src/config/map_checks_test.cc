@@ -39,7 +39,7 @@ TEST_CASE("a map needs its database, and a maxmemory for a share of it") {
   CHECK(check_maps(options).error() == "a server has at most 31 maps");
 }
 
-TEST_CASE("doubts about maps") {
+TEST_CASE("warnings about maps") {
   CHECK(warnings_in("map a* ttl 1 ttl-on write max-size 5 eviction lru").empty());
   CHECK(warnings_in("map a* ttl-on write").ends_with("no effect without a ttl"));
   CHECK(warnings_in("map a* max-size 5").ends_with("set eviction"));

@@ -50,7 +50,7 @@ Status check_maps(const Options& options);
 // What is allowed, but may not do what the operator expects. Each is a sentence for the log.
 // They include tier_warnings().
 std::vector<std::string> map_warnings(const Options& options);
-// The same for a change of the definitions, beside the doubts that `after` has by itself.
+// The same for a change of the definitions, beside the warnings that `after` has by itself.
 std::vector<std::string> map_change_warnings(std::span<const MapDefinition> before,
                                              std::span<const MapDefinition> after);
 // The same for a text that set_map_field() has accepted; empty: there is none.

@@ -121,7 +121,7 @@ TEST_CASE("a map that does not fit the other options is told with the line that 
   CHECK(maps_of_conf("map a* max-size 5%\nmap a* max-size 5") == "a*(max-size 5)");
 }
 
-TEST_CASE("doubts about maps are notes") {
+TEST_CASE("warnings about maps are notes") {
   auto line = parse_command_line(std::vector{"--map", "${APP}:* ttl-on write"});
   REQUIRE(line.ok());
   REQUIRE(line->notes.size() == 2);

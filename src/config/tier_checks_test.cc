@@ -30,7 +30,7 @@ TEST_CASE("the options of the tier need each other") {
   CHECK(problem(sized + "32mb\ntier-segment-size 256kb").empty());
 }
 
-TEST_CASE("doubts about the tier") {
+TEST_CASE("warnings about the tier") {
   const auto warnings = [](const std::string& conf) {
     return join(tier_warnings(tier_reading("tier-dir d\ntier-size 10gb\n" + conf).options), "\n");
   };

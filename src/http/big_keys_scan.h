@@ -50,7 +50,7 @@ class BigKeysScan {
 
   // Where it goes on.
   size_t shard_ = 0;
-  std::optional<SlicedWalk> walk_;  // of that shard, once it was entered
+  std::optional<SlicedWalk> walk_;  // of that shard, once it was locked
 
   // The keys of a slice. They are counted after the shard is unlocked.
   std::string names_;

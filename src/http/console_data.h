@@ -1,5 +1,5 @@
-// The JSON that the console asks for. Keys, words and names of users pass through Json, which makes
-// any bytes a text. Owner: the thread of the HTTP port.
+// The JSON that the console asks for. Keys, arguments and names of users pass through Json, which
+// makes any bytes a text. Owner: the thread of the HTTP port.
 #pragma once
 
 #include <cstdint>

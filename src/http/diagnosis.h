@@ -1,4 +1,4 @@
-// The first words of the console: the worst problem of the server, and what to do about it. Any
+// The headline of the console: the worst problem of the server, and what to do about it. Any
 // thread, no state.
 #pragma once
 

@@ -18,7 +18,7 @@ SampleHistory history_with(const std::map<std::string_view, float>& rates) {
   return history;
 }
 
-TEST_CASE("verdict: the worst problem is named") {
+TEST_CASE("diagnosis: the worst problem is named") {
   ServerStats stats;
   const SampleHistory history = history_with({{"rejected_connections", 1}});
   CHECK(diagnose({stats, SampleHistory()}).finding == "Healthy.");
@@ -37,7 +37,7 @@ TEST_CASE("verdict: the worst problem is named") {
   CHECK(diagnose({stats, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
-TEST_CASE("verdict: the states of the tier") {
+TEST_CASE("diagnosis: the states of the tier") {
   ServerStats stats;
   const auto finding_in = [&](TierState state) {
     stats.tier.state = state;
@@ -61,7 +61,7 @@ TEST_CASE("verdict: the states of the tier") {
   CHECK(finding_in(TierState::kOk) == "The log cannot be compacted, so it grows.");
 }
 
-TEST_CASE("verdict: the memory is not full while a map makes room") {
+TEST_CASE("diagnosis: the memory is not full while a map makes room") {
   ServerStats stats;
   stats.maxmemory = stats.keyspace_bytes = 1000;
   stats.maxmemory_policy = "noeviction";
@@ -71,7 +71,7 @@ TEST_CASE("verdict: the memory is not full while a map makes room") {
   CHECK(diagnose({stats, SampleHistory()}).finding == "The memory is full.");
 }
 
-TEST_CASE("verdict: a node tells of its stores") {
+TEST_CASE("diagnosis: a node tells of its stores") {
   ServerStats stats;
   stats.maps = {{.name = "user:*", .store = StoreStats{}}};
   CHECK(diagnose({stats, SampleHistory()}).finding == "Healthy.");
@@ -81,7 +81,7 @@ TEST_CASE("verdict: a node tells of its stores") {
   CHECK(diagnose({stats, SampleHistory()}).finding == "A store is away.");
 }
 
-TEST_CASE("verdict: a node tells of its backups") {
+TEST_CASE("diagnosis: a node tells of its backups") {
   ServerStats stats;
   ClusterView cluster;
   cluster.is_down = false;
@@ -99,7 +99,7 @@ TEST_CASE("verdict: a node tells of its backups") {
   CHECK(finding(1) == "This node waits for others before it takes over.");
 }
 
-TEST_CASE("verdict: more memory is advised only if evicted keys come back") {
+TEST_CASE("diagnosis: more memory is advised only if evicted keys come back") {
   const ServerStats stats;
   const auto advice = [&](float evicted, float returned) {
     const SampleHistory history = history_with(

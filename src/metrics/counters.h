@@ -27,7 +27,7 @@ class Counter {
 };
 
 // What a loop has read in shards that it shared (keyspace/read_context.h). A shard counts the other
-// reads itself, so each figure is a sum over loops and shards.
+// reads itself, so each metric is a sum over loops and shards.
 struct ReaderCounters {
   static constexpr size_t kMaps = 32;
   struct OfMap {

@@ -1,4 +1,4 @@
-// The table of a map's figures. The map's line in INFO, its series in /metrics and its data for the
+// The table of a map's metrics. The map's line in INFO, its series in /metrics and its data for the
 // console are made from these rows. Any thread, no state.
 #pragma once
 
@@ -14,7 +14,7 @@ namespace cobnut {
 struct MapMetric {
   const char* name;  // /metrics puts `cobnut_map_` before it, and `_total` after a counter
   MetricKind kind;
-  std::optional<uint64_t> (*get)(const MapStats&);  // nothing: this map has no such figure
+  std::optional<uint64_t> (*get)(const MapStats&);  // nothing: this map has no such metric
   const char* doc;
 };
 

@@ -12,7 +12,7 @@ std::string maps_section(const ServerStats& stats) {
   return info_text(stats, info_sections(sections));
 }
 
-TEST_CASE("map figures: INFO and /metrics have each figure of each map") {
+TEST_CASE("map metrics: INFO and /metrics have each metric of each map") {
   ServerStats stats;
   CHECK(maps_section(stats) == "# Maps\r\nmaps:0\r\nmaps_digest:\r\nmaps_differ_from_master:0\r\n");
   CHECK(prometheus_text(stats, {}).find("cobnut_map_") == std::string::npos);
@@ -31,7 +31,7 @@ TEST_CASE("map figures: INFO and /metrics have each figure of each map") {
                   "cobnut_map_hits_total{map=\"page:*\"} 5\n") != std::string::npos);
 }
 
-TEST_CASE("map figures: a name is never syntax") {
+TEST_CASE("map metrics: a name is never syntax") {
   ServerStats stats;
   stats.maps = {{.name = "a,b=\"% \r\n\u2028*"}, {.name = "\n*"}, {.name = "\\n*"}};
   CHECK(maps_section(stats).find("map0:name=a%2Cb%3D%22%25%20%0D%0A%E2%80%A8*,keys=0,") !=

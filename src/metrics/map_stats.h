@@ -1,6 +1,6 @@
 // What MAP.STATS, INFO, /metrics and the console tell of one map on this node.
 //
-// A new figure is a field here and a row in metrics/map_metrics.cc. If only some maps have it, the
+// A new metric is a field here and a row in metrics/map_metrics.cc. If only some maps have it, the
 // field is a std::optional.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Events a second, over the last 1.6 seconds: INFO's instantaneous_ figures. Fed by one loop's
+// Events a second, over the last 1.6 seconds: INFO's instantaneous_ metrics. Fed by one loop's
 // timer with the totals that the counters show; read by any thread.
 #pragma once
 

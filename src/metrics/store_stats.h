@@ -15,7 +15,7 @@ struct FollowStats {
 };
 
 struct StoreStats {
-  bool is_up = true;        // its last question or batch has worked
+  bool is_up = true;        // its last query or batch has worked
   bool is_fenced = false;   // another server writes under its name, so this one has stopped
   bool is_filling = false;  // MAP.LOAD
   std::string last_error;

@@ -1,5 +1,5 @@
 // What INFO, /metrics and the console tell of cold values. tier_metrics.cc and map_metrics.cc
-// explain each figure.
+// explain each metric.
 #pragma once
 
 #include <array>

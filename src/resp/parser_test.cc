@@ -244,7 +244,7 @@ TEST_CASE("wanted") {
   CHECK(parser.wanted() == 16 + (512ull << 20) + 2);
 }
 
-TEST_CASE("a long word lies where it was placed, the request goes on without it") {
+TEST_CASE("a big argument lies where it was placed, the request goes on without it") {
   const std::string arg(RequestParser::kBigArg, 'x');
   const std::string size = std::to_string(arg.size());
   RequestParser parser;
@@ -281,7 +281,7 @@ TEST_CASE("a long word lies where it was placed, the request goes on without it"
   CHECK(parser.argv()[0] == "PING");
 }
 
-TEST_CASE("an error behind a placed word is one, and ends what was kept") {
+TEST_CASE("an error behind a placed argument is one, and ends what was kept") {
   const std::string arg(RequestParser::kBigArg, 'x');
   RequestParser parser;
   Arena arena;
@@ -302,19 +302,19 @@ TEST_CASE("speed") {
   RequestParser parser;
   const ParserLimits limits;
   Arena arena;
-  size_t argv = 0;
+  size_t argc = 0;
   const auto start = std::chrono::steady_clock::now();
   constexpr int kTurns = 200;
   for (int turn = 0; turn < kTurns; turn++) {
     Bytes rest = stream;
     while (!rest.empty()) {
       if (parser.next(rest, limits, arena) != Outcome::kRequest) break;
-      argv += parser.argv().size();
+      argc += parser.argv().size();
       rest.remove_prefix(parser.consumed());
     }
     arena.reset();
   }
   const std::chrono::duration<double, std::nano> took = std::chrono::steady_clock::now() - start;
-  CHECK(argv == 2000 * kTurns);
+  CHECK(argc == 2000 * kTurns);
   MESSAGE("ns a pipelined GET: " << took.count() / (1000 * kTurns));
 }

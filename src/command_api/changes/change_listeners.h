@@ -1,7 +1,7 @@
-// Who wants to know what commands change: the AOF, keyspace notifications, client tracking
-// and search indexes. command_api/changes/effects.h says what they get.
+// These listen to what commands change: the AOF, keyspace notifications, client tracking and search
+// indexes. command_api/changes/effects.h says what they get.
 //
-// The list changes only while all shards are held, or before the loops start. So a reader gets all
+// The list changes only while all shards are held, or before the loops start. So a listener gets all
 // changes from one moment on, and a thread that holds a shard may read the list without a lock.
 #pragma once
 
@@ -25,31 +25,31 @@ class ChangeListener {
 
 class ChangeListeners {
  public:
-  // Any thread. While nobody listens, this look is all that the changes cost.
-  bool any() const { return count_.load(std::memory_order_relaxed) != 0; }
+  // Any thread. While nobody listens, this load is the only cost of a change.
+  bool any() const { return active_count_.load(std::memory_order_relaxed) != 0; }
 
   // REQUIRES: a shard is held.
   bool want_records() const {
-    for (const ChangeListener* reader : readers_) {
-      if (reader->wants_records()) return true;
+    for (const ChangeListener* listener : listeners_) {
+      if (listener->wants_records()) return true;
     }
     return false;
   }
-  // The log, which wants records, is told before the readers that tell clients of the changes.
+  // The log, which wants records, is told before the listeners that tell clients of the changes.
   void on_changes(const Effects& effects, bool records) const {
-    for (ChangeListener* reader : readers_) {
-      if (reader->wants_records() == records) reader->on_changes(effects);
+    for (ChangeListener* listener : listeners_) {
+      if (listener->wants_records() == records) listener->on_changes(effects);
     }
     if (records && indexer_ != nullptr) indexer_->on_changes(effects);
   }
 
   // REQUIRES: all shards are held, or no loop runs.
-  void add(ChangeListener& reader) {
-    attach(reader);
+  void add(ChangeListener& listener) {
+    attach(listener);
     listen();
   }
-  void remove(ChangeListener& reader) {
-    std::erase(readers_, &reader);
+  void remove(ChangeListener& listener) {
+    std::erase(listeners_, &listener);
     stop_listening();
   }
 
@@ -60,17 +60,18 @@ class ChangeListeners {
     indexer_ = indexer;
   }
 
-  // A reader that listens at times. It stays in the list, and may get changes at any time.
+  // Adds a listener that turns itself on and off with listen() and stop_listening(). It stays in
+  // the list, and may get changes at any time.
   // REQUIRES: as add().
-  void attach(ChangeListener& reader) { readers_.push_back(&reader); }
-  // Any thread. What changes in a shard after this thread has held it reaches the readers: so a
+  void attach(ChangeListener& listener) { listeners_.push_back(&listener); }
+  // Any thread. What changes in a shard after this thread has held it reaches the listeners: so a
   // client that reads a key misses no later change.
-  void listen() { count_.fetch_add(1, std::memory_order_relaxed); }
-  void stop_listening() { count_.fetch_sub(1, std::memory_order_relaxed); }
+  void listen() { active_count_.fetch_add(1, std::memory_order_relaxed); }
+  void stop_listening() { active_count_.fetch_sub(1, std::memory_order_relaxed); }
 
  private:
-  std::vector<ChangeListener*> readers_;
-  std::atomic<size_t> count_{0};  // that listen
+  std::vector<ChangeListener*> listeners_;
+  std::atomic<size_t> active_count_{0};
   ChangeListener* indexer_ = nullptr;
 };
 

@@ -50,16 +50,16 @@ Bytes removal_command(Event event) {
 
 // -- the shards
 
-void Effects::begin(const ChangeListeners& readers) {
-  ASSERT(readers_ == nullptr);
-  readers_ = &readers;
+void Effects::begin(const ChangeListeners& listeners) {
+  ASSERT(listeners_ == nullptr);
+  listeners_ = &listeners;
   weaker_replies_.clear();
 }
 
 // All shards have the same, so the first one tells.
 void Effects::take_settings(const Shard& shard) {
   const MapTable& maps = shard.keyspace.map_table();
-  with_records_ = readers_->want_records();
+  with_records_ = listeners_->want_records();
   has_weaker_maps_ = maps.sets().weaker != 0;
   restarts_ttls_ = maps.sets().ttl_on_write != 0;
   log_lacks_keys_ = maps.sets().unlogged != 0 || !maps.refilled().empty();
@@ -76,26 +76,26 @@ void Effects::attach_reader(const Shard& shard) {
   shared_.push_back(&shard);
 }
 
-// A shard that is held alone comes first, since only that has the time of the changes.
+// A shard that is locked exclusively comes first, since only that has the time of the changes.
 const Shard& Effects::first_shard() const {
   return attached_.empty() ? *shared_.front() : *attached_.front();
 }
 
-void Effects::begin(const ChangeListeners& readers, std::span<Shard* const> shards) {
+void Effects::begin(const ChangeListeners& listeners, std::span<Shard* const> shards) {
   for (Shard* shard : shards) permit_.add(shard->keyspace);
-  if (!readers.any()) return;
-  begin(readers);
+  if (!listeners.any()) return;
+  begin(listeners);
   for (Shard* shard : shards) attach(*shard);
 }
 
 AwaitedPositions Effects::finish_records() {
   permit_.end();
-  if (readers_ == nullptr) return {};
+  if (listeners_ == nullptr) return {};
   write_removed();
   if (!checkpoint_.empty()) records_.text() += checkpoint_;
   records_.seal();
   for (Shard* shard : attached_) shard->keyspace.set_recorder(nullptr);
-  if (!records().empty() || !changes_.empty()) readers_->on_changes(*this, true);
+  if (!records().empty() || !changes_.empty()) listeners_->on_changes(*this, true);
   AwaitedPositions needs;
   for (const Shard* shard : attached_) needs.raise(shard->log_needs);
   for (const Shard* shard : shared_) needs.raise(shard->log_needs);
@@ -103,9 +103,9 @@ AwaitedPositions Effects::finish_records() {
 }
 
 void Effects::notify_clients() {
-  if (readers_ == nullptr) return;
+  if (listeners_ == nullptr) return;
   for (const auto& [mailbox, message] : messages_) mailbox->post(message);
-  if (!changes_.empty() || !reads_.empty()) readers_->on_changes(*this, false);
+  if (!changes_.empty() || !reads_.empty()) listeners_->on_changes(*this, false);
   clear();
 }
 
@@ -115,7 +115,7 @@ void Effects::clear() {
   keyless_format_ = 0;
   outbox_puts_.clear();
   moved_in_.clear();
-  readers_ = nullptr;
+  listeners_ = nullptr;
   attached_.clear();
   shared_.clear();
   changes_.clear();
@@ -196,7 +196,7 @@ void Effects::write_expired(const Mutation& mutation) {
   }
   // Members that a command removes before it changes their key go together with the change.
   const bool of_command = in_command_ && !mutation.members.empty();
-  joins_ = joins || of_command || transactions_ > 0;
+  joins_ = joins || of_command || transaction_depth_ > 0;
 }
 
 // Beside commands, only expiry changes something: it removes a key after its last member.
@@ -206,7 +206,7 @@ void Effects::write_removed() {
     if (is_by_server(change.event)) continue;
     ASSERT(change.kind == Mutation::Kind::kRemoved && !change.is_whole());
     write_gone(change.db, change.key, kUnlink);
-    joins_ = transactions_ > 0;
+    joins_ = transaction_depth_ > 0;
   }
 }
 
@@ -222,7 +222,7 @@ void Effects::end_command(Context& cx, Args args) {
   made_.reset();
   whole_.reset();
   in_command_ = false;
-  if (transactions_ == 0) joins_ = false;
+  if (transaction_depth_ == 0) joins_ = false;
 }
 
 // The keys whose change is not written yet, each once. True: whole databases have changed, too.
@@ -370,7 +370,7 @@ void Effects::write_outbox(std::span<const Bytes> argv, const Key* put) {
   has_outbox_records_ = true;
   append_record(records_.text(),
                 {.flags = joins_ ? uint8_t{Record::kJoined} : uint8_t{0}, .argv = argv});
-  joins_ = in_command_ || transactions_ > 0;
+  joins_ = in_command_ || transaction_depth_ > 0;
 }
 
 void Effects::write_checkpoint(const ReplicationCheckpoint& checkpoint) {
@@ -396,7 +396,7 @@ void Effects::append(Record record, Subject subject) {
     has_unlogged_ |= record.is_unlogged;
   }
   logs_map_ttl_ |= record.has_map_ttl && !record.is_unlogged;
-  record.is_log_only = is_log_only_;
+  record.is_log_only = next_is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;
   ASSERT(subject.entry != nullptr || !record.is_whole());  // A1

@@ -1,23 +1,21 @@
-// What the thread that holds some shards has changed there: which keys, and the records that repeat
-// the changes elsewhere (record.h).
+// Collects what a thread changes while it holds some shards: the changed keys, and the records that
+// replay the changes elsewhere (record.h).
 //
 // While somebody listens (change_listeners.h), a thread that locks shards calls begin() and
-// attach() before anything changes. It calls finish(), which gives all to the readers, before it
-// unlocks the first of these shards (I19). So changes reach the readers in the order in which
-// clients see them. Without a reader none of this happens, and nothing is recorded.
+// attach() before anything changes. It calls finish(), which passes everything to the listeners,
+// before it unlocks the first of these shards (I19). So changes reach the listeners in the order in
+// which clients see them. Without a listener none of this happens, and nothing is recorded.
 //
-// How a command is written, in this order:
+// The first rule that applies decides how a command is recorded:
 //
-//   1. A key that is gone: DEL, or the command's own arguments if they are short (LPOP of the last
-//      element). What expires or is evicted is written at once, also while a command only reads, as
-//      UNLINK.
-//   2. Arguments that the command has handed over by write(), since its outcome is not in the
-//      request: SPOP as SREM.
-//   3. After an error the whole value, since nobody knows how far the command came.
-//   4. What CommandSpec::record writes: SET EX as SET PXAT.
-//   5. A command that names one key, and changed only that: its own arguments. The same for one
-//      that has flushed or exchanged databases. If it has flushed all of them: FLUSHALL.
-//   6. All others: the whole value of each changed key.
+//   1. A removed key is recorded as DEL, or as the command itself if that is short (LPOP of the
+//      last element). An expired or evicted key is recorded at once as UNLINK, also during a read.
+//   2. The command has called write(), since the request does not show its outcome: SPOP as SREM.
+//   3. After an error the whole value is recorded, since the command may have stopped halfway.
+//   4. CommandSpec::record writes the record: SET EX as SET PXAT.
+//   5. A command that names one key and changed only that is recorded verbatim. So is one that has
+//      flushed or swapped databases. A flush of all databases is recorded as FLUSHALL.
+//   6. Otherwise the whole value of each changed key is recorded.
 //
 // RENAME, RENAMENX and MOVE have a record of their own, with other rules (effects_renames.cc).
 //
@@ -26,17 +24,16 @@
 // records of a map without persistence are marked, and the log leaves them out. While the log may
 // lack a key (MapTable::refilled()), it gets the whole value instead of the arguments.
 //
-// What holds for every record: replayed at now_ms() on the same value, it gives the same value,
-// whatever other keys there are, whatever the options say, and however random the command was. So a
-// command that is random, or looks at the clock or at options, needs 2 or 4. Rows with several keys
-// are right by 6.
+// Every record is deterministic: replayed at now_ms() on the same value, it gives the same result,
+// regardless of other keys and of options. So a command that is random, or reads the clock or
+// options, needs rule 2 or 4. Rule 6 covers commands with several keys.
 //
-// The same holds if it is replayed at a time at which nothing is due, as a replica does: it waits
-// for its master to remove what expires. So a command meets no member that has expired:
+// This is also true if the replay ignores expiry, as a replica does, which waits for its master to
+// remove what expires. So a command meets no member that has expired:
 // Keyspace::edit() removes those first, and their record stands before that of the command.
 //
-// HDEL, SREM and ZREM are replayed as if no member were due. They also stand for members that have
-// expired, which these commands otherwise leave to the keyspace.
+// HDEL, SREM and ZREM are replayed as if no member had expired. They also stand for members that
+// have expired, which these commands otherwise leave to the keyspace.
 //
 // Owner: the thread that holds the shards.
 #pragma once
@@ -79,16 +76,15 @@ class Effects final : public MutationListener {
   Effects(const Effects&) = delete;
   Effects& operator=(const Effects&) = delete;
 
-  // -- for readers
+  // -- for listeners
   struct Change {
     Mutation::Kind kind;
     Event event;
     bool made;  // there was no such key before
     uint16_t db;
     Key key;
-    uint64_t by = 0;  // the client whose command did it; 0: none, it has expired or was evicted
-    // Not of one key, but of whole databases: `db` was flushed, or all were, or `db` and `other_db`
-    // have changed places.
+    uint64_t by = 0;  // the id of the client; 0: the key has expired or was evicted
+    // A change to whole databases: `db` was flushed, all were, or `db` and `other_db` were swapped.
     enum class Whole : uint8_t { kNo, kFlushed, kAllFlushed, kSwapped };
     Whole whole = Whole::kNo;
     uint16_t other_db = 0;
@@ -98,7 +94,7 @@ class Effects final : public MutationListener {
     bool is_whole() const { return whole != Whole::kNo; }
   };
   struct Read {
-    size_t changes_before;  // how many changes came before it
+    size_t changes_before;
     uint64_t client;
     Key key;
   };
@@ -109,22 +105,22 @@ class Effects final : public MutationListener {
     Key key;
   };
   std::span<const Moved> moved_in() const { return moved_in_; }
-  // Both in the order in which they happened.
+  // Changes and reads are in the order in which they happened.
   std::span<const Change> changes() const { return changes_; }
-  std::span<const Change> changes_of_command() const {  // that has not ended yet
+  std::span<const Change> changes_of_command() const {  // the running command's
     return std::span(changes_).subspan(first_change_);
   }
-  std::span<const Read> reads() const { return reads_; }        // of tracked clients
+  std::span<const Read> reads() const { return reads_; }        // for CLIENT TRACKING
   Bytes records() const { return records_.records(); }          // one after another
-  Bytes checkpoint() const { return checkpoint_; }              // the last of them, if it is one
+  Bytes checkpoint() const { return checkpoint_; }              // the last record, if it is one
   bool ignores_expiry() const { return ignores_expiry_; }       // see set_ignores_expiry()
-  int64_t now_ms() const;                                       // when all this happened: Unix time
-  std::span<Shard* const> shards() const { return attached_; }  // those that are held alone
-  // Those that other threads may be reading too. Nothing has changed there.
+  int64_t now_ms() const;                                       // Unix time of the changes
+  std::span<Shard* const> shards() const { return attached_; }  // locked exclusively
+  // These shards have a shared lock, so nothing has changed in them.
   std::span<const Shard* const> shared_shards() const { return shared_; }
-  const RecordBuffer& buffer() const { return records_; }  // that holds records()
-  const MapTable& maps() const;                            // REQUIRES: there is such a shard
-  bool has_unlogged() const { return has_unlogged_; }      // Record::is_unlogged
+  const RecordBuffer& buffer() const { return records_; }
+  const MapTable& maps() const;                        // REQUIRES: a shard is attached
+  bool has_unlogged() const { return has_unlogged_; }  // Record::is_unlogged
   bool has_outbox_records() const { return has_outbox_records_; }
   // The log format that the records of side data without a key need; 0: there are none.
   uint16_t keyless_format() const { return keyless_format_; }
@@ -134,32 +130,32 @@ class Effects final : public MutationListener {
   bool logs_map_ttl() const { return logs_map_ttl_; }  // the log gets a Record::has_map_ttl
 
   // -- for the thread that holds shards
-  void begin(const ChangeListeners& readers);
+  void begin(const ChangeListeners& listeners);
   void attach(Shard& shard);
   // In place of attach(), for a shard that is shared with other readers. Nothing is written there.
   void attach_reader(const Shard& shard);
   // begin() and attach(), if somebody listens.
-  void begin(const ChangeListeners& readers, std::span<Shard* const> shards);
-  // Without begin() it does nothing. Returns what a reply depends on that shows something of these
-  // shards.
+  void begin(const ChangeListeners& listeners, std::span<Shard* const> shards);
+  // Passes the changes to the listeners. Returns the positions that a reply must wait for if it
+  // shows data of these shards. Without begin() it does nothing.
   AwaitedPositions finish() {
     const AwaitedPositions needs = finish_records();
     notify_clients();
     return needs;
   }
-  // Its two steps: the log gets the records, then clients are told of the changes.
+  // finish() has two steps: the log gets the records, then clients are told of the changes.
   AwaitedPositions finish_records();
   void notify_clients();
-  // A message that shows changes: finish() posts it when the log has them.
+  // Delays a message that reveals changes until finish() has given them to the log.
   void post_later(Mailbox& mailbox, Message* message) { messages_.emplace_back(&mailbox, message); }
-  Effects* if_begun() { return readers_ != nullptr ? this : nullptr; }
+  Effects* if_begun() { return listeners_ != nullptr ? this : nullptr; }
 
   // -- for the executor
   void begin_command(uint64_t client) {
     client_ = client;
     in_command_ = true;
   }
-  // After the function of a command: writes the records of what it has changed.
+  // Records the changes of a command, after its function has returned.
   void end_command(Context& cx, Args args);
   // The same after keys or members have expired between two commands.
   void end_expiry() {
@@ -173,47 +169,46 @@ class Effects final : public MutationListener {
   void set_repeats_map_ttl(bool repeats) { repeats_map_ttl_ = repeats; }
   // A client that tracking.h follows has read the keys of this request.
   void note_read(uint64_t client, const Args& args);
-  // With has_weaker_maps(): a reply waits only for what the keys that were touched for it ask for.
+  // With has_weaker_maps(): a reply waits only as the maps of its request's keys require.
   // The second form ends a command. take_awaits() may be called until the next begin().
   void note_touched(Awaits awaits) { touched_ |= awaits; }
   void note_touched(const Request& request, Awaits awaits);
   Awaits take_awaits(const Request& request);
-  // What commands change from here on takes effect at once: EXEC, and scripts, which EXEC may run.
-  void begin_transaction() { transactions_++; }
-  void end_transaction() { joins_ &= --transactions_ > 0; }
+  // The records between these calls are replayed atomically. The calls nest: EXEC may run scripts.
+  void begin_transaction() { transaction_depth_++; }
+  void end_transaction() { joins_ &= --transaction_depth_ > 0; }
 
   // -- for commands and their rows: Keys::effects() has the object, or nullptr
   bool wants_records() const { return with_records_; }  // else the next functions do nothing
-  // A request that repeats the change of `key`, which is its argument `key_index`. Called after the
-  // change; as a lookup, it voids what was found before. Several calls for one key are several
-  // records.
+  // Records a command that repeats the change of `key`, which is argv[key_index]. Call it after the
+  // change. It looks the key up, which invalidates earlier Found handles. Each call adds a record.
   using Argv = std::initializer_list<Bytes>;
   void write(Keys& keys, const Key& key, std::span<const Bytes> argv, uint8_t key_index = 1);
   void write(Keys& keys, const Key& key, Argv argv, uint8_t key_index = 1) {
     write(keys, key, std::span(argv.begin(), argv.size()), key_index);
   }
-  // Arguments that make all of the value, whatever was there: SET. REQUIRES: the caller is a
+  // Records a command that replaces the whole value, such as SET. REQUIRES: the caller is a
   // CommandSpec::record, which runs once for each key.
   void write_whole(Keys& keys, const Key& key, Found found, Argv argv);
-  // The whole value of a key that is there.
+  // Records the whole value of an existing key.
   void write_value(Keys& keys, const Key& key, Found found);
   // A key of the selected database has given its value to another key. Called after the change.
   void write_rename(Keys& keys, const RenameContent& rename);
   // FUNCTION has changed the libraries. REQUIRES: I20, so that the records have the order of the
   // changes.
   void write_function(std::span<const Bytes> argv);
-  // A record that concerns no key and no database. REQUIRES: the same.
+  // Writes a record that concerns no key and no database. REQUIRES: the same.
   void write_without_key(std::span<const Bytes> argv, uint16_t log_format);
-  // A record of the outbox, whose argument 1 is its key. The log gets it, whatever the key's map
+  // Writes an outbox record, whose argument 1 is its key. The log gets it, whatever the key's map
   // says.
-  // `put`: that key, if the record makes an entry. Replies about the key depend on that.
+  // `put` is the key if the record creates an outbox entry, which replies about the key wait for.
   void write_outbox(std::span<const Bytes> argv, const Key* put = nullptr);
   // The number of the first change that has made an entry since begin(). It is `next` if none has.
   uint64_t first_outbox_number(uint64_t next) {
     if (outbox_puts_.empty()) first_outbox_number_ = next;
     return first_outbox_number_;
   }
-  // The reply to the request that runs now waits for a write-through, for at most so long.
+  // The reply to the request that runs now waits for a write-through, for at most `timeout_ms`.
   void add_ticket(std::shared_ptr<WriteTicket> ticket, int64_t timeout_ms) {
     tickets_.all.push_back(std::move(ticket));
     tickets_.timeout_ms = std::max(tickets_.timeout_ms, timeout_ms);
@@ -223,10 +218,10 @@ class Effects final : public MutationListener {
     int64_t timeout_ms = 0;
   };
   Tickets take_tickets() { return std::exchange(tickets_, {}); }
-  // The data are now those of this history at this offset. It goes into the log with all changes of
-  // these shards, so after a crash the log has both or neither.
+  // Records the replication id and offset that the data have reached. The record goes into the log
+  // with all changes of these shards, so after a crash the log has both or neither.
   void write_checkpoint(const ReplicationCheckpoint& checkpoint);
-  // All changes were made at a time at which nothing is due: those of a master, on its replica.
+  // Says that the changes ignored expiry, as they do when a replica applies its master's stream.
   void set_ignores_expiry() { ignores_expiry_ = true; }
   // All keys were read from the log again, so this change gets no record.
   void reloaded();
@@ -237,7 +232,7 @@ class Effects final : public MutationListener {
   void on_swap(int db_a, int db_b) override { note_whole(Change::Whole::kSwapped, db_a, db_b); }
 
  private:
-  using DbKey = std::pair<uint16_t, Bytes>;  // database and key
+  using DbKey = std::pair<uint16_t, Bytes>;
 
   const Shard& first_shard() const;
   void take_settings(const Shard& shard);
@@ -272,7 +267,7 @@ class Effects final : public MutationListener {
   uint8_t made_flag(const Key& key);
   void clear();
 
-  const ChangeListeners* readers_ = nullptr;
+  const ChangeListeners* listeners_ = nullptr;
   bool with_records_ = false;
   [[no_unique_address]] ChangePermit permit_;
   std::vector<Shard*> attached_;
@@ -298,18 +293,18 @@ class Effects final : public MutationListener {
   using WeakerReply = std::pair<const Request*, Awaits>;
   std::vector<WeakerReply> weaker_replies_;
 
-  // of the current command
+  // -- the current command
   uint64_t client_ = 0;
   size_t first_change_ = 0;
   std::vector<Change> changed_;    // each key once
   std::map<DbKey, bool> written_;  // keys that write() has dealt with, and whether they were gone
   std::optional<Position> made_;   // a key that no record has made yet
   std::optional<Position> whole_;  // the key of the last record with a whole value and its expiry
-  int transactions_ = 0;           // that have begun, one inside the other
-  bool joins_ = false;             // the next record belongs to the one before
+  int transaction_depth_ = 0;
+  bool joins_ = false;  // the next record gets Record::kJoined
   bool in_command_ = false;
-  bool is_log_only_ = false;  // the next record is
-  bool has_map_ttl_ = false;  // some change of it has, or unchanged_ may have keys
+  bool next_is_log_only_ = false;
+  bool has_map_ttl_ = false;  // a change has set a map's TTL, or unchanged_ may have keys
   bool repeats_map_ttl_ = false;
   // The keys of note_written(), until their changes are known.
   std::vector<std::pair<uint16_t, Key>> unchanged_;
@@ -317,12 +312,13 @@ class Effects final : public MutationListener {
   std::vector<Bytes> argv_;
 
   // The keys of changes_ are copies: the entry that a key was a view of may be gone.
-  static constexpr size_t kKeyBytes = 2048;  // of a usual batch
+  static constexpr size_t kKeyBytes = 2048;  // enough for a usual batch
   char first_keys_[kKeyBytes];
   std::pmr::monotonic_buffer_resource keys_{first_keys_, sizeof first_keys_};
 };
 
-// For rows, as CommandSpec::record: the whole value, SET with PXAT, PEXPIREAT or PERSIST.
+// These serve as CommandSpec::record. They record the whole value, SET with PXAT, PEXPIREAT or
+// PERSIST.
 void record_value(Context& cx, Args args, const Key& key, Found found);
 void record_string(Context& cx, Args args, const Key& key, Found found);
 void record_expiry(Context& cx, Args args, const Key& key, Found found);

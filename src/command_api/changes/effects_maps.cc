@@ -89,7 +89,7 @@ bool Effects::log_may_lack(int db, const Key& key) const {
 
 void Effects::note_touched(const Request& request, Awaits awaits) {
   touched_ |= awaits;
-  if (transactions_ > 0) return;
+  if (transaction_depth_ > 0) return;
   if (touched_ != kAwaitsBoth) weaker_replies_.emplace_back(&request, touched_);
   touched_ = kAwaitsNothing;
 }

@@ -47,11 +47,11 @@ void Effects::write_rename(Keys& keys, const RenameContent& rename) {
           .value = content});
   if (is_logged) return moved_in_.push_back({rename.to_db, to});
 
-  has_unlogged_ = is_log_only_ = true;
+  has_unlogged_ = next_is_log_only_ = true;
   write_gone(db, from, "DEL");
   const bool logs_target = maps().policy_of(rename.to_db, to.bytes).is_logged;
   if (logs_target) write_value_of(keys.at(to), rename.to_db, to, found);
-  is_log_only_ = false;
+  next_is_log_only_ = false;
   // write_for_maps() adds no TTL to a whole value, which replicas do not get here.
   if (!logs_target || !has_map_ttl_) return;
   const std::string expiry = to_text(found->expiry_ms());

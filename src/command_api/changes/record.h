@@ -1,5 +1,5 @@
 // A record says what has happened to one key, or to whole databases, so that it can be repeated
-// elsewhere. Only kRename concerns two keys. The AOF keeps records as they stand here.
+// elsewhere. Only kRename concerns two keys. The AOF stores records in this format.
 //
 //   u32  bytes of the record / 8
 //   u8   kind (low 4 bits) and flags (high 4 bits)
@@ -34,7 +34,7 @@ struct Record {
     kCommand = 1,
     kValue = 2,
     // Replicas get none of the kinds 3 to 8.
-    kCheckpoint = 3,  // which history of changes this is, and how far it has come
+    kCheckpoint = 3,  // the replication id and offset
     kCompaction = 4,  // the file `from` and all after it hold everything, with what `marks` names
     kPart = 5,        // some members of a value
     kMarks = 6,       // which records of an older file count
@@ -46,7 +46,7 @@ struct Record {
     kMade = 1,    // the key was absent before, or all of it was replaced
     kStays = 2,   // kValue: eviction spares the key
     kGone = 4,    // the key is absent afterwards
-    kJoined = 8,  // takes effect together with the record before it: of one command, or one EXEC
+    kJoined = 8,  // it is atomic with the previous record, as part of one command or EXEC
   };
   Kind kind = Kind::kCommand;
   uint8_t flags = 0;
@@ -56,13 +56,13 @@ struct Record {
   bool is_log_only = false;     // replicas get a kRename instead. REQUIRES: has_key()
   bool has_map_ttl = false;     // the expiry that it gives is a map's. REQUIRES: has_key()
   std::span<const Bytes> argv;  // kCommand: a request
-  Bytes key;                    // kValue and kPart, as all that follow
+  Bytes key;                    // this field and the next ones serve kValue and kPart
   int64_t expiry_ms = -1;
   static constexpr uint32_t kNoLastUse = UINT32_MAX;
   uint32_t last_use_s = 0;
   uint8_t frequency = 0;  // as OBJECT FREQ answers. Only with kNoLastUse
-  // Perhaps with some zero bytes after it. Of the kinds in record_content.h: their content, of
-  // kPart without what stands above.
+  // It may end with zero padding. For the kinds in record_content.h it is their encoded content.
+  // For kPart that excludes the fields above.
   Bytes value;
 
   uint32_t from = 0;   // kCompaction
@@ -81,8 +81,8 @@ struct Record {
 };
 
 void append_record(std::string& to, const Record& record);
-// Its two halves, for a caller that appends more of the value in between. The first returns where
-// the record begins.
+// These are the two halves of append_record(), for a caller that appends more of the value in
+// between. The first returns where the record begins.
 size_t begin_record(std::string& to, const Record& record);
 void end_record(std::string& to, size_t begin);
 

@@ -1,4 +1,4 @@
-// How numbers and texts stand in a record (record.h), for what writes and reads them.
+// Encodes and decodes the numbers and strings of a record (record.h).
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,8 @@ inline void append_text(std::string& to, Bytes text) {
   to.append(text);
 }
 
-// What is left of a record. Once something is missing, all that follows is empty.
+// Consumes the bytes of a record. A read past the end sets `failed`, and later reads return
+// nothing.
 struct Reader {
   Bytes bytes;
   bool failed = false;

@@ -1,8 +1,8 @@
-// What the rarer kinds of records hold (record.h). Each struct lists its fields in the order in
-// which they stand. Texts are views of the record.
+// The contents of the rarer kinds of records (record.h). Each struct lists its fields in their
+// stored order. Texts are views of the record.
 //
-// A checkpoint says: the data are now those of this history at this offset, and this database is
-// selected there. Replication goes on from it after a restart.
+// A checkpoint stores the replication id and offset that the data have reached, and the database
+// that the stream has selected. Replication goes on from it after a restart.
 //
 // Marks and parts belong to the compactor of the AOF. A compaction may leave whole records (kMade,
 // and parts) where they are, in older files. Its marks say which of them still count.
@@ -20,29 +20,29 @@ namespace cobnut {
 struct ReplicationCheckpoint {
   static constexpr size_t kIdDigits = 40;
   std::string id;      // hex digits, of which 20 bytes are stored
-  int64_t offset = 0;  // of the last byte that was applied
+  int64_t offset = 0;  // the last byte that was applied
   uint16_t db = 0;
   bool operator==(const ReplicationCheckpoint&) const = default;
 };
-// The whole record. REQUIRES: kIdDigits digits.
+// Returns the encoded record. REQUIRES: the id has kIdDigits digits.
 std::string record_of(const ReplicationCheckpoint& checkpoint);
 constexpr size_t kCheckpointRecordBytes = 40;
 
-// Some members of a hash, a set or a sorted set: all that there are with these hashes, both
-// included (keyed_hash() with the seed that the log's files name). The key, its expiry and its last
-// use are in the record.
+// All members of a hash, a set or a sorted set whose hashes are from `first` to `last`, inclusive
+// (keyed_hash() with the seed that the log's files name). The key, its expiry and its last use are
+// in the record.
 struct PartContent {
   uint64_t first = 0;
   uint64_t last = 0;
   Bytes members;  // as the value of kValue
 };
 
-// Of one shard and one older file: which of its whole records count. The record's database is the
-// one to load them into.
+// Says which whole records of one shard are still live in one older file. The record's database is
+// the one to load them into.
 struct MarksContent {
   enum class File : uint8_t { kLog = 1, kKept = 2 };
-  uint32_t from = 0;  // of the compaction: its end has the same
-  uint32_t file = 0;  // its number
+  uint32_t from = 0;  // equals Record::from of the record that ends this compaction
+  uint32_t file = 0;  // the number of the older file
   File kind = File::kLog;
   uint8_t shards_log2 = 0;
   uint16_t shard = 0;
@@ -83,7 +83,7 @@ struct RenameContent {
 };
 std::string content_of(const RenameContent& rename);  // as Record::value
 
-// Nothing: the record is of another kind, or malformed.
+// These return nullopt if the record is of another kind, or malformed.
 std::optional<ReplicationCheckpoint> checkpoint_in(const Record& record);
 std::optional<PartContent> part_in(const Record& record);
 std::optional<MarksContent> marks_in(const Record& record);
@@ -91,7 +91,7 @@ std::optional<StoreContent> store_in(const Record& record);
 std::optional<ClearContent> clear_in(const Record& record);
 std::optional<RenameContent> rename_in(const Record& record);
 
-// The server never writes a record of a store. That one is for tests.
+// These append a whole record.
 void append_part(std::string& to, const Record& record, const PartContent& part);
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
 void append_clear(std::string& to, uint16_t db, const ClearContent& clear);

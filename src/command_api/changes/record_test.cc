@@ -46,7 +46,7 @@ TEST_CASE("record: what was written is read, one behind the other") {
   CHECK(record.from == 12);
 }
 
-TEST_CASE("record: words of any length have the same bytes, written at once or in two halves") {
+TEST_CASE("record: arguments of any length have the same bytes, written at once or in two halves") {
   for (size_t length = 0; length < 1100; length++) {
     const std::string value(length, 'v');
     const Bytes argv[] = {"HSET", "key", Bytes(), value};

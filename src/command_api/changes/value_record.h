@@ -18,8 +18,8 @@ Record record_of_key(const Keyspace& home, int64_t now_ms, int db, Bytes key, co
 // have expired are included. REQUIRES: record.value is empty.
 void append_value_record(std::string& to, const Record& record, const Entry& entry);
 
-// The location that a key gets by its whole record, which was counted as `counted`. None, if the
-// record does not tell all: SET leaves a key spared from eviction, but does not say so.
+// The location of a key whose whole record was counted at `counted`. It is empty if the record does
+// not describe the key completely: SET leaves a key spared from eviction, but does not say so.
 inline LogLocation location_by(const Record& record, const Entry& entry, LogLocation counted) {
   const bool lacks_flag = entry.is_sticky() && (record.flags & Record::kStays) == 0;
   return lacks_flag || record.kind == Record::Kind::kPart ? LogLocation() : counted;

@@ -237,7 +237,8 @@ void cmd_bitop(Context& cx, Args args) {
   if (named == nullptr) return;
   const Key target = args.key(0);
   const size_t count = args.key_count() - 1;
-  for (size_t i = 1; i <= count; i++) cx.keys.find(args.key(i));  // those that are due go first
+  for (size_t i = 1; i <= count; i++)
+    cx.keys.find(args.key(i));  // those that have expired go first
   // As long as the sources: the command is O(N), and the target may be one of them.
   std::vector<Bytes> sources;
   std::vector<TextBuffer> buffers(count);

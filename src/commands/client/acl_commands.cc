@@ -245,7 +245,7 @@ void cmd_acl_help(Context& cx, Args) {
 }
 
 // Rules hold passwords, and a name may be one that was typed in the wrong place.
-bool acl_arg_secret(Args, size_t arg) { return arg >= 2; }
+bool acl_arg_secret(Args, size_t arg_index) { return arg_index >= 2; }
 
 constexpr uint64_t kAnytime = kNoscript | kLoading | kStale;
 constexpr uint64_t kManaging = kAnytime | kAdmin | kSolo;

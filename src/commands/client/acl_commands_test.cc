@@ -88,7 +88,7 @@ constexpr Step kReplicaofSteps[] = {
     {"SLAVEOF 127.0.0.1 -1", "-ERR Invalid master port"},
 };
 
-TEST_CASE("REPLICAOF looks at its words") {
+TEST_CASE("REPLICAOF looks at its arguments") {
   TestServer server;
   replay(server, kReplicaofSteps);
   CHECK_EQ(server.run("role"), "[\"master\", :0, []]");

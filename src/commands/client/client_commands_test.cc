@@ -170,7 +170,7 @@ TEST_CASE("WAIT and WAITAOF block for their time, and reply what they have got")
   CHECK(server.session.blocked->until_ms < INT64_MAX);
 }
 
-TEST_CASE("CLIENT INFO and LIST tell the facts") {
+TEST_CASE("CLIENT INFO and LIST describe the clients") {
   TestServer server;
   OtherClients crowd(server);
   CHECK_EQ(server.run("client id"), ":1");

@@ -143,11 +143,12 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk(zone);
 }
 
-bool hello_arg_secret(Args args, size_t arg) {
-  if (arg < 2) return false;
+bool hello_arg_secret(Args args, size_t arg_index) {
+  if (arg_index < 2) return false;
   const auto is = [&](size_t i, Bytes option) { return equal_ignore_case(args[i], option); };
-  const bool is_known = is(arg, "auth") || is(arg, "setname") || is(arg - 1, "setname");
-  return !is_known || is(arg - 1, "auth") || is(arg - 2, "auth");
+  const bool is_known =
+      is(arg_index, "auth") || is(arg_index, "setname") || is(arg_index - 1, "setname");
+  return !is_known || is(arg_index - 1, "auth") || is(arg_index - 2, "auth");
 }
 
 // Everything that the client has set, back to how it connected.

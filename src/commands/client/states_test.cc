@@ -119,7 +119,7 @@ TEST_CASE("states: each is entered and left, and what the client sent meanwhile 
 
 TEST_CASE("states: a client that leaves takes with it what it has not run") {
   for (const StateCase& stay : kStays) {
-    if (stay.state == State::kDeferred) continue;  // the session stays until the letter comes
+    if (stay.state == State::kDeferred) continue;  // the session stays until it resumes
     CAPTURE(std::string(stay.what));
     StatesFixture s;
     stay.begin(s);

@@ -25,7 +25,7 @@ bool changes_slot_record(const AdminRequest& request) {
          std::holds_alternative<admin_request::DeleteSlots>(request);
 }
 
-// `redis-cli --cluster fix` sends orders inside MULTI, where no letter can bring the reply.
+// `redis-cli --cluster fix` sends these commands inside MULTI, where a reply cannot be deferred.
 void give(Context& cx, AdminRequest request) {
   Cluster& cluster = *cx.server.cluster.cluster;
   if (cx.client.never_waits) {

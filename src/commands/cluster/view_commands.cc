@@ -156,7 +156,7 @@ void cmd_cluster_count_failure_reports(Context& cx, Args args) {
   if (node != nullptr) cx.reply.integer(static_cast<int64_t>(node->failure_reports));
 }
 
-// The state is the one by which commands are judged. That of the view may be a moment ahead.
+// The state is the one by which commands are checked. That of the view may be a moment ahead.
 std::string cluster_info_text(const Server& server) {
   Cluster& cluster = *server.cluster.cluster;
   std::string text =

@@ -398,7 +398,7 @@ TEST_CASE("hashes: HGETDEL, HGETEX and HSETEX") {
   });
 }
 
-TEST_CASE("hashes: fields that are due are not there, and are reaped with the key") {
+TEST_CASE("hashes: fields that have expired are not there, and are reaped with the key") {
   in_both_forms([](TestServer& s) {
     s.run("hset h a 1 b 2 c 3");
     s.run("hpexpire h 100 fields 2 a b");
@@ -441,7 +441,7 @@ TEST_CASE("hashes: fields that are due are not there, and are reaped with the ke
   });
 }
 
-TEST_CASE("hashes: HDEL leaves what is due to be reaped, and the key with it") {
+TEST_CASE("hashes: HDEL leaves what has expired to be reaped, and the key with it") {
   TestServer s;
   s.run("hset h a 1");
   s.run("hpexpire h 10 fields 1 a");

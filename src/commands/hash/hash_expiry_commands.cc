@@ -123,7 +123,7 @@ void cmd_hgetex(Context& cx, Args args) {
     }
   }
   if (!changed) return;
-  // Without memory to be woken for them, due fields are still not found.
+  // Even without memory for a timer, lookups skip the expired fields.
   static_cast<void>(hash.committed(persist ? Event::kHpersist
                                    : past  ? Event::kHdel
                                            : Event::kHexpire));

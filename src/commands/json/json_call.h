@@ -60,7 +60,7 @@ class JsonCall : public json::Work {
   }
   int64_t integer(size_t arg_index, int64_t if_absent = 0);
   JsonFormat format(Bytes name, Bytes name_of_text);
-  // The result is void after the next call.
+  // The result is invalid after the next call.
   JsonValues values(std::span<const Bytes> texts, const Key& key,
                     json::FloatWidth width = json::kFloat64);
   JsonValues value(size_t arg_index) {

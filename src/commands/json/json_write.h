@@ -46,7 +46,7 @@ class JsonWrite {
 
  public:
   const json::Path path;
-  const json::Node root;  // void after a change
+  const json::Node root;  // invalid after a change
   json::Change change;
   // The request means the same to Redis, Valkey and every Cobnut, if its path is plain.
   bool has_plain_args = false;

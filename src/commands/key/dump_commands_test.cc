@@ -112,7 +112,7 @@ TEST_CASE("dump: members keep their deadlines") {
   CHECK(server.run("restore g 0 " + dumped(server, "h")) == "+OK");
   CHECK(server.run("hpttl g fields 3 a b c") == "[:1000, :5000, :-1]");
   CHECK(server.run("hmget g a b c") == R"(["1", "2", "3"])");
-  server.now_ms += 1001;  // what is due is not dumped, and goes where it was restored
+  server.now_ms += 1001;  // what has expired is not dumped, and goes where it was restored
   CHECK(server.run("restore i 0 " + dumped(server, "h")) == "+OK");
   CHECK(server.run("hgetall i") == server.run("hgetall g"));
   CHECK(server.run("hmget i a b c") == R"([nil, "2", "3"])");
@@ -121,7 +121,7 @@ TEST_CASE("dump: members keep their deadlines") {
   CHECK(server.run("hgetall j") == R"(["c", "3"])");
 }
 
-TEST_CASE("dump: deadlines of members that are due leave no form of our own behind") {
+TEST_CASE("dump: deadlines of members that have expired leave no form of our own behind") {
   for (const char* add : {"sadd k a", "zadd k 1 a", "hset k a 1"}) {
     CAPTURE(add);
     TestServer server;

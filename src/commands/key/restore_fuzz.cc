@@ -343,7 +343,7 @@ void run_commands(TestServer& server, Source& source) {
     server.now_ms += 60'000;
     for (Shard* shard : server.server.shards) {
       shard->keyspace.set_now_ms(server.now_ms);
-      shard->keyspace.upkeep().run(1000);  // what is due goes
+      shard->keyspace.upkeep().run(1000);  // what has expired goes
     }
   }
 }

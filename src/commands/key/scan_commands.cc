@@ -60,7 +60,7 @@ void cmd_scan(Context& cx, Args args) {
   reply_keys(cx, keys);
 }
 
-// A shard drawn by its number of keys, then a key of it. Due keys are removed by the look, so
+// A shard drawn by its number of keys, then a key of it. Expired keys are removed by the look, so
 // another draw follows. While expiry is paused they stay, and where there are no others one of them
 // is the reply, as on Redis.
 void cmd_randomkey(Context& cx, Args) {
@@ -68,7 +68,7 @@ void cmd_randomkey(Context& cx, Args) {
     const std::optional<std::string>& drawn = shortcut->key();
     return drawn ? cx.reply.bulk(*drawn) : cx.reply.null();
   }
-  constexpr int kDrawsMax = 1000;  // against a database full of due keys
+  constexpr int kDrawsMax = 1000;  // against a database full of expired keys
   const int db = cx.keys.db();
   const HiddenSlots hidden(cx.server);
   std::string key;

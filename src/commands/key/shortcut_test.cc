@@ -1,4 +1,4 @@
-// DBSIZE, RANDOMKEY, KEYS, SCAN and SORT with many shards, of which they enter few.
+// DBSIZE, RANDOMKEY, KEYS, SCAN and SORT with many shards, of which they lock few.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(ManyShards, "shortcut: RANDOMKEY is fair though one shard has 
   for (const auto& drawn : draws) CHECK(std::abs(drawn.second - kDrawsEach) < kDrawsEach / 2);
 }
 
-TEST_CASE_FIXTURE(ManyShards, "SORT enters only the shards that the tags of its patterns name") {
+TEST_CASE_FIXTURE(ManyShards, "SORT locks only the shards that the tags of its patterns name") {
   CHECK(ask("rpush a 1 2\nmset {b}1 9 {b}2 8 {c}1 x {c}2 y {1} z") == "1: :2 +OK");
   CHECK(ask_beside_reader("sort a by {b}* get {c}* get #") == "1: *4 y 2 x 1");
   CHECK(ask_beside_reader("sort a by {b}* get {*}").empty());

@@ -11,7 +11,7 @@ namespace cobnut {
 
 void move_element(Context& cx, Args args, ListEnd from, ListEnd to) {
   const Key source_key = args.key(0), target_key = args.key(1);
-  cx.keys.edit(source_key);  // a due key is removed, which would void the other's entry
+  cx.keys.edit(source_key);  // an expired key is removed, which would invalidate the other's entry
   Found target_found = cx.keys.edit(target_key);
   const Found source_found = cx.keys.edit(source_key);
   if (!source_found) return cx.reply.null();

@@ -18,7 +18,7 @@ struct QueryOfLine {
 
 }  // namespace
 
-TEST_CASE("entry query: all parts are read, and the words after ARGS are no keywords") {
+TEST_CASE("entry query: all parts are read, and the arguments after ARGS are no keywords") {
   QueryOfLine all("MaTcH a* WHERE f > 1 and g != and COUNT 7 noresult ARGS count 1");
   REQUIRE(all.query.ok());
   CHECK(all.query->pattern == "a*");

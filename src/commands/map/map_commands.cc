@@ -1,4 +1,4 @@
-// The definitions of maps and their figures: MAP.LIST, GET, SET, DEL, STATS and ENTRY.
+// The definitions of maps and their metrics: MAP.LIST, GET, SET, DEL, STATS and ENTRY.
 #include <algorithm>
 #include <array>
 #include <functional>
@@ -169,11 +169,11 @@ void cmd_map_set(Context& cx, Args args) {
 }
 
 // After a typo or missing quotes, an unknown field or its value may be a password too.
-bool is_secret_value(Args args, size_t arg) {
-  if (arg < 2) return false;
-  const bool is_value = arg % 2 == 1;
-  const MapField* const field = find_map_field(args[is_value ? arg - 1 : arg]);
-  return field == nullptr || (is_value && (field->secret || may_hold_password(args[arg])));
+bool is_secret_value(Args args, size_t arg_index) {
+  if (arg_index < 2) return false;
+  const bool is_value = arg_index % 2 == 1;
+  const MapField* const field = find_map_field(args[is_value ? arg_index - 1 : arg_index]);
+  return field == nullptr || (is_value && (field->secret || may_hold_password(args[arg_index])));
 }
 
 void cmd_map_del(Context& cx, Args args) {

@@ -160,7 +160,7 @@ void reply_member_expire(Context& cx, const MemberExpireRequest& request, Expiri
   }
   // The one deadline is past or it is not: never both.
   if (set || erased) {
-    // Without memory to be woken for them, due members are still not found.
+    // Even without memory for a timer, lookups skip the expired members.
     static_cast<void>(members->committed({set ? events.expire : events.erase}));
   }
 }

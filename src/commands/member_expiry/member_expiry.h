@@ -30,7 +30,7 @@ namespace cobnut {
 constexpr int64_t kMemberDeadlineMax = (int64_t{1} << 46) - 1;
 constexpr int64_t kMemberNoDeadline = INT64_MAX;
 
-// A collection that is open for changes. A member that is due is not there.
+// A collection that is open for changes. A member that has expired is not there.
 class ExpiringMembers {
  public:
   virtual ~ExpiringMembers() = default;

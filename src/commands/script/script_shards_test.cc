@@ -1,4 +1,4 @@
-// Which shards a script enters, and what it finds there. The keys a, b, c and d are in four
+// Which shards a script locks, and what it finds there. The keys a, b, c and d are in four
 // different shards.
 #include <doctest/doctest.h>
 
@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(Scripts, "script shards: one that waits can be killed, and run
   CHECK(fixture.send(1, "exists a d") == "1: :0");
 }
 
-TEST_CASE_FIXTURE(Scripts, "script shards: a command over all keys enters all shards") {
+TEST_CASE_FIXTURE(Scripts, "script shards: a command over all keys locks all shards") {
   CHECK(fixture.send(1, "mset b 1 c 1 d 1") == "1: +OK");
   Intruder intruder(fixture.shard_of("c"));
   CHECK(fixture.send_beside_script(1, eval("return redis.call('dbsize')")).empty());
@@ -65,7 +65,7 @@ TEST_CASE_FIXTURE(Scripts, "script shards: a command over all keys enters all sh
   CHECK(fixture.settle() == "1: :3");
 }
 
-TEST_CASE_FIXTURE(Scripts, "script shards: it enters the targets of blocked clients") {
+TEST_CASE_FIXTURE(Scripts, "script shards: it locks the targets of blocked clients") {
   CHECK(fixture.send(2, "blmove b c left left 0").empty());
   CHECK(fixture.send(3, "blmove c d left left 0").empty());
   Intruder intruder(fixture.shard_of("d"));
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(Scripts, "script shards: it enters the targets of blocked clie
   CHECK(fixture.send(1, "lrange d 0 -1") == "1: *1 x");
 }
 
-TEST_CASE_FIXTURE(Scripts, "script shards: what is due in a later shard is gone") {
+TEST_CASE_FIXTURE(Scripts, "script shards: what has expired in a later shard is gone") {
   fixture.send(1, "set b 1 px 5000\r\nhset c f 1 g 2\r\nhpexpire c 5000 fields 1 f");
   advance_clock_of("b");
   advance_clock_of("c");
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(Scripts, "script shards: a client that begins to track meanwhi
   CHECK(fixture.settle() == "1: :7, 2: >2 invalidate *1 c");
 }
 
-TEST_CASE_FIXTURE(Scripts, "script shards: a pause that has had the token first holds it back") {
+TEST_CASE_FIXTURE(Scripts, "script shards: a pause that gets the script lock first postpones it") {
   OtherLoop other;
   REQUIRE(sequencer().try_lock_scripts(other));
   CHECK(fixture.send(1, eval("return redis.call('incr','a')")).empty());

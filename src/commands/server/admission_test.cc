@@ -48,7 +48,7 @@ TEST_CASE("admission: a client that may not write now may not do so in any way")
     disk.passes = 1;
     CHECK_EQ(fixture.send(1, "MULTI\r\nSET a 1\r\nEXEC"),
              "1: +OK +QUEUED -EXECABORT Transaction discarded because of: " + kRefused);
-    // The disk fails while the transaction runs, which was judged as a whole before (I36).
+    // The disk fails while the transaction runs, which was checked as a whole before (I36).
     disk.passes = 3;
     CHECK_EQ(fixture.send(1, "MULTI\r\nSET a 1\r\nSET c 1\r\nEXEC\r\nEXISTS a c\r\nSET b 1"),
              "1: +OK +QUEUED +QUEUED *2 +OK +OK :2 -" + kRefused);

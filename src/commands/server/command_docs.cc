@@ -17,7 +17,7 @@ void reply_pair(Reply& reply, Bytes name, Bytes value) {
 void reply_doc_flags(Reply& reply, Bytes name, std::span<const Bytes> names) {
   reply.bulk(name);
   reply.set(names.size());
-  for (const Bytes word : names) reply.simple(word);
+  for (const Bytes flag : names) reply.simple(flag);
 }
 
 std::vector<Bytes> argument_flags(const ArgumentDoc& argument) {

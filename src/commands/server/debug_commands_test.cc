@@ -229,7 +229,7 @@ TEST_CASE("DEBUG OBJECT tells the encoding, and when the value was last used") {
   CHECK(b.ends_with(" lru_seconds_idle:5"));
 }
 
-TEST_CASE("DEBUG SET-ACTIVE-EXPIRE 0 leaves due keys to who asks for them") {
+TEST_CASE("DEBUG SET-ACTIVE-EXPIRE 0 leaves expired keys to who asks for them") {
   TestServer server(1);
   allow(server, AllowFrom::kYes);
   Keyspace& keyspace = server.server.shards[0]->keyspace;

@@ -198,7 +198,7 @@ TEST_CASE("log start: limits of clients do not apply, and commands keep their na
   CHECK(started.digest(server.now_ms) == server.run("debug digest"));
 }
 
-TEST_CASE("log start: who listens from its end on hears of all that has expired") {
+TEST_CASE("log start: a listener added at its end is told of all expired keys") {
   TestServer server;
   KeptEffects kept(server);
   server.run("set k v px 10");
@@ -226,7 +226,7 @@ TEST_CASE("log start: who listens from its end on hears of all that has expired"
   CHECK(as_text(batches[0].records) == "gone UNLINK k");
 }
 
-TEST_CASE("log start: a value that was due when a cycle copied it is there until it is removed") {
+TEST_CASE("log start: an expired value that a compaction copied stays until it is removed") {
   TestServer server;
   KeptEffects kept(server);
   server.run("rpush k a b");
@@ -298,7 +298,7 @@ TEST_CASE("log start: a record that cannot be applied stops it, unless its value
     CHECK(started.load(log.directory, {.read = {.on_corruption = OnCorruption::kSkip}}).ok());
     CHECK(started.server.run("get k") == "\"text\"");
   }
-  SUBCASE("before the end of the newest cycle") {
+  SUBCASE("before the end of the newest compaction") {
     log.frame(push);
     log.frame(command_record({"SET", "k", "new"}));
     log.frame(aof::testing::compaction_record(1));

@@ -138,7 +138,7 @@ std::string doctor_report(const ServerStats& stats) {
   if (fragmented && free_pages > kWorthwhile)
     report += "- The heap has " + human_bytes(free_pages) +
               " of free pages: MEMORY PURGE gives them back to the system.\n";
-  // Without the pools, which the next line is about. facts.allocator_active includes them.
+  // Without the pools, which the next line is about. stats.allocator_active includes them.
   const HeapGaps gaps = heap_gaps();
   if (gaps.bytes > kWorthwhile && gaps.percent > kGapsPercent)
     report += "- The heap has " + human_bytes(gaps.bytes) +

@@ -1,6 +1,6 @@
 // The commands that replicas get (replication/master/converter.h) make the same keys elsewhere.
 // Random requests of every command run on one server; another one runs the converted stream, as a
-// replica does: when nothing is due.
+// replica does, ignoring expiry.
 //
 // COBNUT_SEED=7 runs that seed. COBNUT_STREAM_FILE=/path keeps the stream, for other servers.
 #include <doctest/doctest.h>

@@ -168,10 +168,10 @@ void cmd_config_set(Context& cx, Args args) {
 }
 
 // After a typo or missing quotes, an unknown name or its value may be a password too.
-bool config_arg_secret(Args args, size_t arg) {
-  if (arg < 3) return false;
-  const bool is_value = arg % 2 == 1;
-  const Option* option = find_option(args[is_value ? arg - 1 : arg]);
+bool config_arg_secret(Args args, size_t arg_index) {
+  if (arg_index < 3) return false;
+  const bool is_value = arg_index % 2 == 1;
+  const Option* option = find_option(args[is_value ? arg_index - 1 : arg_index]);
   return option == nullptr || (is_value && option->secret);
 }
 

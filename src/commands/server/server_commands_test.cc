@@ -90,7 +90,7 @@ TEST_CASE("SAVE and BGSAVE tell that they can't") {
   CHECK_EQ(server.run("bgsave schedule"), "-ERR The system allows no more threads. Check logs.");
 }
 
-TEST_CASE("SHUTDOWN asks for the end as its words say, and waits for the outcome") {
+TEST_CASE("SHUTDOWN asks for the end as its arguments say, and waits for the outcome") {
   TestServer server;
   std::string asked;
   server.server.shutdown = [&asked](const ShutdownFlags& flags, const std::function<void(bool)>&) {

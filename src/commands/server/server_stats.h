@@ -8,7 +8,7 @@
 
 namespace cobnut {
 
-// Fills the facts that these sections of INFO show. Others may keep their defaults.
+// Fills the stats that these sections of INFO show. Others may keep their defaults.
 // Any thread that may read server.options.
 ServerStats gather_server_stats(Server& server, InfoSections sections);
 

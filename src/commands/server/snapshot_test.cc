@@ -176,7 +176,7 @@ TEST_CASE("snapshot: each kind of replica gets what it can read") {
   }
 }
 
-TEST_CASE("snapshot: tools may want less, and facts stand at its end") {
+TEST_CASE("snapshot: tools may want less, and aux fields stand at its end") {
   Master master;
   master.run("set a 1");
   const auto snapshot = master.begin(

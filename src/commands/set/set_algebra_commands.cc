@@ -23,7 +23,7 @@ struct Operands {
 
 // The sets of the keys `first` and after. Nothing: WRONGTYPE is replied.
 std::optional<Operands> open_sets(Context& cx, Args args, size_t first) {
-  // Finding a key may remove it, or another one, when it is due: that is done first.
+  // A lookup may remove expired keys, so all keys are looked up once beforehand.
   for (size_t i = first; i < args.key_count(); i++) {
     if (!type_or_absent(cx, cx.keys.read(args.key(i)), Type::kSet)) return std::nullopt;
   }

@@ -76,7 +76,7 @@ void cmd_smove(Context& cx, Args args) {
   const Key from = args.key(0);
   const Key to = args.key(1);
   const Bytes member = args[3];
-  static_cast<void>(cx.keys.edit(from));  // removes what is due; the next look changes nothing
+  static_cast<void>(cx.keys.edit(from));  // removes what has expired; the next look changes nothing
   const Found destination = cx.keys.edit(to);
   const Found source = cx.keys.peek(from);
   if (!source) return cx.reply.integer(0);

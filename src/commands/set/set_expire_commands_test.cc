@@ -77,7 +77,7 @@ TEST_CASE("sets: errors of the SEXPIRE family") {
   replay(s, kSteps);
 }
 
-TEST_CASE("sets: members that are due are not there, and are reaped with the key") {
+TEST_CASE("sets: members that have expired are not there, and are reaped with the key") {
   in_all_forms([](TestServer& s) {
     s.run("sadd s 1 2 3");
     s.run("sadd other 1 3 5");
@@ -126,7 +126,7 @@ TEST_CASE("sets: members that are due are not there, and are reaped with the key
   });
 }
 
-TEST_CASE("sets: SRANDMEMBER and SPOP draw alike from those that are not due") {
+TEST_CASE("sets: SRANDMEMBER and SPOP draw alike from those that have not expired") {
   TestServer s;
   const auto make = [&] {
     std::vector<std::string> add{"sadd", "s"}, expire{"spexpire", "s", "10", "members", "600"};
@@ -164,7 +164,7 @@ TEST_CASE("sets: SRANDMEMBER and SPOP draw alike from those that are not due") {
   CHECK(s.run("exists s") == ":0");
 }
 
-TEST_CASE("sets: SREM leaves what is due to be reaped, and the key with it") {
+TEST_CASE("sets: SREM leaves what has expired to be reaped, and the key with it") {
   TestServer s;
   s.run("sadd s 1");
   s.run("spexpire s 10 members 1 1");

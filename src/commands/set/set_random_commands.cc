@@ -45,7 +45,8 @@ void pop_one(Context& cx, const Key& key) {
   record.write();
 }
 
-// Where some members are due, which wait to be reaped, with their event. O(n), as is counting them.
+// For a set with expired members, which stay until they are reaped with their event. It takes O(n),
+// as counting them does.
 template <typename Reply>
 void pop_living(const SetView& view, size_t count, const Reply& reply, SetEdit* set) {
   std::vector<std::string> popped;  // the first that goes moves others

@@ -239,7 +239,7 @@ void reply_lcs_indexes(Context& cx, const Lcs& lcs, const LcsOptions& options) {
 }
 
 void cmd_lcs(Context& cx, Args args) {
-  cx.keys.find(args.key(0));  // a due key is removed, which would void the other's entry
+  cx.keys.find(args.key(0));  // an expired key is removed, which would invalidate the other's entry
   const Found found_b = cx.keys.find(args.key(1));
   const Found found_a = cx.keys.peek(args.key(0));
   for (const Found& found : {found_a, found_b}) {

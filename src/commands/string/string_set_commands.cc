@@ -137,7 +137,7 @@ bool store(Context& cx, Args args, const Key& key, Found found, Bytes value, int
 
 // SET with GET: the old value is the reply, whether or not the condition holds.
 void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, int64_t expiry_ms) {
-  // The old value is borrowed or copied, since put() voids the entry, and may yet fail.
+  // The old value is borrowed or copied, since put() invalidates the entry, and may yet fail.
   const auto stored = [&] {
     return !holds || store(cx, args, args.key(), found, value, expiry_ms);
   };

@@ -42,7 +42,7 @@ class TestClients final : public Harness {
     for (const auto& intruder : intruders) intruder->unlock();
     return settle();
   }
-  // The same while a script rests, whose loop never runs out of work: a few turns.
+  // The same while a script yields, whose loop never runs out of work: a few turns.
   std::string send_beside_script(uint64_t number, std::string_view lines) {
     receive(client(number), std::string(lines) + "\r\n");
     for (int i = 0; i < 8; i++) executor.run_turn(monotonic_clock_ms());
@@ -126,7 +126,8 @@ struct ClientStep {
   const char* lines;
   const char* replies;
 };
-// Plays the steps twice: at home, and with commands that run away. At the end nobody is registered.
+// Runs the steps twice: on the client's loop, and deferred to another thread. At the end nobody is
+// registered.
 inline void run_steps(std::span<const ClientStep> steps) {
   for (const bool away : {false, true}) {
     CAPTURE(away);

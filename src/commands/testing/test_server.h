@@ -1,5 +1,5 @@
 // A process without sockets and loops, for tests of commands: some shards, one client, a clock that
-// stands still. Requests go through Call, so that arity, unknown names and maxmemory are judged
+// stands still. Requests go through Call, so that arity, unknown names and maxmemory are checked
 // too.
 #pragma once
 

@@ -40,7 +40,7 @@ inline std::string groups_of(const StreamValue& stream) {
          std::to_string(stream.entries_added());
 }
 
-// The elements of a reply, each with the deadline that `ask` tells; `each`: words of an element.
+// The elements of a reply, each with the deadline that `ask` tells; `each`: strings per element.
 inline std::string with_deadlines(TestServer& server, const std::string& key, Strings parts,
                                   size_t each, const char* ask, const char* list) {
   std::set<std::string> elements;
@@ -55,7 +55,7 @@ inline std::string with_deadlines(TestServer& server, const std::string& key, St
   return text;
 }
 
-// The words of an array of texts, as run() shows it.
+// The strings of an array, as run() shows it.
 inline Strings elements_of(std::string reply) {
   if (reply.size() < 2) return {};
   reply = reply.substr(1, reply.size() - 2);
@@ -89,7 +89,7 @@ inline std::string content_of(TestServer& server, const std::string& key, const 
          groups_of(*static_cast<const StreamValue*>(found_in(server, key)->collection()));
 }
 
-// All that a client could find out of a key, but when it was last used. Due members alone are
+// All that a client could find out of a key, but when it was last used. Expired members alone are
 // nothing: they wait to be removed.
 inline std::string view_of(TestServer& server, int db, const std::string& key) {
   const int before = std::exchange(server.client.db, db);

@@ -232,7 +232,8 @@ void sort_by_size(std::vector<Operand>* inputs) {
                    [](const Operand& a, const Operand& b) { return a.size() < b.size(); });
 }
 
-// Once more: a look at a key that was due has removed it, which voids what was found before.
+// Looks everything up again: finding an expired key deletes it, which invalidates earlier Found
+// handles.
 void reopen(Context& cx, std::vector<Operand>* inputs) {
   for (Operand& input : *inputs) input.open(cx, cx.keys.peek(input.key));
 }

@@ -112,7 +112,7 @@ TEST_CASE("sorted sets: events of deadlines") {
   });
 }
 
-TEST_CASE("sorted sets: members that are due are not there, and are reaped with the key") {
+TEST_CASE("sorted sets: members that have expired are not there, and are reaped with the key") {
   in_both_forms([](TestServer& s) {
     s.run("zadd z 1 a 2 b 3 c 4 d");
     s.run("zadd other 1 a 1 c");
@@ -148,7 +148,7 @@ TEST_CASE("sorted sets: members that are due are not there, and are reaped with 
     CHECK(s.run("zincrby z 7 a") == "\"7\"");  // a new one
     CHECK(s.run("zttl z members 1 a") == "[:-1]");
     CHECK(s.run("zrem z a") == ":1");
-    CHECK(s.run("zpopmin z") == "[\"b\", \"2\"]");  // and past those that are due
+    CHECK(s.run("zpopmin z") == "[\"b\", \"2\"]");  // and past those that have expired
     CHECK(s.run("zpopmax z") == "[\"d\", \"4\"]");
     CHECK(s.run("zpopmax z") == "[]");
     CHECK(s.run("zrandmember z") == "nil");
@@ -161,7 +161,7 @@ TEST_CASE("sorted sets: members that are due are not there, and are reaped with 
   });
 }
 
-TEST_CASE("sorted sets: what leaves a member alone that is due leaves it to be reaped") {
+TEST_CASE("sorted sets: an expired member that a command skips is reaped later") {
   for (const char* line : {"zadd z xx 5 a", "zadd z xx incr 5 a", "geoadd z xx 13 38 a", "zrem z a",
                            "zremrangebyscore z (1 5", "zpopmin z", "zpopmax z 3"}) {
     CAPTURE(line);
@@ -177,7 +177,7 @@ TEST_CASE("sorted sets: what leaves a member alone that is due leaves it to be r
   }
 }
 
-TEST_CASE("sorted sets: what counts or removes a range does not count who is due") {
+TEST_CASE("sorted sets: commands over a range do not count expired members") {
   for (const int members : {6, 3000}) {
     TestServer s;
     for (int i = 0; i < members; i++) {
@@ -210,7 +210,7 @@ TEST_CASE("sorted sets: what counts or removes a range does not count who is due
   }
 }
 
-TEST_CASE("sorted sets: ZRANDMEMBER draws alike from those that are not due") {
+TEST_CASE("sorted sets: ZRANDMEMBER draws alike from those that have not expired") {
   TestServer s;
   for (int i = 0; i < 1000; i++) s.run({"zadd", "z", std::to_string(i), "m" + std::to_string(i)});
   s.run("zadd z 2000 last");
@@ -264,7 +264,7 @@ TEST_CASE("sorted sets: RENAME, COPY and MOVE take deadlines along, STOREs do no
   });
 }
 
-TEST_CASE("sorted sets: GEOADD takes a deadline away, a search does not find who is due") {
+TEST_CASE("sorted sets: GEOADD takes a deadline away, a search does not find expired ones") {
   TestServer s;
   s.run("geoadd g 13 38 a 13.1 38 b");
   CHECK(s.run("zpexpire g 100 members 2 a b") == "[:1, :1]");

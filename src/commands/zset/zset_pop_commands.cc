@@ -38,7 +38,7 @@ void reply_and_erase(Context& cx, Zset& zset, ZsetEnd end, const Zset::Slice& sl
     cx.reply.real(score);
   });
   if (slice.shown == 0) return;
-  // What is due and stands between them goes along: nobody sees it any more.
+  // Expired members between them are removed too, since nobody sees them any more.
   const size_t first = reverse ? slice.first + 1 - slice.span : slice.first;
   erase_ranks_by_name(cx, zset, first, slice.span, reverse ? Event::kZpopmax : Event::kZpopmin);
 }
@@ -121,7 +121,7 @@ class Draws {
   bool any() const { return has_living(zset_); }
   template <typename Show>  // (Bytes member, double score). REQUIRES: any()
   void next(const Show& show) {
-    constexpr int kTries = 20;  // ranks count members that are due and not yet reaped
+    constexpr int kTries = 20;  // ranks count members that have expired and not yet reaped
     for (int i = 0; i < kTries && living_.empty(); i++) {
       const size_t rank = fast_random() % zset_.size();
       const Zset::Slice slice = zset_.slice(rank, rank + 1, false);
@@ -139,7 +139,7 @@ class Draws {
     double score;
   };
   const ZsetView& zset_;
-  std::vector<Element> living_;  // empty until nearly all are seen to be due
+  std::vector<Element> living_;  // empty until nearly all are seen to have expired
 };
 
 void reply_one_draw(Context& cx, const ZsetView& zset) {
@@ -179,7 +179,7 @@ std::vector<size_t> draw_ranks(size_t size, size_t count) {
   return ranks;
 }
 
-// Different elements, in random order, but in their own where some may be due: each is taken then
+// Different elements, in random order, but in their own where some may have expired: each is taken then
 // with the probability that fills the sample (Knuth, TAOCP 2, algorithm 3.4.2 S).
 void reply_sample(Context& cx, const ZsetView& zset, size_t count, bool with_scores) {
   const auto reply = [&](Bytes member, double score) {

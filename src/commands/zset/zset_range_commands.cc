@@ -269,7 +269,7 @@ void remove_range(Context& cx, Args args, By by, Event event) {
   if (!zset) return;
   const Ranks ranks = ranks_of(*zset, range, false);
   const size_t removed = zset->living(ranks.begin, ranks.end);
-  if (removed > 0) {  // else what may be due there is left to be reaped
+  if (removed > 0) {  // else what may have expired there is left to be reaped
     const size_t count = ranks.end - ranks.begin;
     if (by == By::kScore) {
       zset->erase_ranks(ranks.begin, count);
