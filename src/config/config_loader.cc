@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "config/map_fields.h"
-#include "config/maxmemory_warning.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
 #include "config/seeds.h"

@@ -3,6 +3,7 @@
 // any thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "base/bytes.h"
@@ -47,5 +48,10 @@ std::string check_client_memory(std::string& text);  // bytes or a percentage
 std::string check_oom_values(std::string& text);
 std::string check_address_globs(std::string& text);
 std::string check_shutdown_words(std::string& text);
+
+// These return why an allowed maxmemory may be a mistake, or an empty text. The text follows the
+// name of the option. The second form checks a new limit against the memory in use.
+std::string maxmemory_warning(const Options& options);
+std::string maxmemory_warning(const Options& options, uint64_t used_bytes);
 
 }  // namespace cobnut

@@ -2,7 +2,6 @@
 #include <array>
 #include <climits>
 
-#include "config/enum_field.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/shard_count.h"

@@ -15,6 +15,8 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -37,6 +39,13 @@ struct EnumField {
   int (*get)(const Options&);
   void (*set)(Options&, int);
 };
+
+template <auto kMember>
+constexpr EnumField enum_field() {
+  using Enum = std::remove_cvref_t<decltype(std::declval<Options>().*kMember)>;
+  return {[](const Options& o) { return static_cast<int>(o.*kMember); },
+          [](Options& o, int value) { o.*kMember = static_cast<Enum>(value); }};
+}
 
 using OptionField =
     std::variant<bool Options::*, int64_t Options::*, uint64_t Options::*, double Options::*,

@@ -3,8 +3,8 @@
 #include <array>
 #include <climits>
 
-#include "config/enum_field.h"
 #include "config/option_checks.h"
+#include "config/option_table.h"
 
 namespace cobnut {
 namespace {

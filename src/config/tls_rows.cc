@@ -4,7 +4,7 @@
 #include <climits>
 
 #include "base/text.h"
-#include "config/enum_field.h"
+#include "config/option_table.h"
 #include "config/tls_options.h"
 
 namespace cobnut {

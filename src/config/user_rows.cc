@@ -2,7 +2,6 @@
 // the row names.
 #include <array>
 
-#include "config/enum_field.h"
 #include "config/option_table.h"
 
 namespace cobnut {

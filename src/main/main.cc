@@ -7,7 +7,7 @@
 #include "base/version.h"
 #include "command_api/table.h"
 #include "commands/families.h"
-#include "commands/server/command_reference.h"
+#include "commands/server/command_docs.h"
 #include "config/flags.h"
 #include "config/manual.h"
 #include "config/option_table.h"

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
-#include "commands/client/client_names.h"
+#include "commands/client/client_support.h"
 #include "commands/client/client_tracking.h"
 #include "commands/client/client_view.h"
 #include "commands/families.h"

@@ -1,7 +1,7 @@
 // MONITOR: the connection is shown every command from here on (clients/monitors.h).
 #include "base/errors.h"
 #include "clients/session.h"
-#include "commands/client/monitoring.h"
+#include "commands/client/client_support.h"
 #include "commands/families.h"
 #include "server_state/server.h"
 

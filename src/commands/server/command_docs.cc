@@ -1,10 +1,13 @@
 #include "commands/server/command_docs.h"
 
+#include <map>
 #include <vector>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "command_api/syntax.h"
 #include "command_api/table.h"
+#include "commands/families.h"
 
 namespace cobnut {
 namespace {
@@ -114,6 +117,17 @@ void reply_document(Reply& reply, const CommandSpec& spec) {
   reply_docs(reply, subcommands);
 }
 
+std::string reference_of(const CommandSpec& spec) {
+  std::string text = "`" + to_upper(spec.name) + "`";
+  if (spec.subcommands.empty()) return text;
+  std::string names;
+  for (const CommandSpec& subcommand : spec.subcommands) {
+    if (!names.empty()) names += ", ";
+    names += to_upper(subcommand.name.substr(spec.name.size() + 1));
+  }
+  return text + " (" + names + ")";
+}
+
 }  // namespace
 
 void reply_docs(Reply& reply, std::span<const CommandSpec* const> specs) {
@@ -122,6 +136,22 @@ void reply_docs(Reply& reply, std::span<const CommandSpec* const> specs) {
     reply.bulk(spec->name);
     reply_document(reply, *spec);
   }
+}
+
+std::string command_table_markdown() {
+  const CommandTable table(command_families());
+  std::map<std::string_view, std::vector<const CommandSpec*>> groups;
+  for (const CommandSpec* spec : table.all()) groups[spec->group].push_back(spec);
+  std::string text = "| group | commands |\n|---|---|\n";
+  for (const auto& [group, specs] : groups) {
+    text += "| " + std::string(group) + " | ";
+    for (const CommandSpec* spec : specs) {
+      if (spec != specs.front()) text += ", ";
+      text += reference_of(*spec);
+    }
+    text += " |\n";
+  }
+  return text;
 }
 
 }  // namespace cobnut

@@ -1,7 +1,8 @@
-// COMMAND DOCS: what rows tell readers, in the form from which redis-cli makes its hints.
+// The documentation that follows from the rows: COMMAND DOCS, and the manual's table of commands.
 #pragma once
 
 #include <span>
+#include <string>
 
 #include "command_api/command.h"
 
@@ -9,5 +10,8 @@ namespace cobnut {
 
 // A map from their names to their documents.
 void reply_docs(Reply& reply, std::span<const CommandSpec* const> specs);
+
+// Markdown: a line for each group of commands, subcommands in parentheses.
+std::string command_table_markdown();
 
 }  // namespace cobnut

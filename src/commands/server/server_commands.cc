@@ -13,7 +13,7 @@
 #include "commands/server/server_stats.h"
 #include "config/config_command.h"
 #include "config/log_options.h"
-#include "config/maxmemory_warning.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/tier_checks.h"
 #include "executor/admission/admission.h"

@@ -1,4 +1,4 @@
-// What CLIENT SETNAME and HELLO SETNAME accept as a name.
+// What the files of client and connection commands share.
 #pragma once
 
 #include "base/errors.h"
@@ -14,11 +14,14 @@ inline bool fits_client_field(Bytes text) {
   return true;
 }
 
-// False: the error is replied.
+// Checks a name for CLIENT SETNAME and HELLO. On a mistake it replies an error and returns false.
 inline bool client_name_valid(Context& cx, Bytes name) {
   if (fits_client_field(name)) return true;
   cx.reply.error(err::kClientName);
   return false;
 }
+
+// Ends MONITOR for RESET, if the session monitors. REQUIRES: this is the session's loop.
+void stop_monitoring(Server& server, Session& session);
 
 }  // namespace cobnut
