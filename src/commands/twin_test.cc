@@ -1,8 +1,8 @@
 // The twin test. Random commands of every row that writes run on one server: one by one, in
 // transactions, in scripts and in functions. Three others get only its records, and have the same
 // values, deadlines and consumer groups after every step. One reads them as a start does, and one
-// runs their arguments at the same time. One runs them as a replica does, for which nothing is ever
-// due: what has expired is still there. A row without a request here fails the test.
+// runs their commands at the same time. One runs them as a replica does, ignoring expiry: what has
+// expired is still there. A row without a request here fails the test.
 //
 // The test runs once more with maps on the server, which change meanwhile. Some twins have other
 // maps, and a fourth one gets only what the log gets. After every step, each map weighs as much as

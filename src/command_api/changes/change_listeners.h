@@ -1,8 +1,8 @@
 // These listen to what commands change: the AOF, keyspace notifications, client tracking and search
 // indexes. command_api/changes/effects.h says what they get.
 //
-// The list changes only while all shards are held, or before the loops start. So a listener gets all
-// changes from one moment on, and a thread that holds a shard may read the list without a lock.
+// The list changes only while all shards are held, or before the loops start. So a listener gets
+// all changes from one moment on, and a thread that holds a shard may read the list without a lock.
 #pragma once
 
 #include <atomic>

@@ -199,8 +199,7 @@ class Effects final : public MutationListener {
   void write_function(std::span<const Bytes> argv);
   // Writes a record that concerns no key and no database. REQUIRES: the same.
   void write_without_key(std::span<const Bytes> argv, uint16_t log_format);
-  // Writes an outbox record, whose argument 1 is its key. The log gets it, whatever the key's map
-  // says.
+  // Writes an outbox record, whose key is argv[1]. The log gets it, whatever the key's map says.
   // `put` is the key if the record creates an outbox entry, which replies about the key wait for.
   void write_outbox(std::span<const Bytes> argv, const Key* put = nullptr);
   // The number of the first change that has made an entry since begin(). It is `next` if none has.

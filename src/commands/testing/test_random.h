@@ -114,8 +114,8 @@ class RandomRun {
   // About what the last command has replied.
   void must(bool holds, const char* what = "this") { REQUIRE_MESSAGE(holds, account(what)); }
 
-  // Commands run at steps of 200 ms, and deadlines lie between two of them. So whatever has expired has
-  // gone when a command runs: the keyspace's wheel needs a tick of 16 ms for it.
+  // Commands run at steps of 200 ms, and deadlines lie between two of them. So whatever has expired
+  // has gone when a command runs: the keyspace's wheel needs a tick of 16 ms for it.
   static constexpr int64_t kStepMs = 200;
   int64_t some_ttl_ms() { return 50 + kStepMs * between(0, 2); }
   void pass_time() {

@@ -179,8 +179,8 @@ std::vector<size_t> draw_ranks(size_t size, size_t count) {
   return ranks;
 }
 
-// Different elements, in random order, but in their own where some may have expired: each is taken then
-// with the probability that fills the sample (Knuth, TAOCP 2, algorithm 3.4.2 S).
+// Different elements, in random order, but in their own where some may have expired: each is taken
+// then with the probability that fills the sample (Knuth, TAOCP 2, algorithm 3.4.2 S).
 void reply_sample(Context& cx, const ZsetView& zset, size_t count, bool with_scores) {
   const auto reply = [&](Bytes member, double score) {
     reply_element(cx, member, score, with_scores);
