@@ -219,9 +219,9 @@ void benchmark(const ServerProcess& server, std::vector<std::string> argv,
 }
 
 TEST_CASE("clients: redis-benchmark without an error, with and without pipelining") {
-  in_threads(4, [](int way) {
-    const int threads = 1 + way / 2;
-    const std::string pipeline = way % 2 == 0 ? "1" : "16";
+  in_threads(4, [](int variant) {
+    const int threads = 1 + variant / 2;
+    const std::string pipeline = variant % 2 == 0 ? "1" : "16";
     CAPTURE(threads);
     CAPTURE(pipeline);
     ServerProcess server({}, threads);
@@ -234,23 +234,23 @@ TEST_CASE("clients: redis-benchmark without an error, with and without pipelinin
 }
 
 TEST_CASE("clients: redis-benchmark with everything that it does by default") {
-  struct Way {
+  struct Variant {
     int server_threads;
     std::vector<std::string> argv;
   };
-  const Way ways[] = {{1, {"-q", "-P", "1"}},
-                      {1, {"-q", "-P", "16"}},
-                      {2, {"-q", "-P", "1"}},
-                      {2, {"-q", "-P", "16", "--threads", "2"}},
-                      {2, {"--csv", "-P", "16", "-r", "1000", "-d", "1024"}},
-                      {2, {"-q", "-P", "16", "-3"}}};
+  const Variant variants[] = {{1, {"-q", "-P", "1"}},
+                              {1, {"-q", "-P", "16"}},
+                              {2, {"-q", "-P", "1"}},
+                              {2, {"-q", "-P", "16", "--threads", "2"}},
+                              {2, {"--csv", "-P", "16", "-r", "1000", "-d", "1024"}},
+                              {2, {"-q", "-P", "16", "-3"}}};
   // It waits a quarter of a second for each of its rows.
-  in_threads(std::size(ways), [&](int number) {
-    const Way& way = ways[number];
+  in_threads(std::size(variants), [&](int number) {
+    const Variant& variant = variants[number];
     CAPTURE(number);
-    ServerProcess server({}, way.server_threads);
+    ServerProcess server({}, variant.server_threads);
     REQUIRE(server.ok());
-    std::vector<std::string> argv = way.argv;
+    std::vector<std::string> argv = variant.argv;
     argv.insert(argv.end(), {"-n", std::to_string(rounds(3000))});
     benchmark(server, argv,
               {"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "LPUSH", "RPUSH", "LPOP", "RPOP",

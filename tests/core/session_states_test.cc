@@ -30,7 +30,7 @@ struct SessionFixture {
   std::optional<RawSocket> subscriber;
 };
 
-struct Stay {
+struct StateCase {
   const char* what;
   std::string sent;                              // by the client that waits
   std::function<void(SessionFixture&)> prepare;  // before it sends
@@ -51,7 +51,7 @@ std::string many_gets() {
   return gets;
 }
 
-const Stay kStays[] = {
+const StateCase kStateCases[] = {
     {.what = "a script runs",
      .sent =
          request({"EVAL", "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end", "1", "a"}),
@@ -109,32 +109,33 @@ const Stay kStays[] = {
      .appendfsync = "always"},
 };
 
-enum class Ending { kHalfClose, kKill, kClose };
+enum class Disconnect { kHalfClose, kKill, kClose };
 
 }  // namespace
 
 TEST_CASE("states: a connection may end in any of them") {
   if (is_redis()) return;
-  for (const Stay& stay : kStays) {
+  for (const StateCase& stay : kStateCases) {
     SessionFixture s(stay.appendfsync);
     REQUIRE(s.server->ok());
-    for (const Ending ending : {Ending::kHalfClose, Ending::kKill, Ending::kClose}) {
+    for (const Disconnect disconnect :
+         {Disconnect::kHalfClose, Disconnect::kKill, Disconnect::kClose}) {
       CAPTURE(std::string(stay.what));
-      CAPTURE(static_cast<int>(ending));
+      CAPTURE(static_cast<int>(disconnect));
       std::optional<RawSocket> client(s.server->port());
       s.id = std::to_string(std::stoi(client->ask("CLIENT ID").substr(1)));  // ":5\r\n"
       stay.prepare(s);
       REQUIRE(client->send(stay.sent));
       CHECK(eventually([&] { return stay.has_begun(s); }));
       REQUIRE(client->send("SET next 1\r\nECHO last\r\n"));
-      if (ending == Ending::kHalfClose) {
+      if (disconnect == Disconnect::kHalfClose) {
         client->end_sending();
-      } else if (ending == Ending::kKill) {
+      } else if (disconnect == Disconnect::kKill) {
         CHECK(s.other.run({"CLIENT", "KILL", "ID", s.id}).integer() == 1);
       } else {
         client.reset();
       }
-      const bool runs_on = ending == Ending::kHalfClose && stay.outlives_half_close;
+      const bool runs_on = disconnect == Disconnect::kHalfClose && stay.outlives_half_close;
       std::string replies;
       if (client && !runs_on) replies = client->read_to_end();  // it ends while it waits
       stay.end(s);

@@ -124,11 +124,11 @@ void run_all(Connection& client, std::span<const char* const> lines) {
 
 // -- what every one of them holds
 
-struct Fact {
+struct Expectation {
   const char* request;
   const char* reply;
 };
-constexpr Fact kFacts[] = {
+constexpr Expectation kExpectations[] = {
     {"dbsize", "22"},
     {"get text", "values"},
     {"get number", "42"},
@@ -182,11 +182,11 @@ constexpr const char* kModuleChanges[] = {"select 6",
                                           "json.del doc a[1]",
                                           "bf.add valkey d",
                                           "bf.add new a"};
-constexpr Fact kModuleFacts[] = {{"select 6", "OK"},
-                                 {"json.get doc", R"({"a":[8,3.5,"xy"],"b":false})"},
-                                 {"bf.mexists redis a c d", "[1, 1, 0, ]"},
-                                 {"bf.mexists valkey a d e", "[1, 1, 0, ]"},
-                                 {"bf.mexists new a b", "[1, 0, ]"}};
+constexpr Expectation kModuleExpectations[] = {{"select 6", "OK"},
+                                               {"json.get doc", R"({"a":[8,3.5,"xy"],"b":false})"},
+                                               {"bf.mexists redis a c d", "[1, 1, 0, ]"},
+                                               {"bf.mexists valkey a d e", "[1, 1, 0, ]"},
+                                               {"bf.mexists new a b", "[1, 0, ]"}};
 
 // From format 6 on, another one has a stream with producers and released entries.
 constexpr const char* kExtendedStream[] = {"select 7",
@@ -199,17 +199,17 @@ constexpr const char* kExtendedChanges[] = {
     "select 7", "xadd x idmpauto p * f v",
     "xnack x g fail ids 1 9000000000000-2 force retrycount 3", "xadd y 9000000000000-1 f v",
     "xadd y idmp p a * f v"};
-constexpr Fact kExtendedFacts[] = {
+constexpr Expectation kExtendedExpectations[] = {
     {"select 7", "OK"},
     {"xadd x idmp p a * f v", "9000000000000-2"},
     {"xadd x idmpauto p * f v", "9000000000000-3"},
     {"xadd y idmp p a * f v", "9000000000000-2"},
     {"xpending x g - + 9", "[[9000000000000-1, , -1, 0, ], [9000000000000-2, , -1, 3, ], ]"}};
 
-void check_facts(Connection& client, std::span<const Fact> facts) {
-  for (const Fact& fact : facts) {
-    CAPTURE(std::string(fact.request));
-    CHECK(client.run(argv_of(fact.request)).line() == std::string(fact.reply));
+void check_expectations(Connection& client, std::span<const Expectation> expectations) {
+  for (const Expectation& expectation : expectations) {
+    CAPTURE(std::string(expectation.request));
+    CHECK(client.run(argv_of(expectation.request)).line() == std::string(expectation.reply));
   }
 }
 
@@ -220,9 +220,9 @@ void check_log(const std::string& files, int format = aof::kFirstFormat) {
   ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
-  check_facts(client, kFacts);
-  if (format >= aof::kModuleFormat) check_facts(client, kModuleFacts);
-  if (format >= aof::kStreamFormat) check_facts(client, kExtendedFacts);
+  check_expectations(client, kExpectations);
+  if (format >= aof::kModuleFormat) check_expectations(client, kModuleExpectations);
+  if (format >= aof::kStreamFormat) check_expectations(client, kExtendedExpectations);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {

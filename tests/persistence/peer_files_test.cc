@@ -149,7 +149,7 @@ const Names kInternals = {"radix-tree-keys", "radix-tree-nodes", "idmp-duration"
                           "idmp-maxsize",    "pids-tracked",     "iids-tracked",
                           "iids-added",      "iids-duplicates",  "nacked-count"};
 
-void append_facts(std::string& to, const redisReply& reply, const Names& left_out) {
+void append_flattened(std::string& to, const redisReply& reply, const Names& left_out) {
   if (reply.type == REDIS_REPLY_INTEGER) to += std::to_string(reply.integer);
   if (reply.str != nullptr) to.append(reply.str, reply.len);
   if (reply.type == REDIS_REPLY_ARRAY) to += '[';
@@ -158,7 +158,7 @@ void append_facts(std::string& to, const redisReply& reply, const Names& left_ou
     if (part.str != nullptr && left_out.count({part.str, part.len}) > 0) {
       i++;
     } else {
-      append_facts(to, part, left_out);
+      append_flattened(to, part, left_out);
       to += ", ";
     }
   }
@@ -204,27 +204,29 @@ struct HowToRead {
   Names left_out = kInternals;  // of XINFO
 };
 
-Strings facts_of(Connection& client, const std::string& key, const HowToRead& how) {
+Strings describe_key(Connection& client, const std::string& key, const HowToRead& how) {
   const std::string type = client.run({"TYPE", key}).text();
-  Strings facts;
-  if (type == "string") facts = {client.run({"GET", key}).text()};
-  if (type == "list") facts = texts_of(client.run({"LRANGE", key, "0", "-1"}));
-  if (type == "set") facts = sorted(texts_of(client.run({"SMEMBERS", key})));
-  if (type == "hash") facts = hash_of(client, key, how.field_deadlines);
-  if (type == "zset") facts = zset_of(client, key);
+  Strings description;
+  if (type == "string") description = {client.run({"GET", key}).text()};
+  if (type == "list") description = texts_of(client.run({"LRANGE", key, "0", "-1"}));
+  if (type == "set") description = sorted(texts_of(client.run({"SMEMBERS", key})));
+  if (type == "hash") description = hash_of(client, key, how.field_deadlines);
+  if (type == "zset") description = zset_of(client, key);
   if (type == "stream") {
     const Answer info = client.run({"XINFO", "STREAM", key, "FULL", "COUNT", "0"});
     for (size_t i = 0; i < info.size(); i += 2) {
       if (how.left_out.count(info.text(i)) > 0) continue;
       const redisReply& fact = *info.part(i + 1);  // a list, of entries or groups, or one
       for (size_t j = 0; j < std::max<size_t>(fact.elements, 1); j++) {
-        facts.push_back(info.text(i) + " ");
-        append_facts(facts.back(), fact.elements > 0 ? *fact.element[j] : fact, how.left_out);
+        description.push_back(info.text(i) + " ");
+        append_flattened(description.back(), fact.elements > 0 ? *fact.element[j] : fact,
+                         how.left_out);
       }
     }
   }
-  facts.push_back(type + " until " + std::to_string(client.run({"PEXPIRETIME", key}).integer()));
-  return facts;
+  description.push_back(type + " until " +
+                        std::to_string(client.run({"PEXPIRETIME", key}).integer()));
+  return description;
 }
 
 // REQUIRES: nobody writes meanwhile.
@@ -241,7 +243,7 @@ void check_same(Connection& here, Connection& there, HowToRead how) {
     keys += names.size();
     for (const std::string& name : names) {
       CAPTURE(name);
-      const Strings ours = facts_of(here, name, how), theirs = facts_of(there, name, how);
+      const Strings ours = describe_key(here, name, how), theirs = describe_key(there, name, how);
       REQUIRE(ours.size() == theirs.size());
       const auto differ = std::mismatch(ours.begin(), ours.end(), theirs.begin());
       if (differ.first != ours.end())
@@ -303,7 +305,7 @@ void write_kept(const std::string& path) {
   std::ofstream said(path + ".txt");
   for (const std::string& key : sorted(texts_of(client.run({"KEYS", "*"})))) {
     said << in_quotes(key);
-    for (const std::string& fact : facts_of(client, key, how)) said << ' ' << in_quotes(fact);
+    for (const std::string& fact : describe_key(client, key, how)) said << ' ' << in_quotes(fact);
     said << '\n';
   }
   REQUIRE(client.run({"SAVE"}).text() == "OK");
@@ -328,11 +330,11 @@ TEST_CASE("peer files: kept ones") {
     std::ifstream said(std::filesystem::path(entry.path()).replace_extension(".txt"));
     int64_t keys = 0;
     for (std::string line; std::getline(said, line); keys++) {
-      Strings facts = *split_quoted(line);
-      const std::string key = facts[0];
-      facts.erase(facts.begin());
+      Strings description = *split_quoted(line);
+      const std::string key = description[0];
+      description.erase(description.begin());
       CAPTURE(key);
-      CHECK(facts_of(client, key, {.field_deadlines = true}) == facts);
+      CHECK(describe_key(client, key, {.field_deadlines = true}) == description);
     }
     CHECK(client.run({"DBSIZE"}).integer() == keys);
     client.run({"SELECT", "3"});

@@ -67,17 +67,17 @@ TEST_CASE("save: a new process has all keys of all types and databases") {
 
 // Eviction goes by it. Redis and we read it in each other's files.
 TEST_CASE("save: how often and how long ago a key was used comes back") {
-  struct Way {
+  struct Variant {
     std::string writer, reader;
     bool log;
   };
   const std::string ours = server_binary(), redis = redis_binary();
-  for (const Way& way : {Way{ours, ours, false}, Way{ours, ours, true}, Way{redis, ours, false},
-                         Way{ours, redis, false}}) {
+  for (const Variant& variant : {Variant{ours, ours, false}, Variant{ours, ours, true},
+                                 Variant{redis, ours, false}, Variant{ours, redis, false}}) {
     for (const bool counted : {true, false}) {
-      CAPTURE(way.writer);
-      CAPTURE(way.reader);
-      CAPTURE(way.log);
+      CAPTURE(variant.writer);
+      CAPTURE(variant.reader);
+      CAPTURE(variant.log);
       CAPTURE(counted);
       const Directory directory;
       const Flags flags = {"--dir",
@@ -87,9 +87,9 @@ TEST_CASE("save: how often and how long ago a key was used comes back") {
                            "--lfu-decay-time",
                            "0",
                            "--appendonly",
-                           way.log ? "yes" : "no"};
+                           variant.log ? "yes" : "no"};
       {
-        ServerProcess server(flags, 2, way.writer);
+        ServerProcess server(flags, 2, variant.writer);
         REQUIRE(server.ok());
         Connection client = server.connect();
         client.run({"SET", "other", "x"});
@@ -97,11 +97,11 @@ TEST_CASE("save: how often and how long ago a key was used comes back") {
         const std::string payload = client.run({"DUMP", "other"}).text();
         CHECK(client.run({"RESTORE", "used", "0", payload, counted ? "FREQ" : "IDLETIME", "200"})
                   .text() == "OK");
-        CHECK_FALSE(client.run({way.log ? "BGREWRITEAOF" : "SAVE"}).is_error());
-        if (way.log)
+        CHECK_FALSE(client.run({variant.log ? "BGREWRITEAOF" : "SAVE"}).is_error());
+        if (variant.log)
           CHECK(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));
       }
-      ServerProcess server(flags, 1, way.reader);
+      ServerProcess server(flags, 1, variant.reader);
       REQUIRE(server.ok());
       Connection client = server.connect();
       if (counted) {

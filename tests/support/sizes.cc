@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t kMillion = 1'000'000;
 constexpr double kMiB = 1 << 20;
-constexpr std::chrono::microseconds kPulsePause{300};
+constexpr std::chrono::microseconds kProbePause{300};
 
 int64_t clock_us() {
   return std::chrono::duration_cast<std::chrono::microseconds>(
@@ -35,28 +35,28 @@ size_t test_elements() {
 
 size_t test_string_bytes() { return std::min(kStringMax, kStringMax / kMillion * test_elements()); }
 
-// -- Pulse
+// -- LatencyProbe
 
-Pulse::Pulse(int port) : client_(port), thread_([this] { run(); }) {}
+LatencyProbe::LatencyProbe(int port) : client_(port), thread_([this] { run(); }) {}
 
-Pulse::~Pulse() {
+LatencyProbe::~LatencyProbe() {
   stop_ = true;
   thread_.join();
 }
 
-void Pulse::run() {
+void LatencyProbe::run() {
   while (!stop_) {
     sent_us_ = clock_us();
     const char* const key = key_;
     if (!client_.run(key != nullptr ? Strings{"GET", key} : Strings{"PING"}).ok()) return;
     note_wait();
     sent_us_ = 0;
-    std::this_thread::sleep_for(kPulsePause);
+    std::this_thread::sleep_for(kProbePause);
   }
 }
 
 // What was awaited before the last take counts from then on.
-void Pulse::note_wait() {
+void LatencyProbe::note_wait() {
   const int64_t sent = sent_us_;
   if (sent == 0) return;
   const int64_t took = clock_us() - std::max<int64_t>(sent, taken_us_);
@@ -65,7 +65,7 @@ void Pulse::note_wait() {
   }
 }
 
-double Pulse::take_longest_ms() {
+double LatencyProbe::take_longest_ms() {
   note_wait();
   const int64_t longest = longest_us_.exchange(0);
   taken_us_ = clock_us();
@@ -86,22 +86,22 @@ Sizes::Sizes(std::string type, const Flags& flags)
   find_loops();
 }
 
-// The pulse that waits while the worker's loop sleeps is the one beside it.
+// The probe that waits while the worker's loop sleeps is the one beside it.
 void Sizes::find_loops() {
   expect({"SET", kAside, "1"}, "OK");
-  std::vector<std::unique_ptr<Pulse>> others;  // keep their places while we look
+  std::vector<std::unique_ptr<LatencyProbe>> others;  // keep their places while we look
   for (int tries = 0; tries < 8 && (beside_ == nullptr || apart_ == nullptr); tries++) {
-    auto pulse = std::make_unique<Pulse>(server_.port());
-    eventually([&] { return pulse->take_longest_ms() > 0; });
+    auto probe = std::make_unique<LatencyProbe>(server_.port());
+    eventually([&] { return probe->take_longest_ms() > 0; });
     expect({"DEBUG", "SLEEP", "0.3"}, "OK");
-    auto& place = pulse->take_longest_ms() > 150 ? beside_ : apart_;
+    auto& place = probe->take_longest_ms() > 150 ? beside_ : apart_;
     if (place == nullptr) {
-      place = std::move(pulse);
+      place = std::move(probe);
     } else {
-      others.push_back(std::move(pulse));
+      others.push_back(std::move(probe));
     }
     if (is_redis() && beside_ != nullptr)  // there is but one loop
-      apart_ = std::make_unique<Pulse>(server_.port());
+      apart_ = std::make_unique<LatencyProbe>(server_.port());
   }
   REQUIRE(beside_ != nullptr);
   REQUIRE(apart_ != nullptr);

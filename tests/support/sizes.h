@@ -29,15 +29,15 @@ size_t test_string_bytes();  // of each long string; kStringMax when the element
 constexpr const char* kKey = "{foo}";      // slot 12182
 constexpr const char* kOther = "{bar}";    // slot 5061
 constexpr const char* kThird = "{hello}";  // slot 866
-constexpr const char* kAside = "rest";     // slot 15519: of the pulses
+constexpr const char* kAside = "rest";     // slot 15519: of the probes
 
 // A client that sends PING, or GET of a key, again and again; the longest wait for its reply.
-class Pulse {
+class LatencyProbe {
  public:
-  explicit Pulse(int port);
-  ~Pulse();
-  Pulse(const Pulse&) = delete;
-  Pulse& operator=(const Pulse&) = delete;
+  explicit LatencyProbe(int port);
+  ~LatencyProbe();
+  LatencyProbe(const LatencyProbe&) = delete;
+  LatencyProbe& operator=(const LatencyProbe&) = delete;
 
   void get(const char* key) { key_ = key; }  // from now on
   double take_longest_ms();                  // since the last call, what is still awaited included
@@ -97,7 +97,7 @@ class Sizes {
   const std::string type_;
   ServerProcess server_;
   std::unique_ptr<Connection> client_;
-  std::unique_ptr<Pulse> beside_, apart_;
+  std::unique_ptr<LatencyProbe> beside_, apart_;
   const char* apart_column_ = "other loop and shard";
   std::vector<Measurement> rows_;
 };
