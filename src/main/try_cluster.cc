@@ -21,6 +21,7 @@
 #include "io/sockets.h"
 #include "main/signals.h"
 #include "main/trial_node.h"
+#include "resp/reply_parser.h"
 
 namespace cobnut {
 namespace {
@@ -64,6 +65,15 @@ Result<fs::path> temporary_directory() {
   if (!error && mkdtemp(path.data()) != nullptr) return fs::path(path);
   return Error{"cannot make a temporary folder: " + (error ? error.message() : strerror(errno)) +
                "; --dir names another one"};
+}
+
+// Empty: the reply to CLUSTER MYID has not come.
+std::string trial_node_id(const TrialNode& node) {
+  const std::string received = node.ask("CLUSTER MYID");
+  Bytes unread = received;
+  ParsedReply reply;
+  ReplyParser::parse(&unread, {.bulk_bytes_max = kIdSize}, &reply);
+  return std::string(reply.text);
 }
 
 Status order(const TrialNode& node, const std::string& command) {
@@ -220,8 +230,7 @@ class Trial {
 
   // ENSURES: the replica has synced, and all nodes know its role. So it can take over at once.
   Status attach(const TrialNode& replica, const TrialNode& master) {
-    const std::string reply = master.ask("CLUSTER MYID");
-    const std::string id = reply.substr(reply.find('\n') + 1, kIdSize);
+    const std::string id = trial_node_id(master);
     if (Status known = await(replica, "CLUSTER NODES", id); !known) return known;
     if (Status done = order(replica, "CLUSTER REPLICATE " + id); !done) return done;
     const std::string address = ":" + to_text(replica.port()) + "@";

@@ -11,10 +11,10 @@ using namespace cobnut;
 
 // Random bytes never make a reply, so most of them stand for a piece of one.
 static std::string replies_of(Bytes input) {
-  constexpr Bytes kPieces[] = {"*0\r\n",      "*1\r\n",       "*2\r\n",  "*-1\r\n",    "$-1\r\n",
-                               "$1\r\nx\r\n", "$2\r\n",       ":-7\r\n", "+OK\r\n",    "-ERR\r\n",
-                               "\r\n",        "*1048576\r\n", "$-2\r\n", "$0\r\n\r\n", "%1\r\n",
-                               "=1\r\nx\r\n"};
+  constexpr Bytes kPieces[] = {"*0\r\n",  "*1\r\n",      "*2\r\n", "*-1\r\n",
+                               "$-1\r\n", "$1\r\nx\r\n", "$2\r\n", ":-7\r\n",
+                               "+OK\r\n", "-ERR\r\n",    "\r\n",   "*1048576\r\n",
+                               "$-2\r\n", "$0\r\n\r\n",  "%1\r\n", "=1\r\nx\r\n"};
   std::string text;
   for (const char each : input.substr(0, 200)) {
     const auto byte = static_cast<uint8_t>(each);
@@ -51,7 +51,9 @@ static void check(Bytes input, size_t piece_bytes, const ReplyLimits& limits) {
   };
   for (const auto terminator : {LineReader::Terminator::kCrLf, LineReader::Terminator::kCrLfOrLf}) {
     LineReader reader(limits.line_bytes_max, terminator);
-    const auto line = [reader](Bytes* rest, Bytes* text) mutable { return reader.next(rest, text); };
+    const auto line = [reader](Bytes* rest, Bytes* text) mutable {
+      return reader.next(rest, text);
+    };
     ASSERT(agree(line, line));
   }
   ReplyParser parser(limits);
@@ -77,7 +79,8 @@ static void check_bulk(Bytes body) {
   const std::string bulk = "$" + std::to_string(body.size()) + "\r\n" + std::string(body) + "\r\n";
   ReplyParser parser({.bulk_bytes_max = body.size()});
   ReplyToken token;
-  Bytes part = Bytes(bulk).substr(0, body.empty() ? 0 : static_cast<uint8_t>(body[0]) % bulk.size());
+  Bytes part =
+      Bytes(bulk).substr(0, body.empty() ? 0 : static_cast<uint8_t>(body[0]) % bulk.size());
   ASSERT(parser.next_token(&part, &token) == ParseStatus::kIncomplete);
   part = bulk;
   ASSERT(parser.next_token(&part, &token) == ParseStatus::kDone && token.text == body);

@@ -58,8 +58,9 @@ TEST_CASE("reply parser: a whole reply has every kind of RESP2") {
 }
 
 TEST_CASE("reply parser: bad syntax and sizes above the limits are malformed") {
-  for (const char* input : {"\r\n", "?\r\n", ":x\r\n", "$\r\n", "$-2\r\n", "$01\r\n", "$1\r\nabc",
-                            "_\r\n", "=1\r\n", "+1234567", "$5\r\n", "*4\r\n", "*1\r\n*1\r\n*0\r\n"})
+  for (const char* input :
+       {"\r\n", "?\r\n", ":x\r\n", "$\r\n", "$-2\r\n", "$01\r\n", "$1\r\nabc", "_\r\n", "=1\r\n",
+        "+1234567", "$5\r\n", "*4\r\n", "*1\r\n*1\r\n*0\r\n"})
     CHECK_MESSAGE(status_of_reply(input) == ParseStatus::kMalformed, std::string(input));
   for (const char* input : {"", "+12345\r", "$4\r\n", "$0\r\n\r", "*3\r\n*0\r\n*1\r\n:1\r\n"})
     CHECK_MESSAGE(status_of_reply(input) == ParseStatus::kIncomplete, std::string(input));

@@ -18,31 +18,31 @@
 namespace cobnut::store {
 namespace {
 
-using Reply = StoreReply::Kind;
+using Reply = ParsedReply::Kind;
 using Failure = StoreFailure::Kind;
 
 constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one query
 constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next query
 constexpr int64_t kSilenceLeastMs = 15'000;
 
-MaybeStoreFailure first_error(std::span<const StoreReply> replies) {
-  for (const StoreReply& reply : replies) {
+MaybeStoreFailure first_error(std::span<const ParsedReply> replies) {
+  for (const ParsedReply& reply : replies) {
     if (reply.is(Reply::kError)) return failure_in(reply.text);
     if (MaybeStoreFailure failed = first_error(reply.elements)) return failed;
   }
   return std::nullopt;
 }
 
-bool has_only_texts(const StoreReply& reply) {
-  return reply.is(Reply::kArray) && std::ranges::all_of(reply.elements, [](const StoreReply& each) {
-           return each.is(Reply::kText);
-         });
+bool has_only_texts(const ParsedReply& reply) {
+  return reply.is(Reply::kArray) &&
+         std::ranges::all_of(reply.elements,
+                             [](const ParsedReply& each) { return each.is(Reply::kBulk); });
 }
 
-std::vector<std::string> texts_of(const StoreReply& reply, const std::string& prefix = {}) {
+std::vector<std::string> texts_of(const ParsedReply& reply, const std::string& prefix = {}) {
   std::vector<std::string> texts;
   texts.reserve(reply.elements.size());
-  for (const StoreReply& element : reply.elements)
+  for (const ParsedReply& element : reply.elements)
     texts.push_back(prefix + std::string(element.text));
   return texts;
 }
@@ -86,17 +86,17 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
   for (const Bytes key : keys) add({"PEXPIRETIME", row_key(key)});
   if (MaybeStoreFailure failed = source_.kind == "http" ? talk() : exchange()) return failed;
   if (replies_[0].is(Reply::kError)) return failure_in(replies_[0].text);
-  const std::span<const StoreReply> values = has_hashes ? replies_ : replies_[0].elements;
+  const std::span<const ParsedReply> values = has_hashes ? replies_ : replies_[0].elements;
   if (!has_hashes && values.size() != keys.size()) return broken(kUnexpected);
   results->assign(keys.size(), {});
   for (size_t i = 0; i < keys.size(); i++) {
-    const StoreReply &value = values[i], &expiry = replies_[replies_.size() - keys.size() + i];
+    const ParsedReply &value = values[i], &expiry = replies_[replies_.size() - keys.size() + i];
     if (value.is(Reply::kError) || expiry.is(Reply::kError)) {
       (*results)[i].failed = failure_in(value.is(Reply::kError) ? value.text : expiry.text);
       continue;
     }
     const bool fits = has_hashes ? has_only_texts(value) && value.elements.size() % 2 == 0
-                                 : value.is(Reply::kText) || value.is(Reply::kNull);
+                                 : value.is(Reply::kBulk) || value.is(Reply::kNull);
     if (!fits || !expiry.is(Reply::kInteger) || expiry.integer < -2) return broken(kUnexpected);
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
     if (store_.type == Type::kJson) (*results)[i].failed = refusal_of_document(value.text);
@@ -132,7 +132,7 @@ MaybeStoreFailure StoreLink::expiries_of(std::span<const RowWrite> writes,
     std::optional<int64_t>& expiry_ms = expiries_ms->emplace_back(change.row.expiry_ms);
     if (sends_parts(change) && !(store_.has_expiry && change.changes_expiry())) expiry_ms.reset();
     if (!asks(change)) continue;
-    const StoreReply& reply = replies_[next++];
+    const ParsedReply& reply = replies_[next++];
     if (!reply.is(Reply::kInteger) || reply.integer < -2) return broken(kUnexpected);
     if (reply.integer == -2) {
       expiry_ms = change.row.expiry_ms <= wall_clock_ms() ? change.row.expiry_ms : kNoExpiry;
@@ -222,7 +222,7 @@ MaybeStoreFailure StoreLink::end_write(std::vector<WriteResult>* results) {
   if (MaybeStoreFailure failed =
           source_.kind == "http" ? MaybeStoreFailure() : first_error(replies_))
     return failed;
-  const StoreReply& done = replies_.back();
+  const ParsedReply& done = replies_.back();
   if (done.is(Reply::kError)) return failure_in(done.text);
   if (!done.is(Reply::kArray) || done.elements.size() != sent_writes_.back().end)
     return broken(kUnexpected);
@@ -280,7 +280,7 @@ MaybeStoreFailure StoreLink::columns(std::optional<std::vector<std::string>>* na
 MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
   add({"CATALOG"});
   if (MaybeStoreFailure failed = exchange()) return failed;
-  const std::span<const StoreReply> parts = replies_[0].elements;
+  const std::span<const ParsedReply> parts = replies_[0].elements;
   if (parts.size() != 5 || !std::ranges::all_of(parts.subspan(2), has_only_texts))
     return broken(kUnexpected);
   *catalog = {std::string(parts[0].text), parts[1].integer != 0, texts_of(parts[2]),
@@ -291,8 +291,8 @@ MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
 MaybeStoreFailure StoreLink::scan(std::string* cursor, std::vector<std::string>* keys) {
   add({"SCAN", *cursor, "COUNT", "100"});
   if (MaybeStoreFailure failed = exchange()) return failed;
-  const std::vector<StoreReply>& page = replies_[0].elements;
-  if (page.size() != 2 || !page[0].is(Reply::kText) || !has_only_texts(page[1]))
+  const std::vector<ParsedReply>& page = replies_[0].elements;
+  if (page.size() != 2 || !page[0].is(Reply::kBulk) || !has_only_texts(page[1]))
     return broken(kUnexpected);
   *cursor = page[0].text;
   *keys = texts_of(page[1], stripped_);
@@ -383,7 +383,7 @@ void StoreLink::begin_transfer(std::string requests, size_t replies) {
 bool StoreLink::await_answer(int64_t wait_ms) {
   constexpr int64_t kPollMs = 50;
   const auto has_ended = [this] {
-    return transfer_.failed || transfer_.whole == transfer_.replies;
+    return transfer_.failed || transfer_.complete_replies == transfer_.replies;
   };
   const int64_t began_ms = monotonic_clock_ms();
   while (!has_ended()) {
@@ -414,14 +414,14 @@ MaybeStoreFailure StoreLink::transfer_some(int wait_ms) {
     return broken(kStoreIsSilent);
   if (got < 0) return std::nullopt;
   in_.append(piece, static_cast<size_t>(got));
-  Bytes rest = Bytes(in_).substr(transfer_.parsed);
-  StoreReply reply;
-  Parsed outcome = Parsed::kDone;
-  while (transfer_.whole < transfer_.replies &&
-         (outcome = parse_reply(&rest, &reply)) == Parsed::kDone)
-    transfer_.whole++;
-  transfer_.parsed = in_.size() - rest.size();
-  if (outcome == Parsed::kMalformed || in_.size() > kAnswerBytesMax) return broken(kUnexpected);
+  Bytes rest = Bytes(in_).substr(transfer_.parsed_bytes);
+  ParseStatus outcome = ParseStatus::kDone;
+  while (transfer_.complete_replies < transfer_.replies &&
+         (outcome = transfer_.parser.skip_reply(&rest)) == ParseStatus::kDone)
+    transfer_.complete_replies++;
+  transfer_.parsed_bytes = in_.size() - rest.size();
+  if (outcome == ParseStatus::kMalformed || in_.size() > kAnswerBytesMax)
+    return broken(kUnexpected);
   return std::nullopt;
 }
 
@@ -429,10 +429,11 @@ MaybeStoreFailure StoreLink::end_transfer() {
   await_answer(INT64_MAX);
   const Transfer ended = std::exchange(transfer_, {});
   if (ended.failed) return ended.failed;
-  if (ended.parsed != in_.size() || ended.sent != ended.requests.size()) return broken(kUnexpected);
+  if (ended.parsed_bytes != in_.size() || ended.sent != ended.requests.size())
+    return broken(kUnexpected);
   replies_.resize(ended.replies);  // only now, since their views must outlast the growth of in_
   Bytes all = in_;
-  for (StoreReply& reply : replies_) parse_reply(&all, &reply);
+  for (ParsedReply& reply : replies_) ReplyParser::parse(&all, kReplyLimits, &reply);
   return std::nullopt;
 }
 

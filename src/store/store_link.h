@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "resp/reply_parser.h"
 #include "server_state/stores.h"
 #include "store/retry_rules.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"
-#include "store/store_reply.h"
 
 namespace cobnut::store {
 
@@ -60,6 +60,9 @@ class StoreLink {
   void close();
 
  private:
+  static constexpr ReplyLimits kReplyLimits{
+      .bulk_bytes_max = 512 << 20, .elements_max = 1 << 20, .depth_max = 2};  // SCAN has depth 2
+
   bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
   void add(std::span<const Bytes> argv);
@@ -91,13 +94,14 @@ class StoreLink {
   bool has_fenced_ = false;  // a connection that has fenced is never replaced silently
   std::string out_, in_;
   size_t added_ = 0;
-  std::vector<StoreReply> replies_;  // views of in_
+  std::vector<ParsedReply> replies_;  // views of in_
 
   struct Transfer {
     std::string requests;
     size_t sent = 0;  // bytes
     size_t replies = 0;
-    size_t whole = 0, parsed = 0;  // the replies that have come, and their bytes
+    size_t complete_replies = 0, parsed_bytes = 0;
+    ReplyParser parser{kReplyLimits};
     int64_t heard_ms = 0;
     MaybeStoreFailure failed;
   } transfer_;

@@ -76,14 +76,15 @@ class FakeDatabase {
     input.append(piece, static_cast<size_t>(got));
     Bytes rest = input;
     std::string replies;
-    for (StoreReply request; parse_reply(&rest, &request) == Parsed::kDone;)
+    constexpr ReplyLimits kLimits{.bulk_bytes_max = SIZE_MAX, .elements_max = 1000, .depth_max = 1};
+    for (ParsedReply request; ReplyParser::parse(&rest, kLimits, &request) == ParseStatus::kDone;)
       replies += answer(request.elements) + "\r\n";
     input.erase(0, input.size() - rest.size());
     send(client, replies.data(), replies.size(), MSG_NOSIGNAL);
     return true;
   }
 
-  std::string answer(std::span<const StoreReply> argv) {
+  std::string answer(std::span<const ParsedReply> argv) {
     const Bytes command = argv[0].text;
     if (command == "PUT" || command == "DEL") return queue(argv), "+QUEUED";
     if (command == "EXEC") return commit();
@@ -101,7 +102,7 @@ class FakeDatabase {
   }
 
   // A write stands as its key, and then the fields and values that it names.
-  void queue(std::span<const StoreReply> argv) {
+  void queue(std::span<const ParsedReply> argv) {
     constexpr size_t kFieldsAt = 5;
     std::string& write = queued_.emplace_back(argv[1].text);
     for (size_t i = kFieldsAt; i < argv.size(); i++) {

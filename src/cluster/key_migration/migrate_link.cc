@@ -10,13 +10,13 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "io/sockets.h"
+#include "resp/reply_parser.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut {
 namespace {
 
-constexpr int64_t kLookMs = 50;    // how often a wait asks whether to give up
-constexpr size_t kLineMax = 4096;  // bytes
+constexpr int64_t kLookMs = 50;  // how often a wait asks whether to give up
 
 }  // namespace
 
@@ -118,16 +118,18 @@ bool MigrateLink::flush() {
 }
 
 std::optional<std::string> MigrateLink::read_line() {
-  size_t end = 0;
-  while ((end = in_.find("\r\n")) == std::string::npos) {
-    if (in_.size() > kLineMax) return close(), std::nullopt;
-    char piece[kLineMax];
+  constexpr size_t kReadBytes = 4096, kLineBytesMax = 2 * kReadBytes;
+  LineReader reader(kLineBytesMax);
+  Bytes unread = in_, found;
+  for (ParseStatus status{}; (status = reader.next(&unread, &found)) != ParseStatus::kDone;) {
+    if (status == ParseStatus::kMalformed) return close(), std::nullopt;
+    char piece[kReadBytes];
     const TlsSession::Step step = receive_some(piece);
     if (!may_go_on(step.outcome)) return close(), std::nullopt;
-    in_.append(piece, step.bytes);
+    unread = in_.append(piece, step.bytes);
   }
-  std::string line = in_.substr(0, end);
-  in_.erase(0, end + 2);
+  std::string line(found);
+  in_.erase(0, in_.size() - unread.size());
   // Something else than a Redis has answered, and must not be taken to have stored a key.
   if (line != "+OK" && !line.starts_with('-')) return close(), std::nullopt;
   return line;

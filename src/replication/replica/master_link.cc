@@ -26,14 +26,22 @@ constexpr int64_t kRetryMostMs = 60'000;
 // The bus has not heard the master for so long: packets may have been dropped. A link that works
 // catches up within the same time, since a master in a full sync sends something every second.
 constexpr int64_t kOutageMs = 2000;
-constexpr size_t kLineMax = 64 << 10;  // bytes of an answer
 // A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
 constexpr uint64_t kSnapshotShare = 2;
+
+LineReader handshake_line_reader() {
+  constexpr size_t kLineBytesMax = (64 << 10) + 1;  // includes the LF
+  return LineReader(kLineBytesMax, LineReader::Terminator::kCrLfOrLf);
+}
 
 }  // namespace
 
 MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
-    : home_(home), master_(std::move(master)), options_(home.options()), broke_ms_(broke_ms) {
+    : home_(home),
+      master_(std::move(master)),
+      options_(home.options()),
+      handshake_lines_(handshake_line_reader()),
+      broke_ms_(broke_ms) {
   if (master_.host.empty())
     log::info("replication", "the address of master %s is not known: this replica waits for it",
               master_.id.c_str());
@@ -169,7 +177,8 @@ void MasterLink::connected(Result<int> socket) {
                                          master_.host + ":" + std::to_string(master_.port));
   told_ms_ = monotonic_clock_ms();
   heard(told_ms_);
-  line_.clear();
+  handshake_input_.clear();
+  handshake_lines_ = handshake_line_reader();
   ask(Stage::kPing);
   home_.link_changed();
 }
@@ -368,19 +377,21 @@ void MasterLink::on_bytes(Bytes bytes) {
 // The answers of the handshake. A master that needs time sends empty lines. Returns what follows
 // the last answer.
 Bytes MasterLink::read_lines(Bytes bytes) {
-  while (!bytes.empty() && socket_ != nullptr && stage_ < Stage::kSnapshot) {
-    const size_t end = bytes.find('\n');
-    line_.append(bytes.substr(0, end));
-    bytes.remove_prefix(end == Bytes::npos ? bytes.size() : end + 1);
-    if (line_.size() > kLineMax) {
-      fail("it sent a line that is too long");
-    } else if (end != Bytes::npos) {
-      std::string line = std::exchange(line_, "");
-      if (line.ends_with('\r')) line.pop_back();
-      if (!line.empty()) answered(line);
+  Bytes unread = handshake_input_.append(bytes), line;
+  while (socket_ != nullptr && stage_ < Stage::kSnapshot) {
+    const ParseStatus status = handshake_lines_.next(&unread, &line);
+    if (status == ParseStatus::kIncomplete) {
+      handshake_input_.erase(0, handshake_input_.size() - unread.size());
+      return {};
     }
+    if (status == ParseStatus::kMalformed) {
+      fail("it sent a line that is too long");
+      return {};
+    }
+    if (!line.empty()) answered(std::string(line));
   }
-  return bytes;
+  std::string().swap(handshake_input_);
+  return bytes.substr(bytes.size() - unread.size());
 }
 
 void MasterLink::begin_snapshot(const std::string& line) {

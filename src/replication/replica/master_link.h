@@ -29,6 +29,7 @@
 #include "replication/replica/incoming_stream.h"
 #include "replication/replica/master_identity.h"
 #include "replication/replica/snapshot_loader.h"
+#include "resp/reply_parser.h"
 #include "server_state/replication.h"
 
 namespace cobnut::replication {
@@ -148,7 +149,8 @@ class MasterLink final : private PeerSocket::Owner {
   std::unique_ptr<Connecting> connecting_;
   PeerSocket* socket_ = nullptr;
   std::unique_ptr<ListedPeer> listed_;  // while there is a socket
-  std::string line_;                    // that is arriving
+  std::string handshake_input_;
+  LineReader handshake_lines_;
   std::string sync_id_;
   int64_t sync_offset_ = 0;
   bool needs_full_sync_ = false;  // a command of the master has met a damaged cold value

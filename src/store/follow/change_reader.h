@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/bytes.h"
-#include "store/store_reply.h"
+#include "resp/reply_parser.h"
 
 namespace cobnut::store {
 
@@ -32,12 +32,12 @@ class ChangeReader {
 
  private:
   enum class Expects : uint8_t { kMessage, kPushName, kKeyList, kKey, kSkipped };
-  struct Token;
 
-  static Parsed take_token(Bytes* input, Token* token);
-  StreamItem step(const Token& token);
+  StreamItem step(const ReplyToken& token);
   void expect(Expects what, uint64_t count);
 
+  ReplyParser parser_{
+      {.bulk_bytes_max = kTextBytesMax, .elements_max = kElementsMax, .allows_resp3 = true}};
   Expects expects_ = Expects::kMessage;
   uint64_t left_ = 0;  // elements of the current message
 };

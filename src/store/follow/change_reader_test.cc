@@ -47,7 +47,7 @@ TEST_CASE("an invalidation that cannot be understood is never passed over") {
                            "*1\r\n$1048577\r\n", "*1\r\n$1\r\nab\r\n", "*4294967297\r\n", "\r\n"})
     CHECK(items_of(push_of(keys)) == "malformed");
   CHECK(items_of(">1\r\n+invalidate\r\n") == "malformed");
-  CHECK(items_of(std::string(kReplyLineMax, '+')) == "malformed");
+  CHECK(items_of(std::string(ReplyLimits().line_bytes_max, '+')) == "malformed");
 }
 
 }  // namespace cobnut::store
