@@ -26,7 +26,7 @@ class Connecting {
   struct Shared {
     Mutex mutex;
     Mailbox* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
-    Done done;                                  // the thread of `home`; empty: the same
+    Done done;  // only the thread of `home` uses it; empty: nobody waits
   };
   explicit Connecting(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
   static void deliver(const std::shared_ptr<Shared>& shared, Result<int> connected);

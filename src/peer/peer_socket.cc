@@ -4,8 +4,9 @@
 
 namespace cobnut {
 
-PeerSocket* PeerSocket::open(Loop& loop, const ConnectedSocket& connected, Owner& owner) {
-  auto* const socket = new PeerSocket(owner);
+PeerSocket* PeerSocket::open(Loop& loop, const ConnectedSocket& connected, Owner& owner,
+                             const Settings& settings) {
+  auto* const socket = new PeerSocket(owner, settings);
   if (socket->stream_.open(loop, connected)) return socket;
   delete socket;
   return nullptr;
@@ -16,7 +17,7 @@ void PeerSocket::on_read(size_t bytes) {
 }
 
 void PeerSocket::on_end(int error) {
-  lost(error == 0 ? "the other server has closed the connection" : stream_.reason(error));
+  lost(error == 0 ? settings_.eof_reason : stream_.reason(error));
 }
 
 void PeerSocket::lost(const std::string& why) {

@@ -1,5 +1,5 @@
 // The socket between this server and another one. It deletes itself when its handle has closed.
-// Owner: the replication thread.
+// Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -19,20 +19,26 @@ class PeerSocket final : private Stream::Owner {
     virtual void on_bytes(Bytes bytes) = 0;
     virtual void on_lost(const std::string& why) = 0;  // nothing follows
   };
-  // What is sent and not taken yet. The other server has to read before it gets more.
+  struct Settings {
+    size_t read_bytes = 256 << 10;  // the size of its read buffer
+    const char* eof_reason = "the other server has closed the connection";
+  };
+  // The connection is lost if more bytes than this wait for the other server to read them.
   static constexpr size_t kWaitingMax = 1 << 20;
 
   // Takes a descriptor, or what with_tls() has made of one. nullptr: it cannot be polled.
-  static PeerSocket* open(Loop& loop, const ConnectedSocket& connected, Owner& owner);
+  static PeerSocket* open(Loop& loop, const ConnectedSocket& connected, Owner& owner,
+                          const Settings& settings);
   void send(Bytes bytes);
   bool is_backed_up() const { return !waiting_.empty(); }  // the socket has not taken all yet
   void pause_reading(bool pauses) { stream_.pause_reading(pauses); }  // reads nothing meanwhile
   void close();  // the last call; the owner hears nothing more
 
  private:
-  explicit PeerSocket(Owner& owner) : stream_(*this), owner_(&owner) {}
+  PeerSocket(Owner& owner, const Settings& settings)
+      : settings_(settings), stream_(*this), owner_(&owner) {}
 
-  Room on_room() override { return {room_.get(), kRoomBytes}; }
+  Room on_room() override { return {room_.get(), settings_.read_bytes}; }
   void on_read(size_t bytes) override;
   void on_end(int error) override;
   void on_writable() override { write(); }
@@ -40,10 +46,11 @@ class PeerSocket final : private Stream::Owner {
   void write();
   void lost(const std::string& why);
 
-  static constexpr size_t kRoomBytes = 256 << 10;
+  const Settings settings_;
   Stream stream_;
   Owner* owner_;  // nullptr: it is closing
-  const std::unique_ptr<char[]> room_ = std::make_unique_for_overwrite<char[]>(kRoomBytes);
+  const std::unique_ptr<char[]> room_ =
+      std::make_unique_for_overwrite<char[]>(settings_.read_bytes);
   std::string waiting_;
 };
 

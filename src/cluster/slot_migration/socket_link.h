@@ -1,67 +1,45 @@
-// A MigrationLink over a socket.
+// Adapts RespClient to MigrationLink, which the simulator implements without sockets.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 
-#include "base/arena.h"
 #include "cluster/slot_migration/migration_link.h"
-#include "peer/connecting.h"
-#include "peer/peer_socket.h"
+#include "peer/resp_client.h"
 #include "replication/master/byte_sink.h"
-#include "resp/parser.h"
 
 namespace cobnut::cluster {
 
-class SocketLink final : public MigrationLink,
-                         public replication::ByteSink,
-                         private PeerSocket::Owner {
+class SocketLink final : public MigrationLink, public replication::ByteSink {
  public:
-  SocketLink(Loop& loop, const ConnectedSocket& socket);  // takes it
-  SocketLink(Loop& loop, Mailbox& mailbox, ConnectOptions to);
-  ~SocketLink() override;
-  SocketLink(const SocketLink&) = delete;
-  SocketLink& operator=(const SocketLink&) = delete;
+  SocketLink(Loop& loop, const ConnectedSocket& accepted) : client_(loop, accepted, kSettings) {}
+  SocketLink(Loop& loop, Mailbox& home, ConnectOptions to)
+      : client_(loop, home, std::move(to), kSettings) {}
 
-  const std::string& problem() const override { return problem_; }
-  int64_t heard_ms() const override { return heard_ms_; }
+  const std::string& problem() const override { return client_.problem(); }
+  int64_t heard_ms() const override { return client_.heard_ms(); }
 
-  void append(Bytes bytes) override { out_.append(bytes); }
-  void reply(Bytes line) override { out_.append(line).append("\r\n"); }
-  void send(std::span<const std::string> argv) override;
-  size_t unsent() const override { return out_.size() - sent_; }
-  uint64_t appended() const { return flushed_ + unsent(); }  // all bytes so far
-  void flush() override;
+  void append(Bytes bytes) override { client_.append(bytes); }
+  void reply(Bytes line) override { client_.append(std::string(line) + "\r\n"); }
+  void send(std::span<const std::string> argv) override { client_.send(argv); }
+  size_t unsent() const override { return client_.unsent(); }
+  uint64_t appended() const { return client_.total_appended(); }
+  void flush() override { client_.flush(); }
 
-  std::optional<std::string> read_line() override;
-  std::span<const Bytes> read_request() override;
-  size_t unread() const override { return in_.size() - read_; }
-  uint64_t taken() const override { return received_ - unread() + incomplete_; }
-  bool is_drained() const override { return is_drained_; }
-  Bytes unread_bytes() const { return Bytes(in_).substr(read_); }
+  std::optional<std::string> read_line() override { return client_.read_line(); }
+  std::span<const Bytes> read_request() override { return client_.read_request(); }
+  size_t unread() const override { return client_.unread().size(); }
+  uint64_t taken() const override { return client_.total_parsed(); }
+  bool is_drained() const override { return client_.is_drained(); }
+  Bytes unread_bytes() const { return client_.unread(); }
 
  private:
-  void open(const ConnectedSocket& socket);
-  void on_bytes(Bytes bytes) override;
-  void on_lost(const std::string& why) override;
-  void end(const std::string& why);
-  void limit_reading();
+  static constexpr size_t kLineBytesMax = 4096 + 1;  // includes the LF
+  static constexpr RespClient::Settings kSettings{.replies = {.line_bytes_max = kLineBytesMax}};
 
-  Loop& loop_;
-  std::unique_ptr<Connecting> connecting_;
-  PeerSocket* socket_ = nullptr;
-  std::string problem_;
-  int64_t heard_ms_;
-
-  uint64_t flushed_ = 0, received_ = 0;  // all bytes so far
-  std::string out_, in_;
-  size_t sent_ = 0, read_ = 0;  // bytes of these two
-  size_t incomplete_ = 0;       // unread bytes that are known to be no whole request
-  bool is_drained_ = true, rests_ = false;
-  RequestParser parser_;
-  Arena arena_;
+  RespClient client_;
 };
 
 }  // namespace cobnut::cluster

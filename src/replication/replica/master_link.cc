@@ -171,7 +171,8 @@ void MasterLink::connected(Result<int> socket) {
   connecting_.reset();
   if (!socket.ok()) return fail(socket.error());
   tune_tcp(*socket, options_.tcp_keepalive);
-  socket_ = PeerSocket::open(home_.loop(), with_tls_to(master_.host, *socket, home_.tls()), *this);
+  socket_ =
+      PeerSocket::open(home_.loop(), with_tls_to(master_.host, *socket, home_.tls()), *this, {});
   if (socket_ == nullptr) return fail("its socket cannot be polled");
   listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster,
                                          master_.host + ":" + std::to_string(master_.port));

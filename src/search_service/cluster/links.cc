@@ -1,11 +1,30 @@
 #include "search_service/cluster/links.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "search/budget.h"
 
 namespace cobnut::search_service {
+namespace {
+
+// A node replies with one string or error, and sends nothing after it.
+std::optional<Response> read_node_response(RespClient& client) {
+  using enum Response::Kind;
+  ReplyToken token;
+  const ParseStatus status = client.read_token(&token);
+  if (status == ParseStatus::kIncomplete) {
+    if (client.has_failed()) return Response{kLost, client.problem()};
+    return std::nullopt;
+  }
+  const bool has_text = token.type == '$' || token.type == '+' || token.type == '-';
+  if (status == ParseStatus::kMalformed || !has_text || !client.unread().empty())
+    return Response{kLost, "it has sent an unexpected reply"};
+  return Response{token.type == '-' ? kError : kString, client.release_text(token)};
+}
+
+}  // namespace
 
 Exchange::Responses Exchange::end() {
   const MutexLock lock(mutex_);
@@ -76,8 +95,9 @@ bool Links::before_poll() {
   for (Peer& peer : peers_) {
     collect(peer);
     dispatch(peer);
+    for (const Link& link : peer.links) link.client->flush();
   }
-  peers_.remove_if([](const Peer& peer) { return peer.lines.empty(); });
+  peers_.remove_if([](const Peer& peer) { return peer.links.empty(); });
   loop_->set_alarm(peers_.empty() ? INT64_MAX : loop_->now_ms() + kTickMs);
   return prepare_sleep();
 }
@@ -93,33 +113,66 @@ Links::Peer& Links::peer_of(const NodeAddress& route) {
   return found != peers_.end() ? *found : peers_.emplace_back(Peer{route});
 }
 
+Links::Link Links::connect(const NodeAddress& route) {
+  constexpr int64_t kConnectMs = 5000;
+  constexpr RespClient::Settings kSettings{
+      .replies = {.line_bytes_max = 4096, .bulk_bytes_max = search::Budget::kBytesMax},
+      .socket = {.read_bytes = 16 << 10, .eof_reason = "it has closed the connection"},
+      .sets_tcp_nodelay = true};
+  const ConnectOptions to{route.host, route.port, route.source_ip, kConnectMs, route.tls};
+  Link link{
+      .client = std::make_unique<RespClient>(*loop_, static_cast<Mailbox&>(*this), to, kSettings),
+      .awaits_login = !route.login.empty()};
+  if (link.awaits_login) {
+    std::vector<std::string> argv = {"AUTH"};
+    argv.insert(argv.end(), route.login.begin(), route.login.end());
+    link.client->send(argv);
+  }
+  return link;
+}
+
+void Links::receive(Link& link, const std::string& node) {
+  RespClient& client = *link.client;
+  const uint64_t received = client.total_received();
+  link.exchange->count_received(node, received - std::exchange(link.counted_bytes, received));
+  std::optional<Response> response = read_node_response(client);
+  if (!response) return;
+  const bool is_login_refused = link.awaits_login && response->kind == Response::Kind::kError;
+  if (is_login_refused || response->kind == Response::Kind::kLost || client.is_sending()) {
+    client.close("it can take no further request");
+  } else if (std::exchange(link.awaits_login, false)) {
+    link.send_request();
+    return receive(link, node);  // the node may have closed the connection already
+  }
+  std::exchange(link.exchange, nullptr)->add(node, std::move(*response));
+}
+
 void Links::collect(Peer& peer) {
   const int64_t now_ms = loop_->now_ms();
-  for (Line& line : peer.lines) {
-    if (line.exchange == nullptr) continue;
-    line.used_ms = now_ms;
-    line.exchange->count_received(peer.route.node, line.link->take_byte_count());
-    if (std::optional<Response> response = line.link->take_response())
-      std::exchange(line.exchange, nullptr)->add(peer.route.node, std::move(*response));
+  for (Link& link : peer.links) {
+    if (link.exchange == nullptr) continue;
+    link.used_ms = now_ms;
+    receive(link, peer.route.node);
   }
-  std::erase_if(peer.lines, [&](const Line& line) {
-    if (line.link->is_connecting()) return false;  // so kLinksMax also bounds their threads
-    if (line.exchange != nullptr) return line.exchange->is_over();
-    return line.link->is_broken() || now_ms - line.used_ms > kIdleMs;
+  std::erase_if(peer.links, [&](const Link& link) {
+    if (link.client->is_connecting()) return false;  // so kLinksMax also bounds their threads
+    if (link.exchange != nullptr) return link.exchange->is_over();
+    const bool has_stray_reply = !link.client->unread().empty();
+    return link.client->has_failed() || has_stray_reply || now_ms - link.used_ms > kIdleMs;
   });
   std::erase_if(peer.waiting, [](const auto& exchange) { return exchange->is_over(); });
 }
 
 void Links::dispatch(Peer& peer) {
   for (; !peer.waiting.empty(); peer.waiting.pop_front()) {
-    const std::shared_ptr<Exchange>& exchange = peer.waiting.front();
-    auto line = std::ranges::find_if(peer.lines, [](const Line& each) { return !each.exchange; });
-    if (line == peer.lines.end()) {
-      if (peer.lines.size() == kLinksMax) return;
-      line = peer.lines.insert(line, {Link::open(*loop_, *this, peer.route)});
+    auto link = std::ranges::find_if(peer.links, [](const Link& each) { return !each.exchange; });
+    if (link == peer.links.end()) {
+      if (peer.links.size() == kLinksMax) return;
+      link = peer.links.insert(link, connect(peer.route));
     }
-    line->exchange = exchange;
-    line->link->send({exchange, &exchange->request_});
+    link->exchange = peer.waiting.front();
+    // The request waits for the reply to AUTH, since a server takes only short requests before it.
+    if (!link->awaits_login) link->send_request();
   }
 }
 

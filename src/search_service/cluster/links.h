@@ -17,11 +17,34 @@
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "memory/query_budget.h"
-#include "search_service/cluster/link.h"
+#include "peer/resp_client.h"
 #include "shard/mailbox.h"
 #include "shard/signal.h"
 
 namespace cobnut::search_service {
+
+// Where a node listens, and how to log in there.
+struct NodeAddress {
+  std::string node;  // its id
+  std::string host, source_ip;
+  uint16_t port = 0;
+  std::shared_ptr<const TlsContext> tls;  // nullptr: the link is plain
+  std::vector<std::string> login;         // the arguments of AUTH; empty: none is sent
+
+  bool operator==(const NodeAddress&) const = default;
+};
+
+// The result of a request to one node.
+struct Response {
+  enum class Kind : uint8_t {
+    kString,  // a simple string or a bulk string
+    kError,   // an error reply, without its "-"
+    kLost,    // there is no reply, and `text` says why
+  };
+
+  Kind kind = Kind::kLost;
+  std::string text = {};
+};
 
 // One request to some nodes, and their responses. A query and the thread of Links share it.
 class Exchange {
@@ -52,7 +75,7 @@ class Exchange {
   const size_t nodes_;
   QueryBudget& budget_;
   const size_t limit_;
-  size_t received_bytes_ = 0;  // of the thread of Links, as the next
+  size_t received_bytes_ = 0;  // only the thread of Links uses it and memory_
   QueryBudget::Charge memory_{budget_, QueryBudget::Kind::kCommand};
   std::atomic<bool> has_ended_{false};
   Mutex mutex_;
@@ -70,17 +93,23 @@ class Links final : private Mailbox, private Loop::Hooks {
 
  private:
   static constexpr size_t kLinksMax = 32;
-  static constexpr int64_t kIdleMs = 60'000;  // after which a link is closed
+  static constexpr int64_t kIdleMs = 60'000;  // a link that is idle for so long is closed
   static constexpr int64_t kTickMs = 100;     // how often links that nobody needs are looked for
 
-  struct Line {
-    Link::Pointer link;
+  // A link carries one request at a time, because a node runs the commands of a connection one
+  // after the other (I6).
+  struct Link {
+    std::unique_ptr<RespClient> client;
     std::shared_ptr<Exchange> exchange;  // nullptr: the link is idle
+    bool awaits_login = false;
+    uint64_t counted_bytes = 0;  // exchanges were charged for so many received bytes
     int64_t used_ms = 0;
+
+    void send_request() const { client->send_shared({exchange, &exchange->request_}); }
   };
   struct Peer {
     NodeAddress route;
-    std::vector<Line> lines = {};
+    std::vector<Link> links = {};
     std::deque<std::shared_ptr<Exchange>> waiting = {};
   };
 
@@ -93,6 +122,8 @@ class Links final : private Mailbox, private Loop::Hooks {
   void on_timer() override {}
   void on_alarm() override {}
   Peer& peer_of(const NodeAddress& route);
+  Link connect(const NodeAddress& route);
+  static void receive(Link& link, const std::string& node);
   void collect(Peer& peer);
   void dispatch(Peer& peer);
 

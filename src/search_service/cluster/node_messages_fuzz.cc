@@ -1,8 +1,6 @@
-// A message of FT._NODE is refused, or it is the same after it was written and read again. A
-// response is the same however its bytes are cut.
+// A message of FT._NODE is refused, or it is the same after it was written and read again.
 #include "base/assert.h"
 #include "search_service/cluster/messages.h"
-#include "search_service/cluster/response.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -29,18 +27,6 @@ void check_message(const Message& sample, Message (*decode)(Bytes, search::Budge
   }
 }
 
-void check_response(Bytes input) {
-  for (std::string bytes : {std::string(input), damaged("$3\r\nabc\r\n", input)})
-    read_response(bytes);
-  const std::string bulk =
-      "$" + std::to_string(input.size()) + "\r\n" + std::string(input) + "\r\n";
-  const size_t cut = input.empty() ? 0 : static_cast<uint8_t>(input[0]) % bulk.size();
-  std::string received = bulk.substr(0, cut);
-  ASSERT(!read_response(received));
-  const std::optional<Response> response = read_response(received.append(bulk, cut));
-  ASSERT(response && response->kind == Response::Kind::kString && response->text == input);
-}
-
 void check_all(Bytes input) {
   NodeRequest request{.index = "i", .hashes = {UINT64_MAX}, .entries = {{"i", "entry"}}};
   request.selection.options.parameters = {{"name", "value"}};
@@ -58,7 +44,6 @@ void check_all(Bytes input) {
   check_message(answer, decode_answer, input);
   answer.part = {7, {"batch"}};
   check_message(answer, decode_answer, input);
-  check_response(input);
 }
 
 }  // namespace
