@@ -27,7 +27,7 @@ class Workers::Maintenance final : public search::Budget {
   // Waiting queries shorten the turn. Yet a merge gets half of the time, since the dead count as
   // free memory long before it frees them.
   void checkpoint() override {
-    if (workers_.stops_.load() || !index_.is_live()) return fail("the index has ended");
+    if (workers_.threads_.is_stopping() || !index_.is_live()) return fail("the index has ended");
     const int64_t turn_us = workers_.is_wanted_.load() ? kPollUs / 10 : kPollUs;
     const int64_t now_us = monotonic_clock_us();
     if (now_us - fed_us_ < std::clamp(feeding_us_, turn_us, 10 * kPollUs)) return;
@@ -56,27 +56,23 @@ bool Workers::replace(const List& ended, const List& begun) {
 void Workers::wake() {
   is_wanted_.store(true);
   MutexLock lock(mutex_);
-  while (threads_.size() < thread_count_ && !stops_.load()) {
-    Result<Thread> started = start_thread(
+  while (threads_.running_threads() < thread_count_ && !threads_.is_stopping()) {
+    const Status started = threads_.start(
         "search", [this] { run(); }, ThreadKind::kBackground);
-    if (!started.ok()) {
-      if (!std::exchange(has_warned_, true))
-        log::warning("search", "a search thread cannot start yet: %s", started.error().c_str());
-      break;
-    }
-    threads_.push_back(std::move(*started));
+    if (started.ok()) continue;
+    if (!std::exchange(has_warned_, true))
+      log::warning("search", "a search thread cannot start yet: %s", started.error().c_str());
+    break;
   }
   lock.unlock();
-  woken_.notify_one();
+  threads_.wake();
 }
 
 void Workers::stop() {
-  MutexLock lock(mutex_);
-  stops_.store(true);
-  std::vector<Thread> threads = std::exchange(threads_, {});
+  MutexLock lock(mutex_);  // wake() starts no thread after this request.
+  threads_.request_stop();
   lock.unlock();
-  woken_.notify_all();
-  for (Thread& thread : threads) thread.join();
+  threads_.stop();
 }
 
 // ---- memory
@@ -122,7 +118,7 @@ std::shared_ptr<const Workers::List> Workers::indexes() const {
 }
 
 void Workers::run() {
-  while (!stops_.load()) {
+  while (!threads_.is_stopping()) {
     const bool has_fed = feed(), has_maintained = maintain();
     free_ended();
     if (!has_fed && !has_maintained) idle();
@@ -131,11 +127,14 @@ void Workers::run() {
 
 void Workers::idle() {
   MutexLock lock(mutex_);
-  if (stops_.load() || is_wanted_.load()) return;
-  if (is_polled_ || (live_.empty() && ended_.empty())) return woken_.wait(lock);
+  if (is_wanted_.load()) return;
+  const bool polls = !is_polled_ && !(live_.empty() && ended_.empty());
+  is_polled_ |= polls;
+  lock.unlock();
+  if (!polls) return threads_.sleep();
   const bool is_quiet = monotonic_clock_us() - busy_us_.load() > kQuietPollUs;
-  is_polled_ = true;
-  woken_.wait_for(lock, std::chrono::microseconds(is_quiet ? kQuietPollUs : kPollUs));
+  threads_.sleep_for(std::chrono::microseconds(is_quiet ? kQuietPollUs : kPollUs));
+  lock.lock();
   is_polled_ = false;
 }
 
@@ -149,7 +148,7 @@ bool Workers::feed() {
     if (index->queue.bytes() == 0 && !(has_room && index->has_keys_to_read())) continue;
     const int64_t began_us = monotonic_clock_us();
     busy_us_.store(began_us);
-    if (index->queue.bytes() > 2 * ChangeQueue::kChunkBytes) woken_.notify_one();
+    if (index->queue.bytes() > 2 * ChangeQueue::kChunkBytes) threads_.wake_another();
     search::Budget unlimited;
     has_worked |= index->queue.build_next(ChangeQueue::ChunkFilter::kReady, unlimited);
     has_worked |= has_room && index->backfill(room() / kSegmentGrowth);
@@ -170,7 +169,7 @@ bool Workers::maintain() {
       continue;
     has_worked = true;
     index->queue.recount();
-    if (index->index.needs_maintenance()) woken_.notify_one();
+    if (index->index.needs_maintenance()) threads_.wake_another();
   }
   return has_worked;
 }

@@ -6,12 +6,11 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "search_service/live_index.h"
 
 namespace cobnut::search_service {
@@ -56,15 +55,14 @@ class Workers {
   Server& server_;
   const Backpressure& backpressure_;
   const size_t thread_count_;
-  std::atomic<bool> stops_{false}, is_wanted_{false};
+  Worker threads_;
+  std::atomic<bool> is_wanted_{false};
   std::atomic<int64_t> busy_us_{0};  // monotonic: when a queue or a backfill last had work
 
   mutable Mutex mutex_;
-  std::condition_variable_any woken_;
   List live_ GUARDED_BY(mutex_);
   mutable std::shared_ptr<const List> copy_ GUARDED_BY(mutex_);  // of live_, or null
   List ended_ GUARDED_BY(mutex_);
-  std::vector<Thread> threads_ GUARDED_BY(mutex_);
   bool is_polled_ GUARDED_BY(mutex_) = false;
   bool has_warned_ GUARDED_BY(mutex_) = false;
 };

@@ -1,9 +1,10 @@
 #include "store/map_store.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
-#include "base/thread.h"
 #include "store/follow/store_follower.h"
 #include "store/store_loader.h"
 #include "store/store_writer.h"
@@ -24,12 +25,13 @@ class MapStore final : public Store {
   }
 
   Status start() {
-    Status started = writes() ? add_thread("store-writer", [this] { writer_.run(); }) : Ok{};
+    Status started = Ok{};
+    if (writes()) started = context_.writer_thread.start("store-writer", [this] { writer_.run(); });
     if (source.follows && started.ok()) started = follower_.prepare();
     if (source.follows && started.ok())
-      started = add_thread("store-follower", [this] { follower_.run(); });
+      started = context_.follower_thread.start("store-follower", [this] { follower_.run(); });
     for (size_t i = 0; i < StoreLoader::kThreads && source.loads() && started.ok(); i++)
-      started = add_thread("store-loader", [this, i] { loader_.run(i); });
+      started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
     return started;
   }
 
@@ -66,33 +68,21 @@ class MapStore final : public Store {
   }
   void stop() override {
     context_.stops.store(true);
-    loader_.wake_all();
-    follower_.wake();
-    writer_.wake();
+    for (Worker* worker : workers_) worker->request_stop();
+    follower_.wake();  // It sleeps in poll().
   }
-  bool has_stopped() const override { return running_.load() == 0; }
+  bool has_stopped() const override { return std::ranges::none_of(workers_, &Worker::is_running); }
   void await_stop() override {
-    for (Thread& thread : std::exchange(threads_, {})) thread.join();
+    for (Worker* worker : workers_) worker->stop();
   }
 
  private:
-  Status add_thread(const char* thread_name, std::function<void()> body) {
-    running_.fetch_add(1);
-    Result<Thread> thread = start_thread(thread_name, [this, body = std::move(body)] {
-      body();
-      running_.fetch_sub(1);
-    });
-    if (!thread.ok()) return running_.fetch_sub(1), Error{thread.error()};
-    threads_.push_back(std::move(*thread));
-    return Ok{};
-  }
-
   StoreContext context_;
   StoreLoader loader_{context_};
   StoreWriter writer_{context_, [this] { loader_.wake(); }};
   StoreFollower follower_{context_};
-  std::atomic<int> running_{0};
-  std::vector<Thread> threads_;
+  const std::array<Worker*, 3> workers_{&context_.writer_thread, &context_.follower_thread,
+                                        &context_.loader_threads};
 };
 
 }  // namespace

@@ -3,10 +3,9 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 
-#include "base/mutex.h"
+#include "base/worker.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
 #include "executor/stores/loaded_rows.h"
@@ -18,28 +17,6 @@
 
 namespace cobnut::store {
 
-// A thread sleeps on it. A ring that comes while nobody sleeps is kept for the next sleeper.
-class Bell {
- public:
-  void ring() {
-    {
-      const MutexLock lock(mutex_);
-      has_rung_ = true;
-    }
-    rung_.notify_one();
-  }
-  void sleep(int64_t ms) {
-    MutexLock lock(mutex_);
-    if (!has_rung_) rung_.wait_for(lock, std::chrono::milliseconds(ms));
-    has_rung_ = false;
-  }
-
- private:
-  Mutex mutex_;
-  std::condition_variable_any rung_;
-  bool has_rung_ GUARDED_BY(mutex_) = false;
-};
-
 struct StoreContext {
   Server& server;
   Store& store;
@@ -50,6 +27,7 @@ struct StoreContext {
   TableColumns columns;
   // The store reports its changes, and the reset with which that began has ended.
   std::atomic<bool> has_stream{false};
+  Worker loader_threads, writer_thread, follower_thread;
 
   StoreLink make_link() { return {program, store, stops}; }
 

@@ -61,11 +61,7 @@ void StoreLoader::wake() {
   MutexLock lock(mutex_);
   if (queued_.empty()) return;
   lock.unlock();
-  bell_.ring();
-}
-
-void StoreLoader::wake_all() {
-  for (size_t i = 0; i < kThreads; i++) bell_.ring();
+  context_.loader_threads.wake();
 }
 
 bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
@@ -113,10 +109,9 @@ void StoreLoader::run(size_t index) {
       fill = {};
       is_filling_.store(false);
     } else {
-      bell_.sleep(kLoaderSleepMs);
+      context_.loader_threads.sleep_for(std::chrono::milliseconds(kLoaderSleepMs));
     }
   }
-  bell_.ring();
 }
 
 // A load for which nobody waits any more is not asked.

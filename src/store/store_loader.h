@@ -25,7 +25,6 @@ class StoreLoader {
   // -- any thread
   bool submit(FetchPointer load);
   void wake();
-  void wake_all();
   bool begin_fill();
   bool is_filling() const { return is_filling_.load(); }
 
@@ -53,7 +52,6 @@ class StoreLoader {
   tier::Room keep_while_room(std::span<const FetchPointer>& left);
 
   StoreContext& context_;
-  Bell bell_;
   std::atomic<bool> is_filling_{false};
   Mutex mutex_;
   std::deque<FetchPointer> queued_ GUARDED_BY(mutex_);

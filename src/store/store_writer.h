@@ -32,7 +32,7 @@ class StoreWriter {
   int64_t round();  // sends at most one batch, and returns how long to sleep
 
   // -- any thread
-  void wake() { bell_.ring(); }
+  void wake() { context_.writer_thread.wake(); }
   void retry();
   int64_t oldest_wait_ms() const;  // ignores the changes that are set aside
 
@@ -90,7 +90,6 @@ class StoreWriter {
 
   StoreContext& context_;
   Server& server_;
-  Bell bell_;
   std::atomic<bool> retries_{false};
   std::atomic<int64_t> oldest_ms_{INT64_MAX};
 

@@ -31,21 +31,9 @@ SegmentWriter::SegmentWriter(Disk& disk, const Geometry& geometry, Segments& seg
   ASSERT_OP(disk.block_bytes(), <=, geometry.page_bytes());
 }
 
-SegmentWriter::~SegmentWriter() {
-  {
-    const MutexLock lock(mutex_);
-    stops_ = true;
-  }
-  has_work_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
-
 Status SegmentWriter::start() {
-  Result<Thread> started = start_thread(
+  return worker_.start(
       "tier-writer", [this] { run(); }, ThreadKind::kBackground);
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return Ok{};
 }
 
 // ---- appending
@@ -68,7 +56,7 @@ std::optional<SegmentWriter::Appended> SegmentWriter::append(Lane lane, Bytes ke
   buffer.fillers++;
   lock.unlock();
 
-  if (!fits) has_work_.notify_one();
+  if (!fits) worker_.wake();
   stub.address = buffer.address + at;
   Pin pin = segments_.pin(stub.address);
   write_record(buffer.blocks.get() + at, key, value);
@@ -234,11 +222,14 @@ bool SegmentWriter::copy_if_buffered(const Stub& stub, char* to) {
 // ---- the thread
 
 void SegmentWriter::run() {
-  MutexLock lock(mutex_);
   int64_t pause_ms = 0;
-  while (!stops_) {
+  while (!worker_.is_stopping()) {
+    MutexLock lock(mutex_);
     if (full_.empty()) {
-      if (has_work_.wait_for(mutex_, kSpareKept) == std::cv_status::timeout) drop_spare();
+      lock.unlock();
+      if (worker_.sleep_for(kSpareKept)) continue;
+      lock.lock();
+      drop_spare();
       continue;
     }
     Buffer& buffer = *full_.front();
@@ -246,9 +237,10 @@ void SegmentWriter::run() {
     const bool is_written = write(buffer);
     lock.lock();
     if (is_written) retire_front();
+    lock.unlock();
     has_written_.notify_all();
     pause_ms = is_written ? 0 : std::clamp(2 * pause_ms, kRetryMsMin, kRetryMsMax);
-    if (pause_ms > 0 && !stops_) has_work_.wait_for(mutex_, std::chrono::milliseconds(pause_ms));
+    if (pause_ms > 0) worker_.sleep_for(std::chrono::milliseconds(pause_ms));
   }
 }
 

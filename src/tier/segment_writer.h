@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "tier/disk.h"
 #include "tier/segments.h"
 #include "tier/state.h"
@@ -31,7 +31,6 @@ class SegmentWriter {
  public:
   SegmentWriter(Disk& disk, const Geometry& geometry, Segments& segments, const Tunables& settings,
                 IoCounters& stats);
-  ~SegmentWriter();
   Status start();
 
   struct Appended {
@@ -93,7 +92,6 @@ class SegmentWriter {
   Segments& segments_;
   const Tunables& settings_;
   IoCounters& stats_;
-  Thread thread_;
 
   std::vector<std::atomic<uint16_t>> buffers_in_segments_;  // so that most reads take no mutex
   std::atomic<int64_t> writing_since_ms_{0};    // monotonic, of the first attempt; 0: no write
@@ -102,7 +100,7 @@ class SegmentWriter {
   std::atomic<size_t> memory_bytes_{0};
 
   Mutex mutex_;
-  std::condition_variable_any has_work_, has_written_;
+  std::condition_variable_any has_written_;
   std::array<Tail, 2> tails_ GUARDED_BY(mutex_);       // by Lane
   std::deque<BufferPointer> full_ GUARDED_BY(mutex_);  // the first one may be being written
   std::vector<Blocks> spare_ GUARDED_BY(mutex_);
@@ -110,7 +108,8 @@ class SegmentWriter {
   Extent last_write_ GUARDED_BY(mutex_);
   int64_t starves_since_ms_ GUARDED_BY(mutex_) = 0;
   uint64_t freed_when_starved_ GUARDED_BY(mutex_) = UINT64_MAX;  // that value: it does not starve
-  bool stops_ GUARDED_BY(mutex_) = false;
+
+  Worker worker_;
 };
 
 }  // namespace cobnut::tier

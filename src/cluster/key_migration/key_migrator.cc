@@ -36,13 +36,10 @@ std::vector<std::string> login_of_node(const Options& options) {
 KeyMigrator::KeyMigrator(Server& server) : server_(server) { server.cluster.migrator = this; }
 
 Status KeyMigrator::wake() {
-  if (ends_.load()) return Error{"the server stops"};
-  has_work_.notify_one();
-  if (thread_.joinable()) return Ok{};
-  Result<Thread> started = start_thread("migrator", [this] { work(); });
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return Ok{};
+  if (worker_.is_stopping()) return Error{"the server stops"};
+  worker_.wake();
+  if (worker_.is_running()) return Ok{};
+  return worker_.start("migrator", [this] { work(); });
 }
 
 void KeyMigrator::submit(KeyMigration migration, Done done) {
@@ -76,20 +73,18 @@ void KeyMigrator::count_closed(bool closes) {
 }
 
 void KeyMigrator::end() {
-  MutexLock lock(mutex_);
-  ends_.store(true);
-  has_work_.notify_one();
-  Thread thread = std::move(thread_);
+  MutexLock lock(mutex_);  // Nothing joins the queue or starts the thread after this request.
+  worker_.request_stop();
   lock.unlock();
-  if (thread.joinable()) thread.join();
+  worker_.stop();
 }
 
 // ---- its thread
 
 void KeyMigrator::work() {
   MutexLock lock(mutex_);
-  while (!ends_.load() || !queue_.empty()) {
-    if (!ends_.load() && !strays_.empty() && monotonic_clock_ms() >= strays_due_ms_) {
+  while (!worker_.is_stopping() || !queue_.empty()) {
+    if (!worker_.is_stopping() && !strays_.empty() && monotonic_clock_ms() >= strays_due_ms_) {
       lock.unlock();
       retry_strays();
       lock.lock();
@@ -102,14 +97,16 @@ void KeyMigrator::work() {
       if (has_more) std::this_thread::sleep_for(kBreak);
       lock.lock();
     } else {
-      has_work_.wait_for(lock, std::chrono::milliseconds(kMigratorTickMs));
+      lock.unlock();
+      worker_.sleep_for(std::chrono::milliseconds(kMigratorTickMs));
       drop_links();
+      lock.lock();
     }
   }
 }
 
 KeyMigrationResult KeyMigrator::run(const KeyMigration& migration) {
-  const auto gives_up = [this] { return ends_.load(); };
+  const auto gives_up = [this] { return worker_.is_stopping(); };
   MigrateLink& link =
       links_.try_emplace({migration.to.host, migration.to.port}, gives_up).first->second;
   KeyMigrationResult end = migrate(server_, migration, link);

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -12,7 +11,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "cluster/key_migration/key_migration.h"
 #include "cluster/key_migration/migrate_link.h"
 #include "config/options.h"
@@ -55,12 +54,10 @@ class KeyMigrator {
   void drop_links();
 
   Server& server_;
-  std::atomic<bool> ends_{false};
   std::atomic<size_t> link_count_{0};
+  Worker worker_;
 
   Mutex mutex_;
-  std::condition_variable_any has_work_;
-  Thread thread_ GUARDED_BY(mutex_);
   std::deque<std::pair<KeyMigration, Done>> queue_ GUARDED_BY(mutex_);
   std::map<uint16_t, KeyMigration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
   int closings_ GUARDED_BY(mutex_) = 0;

@@ -69,22 +69,14 @@ TierCollector::~TierCollector() {
 }
 
 Status TierCollector::start() {
-  Result<Thread> started = start_thread(
+  return worker_.start(
       "tier-collector", [this] { run(); }, ThreadKind::kBackground);
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return Ok{};
-}
-
-void TierCollector::stop() {
-  stops_.store(true);
-  if (thread_.joinable()) thread_.join();
 }
 
 void TierCollector::run() {
   constexpr int64_t kSleepMs = 100, kShortSleepMs = 10;
   int64_t resumes_ms = 0;
-  while (!stops_.load()) {
+  while (!worker_.is_stopping()) {
     tier_.probe();
     if (monotonic_clock_ms() >= resumes_ms && begin_segment()) {
       visit_shards(*current());
@@ -178,7 +170,7 @@ std::shared_ptr<TierCollector::Pass> TierCollector::current() {
 // The shards take turns, so that none is held again at once. While data are loaded, the loaders
 // have the shards, and run the slices.
 void TierCollector::visit_shards(Pass& pass) {
-  for (bool has_work = true; has_work && !stops_.load();) {
+  for (bool has_work = true; has_work && !worker_.is_stopping();) {
     has_work = false;
     bool has_progress = false;
     for (size_t index = 0; index < server_.shards.size(); index++) {

@@ -17,7 +17,7 @@
 #include <span>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -29,7 +29,7 @@ class TierCollector {
 
   // -- main thread
   Status start();
-  void stop();  // REQUIRES: the shards become free, and the loops still run
+  void stop() { worker_.stop(); }  // REQUIRES: the shards become free, and the loops still run
 
   // Does the work of these shards on the current segment. REQUIRES: they are held.
   void help(std::span<Shard* const> held);
@@ -49,8 +49,7 @@ class TierCollector {
 
   Server& server_;
   tier::Tier& tier_;
-  Thread thread_;
-  std::atomic<bool> stops_{false};
+  Worker worker_;
 
   // the thread
   bool has_swept_ = false;  // the last pass was a sweep

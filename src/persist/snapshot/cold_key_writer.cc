@@ -2,15 +2,6 @@
 
 namespace cobnut {
 
-ColdKeyWriter::~ColdKeyWriter() {
-  {
-    const MutexLock lock(mutex_);
-    stops_ = true;
-  }
-  changed_.notify_all();
-  if (thread_.joinable()) thread_.join();
-}
-
 Status ColdKeyWriter::take_some(ColdKeys& keys) {
   while (!keys.empty()) {
     gathered_.ahead.add(keys.front().home, keys.front().stub.entry());
@@ -28,34 +19,27 @@ Status ColdKeyWriter::flush() {
 // Begins to load what is gathered, and writes the batch before it. If no thread can be made,
 // write() reads the values one by one.
 Status ColdKeyWriter::advance() {
-  if (!thread_.joinable() && !gathered_.keys.empty()) {
-    Result<Thread> started = start_thread(
-        "save-reads", [this] { load_batches(); }, ThreadKind::kSave);
-    if (started.ok()) thread_ = std::move(*started);
+  if (!worker_.is_running() && !gathered_.keys.empty()) {
+    const auto body = [this] { load_batches(); };
+    static_cast<void>(worker_.start("save-reads", body, ThreadKind::kSave));
   }
   const Batch loaded = exchange_loading(std::exchange(gathered_, {}));
   return write(loaded.keys);
 }
 
 ColdKeyWriter::Batch ColdKeyWriter::exchange_loading(Batch next) {
-  MutexLock lock(mutex_);
-  while (is_loading_) changed_.wait(lock);
-  is_loading_ = thread_.joinable() && !next.keys.empty();
-  changed_.notify_all();
-  return std::exchange(loading_, std::move(next));
+  while (is_loading_.load()) loaded_.sleep();
+  Batch loaded = std::exchange(loading_, std::move(next));
+  is_loading_.store(worker_.is_running() && !loading_.keys.empty());
+  worker_.wake();
+  return loaded;
 }
 
 void ColdKeyWriter::load_batches() {
-  for (;;) {
-    {
-      MutexLock lock(mutex_);
-      while (!is_loading_ && !stops_) changed_.wait(lock);
-      if (stops_) return;
-    }
+  while (worker_.sleep_until([this] { return is_loading_.load(); })) {
     loading_.ahead.load();
-    const MutexLock lock(mutex_);
-    is_loading_ = false;
-    changed_.notify_all();
+    is_loading_.store(false);
+    loaded_.wake();
   }
 }
 

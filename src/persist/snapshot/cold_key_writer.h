@@ -5,13 +5,12 @@
 // Owner: the thread that writes the file. It calls nothing between two slices of a large value.
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <functional>
 #include <utility>
 
-#include "base/mutex.h"
 #include "base/result.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "executor/tier/read_ahead.h"
 #include "persist/snapshot/cold_key.h"
 #include "rdb/file_writer.h"
@@ -25,9 +24,6 @@ class ColdKeyWriter {
 
   ColdKeyWriter(rdb::FileWriter& file, const rdb::FileForm& form, OnFault on_fault)
       : file_(file), records_(form), on_fault_(std::move(on_fault)) {}
-  ~ColdKeyWriter();
-  ColdKeyWriter(const ColdKeyWriter&) = delete;
-  ColdKeyWriter& operator=(const ColdKeyWriter&) = delete;
 
   Status take_some(ColdKeys& keys);  // at most one batch, from the front
   Status flush();                    // the file then has all keys that were taken
@@ -48,12 +44,9 @@ class ColdKeyWriter {
   const OnFault on_fault_;
   Batch gathered_;
   Batch loading_;  // the second thread has it while `is_loading_`
-  Thread thread_;
-
-  Mutex mutex_;
-  std::condition_variable_any changed_;
-  bool is_loading_ GUARDED_BY(mutex_) = false;
-  bool stops_ GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_loading_{false};
+  WakeEvent loaded_;
+  Worker worker_;
 };
 
 }  // namespace cobnut

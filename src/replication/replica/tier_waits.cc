@@ -15,19 +15,7 @@
 namespace cobnut::replication {
 
 Status TierWaits::start() {
-  Result<Thread> started = start_thread("replica-tier", [this] { run(); });
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return Ok{};
-}
-
-TierWaits::~TierWaits() {
-  {
-    const MutexLock lock(mutex_);
-    stops_ = true;
-    has_work_.notify_one();
-  }
-  if (thread_.joinable()) thread_.join();
+  return worker_.start("replica-tier", [this] { run(); });
 }
 
 void TierWaits::end_part() {
@@ -112,24 +100,16 @@ void TierWaits::demote(std::span<Shard* const> held) {
 // ---- the wait
 
 void TierWaits::begin_wait() {
-  const MutexLock lock(mutex_);
-  waits_ = true;
-  has_work_.notify_one();
+  is_wait_requested_.store(true);
+  worker_.wake();
 }
 
 // A replica that is behind stays so until the next slice has demoted enough.
 void TierWaits::run() {
-  MutexLock lock(mutex_);
-  while (!stops_) {
-    if (!std::exchange(waits_, false)) {
-      has_work_.wait(lock);
-      continue;
-    }
-    lock.unlock();
+  while (worker_.sleep_until([this] { return is_wait_requested_.exchange(false); })) {
     if (std::exchange(needs_loads_, false)) ahead_.load();
     if (is_behind_) server_.tier->writer.await_room();
     goes_on_();
-    lock.lock();
   }
 }
 

@@ -8,13 +8,12 @@
 // Owner: the thread that has the Applier's part.
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <functional>
 #include <span>
 #include <vector>
 
-#include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "executor/replay.h"
 #include "executor/tier/read_ahead.h"
 #include "replication/replica/incoming_stream.h"
@@ -27,7 +26,6 @@ class TierWaits {
   // The thread calls `goes_on` after each wait. REQUIRES: the server has a tier.
   TierWaits(Server& server, Replay& replay, const StreamPart& part, std::function<void()> goes_on)
       : server_(server), replay_(replay), part_(part), goes_on_(std::move(goes_on)) {}
-  ~TierWaits();
   Status start();
 
   struct Cursor {
@@ -65,11 +63,8 @@ class TierWaits {
   bool needs_loads_ = false;
   bool is_behind_ = false;  // values have to go down, and no write buffer is free
 
-  Thread thread_;
-  Mutex mutex_;
-  std::condition_variable_any has_work_;
-  bool waits_ GUARDED_BY(mutex_) = false;
-  bool stops_ GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_wait_requested_{false};
+  Worker worker_;
 };
 
 }  // namespace cobnut::replication

@@ -21,22 +21,12 @@ Compactor::Compactor(Server& server, ChangeFeed& feed, LogWriter& writer)
     : server_(server), feed_(feed), stream_(feed.stream()), writer_(writer) {}
 
 Status Compactor::start() {
-  if (thread_.joinable()) return Ok{};
-  Result<Thread> started = start_thread(
+  if (worker_.is_running()) return Ok{};
+  return worker_.start(
       "log-collector", [this] { run(); }, ThreadKind::kCompaction);
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return Ok{};
 }
 
-void Compactor::end() {
-  {
-    const MutexLock lock(mutex_);
-    stops_.store(true);
-  }
-  changed_.notify_one();
-  if (thread_.joinable()) thread_.join();
-}
+void Compactor::end() { worker_.stop(); }
 
 uint64_t Compactor::begin(Kind kind) {
   uint64_t request = 0;
@@ -48,7 +38,7 @@ uint64_t Compactor::begin(Kind kind) {
     wants_full_ |= kind == Kind::kFull;
     server_.aof.compaction_scheduled.store(true);
   }
-  changed_.notify_one();
+  worker_.wake();
   return request;
 }
 
@@ -93,19 +83,18 @@ bool Compactor::is_due() const {
 
 void Compactor::run() {
   AppendOnlyLogState& aof = server_.aof;
-  for (;;) {
-    uint64_t request = 0;
-    bool is_full = false;
-    {
-      MutexLock lock(mutex_);
-      while (!stops_.load() && !wanted_) changed_.wait(lock);
-      if (stops_.load()) return;
-      wanted_ = false;
-      is_full = std::exchange(wants_full_, false);
-      request = requests_;
-      aof.compaction_runs.store(true);
-      aof.compaction_scheduled.store(false);
-    }
+  uint64_t request = 0;
+  bool is_full = false;
+  const auto take_request = [&] {
+    const MutexLock lock(mutex_);
+    if (!std::exchange(wanted_, false)) return false;
+    is_full = std::exchange(wants_full_, false);
+    request = requests_;
+    aof.compaction_runs.store(true);
+    aof.compaction_scheduled.store(false);
+    return true;
+  };
+  while (worker_.sleep_until(take_request)) {
     const int64_t began_ms = monotonic_clock_ms();
     aof.compaction_began_s.store(wall_clock_ms() / 1000);
     aof.copied_before.store(aof.copied.load());
@@ -132,7 +121,8 @@ void Compactor::note_obstacle(const std::string& obstacle) {
   }
   MutexLock lock(mutex_);
   obstacle_ = obstacle;
-  if (!obstacle.empty() && !stopped()) changed_.wait_for(lock, kRetryAfter);
+  lock.unlock();
+  if (!obstacle.empty() && !stopped()) worker_.sleep_for(kRetryAfter);
 }
 
 void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {

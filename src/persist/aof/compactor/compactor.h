@@ -23,7 +23,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -31,7 +30,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "persist/aof/compactor/compaction_walk.h"
 #include "persist/aof/compactor/live_records.h"
 #include "persist/aof/writer/log_stream.h"
@@ -93,7 +92,7 @@ class Compactor {
   void note_outcome(Outcome outcome, uint64_t request, int64_t took_ms);
   void note_obstacle(const std::string& obstacle);
   uint64_t changes() const;
-  bool stopped() const { return stops_.load() || cancelled_.load(); }
+  bool stopped() const { return worker_.is_stopping() || cancelled_.load(); }
 
   // -- compactor_run.cc: one compaction
   Outcome full_compaction();
@@ -135,19 +134,16 @@ class Compactor {
   std::atomic<uint64_t> trusted_incarnation_{
       kNoIncarnation};                     // of the writer, in which the locations are right
   std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
-  // These two are set under the mutex, so that the thread does not miss them as it begins to wait.
   std::atomic<bool> cancelled_{false};
-  std::atomic<bool> stops_{false};
   std::atomic<bool> hurries_{false};
   std::atomic<uint64_t> served_{0};
   Mutex mutex_;
-  std::condition_variable_any changed_;
   bool wanted_ GUARDED_BY(mutex_) =
       false;  // a compaction; AppendOnlyLogState::compaction_scheduled shows it
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
   std::string obstacle_ GUARDED_BY(mutex_);
-  Thread thread_;
+  Worker worker_;
 };
 
 }  // namespace cobnut::aof

@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <utility>
 
@@ -352,21 +351,6 @@ void LogWriter::idle(bool worked) {
   const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
   sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, kSleepMs) : kSleepMs);
   awake();
-}
-
-void LogWriter::sleep(int64_t ms) {
-  MutexLock lock(sleep_mutex_);
-  // It may end too early, and then the thread looks for work in vain.
-  if (!woken_) sleep_end_.wait_for(lock, std::chrono::milliseconds(ms));
-  woken_ = false;
-}
-
-void LogWriter::wake() {
-  {
-    const MutexLock lock(sleep_mutex_);
-    woken_ = true;
-  }
-  sleep_end_.notify_one();
 }
 
 }  // namespace cobnut::aof

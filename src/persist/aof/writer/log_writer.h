@@ -22,7 +22,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -34,7 +33,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "persist/aof/files/log_files.h"
 #include "persist/aof/files/log_inventory.h"
 #include "persist/aof/files/log_newest.h"
@@ -126,7 +125,7 @@ class LogWriter final : public Mailbox {
   };
 
   // -- log_writer.cc
-  void wake() override;
+  void wake() override { wake_event_.wake(); }
   void run();
   void begin_missing_file();
   bool write_waiting();
@@ -145,7 +144,7 @@ class LogWriter final : public Mailbox {
   void publish_sizes();
   void publish_files();
   void idle(bool worked);
-  void sleep(int64_t ms);
+  void sleep(int64_t ms) { wake_event_.sleep_for(std::chrono::milliseconds(ms)); }
 
   // -- log_writer_compactions.cc
   void invalidate_compactions();
@@ -196,9 +195,7 @@ class LogWriter final : public Mailbox {
   std::string reason_ GUARDED_BY(mutex_);  // of the last failure
   std::optional<EndingCompaction> ending_ GUARDED_BY(mutex_);
   std::vector<std::function<void()>> requests_ GUARDED_BY(mutex_);  // at most one for each client
-  Mutex sleep_mutex_;
-  std::condition_variable_any sleep_end_;
-  bool woken_ GUARDED_BY(sleep_mutex_) = false;
+  WakeEvent wake_event_;  // A Worker would not sleep between the retries during a stop.
 
   // the writer's thread; times are monotonic
   std::unique_ptr<LogDirectory> directory_;
