@@ -6,7 +6,7 @@
 // back. The main thread looks for that ten times a second (follow_wall_clock). So every loop and
 // every shard follows a step within 200 ms, and from then on deadlines and ids are Unix times of
 // the new clock. Between two steps time never runs backwards: each shard keeps the latest monotonic
-// time that it has seen, and the next loop that enters it goes on from there (shard/shard.h).
+// time that it has seen, and the next loop that locks it goes on from there (shard/shard.h).
 //
 // Commands never read a clock. They use the time of their batch (Keys::now_ms), which stands still
 // while they run, and which tests can set. Durations (time-outs, idle times, pauses) are measured
@@ -18,13 +18,13 @@
 
 namespace cobnut {
 
-// One moment, as both clocks show it.
+// One point in time, on both clocks.
 struct Timestamp {
   int64_t clock_ms;  // monotonic
   int64_t unix_ms;
 };
 
-// The moment at which the monotonic clock showed `clock_ms`. Any thread. A command, batch or
+// The time at which the monotonic clock showed `clock_ms`. Any thread. A command, batch or
 // transaction asks once, after it has locked its shards: then a shard never sees an older offset
 // after a newer one.
 Timestamp timestamp_at(int64_t clock_ms);

@@ -20,13 +20,13 @@ std::string parent_of(const std::string& path) {
   return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
 }
 
-// Not every file system knows files that never had a name.
 std::string first_word_in(const std::string& path) {
   std::string word;
   std::ifstream(path) >> word;
   return word;
 }
 
+// Not every file system supports O_TMPFILE.
 int open_unnamed_file(const std::string& directory) {
   const int file = open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   if (file >= 0 || (errno != EOPNOTSUPP && errno != EISDIR && errno != EINVAL)) return file;

@@ -1,6 +1,7 @@
-// Quoted words, as redis.conf and inline requests have them. In double quotes a backslash begins an
-// escape: \n, \r, \t, \b, \a or \xHH; any other character after it stands for itself. In single
-// quotes only \' is an escape. Any thread, no state. Source: how redis-server 7.0.15 reads both.
+// Quoted arguments, as redis.conf and inline requests have them. In double quotes a backslash
+// begins an escape: \n, \r, \t, \b, \a or \xHH; any other character after it stands for itself. In
+// single quotes only \' is an escape. Any thread, no state. Source: how redis-server 7.0.15 reads
+// both.
 #pragma once
 
 #include <optional>
@@ -23,7 +24,7 @@ inline Bytes trimmed(Bytes text) {
 // follows is not a space or the end.
 const char* decode_quoted(char quote, const char* from, const char* end, char** to);
 
-// The words of a line, decoded; nullopt: unbalanced quotes.
+// The arguments of a line, decoded; nullopt: unbalanced quotes.
 std::optional<std::vector<std::string>> split_quoted(Bytes line);
 
 std::string in_quotes(Bytes text);  // in double quotes, so that split_quoted() reads it back

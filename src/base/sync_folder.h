@@ -5,7 +5,8 @@
 
 namespace cobnut {
 
-// 0 or errno. Some file systems cannot do it for directories, and are taken at their word.
+// Makes the entries of a directory durable. Returns 0 or an errno. It succeeds on a file system
+// that cannot sync directories.
 int sync_directory(int directory);
 int sync_directory(const std::string& path);
 

@@ -1,5 +1,5 @@
 // Tells one thread which of its many objects need attention, and why. Each object has a flag, and
-// the flags share a summary, so the thread reads one word while there is no news.
+// the flags share a summary, so the thread reads one word while there is no work.
 //
 // The thread clears the summary first, and then reads the flags. So it misses none. Any thread.
 #pragma once

@@ -3,8 +3,8 @@
 //
 //   sampling --the sample is full--> due --train()--> watching --values shrink less--> sampling
 //
-// A map whose values do not shrink is *futile*. Shards then offer only one value in kTriedOneIn,
-// for a small sample. If that sample shrinks, the map takes a full one.
+// A map whose values do not shrink is *incompressible*. Shards then offer only one value in
+// kTriedOneIn, for a small sample. If that sample shrinks, the map takes a full one.
 //
 // Any thread. Cost: a sample takes at most 2 MiB. A shard takes the mutex for each value of a
 // sample, and otherwise once in many values.
@@ -40,7 +40,7 @@ struct Tally {
 struct Model {
   uint64_t generation = 0;
   DictionaryPointer dictionary;  // for new values; nullptr: there is none yet
-  double share = 1;              // that it leaves of the values of its sample
+  double share = 1;              // the compressed size of its sample, divided by the plain size
   std::vector<uint64_t> kept;    // the serials of the dictionaries that values may stay with
 
   bool keeps(const Dictionary& other) const;
@@ -61,7 +61,7 @@ class Trainer {
   bool is_incompressible() const { return is_incompressible_.load(std::memory_order_relaxed); }
   bool wants_values() const { return phase_.load(std::memory_order_relaxed) == Phase::kSampling; }
   void offer(Bytes text);
-  // New values that were compressed by the lesson of this generation. `keys`: about so many are in
+  // New values that were compressed by the model of this generation. `keys`: about so many are in
   // the map.
   void report(uint64_t generation, const Tally& tally, uint64_t keys);
 
@@ -99,7 +99,7 @@ class Trainer {
   Tally window_ GUARDED_BY(mutex_);
   double alarming_share_ GUARDED_BY(mutex_) = 0;  // of the window that has asked for this sample
   uint64_t values_since_training_ GUARDED_BY(mutex_) = 0;
-  uint32_t failures_ GUARDED_BY(mutex_) = 0;  // in a row; each doubles the sample of a futile map
+  uint32_t failures_ GUARDED_BY(mutex_) = 0;  // in a row; each doubles the next small sample
 };
 
 }  // namespace cobnut::compression

@@ -72,7 +72,7 @@ TEST_CASE("the fourth dictionary retires the first, and a fifth waits until that
   CHECK(pupil.trainer.wants_values());
 }
 
-TEST_CASE("random bytes make a map futile, and a small sample of text ends that") {
+TEST_CASE("random bytes make a map incompressible, and a small sample of text ends that") {
   Pupil pupil;
   const auto noise = [](uint32_t number) { return testing::noise(number, 500); };
   CHECK(pupil.teach(noise) == kSample);

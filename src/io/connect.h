@@ -1,4 +1,4 @@
-// Connecting to another server. Plain system calls; no loop.
+// Connects to another server, by plain system calls and without a loop.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct ConnectOptions {
   int64_t port = 0;
   std::string from;  // the local address to use; empty: the system's choice
   int64_t timeout_ms = 0;
-  std::shared_ptr<const TlsContext> tls;  // for who takes the socket; nullptr: it stays plain
+  std::shared_ptr<const TlsContext> tls;  // The caller starts TLS with it. nullptr: no TLS
 };
 
 // Looks the name up, which may take long whatever the timeout says, and connects to one of its

@@ -12,7 +12,7 @@ struct ConnectedSocket {
   ConnectedSocket(int descriptor, std::shared_ptr<TlsSession> session = nullptr)
       : fd(descriptor), tls(std::move(session)) {}
 
-  int fd;                           // who takes the socket closes it
+  int fd;                           // The receiver closes it.
   std::shared_ptr<TlsSession> tls;  // nullptr: it is plain
 };
 

@@ -7,13 +7,13 @@
 
 namespace cobnut {
 
-// For the log and its rewrite, dump.rdb, nodes.conf, the configuration, and files of replication.
+// They serve the AOF, its compaction, dump.rdb, nodes.conf, the configuration and replication.
 constexpr size_t kDescriptorsForFiles = 32;
 
 size_t descriptor_limit();      // the process's soft limit now
-size_t descriptors_per_loop();  // that libuv opens
+size_t descriptors_per_loop();  // libuv opens so many.
 
-// Each socket that was just accepted or made is asked this. False: the caller closes it at once.
+// Call it for each new socket. False: the caller closes the socket at once.
 bool fits_descriptor_budget(int socket);
 
 }  // namespace cobnut

@@ -2,7 +2,7 @@
 // turn of it goes through these steps:
 //
 //   on_timer, on_alarm   timers that are due
-//   TlsScheduler             handshakes, if there are any (tls_stream.h)
+//   TlsScheduler         handshakes, if there are any (tls_stream.h)
 //   before_poll          says whether the poll may block (libuv's prepare)
 //   poll                 sockets are read, accepted and written
 //   after_poll           the work of the turn (libuv's check)
@@ -38,7 +38,7 @@ class Loop {
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
 
-  void run();                         // until stop(), then until every handle has closed
+  void run();                         // It returns after stop(), when every handle has closed.
   void stop();                        // the loop's thread: closes the loop's own handles
   void wake();                        // any thread: a blocked poll returns. A syscall.
   int64_t now_ms() const;             // monotonic, taken when the poll returned: costs nothing

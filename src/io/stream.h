@@ -35,38 +35,40 @@ class Stream {
       char* data;
       size_t size;
     };
-    virtual Room on_room() = 0;              // where the next read goes
-    virtual void on_read(size_t bytes) = 0;  // that many bytes were put there
+    virtual Room on_room() = 0;              // Returns the buffer for the next read.
+    virtual void on_read(size_t bytes) = 0;  // That buffer has got so many bytes.
     // The peer has closed (0) or the socket failed (errno): nothing more is read.
     virtual void on_end(int error) = 0;
-    virtual void on_writable() = 0;  // once after await_writable(), also when the socket failed
+    // It is called once after await_writable(), also if the socket has failed.
+    virtual void on_writable() = 0;
     virtual void on_closed() = 0;
-    virtual void on_handshake(const TlsSession&) {}  // it has succeeded; before the first read
+    // It is called after a successful handshake, before the first read.
+    virtual void on_handshake(const TlsSession&) {}
   };
 
   explicit Stream(Owner& owner) : owner_(owner) {}
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
-  // Takes the socket and starts reading. False: it cannot be polled and is closed; nothing
-  // follows, and nothing else may be called.
+  // Takes the socket and starts reading. False: the socket cannot be polled, and is closed. Then no
+  // callback follows, and no other function may be called.
   bool open(Loop& loop, ConnectedSocket socket);
-  // What the socket takes at once: bytes, or -1 with an errno in *error (0 bytes when it takes none
-  // now). With TLS, the next call must begin with the bytes that were not taken, in their order.
+  // Writes without blocking. Returns the bytes written, which may be 0, or -1 with an errno in
+  // *error. With TLS, the next call must begin with the bytes that were not written.
   int64_t try_write(std::span<const iovec> pieces, int* error);
   void await_writable();
   bool awaits_writable() const { return writing_; }
-  // Leaves what comes in the kernel, so that the peer has to wait.
+  // During a pause, incoming bytes stay in the kernel, so the peer has to wait.
   void pause_reading(bool pauses);
-  // Reads once, and leaves the loop alone. Returns the bytes, or -1 if the socket has ended, which
-  // on_end() reports after the rest. REQUIRES: it rests, and has no TLS.
+  // Reads once, without touching the loop. Returns the bytes, or -1 if the socket has ended, which
+  // on_end() reports after the pause. REQUIRES: reading is paused, and there is no TLS.
   int64_t try_read(Owner::Room room) const;
   int fd() const { return fd_; }
   void close();
   // Like close(), but the socket stays open for another Stream. REQUIRES: !closing().
   ConnectedSocket release();
   bool has_tls() const { return tls() != nullptr; }
-  // The words for an error of on_end() or try_write(). REQUIRES: !closing().
+  // Describes an error of on_end() or try_write(). REQUIRES: !closing().
   std::string reason(int error) const;
   bool closing() const { return closing_; }
   // on_end() was called, or is being called.
@@ -77,8 +79,8 @@ class Stream {
   friend struct Callbacks;
   friend class TlsStream;
   friend class TlsScheduler;
-  // Reads of one socket before the next one's turn: one that sends faster than we read would hold
-  // up the others.
+  // The limit of reads from one socket in one poll. Without it, a fast sender would starve the
+  // others.
   static constexpr int kReadsMax = 32;
 
   TlsStream* tls() const;  // nullptr: it is plain
@@ -116,7 +118,7 @@ class Listener {
   Listener& operator=(const Listener&) = delete;
   ~Listener();  // REQUIRES: closed, and the loop has run since
   void start(Loop& loop);
-  void pause();  // out of descriptors: polled again after resume()
+  void pause();  // It stops accepting until resume(), because descriptors have run out.
   void resume();
   void close();
   // Another thread may shut this descriptor down: then there is nothing more to accept.
@@ -125,7 +127,7 @@ class Listener {
  private:
   struct Callbacks;
   friend struct Callbacks;
-  // Connections accepted in one turn, so that a burst of them does not keep others waiting.
+  // The limit for one turn, so that a burst of connections does not stall the connected clients.
   static constexpr int kAcceptsMax = 64;
   PollHandle handle_;
   Owner& owner_;

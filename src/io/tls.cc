@@ -158,8 +158,9 @@ SSL_TICKET_RETURN review_ticket(SSL*, SSL_SESSION* session, const unsigned char*
 }
 
 void configure_accepting(SSL_CTX* context, const TlsSettings& settings) {
-  const int required = settings.requires_clients ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
-  SSL_CTX_set_verify(context, settings.asks_clients ? SSL_VERIFY_PEER | required : SSL_VERIFY_NONE,
+  const int required = settings.requires_client_cert ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+  SSL_CTX_set_verify(context,
+                     settings.requests_client_cert ? SSL_VERIFY_PEER | required : SSL_VERIFY_NONE,
                      nullptr);
   SSL_CTX_set_dh_auto(context, 1);
   if (settings.prefers_own_ciphers) SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);

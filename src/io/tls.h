@@ -23,18 +23,18 @@ struct TlsIdentity {
   std::string cert_file, key_file, key_password;
 };
 
-// A part of a certificate that says whose it is.
+// The field of a certificate that names its owner.
 enum class TlsNameField : uint8_t { kNone, kCommonName, kUri };
 
 struct TlsSettings {
-  TlsIdentity server, client;  // of connections that are accepted, and of those that are opened
+  TlsIdentity server, client;  // Accepted connections use the first, and outgoing ones the second.
   std::string ca_file, ca_directory;
-  bool asks_clients = true, requires_clients = true;  // for a certificate
-  TlsNameField client_names = TlsNameField::kNone;    // for TlsSession::peer_names()
+  bool requests_client_cert = true, requires_client_cert = true;
+  TlsNameField client_names = TlsNameField::kNone;  // for TlsSession::peer_names()
   bool allows_1_2 = true, allows_1_3 = true;
   std::string ciphers, ciphersuites;  // empty: those of the system
   bool prefers_own_ciphers = false;
-  bool resumes = true;  // a client may come back by a ticket or by the id of its session
+  bool resumes = true;  // A client may resume its session, by a ticket or by the session id.
   int64_t sessions_max = 0, session_seconds = 0;
   int64_t handshakes_per_turn = 1;  // of one loop
 };
@@ -45,7 +45,7 @@ class TlsContext {
   // Reads the files. The error names the option that is wrong.
   static Result<std::shared_ptr<const TlsContext>> make(const TlsSettings& settings);
 
-  std::string expiry() const;  // of the server's certificate: "2031-05-17 09:30:00 UTC"
+  std::string expiry() const;  // When the server's certificate expires: "2031-05-17 09:30:00 UTC"
   bool has_expired() const;
 
  private:
@@ -64,7 +64,7 @@ enum class TlsRole : uint8_t {
   kConnects,
 };
 
-// The keys of one connection on a socket that does not block. One thread at a time.
+// The TLS state of one connection on a non-blocking socket. One thread at a time.
 class TlsSession {
  public:
   static constexpr size_t kRecordBytes = 16 << 10;  // the most that one record holds
@@ -86,8 +86,8 @@ class TlsSession {
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // Tells the server by which name it is reached (SNI). An address is not told. REQUIRES:
-  // connects(), and the handshake has not begun.
+  // Sets the name for SNI, unless `host` is an address. REQUIRES: connects(), and the handshake has
+  // not begun.
   void set_server_name(const std::string& host);
   Outcome handshake();
   // -- REQUIRES: is_established()
@@ -95,11 +95,11 @@ class TlsSession {
   // Takes bytes until the socket is full. After kWantsWrite the next kRecordBytes are encrypted
   // already, so the next call must begin with the same ones.
   Step write(std::span<const iovec> pieces);
-  bool has_unread() const;  // bytes that have left the socket, so that no poll tells of them
+  bool has_unread() const;  // OpenSSL has buffered some input, which no poll reports.
   // What the peer's verified certificate has in the field TlsSettings::client_names.
   std::vector<std::string> peer_names() const;
 
-  void send_close_notify();                  // before the socket closes; it does not wait
+  void send_close_notify();                  // Call it before the socket closes. It does not wait.
   Outcome fail(int error, std::string why);  // returns kFailed
 
   bool is_established() const { return is_established_; }

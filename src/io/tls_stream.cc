@@ -24,7 +24,7 @@ TlsStream::TlsStream(Stream& stream, TlsScheduler& scheduler, std::shared_ptr<Tl
 void TlsStream::start_clock() {
   if (scheduler_.handshaking_.contains(number_)) return;
   number_ = scheduler_.next_number_++;
-  began_ms_ = scheduler_.now_ms();
+  handshake_began_ms_ = scheduler_.now_ms();
   scheduler_.handshaking_.emplace(number_, this);
   if (scheduler_.handshaking_.size() == 1) scheduler_.end_late_handshakes();  // it sets the timer
 }
@@ -37,7 +37,7 @@ void TlsStream::poll() {
     const bool reads = stream_.reading_ && !stream_.is_paused_;
     events = (reads ? for_session : 0) | (stream_.writing_ ? UV_WRITABLE : 0);
     if (reads && has_unread_) scheduler_.add(scheduler_.reads_, *this);
-  } else if (stream_.reading_ && !scheduler_.steps_.contains(number_)) {
+  } else if (stream_.reading_ && !scheduler_.ready_handshakes_.contains(number_)) {
     events = for_session;
   }
   auto* const handle = reinterpret_cast<uv_poll_t*>(stream_.handle_.bytes);
@@ -53,7 +53,7 @@ void TlsStream::polled(uv_poll_t* handle, int status, int events) {
   Stream& stream = self.stream_;
   if (!self.session_->is_established()) {  // if the socket has failed, the step finds the reason
     self.start_clock();
-    self.scheduler_.add(self.scheduler_.steps_, self);
+    self.scheduler_.add(self.scheduler_.ready_handshakes_, self);
     return self.poll();
   }
   if (status < 0) events = UV_READABLE | UV_WRITABLE;
@@ -144,16 +144,17 @@ void TlsScheduler::add(Streams& queue, TlsStream& stream) {
 }
 
 void TlsScheduler::forget(const TlsStream& stream) {
-  for (Streams* streams : {&handshaking_, &steps_, &reads_}) streams->erase(stream.number_);
+  for (Streams* streams : {&handshaking_, &ready_handshakes_, &reads_})
+    streams->erase(stream.number_);
 }
 
 // A turn in which something was done does not block either: owners act on it after the poll.
 void TlsScheduler::run() {
-  if (steps_.empty() && reads_.empty()) uv_idle_stop(&idle_);
-  for (int64_t done = 0; !steps_.empty(); done++) {
-    TlsStream& stream = *steps_.begin()->second;
+  if (ready_handshakes_.empty() && reads_.empty()) uv_idle_stop(&idle_);
+  for (int64_t done = 0; !ready_handshakes_.empty(); done++) {
+    TlsStream& stream = *ready_handshakes_.begin()->second;
     if (done >= stream.session_->handshakes_per_turn()) break;
-    steps_.erase(steps_.begin());
+    ready_handshakes_.erase(ready_handshakes_.begin());
     stream.handshake();
   }
   // A read may close other streams, and may put its own into the queue again.
@@ -168,7 +169,7 @@ void TlsScheduler::run() {
 void TlsScheduler::end_late_handshakes() {
   while (!handshaking_.empty() && !has_stopped()) {
     TlsStream& oldest = *handshaking_.begin()->second;
-    const int64_t left_ms = oldest.began_ms_ + kHandshakeMs - now_ms();
+    const int64_t left_ms = oldest.handshake_began_ms_ + kHandshakeTimeoutMs - now_ms();
     if (left_ms > 0) {
       const auto look = [](uv_timer_t* timer) {
         static_cast<TlsScheduler*>(timer->data)->end_late_handshakes();

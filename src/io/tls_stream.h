@@ -37,12 +37,11 @@ class TlsStream {
 
   Stream& stream_;
   TlsScheduler& scheduler_;
-  uint64_t
-      number_;  // streams of one loop are numbered as they come, and as they begin to shake hands
-  int64_t began_ms_ = 0;  // the handshake; monotonic
+  uint64_t number_;  // It orders the queues, and is drawn again when the handshake begins.
+  int64_t handshake_began_ms_ = 0;  // monotonic
   std::shared_ptr<TlsSession> session_;
   bool wants_write_;  // the handshake or a read goes on when the socket is writable
-  bool has_unread_;   // the session has bytes of which no poll tells
+  bool has_unread_;   // The session has buffered some input, which no poll reports.
 };
 
 // The work of one loop's TLS streams that no poll starts. It is done at the beginning of a turn:
@@ -50,10 +49,10 @@ class TlsStream {
 //   handshakes  cost as much as a thousand commands. So a turn takes few steps of them, and
 //               connected clients are served in between. The oldest connection goes first: in a
 //               rush some finish then, and not all run out of time
-//   reads       of bytes that wait inside of a session
+//   reads       take the input that a session has buffered
 class TlsScheduler {
  public:
-  static constexpr int64_t kHandshakeMs = 10'000;  // then the connection is closed
+  static constexpr int64_t kHandshakeTimeoutMs = 10'000;
 
   explicit TlsScheduler(uv_loop_t* loop);
   void stop();  // the loop has to run once more before this object is destroyed
@@ -72,8 +71,8 @@ class TlsScheduler {
   uv_idle_t idle_;    // active: the poll does not block
   uv_timer_t timer_;  // for the oldest handshake
   uint64_t next_number_ = 0;
-  Streams handshaking_;  // all whose handshake has begun, and has not ended
-  Streams steps_;        // those of them whose socket is ready
+  Streams handshaking_;
+  Streams ready_handshakes_;
   Streams reads_;
 };
 

@@ -102,7 +102,7 @@ Found Keyspace::stored(int db, const Key& key) {
   return table(db) == nullptr ? Found() : table(db)->find(key);
 }
 
-// KeyReader::find(), except that the table keeps the result, and that a key which is due goes.
+// KeyReader::find(), except that the table keeps the result, and that an expired key is removed.
 [[gnu::always_inline]] inline Found Keyspace::live(int db, const Key& key) {
   Table* t = table(db);
   if (t == nullptr) return {};
@@ -229,7 +229,7 @@ Found Keyspace::edit(int db, const Key& key) {
   return found;
 }
 
-// Removes what is due before a write. False: the key is gone, or counts as gone.
+// Removes what has expired before a write. False: the key is gone, or counts as gone.
 [[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
                                                       const Found& found) {
   if (reader(t.db()).is_expired(*found.entry)) {

@@ -2,11 +2,10 @@
 // wheel. Commands find and change keys only through this class; the table, the layout of entries
 // and the allocator stay behind it. Other work has classes of its own:
 //
-//   KeyReader    looks at keys without any effect     Upkeep     expires, frees and defragments
-//   SlicedWalk   visits all keys in steps             Evictor    chooses and removes victims
-//   MapReassigner    follows a change of the maps         Repacker   follows one of the
-//                    dictionaries
-//   Reading      reads keys beside other threads      ColdValues demotes and promotes values
+//   KeyReader      looks at keys without any effect   Upkeep      expires, frees and defragments
+//   SlicedWalk     visits all keys in steps           Evictor     chooses and removes victims
+//   MapReassigner  follows a change of the maps       Repacker    follows a new dictionary
+//   ReadContext    reads keys under a shared lock     ColdValues  demotes and promotes values
 //
 // Owner: the thread that holds the shard (I1). Nothing here waits, and the only system calls are
 // for memory (I2). An Entry* and every view into it are void after the next change of the same
@@ -93,7 +92,7 @@ struct KeyspaceStats {
   Counter dirty;  // changes that commands made (not expiry, not eviction), flushed keys included
   Counter keys;   // there now, over all databases
   Counter hits, misses;  // of find(). Readers count theirs in ReaderCounters
-  Counter expired;       // keys removed because they were due, lazily or by the wheel
+  Counter expired;       // keys that were removed, by a lookup or by the wheel
   Counter evicted;       // keys removed by the Evictor
   Counter returned;      // new keys that found the tag which they had left (Table::first_age())
   struct Database {
@@ -127,7 +126,7 @@ class Keyspace {
     look_for_listeners();
   }
   bool has_listeners() const { return has_listeners_; }
-  // One more listener, which the thread that holds the shard sets and, before it leaves, resets to
+  // One more listener, which the thread that holds the shard sets and, before it unlocks, resets to
   // nullptr.
   void set_recorder(MutationListener* recorder) {
     recorder_ = recorder;
@@ -148,7 +147,7 @@ class Keyspace {
     kPermitted = 8,  // by a ChangePermit
   };
 
-  // -- time: frozen by the holder on entering. Unix time goes back when the system's clock was set
+  // -- time: frozen when the shard is locked. Unix time goes back when the system's clock was set
   // back; the monotonic clock never does (base/clock.h).
   int64_t now_ms() const { return now_ms_; }  // Unix
   // Monotonic. Readers raise it to the second in which they use a key (read_context.h), and
@@ -325,12 +324,12 @@ class Keyspace {
   ColdValues& cold_values() const;
   const ColdCounts& cold_counts() const;
 
-  // -- places in the log (log_location.h). While they are kept, new entries have room for one, and
-  // each change of a key marks its place as changed.
+  // -- log locations (log_location.h). While they are kept, new entries have room for one, and
+  // each change of a key marks its location as changed.
   void keep_locations(bool keeps);
   bool has_locations() const { return has_locations_; }
   LogLocations& locations() { return locations_; }
-  // Sets the place, also of an entry that has no room for it yet. That entry may move.
+  // Sets the location, also of an entry that has no room for it yet. That entry may move.
   void set_location(int db, Found& found, LogLocation location);
 
   // -- memory

@@ -1,4 +1,4 @@
-// Keys that idle too long, and the walk that sorts keys into their maps.
+// Keys that idle too long, and the walk that reassigns keys to their maps.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -136,7 +136,7 @@ TEST_CASE("max-idle: timers outlive tables that grow and shrink") {
   CHECK(store.keyspace.size(0) == 0);
 }
 
-TEST_CASE("sorting: the walk reaches every key, while keys come and go") {
+TEST_CASE("reassignment: the walk reaches every key, while keys come and go") {
   MapFixture store({{.name = "a*"}});
   store.fill("a", 2000);
   store.fill("ab", 2000);
@@ -163,7 +163,7 @@ TEST_CASE("sorting: the walk reaches every key, while keys come and go") {
   CHECK(store.keys_of(2) + store.keys_of(3) == 0);
 }
 
-TEST_CASE("sorting: a key has the policy of its new map before the walk has come") {
+TEST_CASE("reassignment: a key has the policy of its new map before the walk has come") {
   MapFixture store({idling_map()});
   store.set("i:a");
   store.set("i:b");
@@ -175,7 +175,7 @@ TEST_CASE("sorting: a key has the policy of its new map before the walk has come
   CHECK(store.keyspace.peek(0, Key("i:a"))->has_expiry());
 }
 
-TEST_CASE("sorting: the weight follows databases that are swapped and flushed") {
+TEST_CASE("reassignment: the weight follows databases that are swapped and flushed") {
   MapFixture store({{.name = "db:0"}, {.name = "p*"}});
   store.fill("a", 30, 0);
   store.fill("b", 7, 1);

@@ -234,7 +234,7 @@ class World {
   void background() {
     for (auto& shard : shards_) REQUIRE(!shard->upkeep().run(kForever));
     for (int db = 0; db < kDatabases; db++) {
-      size_t live = 0, may_be_left = 0;  // what fell due within the running tick may be there
+      size_t live = 0, may_be_left = 0;  // what has expired within the running tick may be there
       for (const auto& [text, held] : model_[db]) {
         if (!expired(held)) {
           live++;

@@ -389,8 +389,7 @@ TEST_CASE("integers change in place") {
   CHECK(s.recorder.seen.back().event == Event::kIncrby);
 }
 
-TEST_CASE(
-    "while expiry is paused due keys are neither found nor removed, and a write replaces them") {
+TEST_CASE("while expiry is paused, expired keys stay hidden, and a write replaces them") {
   Store s;
   s.set("due", "1", kNow + 10);
   s.set("other", "2", kNow + 10);
@@ -581,18 +580,16 @@ TEST_CASE("without memory nothing changes") {
         WriteResult::kNoMemory);
   CHECK(keyspace.size(0) == 0);
   CHECK(keyspace.stats().keys.get() == 0);
-  CHECK(keyspace.put(0, key, {}, Value{.bytes = "small"}, kNoExpiry, Event::kSet) ==
-        WriteResult::kOk);
+  CHECK(keyspace.put(0, key, {}, {.bytes = "small"}, kNoExpiry, Event::kSet) == WriteResult::kOk);
   Found found = keyspace.edit(0, key);
-  CHECK(keyspace.put(0, key, found, Value{.bytes = big}, kNoExpiry, Event::kSet) ==
+  CHECK(keyspace.put(0, key, found, {.bytes = big}, kNoExpiry, Event::kSet) ==
         WriteResult::kNoMemory);
   CHECK(keyspace.peek(0, key)->bytes() == "small");
   CHECK(keyspace.resize_string(0, key, found, 20'000) == nullptr);
   CHECK(keyspace.peek(0, key)->bytes() == "small");
   // Where there is no room to grow for the future, there may be for now.
   large.bytes_max = 12'000;
-  CHECK(keyspace.put(0, key, found, Value{.bytes = big}, kNoExpiry, Event::kSet) ==
-        WriteResult::kOk);
+  CHECK(keyspace.put(0, key, found, {.bytes = big}, kNoExpiry, Event::kSet) == WriteResult::kOk);
   found = keyspace.edit(0, key);
   CHECK(keyspace.resize_string(0, key, found, 11'000) != nullptr);
   CHECK(keyspace.resize_string(0, key, found, 13'000) == nullptr);

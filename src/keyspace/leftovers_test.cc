@@ -55,7 +55,7 @@ TEST_CASE("keys with a short time to live leave nothing among those with a long 
   CHECK(store.keyspace.size(0) == 0);
 }
 
-TEST_CASE("the wheel comes to rest, however far away the deadlines are") {
+TEST_CASE("the wheel becomes idle, however far away the deadlines are") {
   for (const int64_t months : {24, 36, 1200}) {
     CAPTURE(months);
     Store store;

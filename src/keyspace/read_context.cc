@@ -32,7 +32,8 @@ bool ReadContext::has_found_stub(const Keyspace& keyspace, int db, const Key& ke
 }
 
 // A reader whose clock is ahead may have used the key. Its idle time then counts by that clock. If
-// that use comes between the two loads, the key seems idle for long, and the command runs alone.
+// that use comes between the two loads, the key seems idle for long, and the command runs again
+// under an exclusive lock.
 bool ReadContext::has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const {
   return entry.map() != kNoMap &&
          keyspace.maps().has_idled_out(db, entry, std::max(now_.clock_ms, keyspace.clock_ms()));
@@ -43,7 +44,8 @@ bool ReadContext::has_idled_out(const Keyspace& keyspace, int db, const Entry& e
   return entry.next_deadline_ms() < now_.unix_ms || has_idled_out(keyspace, db, entry);
 }
 
-// A search cannot run again alone, so it asks twice. The second time it sees that reader's clock.
+// A search cannot retry under an exclusive lock, so it asks twice. The second time it sees that
+// reader's clock.
 void ReadContext::visit_position(Keyspace& keyspace, int db, Position position,
                                  const std::function<void(const Entry&)>& visit) const {
   const auto visit_living = [&](Found found) {

@@ -1,8 +1,8 @@
-// What a reader keeps to itself. A reader runs a command with kShares, and other threads may run
-// such commands in the same shards at the same time. Nobody holds these shards alone meanwhile.
+// The private state of a reader. A reader runs a command with kShares, and other threads may run
+// such commands in the same shards at the same time. They all hold shared locks.
 //
 // Before a command runs, prepare() looks up each of its keys. If that fails, the command has to run
-// with its shards held alone, and nothing has happened yet. Otherwise read() and look() give the
+// under exclusive locks, and nothing has happened yet. Otherwise read() and look() give the
 // command its keys, and cannot fail.
 //
 // A reader writes only these things in a shard, each by an atomic operation and only on a change:
@@ -53,11 +53,11 @@ class ReadContext {
     kExpired,  // the key, or perhaps one of its members. Only a holder of the shard may act on that
   };
   Lookup prepare(const Keyspace& keyspace, int db, const Key& key);
-  // REQUIRES: prepare() has just met the key, and it was there.
+  // REQUIRES: prepare() has just found the key.
   bool has_found_stub(const Keyspace& keyspace, int db, const Key& key) const;
 
   // -- for Keys, in place of Keyspace::find() and peek(). nullptr: there is no such key.
-  // REQUIRES: prepare() has met the key for this command, and it was not due.
+  // REQUIRES: prepare() has looked the key up for this command, and it had not expired.
   const Entry* read(Keyspace& keyspace, int db, const Key& key);
   const Entry* look(const Keyspace& keyspace, int db, const Key& key);
 

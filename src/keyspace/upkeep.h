@@ -39,7 +39,7 @@ class Upkeep {
 
   // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
   // True: more is due. Costs nothing to speak of when nothing is. After a round that has gained
-  // nothing it rests until the keys change.
+  // nothing it backs off until the keys change.
   bool defragment(const DefragLimits& limits, int64_t budget_us);
   DefragCounts& defrag_counts() const;
 

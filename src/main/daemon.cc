@@ -71,7 +71,7 @@ void notify(const std::string& path, Bytes state) {
   if (fd >= 0) close(fd);
 }
 
-// In the parent: 0 once the child says so, 1 when it has ended without.
+// The parent's exit status is 0 when the child reports that it is ready, and 1 if it ends first.
 [[noreturn]] void wait_for_child(int fd, pid_t child) {
   char byte;
   ssize_t got;
@@ -105,12 +105,12 @@ Status Daemon::start() {
     wait_for_child(ends[0], child);
   }
   close(ends[0]);
-  parent_ = ends[1];
+  pipe_to_parent_ = ends[1];
   setsid();
   return Ok{};
 }
 
-// As on Redis, that it cannot be written is no reason to stay down.
+// As on Redis, the server starts even if the file cannot be written.
 void Daemon::write_pidfile() {
   if (pidfile_.empty()) return;
   FILE* file = fopen(pidfile_.c_str(), "we");
@@ -132,8 +132,8 @@ void Daemon::ready() {
     if (null >= 0) dup2(null, fd);
   }
   if (null > STDERR_FILENO) close(null);
-  [[maybe_unused]] const ssize_t told = write(parent_, "r", 1);
-  close(parent_);
+  [[maybe_unused]] const ssize_t told = write(pipe_to_parent_, "r", 1);
+  close(pipe_to_parent_);
 }
 
 void Daemon::stopping() const {

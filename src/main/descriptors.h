@@ -13,11 +13,11 @@
 
 namespace cobnut {
 
-// Raises the process's soft limit as far as needed and allowed. Returns for how many clients there
-// is room, at most maxclients; 0: not even for the server's own descriptors and one client.
+// Raises the soft limit of the process as far as needed and allowed. Returns how many clients fit,
+// at most maxclients. 0: the server's own descriptors leave no room for a client.
 int64_t room_for_clients(const Options& options, size_t threads);
 
-// Why a server does not start that has no room for any client.
+// The error of a start for which room_for_clients() has returned 0.
 Error too_few_descriptors(size_t threads);
 
 }  // namespace cobnut

@@ -13,11 +13,12 @@ namespace cobnut {
 // least 1.
 size_t available_cpus();
 
-// Bytes of maxmemory for each thread of the default. A thread takes up to an eighth of that.
+// By default there is at most one thread for so many bytes of maxmemory. A thread itself takes up
+// to an eighth of them.
 constexpr size_t kMemoryPerThreadMin = 4 << 20;
 
-// How many loops the option `threads` asks for; 0 asks for one on each CPU, as far as `maxmemory`
-// is worth it.
+// Returns the number of loops for the option `threads`. 0 means one for each CPU, within the limit
+// above.
 size_t loop_count(int64_t threads, size_t cpus, size_t maxmemory);
 
 // How many CPUs the process's cgroup and those above it allow; INFINITY: they set no limit. `root`

@@ -33,7 +33,8 @@ void MemoryTrimmer::tick() {
 
 bool MemoryTrimmer::is_quiet(size_t used, size_t query_bytes) {
   const std::pair<size_t, uint64_t> seen{used, server_.sums.sizes().changes};
-  if (std::exchange(seen_, seen) != seen || query_bytes > 0) quiet_from_ = ticks_ + kTicksOfFreeing;
+  if (std::exchange(previous_sample_, seen) != seen || query_bytes > 0)
+    quiet_from_ = ticks_ + kTicksOfFreeing;
   return ticks_ >= quiet_from_;
 }
 
@@ -43,9 +44,9 @@ size_t MemoryTrimmer::limit_if_near() {
 }
 
 bool MemoryTrimmer::data_has_shrunk(size_t used) {
-  used_most_ = std::max(used_most_, used);
-  if (used + PagePool::kDirtyBytesMax < used_most_) {
-    used_most_ = used;
+  peak_used_ = std::max(peak_used_, used);
+  if (used + PagePool::kDirtyBytesMax < peak_used_) {
+    peak_used_ = used;
     look_until_ = ticks_ + kTicksOfFreeing;
   }
   return ticks_ < look_until_;

@@ -1,9 +1,9 @@
-// Keeps the process small, ten times a second: it gives back what the heap has free, and keeps a
-// full cache within its limit as a process.
+// Keeps the resident memory small. Ten times a second it returns free pages of the heap to the
+// system, and keeps the process of a full cache close to maxmemory.
 //
-// maxmemory limits the data. Gaps between values, in the pools and in the heap, come on top. They
-// may take 5 % of maxmemory, and always 32 MiB. Where they take more, the data get less, until they
-// have left a twelfth of maxmemory: eviction goes that far, and no write is refused for it.
+// maxmemory limits the data. Fragmentation in the pools and in the heap comes on top. It may take
+// 5 % of maxmemory, and always 32 MiB. If it takes more, eviction shrinks the data by up to a
+// twelfth of maxmemory. No write is refused for that.
 //
 // Owner: the main thread, which holds no shard.
 #pragma once
@@ -24,12 +24,13 @@ class MemoryTrimmer {
 
  private:
   static constexpr uint64_t kTicksPerSecond = 10;
-  static constexpr uint64_t kTicksOfFreeing = 20;    // what was deleted is freed in slices
+  // Deleted values are freed in slices, for about so long.
+  static constexpr uint64_t kTicksOfFreeing = 20;
   static constexpr size_t kHeapDirtyMax = 32 << 20;  // bytes that may be free in the heap
 
-  // Nothing has changed for a while, so one look in a second will do.
+  // True: nothing has changed for a while, so one check a second is enough.
   bool is_quiet(size_t used, size_t query_bytes);
-  // maxmemory if the data are close to it, else 0.
+  // Returns maxmemory if the data are close to it, and otherwise 0.
   size_t limit_if_near();
   bool data_has_shrunk(size_t used);
   size_t wasted() const;
@@ -39,8 +40,8 @@ class MemoryTrimmer {
   uint64_t ticks_ = 0;
   uint64_t look_until_ = 0;
   uint64_t quiet_from_ = 0;
-  std::pair<size_t, uint64_t> seen_;  // the used bytes and the changes, at the last tick
-  size_t used_most_ = 0;              // since the data have shrunk
+  std::pair<size_t, uint64_t> previous_sample_;  // the used bytes, and the number of changes
+  size_t peak_used_ = 0;                         // It is reset when the data have shrunk.
 };
 
 }  // namespace cobnut

@@ -12,12 +12,13 @@ namespace cobnut {
 
 struct PreflightReport {
   std::vector<std::string> certain;
-  // Rights that this user lacks while `dir` belongs to another, who is likely to run the server.
+  // This user lacks these permissions. But `dir` belongs to another user, who probably runs the
+  // server.
   std::vector<std::string> of_this_user;
-  std::vector<std::string> warnings;  // a start only warns of these
+  std::vector<std::string> warnings;  // They do not prevent a start.
 };
 
-// Enters `dir`, as a start does.
+// Changes the working directory to `dir`, as a start does.
 PreflightReport run_preflight_checks(Options options);
 
 }  // namespace cobnut

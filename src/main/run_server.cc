@@ -79,7 +79,7 @@
 namespace cobnut {
 namespace {
 
-// What works beside the loops.
+// The services that run beside the loops.
 struct Services {
   explicit Services(Server& server)
       : tls(server.tls),
@@ -272,7 +272,7 @@ void print_start(const Options& options, const Server& server, size_t threads) {
   fflush(stdout);
 }
 
-// Why there is no start: to the terminal, and to the log where that is something else.
+// Prints why the start fails, and also logs it if the log is not the terminal.
 int fail_start(const Options& options, const std::string& reason) {
   if (is_output_structured(options)) {
     log::always(log::Level::kWarning, "server", "cannot start: " + reason);
@@ -284,7 +284,7 @@ int fail_start(const Options& options, const std::string& reason) {
   return 1;
 }
 
-// What the configuration asks of the process before anything is built. False: said on stderr.
+// Applies the options that come before anything is built. False: stderr has the error.
 bool prepare_process(const CommandLine& line, const Options& options, Daemon& daemon) {
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
   Status prepared = log::open_file(options.logfile);
@@ -298,7 +298,7 @@ bool prepare_process(const CommandLine& line, const Options& options, Daemon& da
   return true;
 }
 
-// What the main thread looks after ten times a second.
+// The periodic work of the main thread, ten times a second.
 class ServerCron {
  public:
   ServerCron(Server& server, DumpSaver& saver, aof::AofManager& keeper, TlsReloader& tls)
@@ -384,8 +384,8 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   for (const auto& loop : loops) loop->join();
 }
 
-// Without the loops, on which the scripts still run. What was answered is in the log; what these
-// scripts have changed is not.
+// Exits without joining the loops, on which scripts still run. The log has all answered writes, but
+// not the changes of these scripts.
 [[noreturn]] void end_amid_scripts(const Options& options, const Daemon& daemon, Loops loops,
                                    aof::AofManager& keeper) {
   constexpr int64_t kMostMs = 5000;  // one long step of a script keeps its loop from looking

@@ -1,5 +1,5 @@
-// The composition root: builds everything in order, runs until a signal or SHUTDOWN, takes it down
-// in the mirrored order.
+// The composition root. It builds everything in order, runs until a signal or SHUTDOWN, and takes
+// it down in reverse order.
 #pragma once
 
 #include <functional>

@@ -22,9 +22,9 @@ namespace cobnut {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{5};
-constexpr int64_t kDiskMostMs = 5000;     // that a disk which has failed may take to work again
-constexpr int64_t kHurriedMostMs = 1000;  // that scripts and transactions have when it hurries
-constexpr int64_t kTellAfterMs = 1000;    // that a stop waits for scripts
+constexpr int64_t kDiskMostMs = 5000;     // A failed disk gets so long to recover.
+constexpr int64_t kHurriedMostMs = 1000;  // Scripts and transactions get so long in a hurry.
+constexpr int64_t kTellAfterMs = 1000;    // A longer wait for scripts is logged.
 
 const std::bitset<kSlots> kAllSlots = ~std::bitset<kSlots>();
 
@@ -69,17 +69,17 @@ Shutdown::Shutdown(Server& server, DumpSaver& saver, aof::AofManager& keeper,
 
 void Shutdown::ask(const ShutdownFlags& flags, Done done) {
   const MutexLock lock(mutex_);
-  if (over_) return done(true);
+  if (is_final_) return done(true);
   flags_.add(flags);
   asked_.push_back(std::move(done));
-  if (flags.nosave && (runs_ || !flags.failover)) server_.lifecycle.hurry();
-  if (!runs_) kill(getpid(), SIGTERM);
+  if (flags.nosave && (is_attempting_ || !flags.failover)) server_.lifecycle.hurry();
+  if (!is_attempting_) kill(getpid(), SIGTERM);
 }
 
 bool Shutdown::abort() {
   const MutexLock lock(mutex_);
   const Phase phase = server_.lifecycle.phase();
-  if (over_ || phase == Phase::kLastSave || (!runs_ && asked_.empty())) return false;
+  if (is_final_ || phase == Phase::kLastSave || (!is_attempting_ && asked_.empty())) return false;
   server_.lifecycle.abort();
   return true;
 }
@@ -95,7 +95,7 @@ Shutdown::Outcome Shutdown::attempt(int signal) {
   const ShutdownFlags of_signal = flags_of_signal(server_, signal);
   {
     const MutexLock lock(mutex_);
-    runs_ = true;
+    is_attempting_ = true;
     if (asked_.empty()) flags_ = of_signal;  // else SHUTDOWN has raised the signal
   }
   if (is_unsafe()) return answer(false), Outcome::kGoesOn;
@@ -226,7 +226,7 @@ Status Shutdown::check_outbox() {
   return Ok{};
 }
 
-// They have what clients were told, as far as shutdown-timeout allows.
+// Waits until the replicas have all answered writes, for at most shutdown-timeout.
 void Shutdown::await_replicas() {
   int64_t most_ms = 0;
   {
@@ -252,8 +252,8 @@ Shutdown::Outcome Shutdown::await_shards() {
     if (life.hurries() && hurried_ms == 0) hurried_ms = now_ms;
     if (hurried_ms != 0 && now_ms - hurried_ms >= kHurriedMostMs) {
       const MutexLock lock(mutex_);  // abort() looks at both under it
-      over_ = !life.is_aborted();
-      return over_ ? Outcome::kEndsAmidScripts : Outcome::kGoesOn;
+      is_final_ = !life.is_aborted();
+      return is_final_ ? Outcome::kEndsAmidScripts : Outcome::kGoesOn;
     }
     if (!told && now_ms - began_ms >= kTellAfterMs) {
       log::info("server",
@@ -319,8 +319,8 @@ void Shutdown::answer(bool ends) {
   const MutexLock lock(mutex_);
   for (const Done& done : std::exchange(asked_, {})) done(ends);
   flags_ = {};
-  runs_ = false;
-  over_ = ends;
+  is_attempting_ = false;
+  is_final_ = ends;
   if (ends) return;
   server_.lifecycle.reset_shutdown();
   forget_stops();

@@ -1,6 +1,6 @@
-// The end of the process up to the moment from which it can't go on any more: waits for scripts and
-// transactions, syncs the AOF, and saves if there are save points (server_state/lifecycle.h).
-// Clients without a key are served meanwhile. Main thread, except where it says otherwise.
+// The part of a shutdown that can still fail or be aborted. It waits for scripts and transactions,
+// syncs the AOF, and saves if there are save points (server_state/lifecycle.h). Commands without
+// keys are served meanwhile. Main thread, except where it says otherwise.
 #pragma once
 
 #include <functional>
@@ -30,13 +30,13 @@ class Shutdown {
   bool abort();                                     // Server::abort_shutdown
 
   enum class Outcome : uint8_t {
-    kGoesOn,  // the server, as if nothing had been
+    kGoesOn,  // The shutdown has failed or was aborted, and the server serves as before.
     kEnds,    // no command that needs a shard runs any more
     // The same, but scripts or transactions still run. What they have changed is in no file, and
     // nobody sees it, since they hold their shards. The process has to end without them.
     kEndsAmidScripts,
   };
-  // After a signal, which SHUTDOWN raises too. A second Ctrl-C hurries it.
+  // Call it after a signal, which SHUTDOWN raises too. A second Ctrl-C cuts its waits short.
   Outcome attempt(int signal);
   // The process ends. Clients that sent SHUTDOWN get no reply, and the shards are free again.
   // REQUIRES: no loop begins commands any more.
@@ -73,10 +73,10 @@ class Shutdown {
   AllShardsLock* all_shards_ = nullptr;  // deletes itself after it was let go
 
   Mutex mutex_;
-  ShutdownFlags flags_ GUARDED_BY(mutex_);  // of all who have asked
+  ShutdownFlags flags_ GUARDED_BY(mutex_);  // the union over all requests
   std::vector<Done> asked_ GUARDED_BY(mutex_);
-  bool runs_ GUARDED_BY(mutex_) = false;  // attempt()
-  bool over_ GUARDED_BY(mutex_) = false;  // the process ends
+  bool is_attempting_ GUARDED_BY(mutex_) = false;
+  bool is_final_ GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace cobnut

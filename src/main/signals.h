@@ -10,18 +10,18 @@
 
 namespace cobnut {
 
-// To be called before the first thread begins.
+// Call it before the first thread starts.
 sigset_t block_signals();
 
 // The next signal that asks for a stop; 0: there was none within that time.
 int next_stop(const sigset_t& signals, int64_t within_ns);
 
-// While it lives, Ctrl-C makes the end of the process hurry. nullptr: it ends the process at once,
-// which the system's own action would not do for process 1 of a container. Main thread.
+// While it exists, Ctrl-C calls Lifecycle::hurry(). With nullptr, Ctrl-C ends the process at once,
+// which the default action would not do for process 1 of a container. Main thread.
 class InterruptHandler {
  public:
   explicit InterruptHandler(Lifecycle* hurried);
-  ~InterruptHandler();  // as before
+  ~InterruptHandler();  // It restores the previous handling.
   InterruptHandler(const InterruptHandler&) = delete;
   InterruptHandler& operator=(const InterruptHandler&) = delete;
 
@@ -30,8 +30,8 @@ class InterruptHandler {
   sigset_t mask_before_;
 };
 
-// While it lives, a stop ends the process at once, with status 0: it is loading, and has changed
-// nothing that could be saved. Main thread.
+// While it exists, a stop signal ends the process at once, with status 0. The server is loading, so
+// it has nothing to save. Main thread.
 class LoadingSignalHandler {
  public:
   // `clean_up` runs on another thread than the one that loads.
@@ -43,7 +43,7 @@ class LoadingSignalHandler {
  private:
   void run();
 
-  sigset_t signals_;  // and the one that says that loading is over
+  sigset_t signals_;  // They include a signal that marks the end of the load.
   const std::function<void()> clean_up_;
   Thread thread_;
 };

@@ -8,8 +8,8 @@
 // A request takes the start of about the smallest hole that fits. Holes are listed by size, and
 // bitmaps find the list in constant time, as in TLSF (Masmano and others, 2004).
 //
-// A page of the system that lies wholly in a hole is *free*. It *rests* until its memory goes back
-// to the system. The other bytes of holes are *gaps*. Only moving blocks gets rid of them.
+// A page of the system that lies wholly in a hole is *free*. It is *dirty* until its memory goes
+// back to the system. The other bytes of holes are *gaps*. Only moving blocks gets rid of them.
 //
 // Any thread; one mutex guards the heap. A system call under it gives back at most 64 pages.
 #pragma once
@@ -53,7 +53,7 @@ class alignas(64) FitHeap {
   Usage usage() const;
 
   enum class Pages : uint8_t { kAllDirty, kDirtySinceLastCall };
-  void purge(Pages pages);  // also unmaps the empty regions that have no resting page
+  void purge(Pages pages);  // also unmaps the empty regions that have no dirty page
 
  private:
   struct Chunk;

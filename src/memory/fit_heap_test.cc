@@ -124,7 +124,7 @@ TEST_CASE("fit heap: threads share it") {
   check_all_goes_back(heap);
 }
 
-TEST_CASE("fit heap: a page rests for one call, and a new use begins that time again") {
+TEST_CASE("fit heap: a page stays dirty for one call, and a new use begins that time again") {
   constexpr size_t kBytes = 1 << 20;
   FitHeap heap;
   char* const block = heap.allocate(kBytes);

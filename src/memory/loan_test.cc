@@ -85,7 +85,7 @@ TEST_CASE("loan: the thread that ends the last one frees a long block in slices"
   }).join();
 }
 
-TEST_CASE("loan: readers on other threads see one moment of a block that its owner changes") {
+TEST_CASE("loan: readers on other threads see a snapshot of a block that its owner changes") {
   CountedBlocks blocks;
   std::mutex shard;
   char* block = blocks.allocate(kLentBytes);

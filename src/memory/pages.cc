@@ -30,7 +30,7 @@ struct PagePool::Page {
   bool huge = false;       // it lies on huge pages, as far as the kernel had some
   uint64_t hollow = 0;     // spans: see set_hollow()
   uint64_t dirty = 0;      // free spans whose memory is still resident
-  uint64_t decayed = 0;    // of these, those that rested at the last look too
+  uint64_t decayed = 0;    // of these, those that were dirty at the last look too
   uint64_t looked_at = 0;  // the tick of that
   Page *previous_dirty = nullptr, *next_dirty = nullptr;
 
@@ -43,7 +43,7 @@ namespace {
 constexpr int64_t kTickUs = 100'000;  // of tend()
 constexpr uint64_t kTicksBeforeMove = 100;
 constexpr int64_t kMovesShare = 100;         // moves take 1/100 of a core's time at most
-constexpr uint64_t kTicksBetweenLooks = 10;  // at a page with resting spans
+constexpr uint64_t kTicksBetweenLooks = 10;  // at a page with dirty spans
 constexpr int64_t kTendUs = 20'000;          // the system takes 30 us for a MiB that is given back
 constexpr int64_t kRelieveUs = 500;
 constexpr int kFruitlessLooksMax = 64;

@@ -2,10 +2,10 @@
 // several adjacent spans at once. Spans come from the fullest page that has room, so that other
 // pages become empty.
 //
-// A span that is released rests first: its memory stays resident for one to two seconds, since most
-// spans are taken again at once. Then the memory goes back to the operating system. The span stays
-// mapped, so taking it again costs page faults, but no system call. At most 5 % of what is in use
-// may rest, or kDirtyBytesMax if that is more.
+// A released span is *dirty* first: its memory stays resident for one to two seconds, since most
+// spans are taken again at once. Then it is *purged*: its memory goes back to the operating system.
+// The span stays mapped, so taking it again costs page faults, but no system call. At most 5 % of
+// what is in use may be dirty, or kDirtyBytesMax if that is more.
 //
 // Any thread; one mutex guards it. No shard is locked (I17) and no memory is mapped while it is
 // held. Cost: about 50 ns a call. Nothing in a page is touched here, so memory becomes resident
@@ -50,8 +50,8 @@ class PagePool {
   size_t page_bytes() const { return page_bytes_; }
   // Unmaps whole free pages (all but one, against thrashing). Outside of any shard.
   void trim();
-  // To be called every 100 ms, by one thread that holds no shard. Gives back the memory of spans
-  // that have rested, for at most 20 ms.
+  // One thread that holds no shard calls it every 100 ms. It purges the spans that have been dirty
+  // for long enough, and spends at most 20 ms on that.
   // Then moves a page that has been full for ten seconds onto huge pages. Random lookups then miss
   // the TLB less often: GET and SET take 3 to 12 % less CPU with 16 pipelined commands.
   // The kernel needs 1.5 to 9 ms to move a page, and writes to the page wait for that time. 100,000
@@ -59,11 +59,11 @@ class PagePool {
   // of a core, and none while the system's setting is `never`.
   void tend();
   uint64_t pages_moved() const;  // onto huge pages
-  // More memory rests than may. A loop that sees this calls relieve(), while it holds no shard.
+  // Too much memory is dirty. A loop that sees this calls relieve(), while it holds no shard.
   // That gives back the surplus, for at most 500 us.
   bool has_surplus() const { return has_surplus_.load(std::memory_order_relaxed); }
   void relieve();
-  // Gives back what rests, however briefly, until at most `kept` bytes do. Outside of any shard.
+  // Purges dirty spans of any age, until at most `kept` bytes are left. REQUIRES: no shard is held.
   void purge_dirty(size_t kept);
 
   // -- sheets. With few shards, whole spans waste little, and are faster to allocate from.
@@ -128,7 +128,7 @@ class PagePool {
   Page** buckets_ GUARDED_BY(mutex_);
   Fill fills_[kSpansPerPage + 1] GUARDED_BY(mutex_) = {};
   Page* dirty_first_ GUARDED_BY(mutex_) =
-      nullptr;  // pages with resting spans, looked at longest ago first
+      nullptr;  // pages with dirty spans, looked at longest ago first
   Page* dirty_last_ GUARDED_BY(mutex_) = nullptr;
   size_t spans_dirty_ GUARDED_BY(mutex_) = 0;
   Page* candidates_ GUARDED_BY(mutex_) = nullptr;  // for huge pages: those that became full since

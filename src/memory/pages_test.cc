@@ -107,7 +107,7 @@ TEST_CASE("released memory goes back at once if the process is short of it") {
   for (size_t i = 4; i < 10; i++) give(pages, pieces[i]);
 }
 
-TEST_CASE("released memory rests, then goes back to the system; what is in use stays") {
+TEST_CASE("released memory is dirty, and then is purged; what is in use stays") {
   PagePool pages;
   std::vector<Piece> pieces;
   for (size_t i = 0; i < kSpansPerPage; i++) {
@@ -119,7 +119,7 @@ TEST_CASE("released memory rests, then goes back to the system; what is in use s
   for (int tick = 0; tick < 10; tick++) pages.tend();
   CHECK(pages.dirty_bytes() == 10 * kSpanBytes);
   for (size_t i = 0; i < 3; i++) pieces[i] = take(pages, 1, 'A');  // three are taken again ...
-  for (size_t i = 0; i < 3; i++) give(pages, pieces[i]);           // ... and rest anew
+  for (size_t i = 0; i < 3; i++) give(pages, pieces[i]);           // ... and are dirty again
   for (int tick = 0; tick < 10; tick++) pages.tend();
   CHECK(pages.dirty_bytes() == 3 * kSpanBytes);
   for (int tick = 0; tick < 10; tick++) pages.tend();

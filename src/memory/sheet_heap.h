@@ -25,7 +25,7 @@ class SheetHeap {
 
   // kNoHandle: no hole fits. REQUIRES: `bytes` is the size of a class.
   Handle allocate(size_t bytes);
-  void prefetch_hole(size_t bytes) const;  // that allocate() will probably take
+  void prefetch_hole(size_t bytes) const;  // allocate() will probably take that hole.
   size_t release(Handle block);            // returns its bytes
   size_t block_bytes_of(Handle block) const;
   size_t used_bytes() const { return used_bytes_; }

@@ -77,7 +77,8 @@ void Sheets::purge(int64_t deadline_us) {
   }
 }
 
-// False: no more sheets rest than may. That is 1/128 of those in use, and always 512 KiB.
+// False: the dirty sheets are within their limit, which is 1/128 of those in use, and at least 512
+// KiB.
 bool Sheets::purge_span() {
   const MutexLock lock(mutex_);
   if (sheets_dirty_ <= std::max(8 * kSpanBytes / sheet_bytes_, sheets_used_ / 128)) return false;

@@ -29,8 +29,8 @@ TlsSettings tls_settings_of(const Options& options) {
           .client = client.cert_file.empty() || client.key_file.empty() ? server : client,
           .ca_file = options.tls_ca_cert_file,
           .ca_directory = options.tls_ca_cert_dir,
-          .asks_clients = options.tls_auth_clients != TlsAuth::kNo,
-          .requires_clients = options.tls_auth_clients == TlsAuth::kYes,
+          .requests_client_cert = options.tls_auth_clients != TlsAuth::kNo,
+          .requires_client_cert = options.tls_auth_clients == TlsAuth::kYes,
           .client_names = name_field_of(options.tls_auth_clients_user),
           .allows_1_2 = names_1_2 || !names_1_3,
           .allows_1_3 = names_1_3 || !names_1_2,
@@ -89,7 +89,7 @@ Status TlsReloader::follow(const Options& options) {
     next.for_cluster = options.tls_cluster;
     next.reload_ms = options.tls_reload_seconds * 1000;
     if (Status loaded = load(next); !loaded.ok()) return loaded;
-    if (next.settings.client_names != TlsNameField::kNone && !next.settings.asks_clients) {
+    if (next.settings.client_names != TlsNameField::kNone && !next.settings.requests_client_cert) {
       log::warning("tls",
                    "tls-auth-clients-user has no effect, because tls-auth-clients is no: "
                    "no client is asked for a certificate");

@@ -46,7 +46,7 @@ Compression::~Compression() {
 void Compression::tend() {
   constexpr int64_t kRestFactor = 4;  // so training takes at most a fifth of a core
   publish_overhead();
-  if (monotonic_clock_ms() < next_ms_.load()) return;
+  if (monotonic_clock_ms() < next_training_ms_.load()) return;
   if (training_thread_.joinable()) training_thread_.join();
   const MapTablePointer table = server_.maps.table();
   std::vector<std::shared_ptr<compression::Trainer>> due;
@@ -54,14 +54,14 @@ void Compression::tend() {
     if ((*table)[map].trainer->is_due()) due.push_back((*table)[map].trainer);
   });
   if (due.empty()) return;
-  next_ms_.store(INT64_MAX);
+  next_training_ms_.store(INT64_MAX);
   Result<Thread> started = start_thread(
       "compression",
       [this, due = std::move(due)]() mutable {
         const int64_t began_ms = monotonic_clock_ms();
         for (const auto& trainer : std::exchange(due, {})) trainer->train();
         const int64_t now_ms = monotonic_clock_ms();
-        next_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
+        next_training_ms_.store(now_ms + kRestFactor * (now_ms - began_ms));
       },
       ThreadKind::kBackground);
   if (started.ok()) {
@@ -71,7 +71,7 @@ void Compression::tend() {
   constexpr int64_t kRetryMs = 60'000;
   log::warning("compression", "cannot start a thread to train a dictionary: %s; next try in 60 s",
                started.error().c_str());
-  next_ms_.store(monotonic_clock_ms() + kRetryMs);
+  next_training_ms_.store(monotonic_clock_ms() + kRetryMs);
 }
 
 void Compression::publish_overhead() {

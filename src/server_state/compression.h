@@ -1,5 +1,5 @@
-// What compression needs of the whole process: the thread that trains, the rules of maxmemory for
-// the walk, and its figures. compression/README.md describes the whole.
+// The process-wide part of compression: the training thread, the memory limits for the Repacker,
+// and the stats. compression/README.md describes the whole.
 #pragma once
 
 #include <atomic>
@@ -27,17 +27,18 @@ class Compression {
   // and counts dictionaries, contexts and samples towards maxmemory.
   void tend();
 
-  // This shard's share of a loop's background work. True: more is due. REQUIRES: it is held.
+  // Runs one slice of this shard's Repacker. True: more is due. REQUIRES: the shard is held.
   bool repack_slice(Shard& shard);
 
   // -- for loaders. REQUIRES: all shards are held
   // Whether the data are above maxmemory or a map's limit, but by so little that they may yet fit.
   bool needs_recompression();
-  // Compresses what is still plain. Then it compresses values harder while they need squeezing.
+  // Compresses what is still plain. Then it uses higher levels while needs_recompression().
   void end_loading();
 
   // -- any thread
-  CompressionStats stats(std::optional<MapNumber> map = std::nullopt) const;  // nothing: of all
+  // Without a map, it sums over all keys.
+  CompressionStats stats(std::optional<MapNumber> map = std::nullopt) const;
   uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tend()
 
  private:
@@ -48,8 +49,8 @@ class Compression {
 
   Server& server_;
   std::atomic<size_t> published_bytes_{0};
-  Thread training_thread_;           // main thread
-  std::atomic<int64_t> next_ms_{0};  // monotonic: the earliest next training; INT64_MAX during one
+  Thread training_thread_;                    // main thread
+  std::atomic<int64_t> next_training_ms_{0};  // monotonic; INT64_MAX during a training
 };
 
 }  // namespace cobnut

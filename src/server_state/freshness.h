@@ -2,7 +2,7 @@
 // src/store/FOLLOW.md). The follower extends the time, and each request compares it with its own
 // clock. So the gate shuts by itself when the follower, the store or the whole process stalls.
 //
-// One thread writes, and any reads. Times are monotonic. A role is a ReplicationState::role_epoch.
+// One thread writes, and any thread reads. Times are monotonic.
 #pragma once
 
 #include <atomic>
@@ -18,13 +18,14 @@ class Freshness {
     return role_epoch_.load() == role_epoch && now_ms < until_ms();
   }
   int64_t until_ms() const { return as_of_ms_.load() + max_stale_ms.load(); }
-  // True once for each time that runs out. REQUIRES: the callers exclude each other.
+  // Returns true once each time the bound passes. REQUIRES: the callers exclude each other.
   bool has_just_lapsed(int64_t now_ms) {
     const int64_t as_of_ms = as_of_ms_.load();
     return now_ms >= as_of_ms + max_stale_ms.load() &&
            std::exchange(lapsed_ms_, as_of_ms) != as_of_ms;
   }
-  // Memory shows each commit from before this time. REQUIRES: in a new role, shut() came first.
+  // Memory shows each commit from before this time. REQUIRES: in a new role epoch, shut() came
+  // first.
   void extend(uint64_t role_epoch, int64_t as_of_ms) {
     as_of_ms_.store(as_of_ms);
     role_epoch_.store(role_epoch);

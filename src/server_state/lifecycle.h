@@ -1,11 +1,10 @@
-// The beginning and the end of the process: five states, and which commands run in each.
-// src/PROCESS.md has them as a table, with what a reply promises. Any thread; main changes the
-// state.
+// The five phases of the process, and which commands run in each. src/PROCESS.md has them as a
+// table, with what a reply promises. Any thread may read the phase, and the main thread changes it.
 //
-// At the end one job takes all shards, and keeps them while the log is synced and the last save is
-// written. So a command that needs a shard either has ended before, and what it did is saved, or it
-// waits. If saving fails, the shards are unlocked, and all that waits is carried out. Else no such
-// command begins any more, and its client gets no reply.
+// At a shutdown one job locks all shards, and holds them while the log is synced and the last save
+// is written. So a command that needs a shard either has ended before, and is saved, or it waits.
+// If saving fails, the shards are unlocked, and the waiting commands run. Otherwise they never run,
+// and their clients get no reply.
 #pragma once
 
 #include <atomic>
@@ -16,23 +15,23 @@
 namespace cobnut {
 
 enum class Phase : uint8_t {
-  kLoading,     // data are read
-  kLoadFailed,  // reading has failed: the process ends, and leaves all files as they are
+  kLoading,     // the data are being loaded
+  kLoadFailed,  // the process ends, and leaves all files as they are
   kServing,     // clients are served
   kStopping,    // the server stops, and waits for scripts and transactions
   kLastSave,    // the last save runs, and then the process ends, unless that has failed
 };
 
-// What SHUTDOWN asks for. For a signal, shutdown-on-sigint or shutdown-on-sigterm says it.
+// The arguments of SHUTDOWN. A signal takes them from shutdown-on-sigint or shutdown-on-sigterm.
 struct ShutdownFlags {
-  bool save = false;      // though there are no save points
-  bool nosave = false;    // nor is anything waited for
-  bool force = false;     // though saving fails
-  bool now = false;       // no replica is waited for
-  bool safe = false;      // a master with slots goes on, unless `force` is set too
-  bool failover = false;  // a master of a cluster lets a replica take over first
+  bool save = false;      // It saves even without save points.
+  bool nosave = false;    // It neither saves nor waits.
+  bool force = false;     // It exits even if saving fails.
+  bool now = false;       // It does not wait for replicas.
+  bool safe = false;      // A master with slots refuses, unless `force` is set too.
+  bool failover = false;  // A master of a cluster lets a replica take over first.
 
-  bool add(Bytes word);  // false: no wish has this name
+  bool add(Bytes word);  // False: no flag has this name.
   void add(const ShutdownFlags& other);
 };
 
@@ -42,7 +41,7 @@ class Lifecycle {
   void enter(Phase phase) { phase_.store(phase); }
   bool has_data() const { return phase() >= Phase::kServing && !is_replacing(); }
 
-  // A replica takes over all keys of its master. Clients get -LOADING then as at the start.
+  // A replica is loading a full sync. Clients get -LOADING, as at the start.
   bool is_replacing() const { return replacing_.load(); }
   void set_replacing(bool replacing) { replacing_.store(replacing); }
 
@@ -66,21 +65,19 @@ class Lifecycle {
     return Fate::kRuns;
   }
 
-  // SHUTDOWN NOSAVE or a second Ctrl-C: the end waits for nothing.
+  // After SHUTDOWN NOSAVE or a second Ctrl-C, the shutdown waits for nothing.
   bool hurries() const { return hurries_.load(std::memory_order_relaxed); }
   void hurry() { hurries_.store(true); }  // signal handlers may call it
   // SHUTDOWN ABORT
   bool is_aborted() const { return aborted_.load(); }
   void abort() { aborted_.store(true); }
-  // Whether something that the end waits for is still worth it.
   bool shutdown_may_wait() const { return !hurries() && !is_aborted(); }
   void reset_shutdown() {
     hurries_.store(false);
     aborted_.store(false);
   }
 
-  // Within such a scope a loop may stand still for minutes, as in SAVE (I2). The server is alive
-  // all the same.
+  // In this scope a loop may stall for minutes, as in SAVE (I2). The server still counts as alive.
   class LongStep {
    public:
     explicit LongStep(Lifecycle& lifecycle) : steps_(lifecycle.long_steps_) { steps_++; }

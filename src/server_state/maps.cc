@@ -146,8 +146,9 @@ void Maps::follow(const Options& options) {
   {
     const MutexLock lock(mutex_);
     table_ = after;
-    order_.clear();
-    for (const MapDefinition& map : options.maps) order_.push_back(after->find(map.name));
+    definition_order_.clear();
+    for (const MapDefinition& map : options.maps)
+      definition_order_.push_back(after->find(map.name));
     digest_ = digest_of(options.maps);
   }
   if (has_log) server_.aof.log->follow_maps(*before, *after);
@@ -207,7 +208,7 @@ MapTablePointer Maps::table() const {
 std::vector<MapStats> Maps::stats(std::optional<Bytes> only) const {
   std::vector<MapStats> all;
   const MutexLock lock(mutex_);
-  for (const MapNumber map : order_) {
+  for (const MapNumber map : definition_order_) {
     const MapPolicy& policy = (*table_)[map];
     if (only && policy.name != *only) continue;
     const Sums::Map sum = server_.sums.of_map(map);

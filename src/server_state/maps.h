@@ -1,4 +1,4 @@
-// Puts the maps of the options into force, and sums up what the shards count for each of them.
+// Applies the map definitions of the options, and sums up what the shards count for each map.
 //
 // A map keeps its number for as long as it exists. The number of a deleted map is free again when
 // every shard has taken it out of its entries (M1 of keyspace/maps/shard_maps.h).
@@ -53,7 +53,7 @@ class Maps {
   // Whether some map evicts at maxmemory, whatever the server's policy is.
   bool any_evicts() const { return any_evicts_.load(std::memory_order_relaxed); }
   MapSet tiered() const { return tiered_.load(std::memory_order_relaxed); }
-  // In the order of the definitions. `only` is the name of a map.
+  // The result has the order of the definitions. `only` selects one map by its name.
   std::vector<MapStats> stats(std::optional<Bytes> only = std::nullopt) const;
   std::string digest() const;       // empty: there is no map
   bool differ_from_master() const;  // false on a master
@@ -73,7 +73,7 @@ class Maps {
   std::atomic<MapSet> warned_of_ttl_{0}, tiered_{0};
   mutable Mutex mutex_;
   MapTablePointer table_ GUARDED_BY(mutex_) = in_force_;
-  std::vector<MapNumber> order_ GUARDED_BY(mutex_);  // of the definitions
+  std::vector<MapNumber> definition_order_ GUARDED_BY(mutex_);
   std::string digest_ GUARDED_BY(mutex_);
 };
 

@@ -1,5 +1,5 @@
-// What commands may know of the process. main/run_server.cc builds it before the loops start, and
-// it lives until all of them have ended.
+// The state that all threads share. main/run_server.cc builds it before the loops start, and it
+// lives until all of them have ended.
 #pragma once
 
 #include <cstdint>
@@ -72,14 +72,14 @@ struct Server {
   bool supervised = false;  // systemd is told of the start
   ConfigSource config_source;
   int64_t started_ms = 0;            // monotonic
-  uint64_t memory_at_start = 0;      // used memory of shards without a key, bytes
+  uint64_t memory_at_start = 0;      // The empty shards use so many bytes.
   std::shared_ptr<tier::Tier> tier;  // nullptr: no tier-dir. It outlives the stubs of the shards
   TierCollector* tier_collector = nullptr;
-  const uint64_t machine_bytes = available_memory();  // or those of the container
+  const uint64_t machine_bytes = available_memory();  // The limit of a container lowers it.
   ShardMap shards;
   Sums sums{shards};
   std::vector<Mailbox*> loops;
-  std::vector<LoopWaker*> wakers;  // one a loop; each adds itself
+  std::vector<LoopWaker*> wakers;  // Each loop adds its own.
 
   // any thread
   Pauses pauses;             // read by every command, hardly ever written
@@ -87,7 +87,7 @@ struct Server {
   HotKeyState hot_keys;      // the same
   ClientPause client_pause{pauses};
   SlowScripts slow_scripts{pauses};
-  ChangeListeners change_listeners;  // any thread looks whether there are some
+  ChangeListeners change_listeners;
   PublishedOptions options;
   Clients clients;
   MemoryBudget budget;
@@ -95,8 +95,8 @@ struct Server {
   EvictionHints eviction_hints;
   Maps maps{*this};
   Compression compression{*this};
-  std::vector<LoopCounters> counters;  // one a loop, written by it
-  std::vector<LoopStats> stats;        // the same; the last is for the commands of a master
+  std::vector<LoopCounters> counters;  // Each loop writes its own.
+  std::vector<LoopStats> stats;        // The same. The last one counts the commands from a master.
   Samples samples;
   CommandLogs command_logs;
   LatencyMonitor latency;
@@ -108,15 +108,16 @@ struct Server {
   SaveState saving;
   AppendOnlyLogState aof;
   ReplicationState replication;
-  alignas(64) ModuleKeys module_keys{replication};  // apart from the counts, which change often
+  // The alignment keeps it off the cache line of the replication counters, which change often.
+  alignas(64) ModuleKeys module_keys{replication};
   ExtendedStreams extended_streams;
   BackupState backups{aof};
   SideDataList side_data;
   GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());
   Lifecycle lifecycle;
   CurrentTls tls;
-  // SHUTDOWN: begins the end, and returns at once. `done` is called once, on any thread. False: the
-  // server goes on.
+  // Begins a shutdown, and returns at once. `done` is called once, on any thread. It gets false if
+  // the server keeps running.
   std::function<void(const ShutdownFlags&, std::function<void(bool ends)> done)> shutdown;
   std::function<bool()> abort_shutdown = [] { return false; };  // false: there is none
   // CONFIG SET calls this, under the lock of `options`, so that the process does at once what the
@@ -140,13 +141,13 @@ struct Server {
   // Whether this node may change its group's data by itself: it is a master that serves. In a
   // cluster it has slots and a lease, so it does not just wait for an election.
   bool leads(int64_t now_ms) const;
-  bool has_slots() const;  // or imports one. REQUIRES: a cluster
+  bool has_slots() const;  // An import counts too. REQUIRES: cluster mode
   // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   void use_tier(std::shared_ptr<tier::Tier> opened);  // REQUIRES: the shards have no key yet
   // budget.used(), and what the shards have not published yet.
   uint64_t used_memory() const;
-  size_t query_memory_limit() const;  // of query_budget. It reads the options (I21)
+  size_t query_memory_limit() const;  // It limits query_budget, and reads the options (I21).
   // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.
   void follow_maxmemory();
   void follow_import_mode();      // REQUIRES: the same

@@ -14,10 +14,10 @@ void SetDueling::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
   MutexLock guard(mutex_);
   Favour winner = winner_.load(std::memory_order_relaxed);
   victims_[index == 0 ? 0 : 1] += victims;
-  since_ += victims;
+  victims_since_decision_ += victims;
   const uint64_t keys = sides[0].keys + sides[1].keys;
   if (sides[0].keys == 0 || sides[1].keys == 0) winner = Favour::kRecency;  // no comparison
-  if (since_ >= std::max(keys / 8, kVictimsLeast)) {
+  if (victims_since_decision_ >= std::max(keys / 8, kVictimsLeast)) {
     for (const int i : {0, 1}) {
       const uint64_t before = std::exchange(misses_before_[i], sides[i].misses);
       if (sides[i].misses >= before) misses_[i] += sides[i].misses - before;  // no CONFIG RESETSTAT
@@ -29,7 +29,7 @@ void SetDueling::count(size_t index, uint64_t victims, const Side (&sides)[2]) {
     winner = is_less(victims_) && is_less(misses_) ? Favour::kFrequency : Favour::kRecency;
     for (uint64_t& count : victims_) count /= 2;
     for (uint64_t& count : misses_) count /= 2;
-    since_ = 0;
+    victims_since_decision_ = 0;
   }
   if (winner != winner_.load(std::memory_order_relaxed))
     winner_.store(winner, std::memory_order_relaxed);

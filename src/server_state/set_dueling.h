@@ -23,22 +23,23 @@ class SetDueling {
     return count >= kShardsLeast && (index == 0 || index == count / 2);
   }
   struct Side {
-    uint64_t keys;    // that it holds now
+    uint64_t keys;    // in the shard now
     uint64_t misses;  // since the start
   };
   // Shard `index` has evicted so many keys. `sides`: the shard that favours recency comes first.
   void count(size_t index, uint64_t victims, const Side (&sides)[2]);
 
  private:
-  static constexpr size_t kShardsLeast = 8;  // of fewer, two are too large a part
+  // With fewer, the two test shards would hold too many of the keys.
+  static constexpr size_t kShardsLeast = 8;
   static constexpr uint64_t kVictimsLeast = 1024;
 
   std::atomic<Favour> winner_{Favour::kRecency};  // every eviction reads it
   alignas(64) Mutex mutex_;
-  uint64_t victims_[2] GUARDED_BY(mutex_) = {};  // by Favour, as the next two
+  uint64_t victims_[2] GUARDED_BY(mutex_) = {};  // Favour indexes these three arrays.
   uint64_t misses_[2] GUARDED_BY(mutex_) = {};
   uint64_t misses_before_[2] GUARDED_BY(mutex_) = {};
-  uint64_t since_ GUARDED_BY(mutex_) = 0;  // the last decision
+  uint64_t victims_since_decision_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace cobnut

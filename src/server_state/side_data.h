@@ -1,6 +1,6 @@
-// Side data last and travel with the keys, but are no keys: the libraries of functions, the group
-// records and the outbox. Each kind implements SideData and is added to Server::side_data. The log,
-// dump.rdb, replication and the cluster know only that list.
+// Side data are persisted and replicated with the keys, but are no keys: the libraries of
+// functions, the group records and the outbox. Each kind implements SideData and is added to
+// Server::side_data. The log, dump.rdb, replication and the cluster know only that list.
 //
 //   D1  Each change of a kind is a command record (command_api/changes/record.h) in the stream of
 //       changes. A record with a key has it as argument 1, and is written while the shard of that
@@ -44,9 +44,9 @@ class SideData {
     // The first argument of its records, which only Cobnut's replicas see. Empty: its records are
     // commands of Redis, which a replay runs as such.
     Bytes command = {};
-    bool has_keys = false;  // its records have, so each shard holds a part of it
+    bool has_keys = false;  // Its records have keys, so each shard has a part of it.
     bool belongs_to_group = false;
-    uint16_t log_format = 1;  // the lowest that has its records (persist/aof/files/log_format.h)
+    uint16_t log_format = 1;  // Older formats lack its records (persist/aof/files/log_format.h).
   };
   static constexpr size_t kSliceBytes = 32 << 10;
 
@@ -62,22 +62,21 @@ class SideData {
   // the first shard. REQUIRES: that shard is held.
   using Next = std::optional<std::string>;
   virtual Next records(size_t shard, const std::string& from, std::string& to) const = 0;
-  // Repeats a record, whose arguments are untrusted. `effects` gets it again; nullptr: nobody
-  // listens.
-  // REQUIRES: only the shard of D1 is held.
+  // Replays a record, whose arguments are untrusted. It records the change again in `effects`,
+  // unless that is nullptr. REQUIRES: only the shard of D1 is held.
   virtual Status apply(std::span<const Bytes> argv, Effects* effects) = 0;
   // Removes everything. `effects` gets records that do the same.
   virtual void clear(Effects* effects) = 0;
   virtual bool empty() const = 0;
 
-  // Its form in dump.rdb. By default one auxiliary field holds the records, and other servers pass
-  // over it. save() gets all records of one moment, and REQUIRES no shard. `replaces`: the file
-  // wins over what is there, in a kind that would otherwise refuse it.
+  // These write and read the kind in dump.rdb. By default one auxiliary field has the records, and
+  // other servers skip it. save() gets a snapshot of all records, and needs no shard. With
+  // `replaces`, the file overwrites existing data that the kind would otherwise keep.
   virtual void save(Bytes records, rdb::FileWriter& file) const;
   virtual Status load(const rdb::FileInfo& file, bool replaces);
 
  protected:
-  // For a change of a kind without keys (D1).
+  // Records a change of a kind without keys (D1).
   void write(Effects* effects, std::span<const Bytes> argv) const;
   static void append(std::string& to, std::span<const Bytes> argv);
   // Calls take(std::span<const Bytes>) for each record, until it fails or one is malformed.
@@ -105,19 +104,19 @@ class SideDataList {
     }
     return nullptr;
   }
-  bool empty() const;  // of each kind. REQUIRES: all shards are held
+  bool empty() const;  // True if each kind is empty. REQUIRES: all shards are held
 
  private:
   std::vector<std::unique_ptr<SideData>> kinds_;
 };
 
-// All side data of one moment, for a file that is written later.
+// A snapshot of all side data, for a file that is written later.
 class SideDataCopy {
  public:
   SideDataCopy() = default;
   SideDataCopy(const SideDataList& list, size_t shards);  // REQUIRES: all shards are held
 
-  void save(rdb::FileWriter& file) const;  // before all keys
+  void save(rdb::FileWriter& file) const;  // Call it before the first key.
 
  private:
   std::vector<std::pair<const SideData*, std::string>> records_;

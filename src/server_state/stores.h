@@ -43,7 +43,7 @@ class Store {
   const Type type = has_hashes                                   ? Type::kHash
                     : source.value_type == StoreValueType::kJson ? Type::kJson
                                                                  : Type::kString;
-  // It can write parts of a row (O8).
+  // The store can update single columns of a row (O8).
   const bool takes_parts = source.is_sql() && source.save_sql.empty();
   const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
   bool takes_over(uint64_t role_epoch) const { return writes() && taken_over.load() != role_epoch; }
@@ -56,19 +56,19 @@ class Store {
   std::atomic<int64_t> timeout_ms{0}, absent_ttl_ms{0}, write_delay_ms{0};
   std::atomic<int64_t> queue_keys{0}, queue_bytes{0};
   std::atomic<bool> misses_on_error{false};
-  // What one write of the last batch has taken. Until one has passed, the store counts as slow.
+  // The time per write in the last batch. Until a batch has succeeded, the store counts as slow.
   std::atomic<int64_t> write_us{INT32_MAX};
   Freshness freshness;
   // The ReplicationState::role_epoch for which rule O6 has been carried out. Until then the keys of
   // a store that writes may be older than its rows.
   std::atomic<uint64_t> taken_over{UINT64_MAX};
-  // The one in which the writer has fenced. No load may come before that (O7).
+  // The role epoch in which the writer has fenced. No load may come before that (O7).
   std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
   // The writer has tried all changes up to this number at least once.
   std::atomic<uint64_t> tried_number{0};
   // The first change that it has deferred: a delete that waits (O15), or a slow write.
   std::atomic<uint64_t> first_deferred{UINT64_MAX};
-  // A delete is in a hurry for writes of this map, so the next sweep ignores write-delay.
+  // A delete urgently waits for writes of this map, so the next sweep ignores write-delay.
   std::atomic<bool> is_awaited{false};
 
   // What the writer has last read about its table; nullptr: nothing.
@@ -84,27 +84,28 @@ class Store {
   SignalPointer next_change();
   void note_change();
 
-  // Queues a load, which is asked after the next wake(). False: too many are queued.
+  // Queues a load, which is sent after the next wake(). False: too many are queued.
   virtual bool submit(FetchPointer fetch) = 0;
   virtual void wake() = 0;
   // The last error, while the store has failed so often that nobody should wait for it; else empty.
   virtual std::string load_outage() const = 0;
   virtual std::string write_outage() const = 0;
   virtual bool lacks_column(Bytes field) const = 0;  // false also while that is not known
-  virtual uint64_t ask_columns() = 0;  // reads them again. Returns the number of the query
-  virtual bool has_answered_columns(uint64_t query) const = 0;  // or has failed to
+  // It reads the columns again, and returns the number of that query.
+  virtual uint64_t ask_columns() = 0;
+  virtual bool has_answered_columns(uint64_t query) const = 0;  // A failure counts as an answer.
   virtual bool begin_fill() = 0;                                // MAP.LOAD. False: it runs already
-  virtual void retry() = 0;                                     // at once, also after it was fenced
+  virtual void retry() = 0;  // The writer tries again at once, even if it was fenced.
   // The columns that a key with this RowOrigin::loaded_ms may lack. Nothing: it may lack any.
   virtual std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const = 0;
   virtual size_t column_count() const = 0;  // 0: it is not known
-  // The follower takes this for a report of the key (F6). REQUIRES: it follows.
+  // The follower treats the key as if the store had reported a change (F6). REQUIRES: it follows.
   virtual void note_outdated(Bytes key) = 0;
   // MAP.SYNC. It fires when memory shows all commits from before this call. REQUIRES: it follows.
   virtual SignalPointer sync() = 0;
   // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
   virtual void note_filled(Bytes key) = 0;
-  virtual StoreStats stats() const = 0;  // except those of the outbox
+  virtual StoreStats stats() const = 0;  // Stores::stats() adds those of the outbox.
   virtual void stop() = 0;
   virtual bool has_stopped() const = 0;
   virtual void await_stop() = 0;  // the main thread, after stop()
@@ -133,8 +134,8 @@ class Stores {
   std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
   // The start has read the log of a graceful stop. Fixed before clients are served.
   bool has_all_changes = false;
-  uint64_t first_role_epoch = 0;  // ReplicationState::role_epoch of that time
-  // How many writes have passed after they had failed. Each may have been what another one lacks.
+  uint64_t first_role_epoch = 0;  // the role epoch at that start
+  // Counts the writes that have succeeded after a failure. Each may unblock another failed write.
   std::atomic<uint64_t> recovered_writes{0};
 
   // -- REQUIRES: all shards are held, or no loop runs
@@ -143,7 +144,7 @@ class Stores {
   Status prepare(const Options& options, const MapTable& after);
   // Puts them into force, after the maps. Stores that have gone are closed by tend().
   void follow(const Options& options);
-  // Before a replica becomes a master, if it has more than an asynchronous copy (O9).
+  // Call it before a replica becomes a master, if it has more than an asynchronous copy (O9).
   void note_promotion(Succession succession);
 
   // -- REQUIRES: a shard is held
@@ -157,10 +158,10 @@ class Stores {
   std::vector<StorePointer> all() const;
   const OutboxUsage& outbox_of(MapNumber map) const { return outboxes_.loads[map]; }
   const FilledOutboxes& filled_outboxes() const { return outboxes_.filled; }
-  int64_t outbox_keys() const;  // of all maps, and of none
+  int64_t outbox_keys() const;  // It also counts the keys that are in no map.
   int64_t unsent_keys() const;  // those that are not set aside, and have a store
   void wake_all() const;
-  void resume_waiting() const;  // Store::note_change() of all
+  void resume_waiting() const;  // It calls note_change() on each store.
   // Empties near caches when the bound of a followed map passes (F4). A loop calls it before it
   // delivers its messages, so it answers no PING first, however late the follower is.
   void guard_near_caches(int64_t now_ms);
@@ -172,7 +173,7 @@ class Stores {
   // The numbers of changes, which give the order of sending.
   uint64_t next_number() { return last_number_.fetch_add(1) + 1; }
   uint64_t last_number() const { return last_number_.load(); }
-  void note_number(uint64_t number);  // a replayed record has this number
+  void note_number(uint64_t number);  // A replayed record has used this number.
 
   // Scripts, by a hash of their name or text, that have filled an outbox with undeclared keys.
   void note_filled_by(uint64_t script, const Store& store);
@@ -206,8 +207,8 @@ class Stores {
   mutable Mutex mutex_;
   std::vector<StorePointer> all_ GUARDED_BY(mutex_), retired_ GUARDED_BY(mutex_);
   std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);
-  std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // and their maps
-  std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};                 // by its role
+  std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // with the map
+  std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};  // with its role epoch
 };
 
 }  // namespace cobnut

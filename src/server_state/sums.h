@@ -50,7 +50,7 @@ class Sums {
   std::optional<uint64_t> exact_keys(int db) const;
   std::vector<uint64_t> keys_by_group(int db) const;
   Map of_map(MapNumber map) const;
-  // Nothing: of all keys. The dictionaries are not counted.
+  // Without a map, it sums over all keys. The dictionaries are not counted.
   CompressionStats compressed(std::optional<MapNumber> map) const;
 
   ShardVersions& versions() const;

@@ -18,7 +18,7 @@ acl::Catalog catalog_of(const CommandTable& table);
 acl::RuleContext rule_context_of(const acl::Catalog& catalog, const Options& options);
 
 // The users of a start, from the lines or from the aclfile. The error has a line for each problem.
-// REQUIRES: the process has not entered `dir` yet.
+// REQUIRES: the working directory has not been changed to `dir` yet.
 Result<acl::UserList> configured_users(const CommandTable& table, const Options& options,
                                        std::span<const UserSetting> lines);
 
@@ -31,7 +31,7 @@ Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleConte
                                    Bytes requirepass);
 Status write_aclfile(const std::string& path, Users& users);
 
-// CONFIG REWRITE, without an aclfile. The result is good while `users` lives.
+// Returns the users for CONFIG REWRITE without an aclfile. The result is valid while `users` lives.
 WantedUsers users_to_write(Users& users, const Options& options);
 
 }  // namespace cobnut

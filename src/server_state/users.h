@@ -1,6 +1,6 @@
-// The users of the server, and which client is which of them.
+// The ACL users of the server, and the user of each client.
 //
-// Each client keeps a pointer to its user, so a command takes no lock to be judged. A change makes
+// Each client keeps a pointer to its user, so a command takes no lock for its check. A change makes
 // a new User, and then alerts the clients of that name (ClientInfo::kRightsChanged), all under one
 // mutex. A login takes that mutex too, so it cannot miss a change. The change holds all shards, so
 // no command with keys runs with the old rights after it (I35).
@@ -33,8 +33,8 @@ class Users {
   bool default_is_open() const { return default_is_open_.load(); }
   acl::UserPointer find(Bytes name);  // nullptr: there is none
   acl::UserList all();
-  // For a caller that is no client. nullptr: the name or the password is wrong, or the user is off.
-  // ACL LOG then has an entry, with `caller` in place of a client.
+  // Authenticates a caller that is no client. nullptr: the name or the password is wrong, or the
+  // user is off. ACL LOG then has an entry, with `caller` in place of a client.
   acl::UserPointer verify(Bytes name, Bytes password, Bytes caller);
   // Whether the user may run each of these commands, keys and channels aside. They have their full
   // names in lower case, whatever rename-command says: "info", "client|list".
@@ -42,19 +42,19 @@ class Users {
   acl::RuleContext rule_context(const Options& options);
   // The client's user, with all changes. A user that was deleted may do nothing.
   acl::UserPointer newest_of(const ClientInfo& client);
-  // Lists a connection to a replica under the user that has opened it. It is killed if that is
-  // gone.
+  // Lists the connection to a replica under the user that has opened it. If that user was deleted,
+  // the connection is killed.
   void adopt(ClientInfo& peer, Bytes name);
   // CONFIG SET: requirepass and acllog-max-len.
   void follow_options(const Options& before, const Options& after);
 
   // -- the session's loop
-  // False: the client stays what it was, and ACL LOG has an entry for `command`.
+  // False: the client keeps its user, and ACL LOG has an entry for `command`.
   bool log_in(Session& session, Bytes name, Bytes password, Bytes command);
   // tls-auth-clients-user: the client becomes the first of these users that is on. If there is
   // none, it stays what it was, and ACL LOG has an entry. REQUIRES: there is a name.
   void log_in_by_certificate(Session& session, std::span<const std::string> names);
-  // A new client, or RESET. REQUIRES: Clients lists it.
+  // Call it for a new client, and for RESET. REQUIRES: Clients lists the client.
   void begin_as_default(Session& session, bool authenticated);
   // After kRightsChanged. The session closes if it has subscribed to what it may no longer use.
   void review(Session& session);
@@ -62,7 +62,7 @@ class Users {
   // -- changes. `asking` is the session that makes them, on its loop. REQUIRES: all shards are
   // held, unless no command with keys can run.
   Status change(Session& asking, Bytes name, std::span<const Bytes> rules);
-  size_t remove(Session& asking, std::span<const Bytes> names);  // how many there were
+  size_t remove(Session& asking, std::span<const Bytes> names);  // Returns how many existed.
   void replace(Session* asking, acl::UserList users);            // nullptr: at the start
 
   acl::DenialLog denials;
@@ -78,7 +78,8 @@ class Users {
 
   Server& server_;
   std::atomic<bool> default_needs_password_{false}, default_is_open_{true};
-  std::once_flag catalog_made_;  // on first use: the table of commands comes after the server
+  // The catalog is built on first use, because the command table is built after the server.
+  std::once_flag catalog_made_;
   acl::Catalog catalog_;
   Mutex mutex_;  // it is taken before those of Channels and Clients
   acl::UserList users_ GUARDED_BY(mutex_);

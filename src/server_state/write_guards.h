@@ -1,4 +1,4 @@
-// Who must be asked before a command writes. The guards share one atomic word, so a write checks
+// The conditions that may refuse a write. The guards share one atomic word, so a write checks
 // for all with one load. executor/admission/admission.cc asks them for a refusal. Any thread.
 #pragma once
 

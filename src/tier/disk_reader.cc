@@ -25,7 +25,7 @@ DiskReader::~DiskReader() {
 
 void DiskReader::add(LoadGroupPointer group, size_t limit_bytes) {
   group->line_up(tier_.loads, limit_bytes);
-  groups_.push_back(std::move(group));
+  waiting_groups_.push_back(std::move(group));
 }
 
 void DiskReader::submit() {
@@ -36,14 +36,16 @@ void DiskReader::submit() {
 
 // Nobody announces the turn of a group, so the loop looks each millisecond.
 int64_t DiskReader::next_submit_ms() const {
-  if (!groups_.empty() || (!queued_.empty() && awaited() == 0)) return monotonic_clock_ms() + 1;
+  if (!waiting_groups_.empty() || (!queued_.empty() && awaited() == 0))
+    return monotonic_clock_ms() + 1;
   return awaited() == 0 ? INT64_MAX : expires_us_ / 1000 + 1;
 }
 
 void DiskReader::begin_groups() {
-  for (; !groups_.empty() && groups_.front()->has_turn(); groups_.pop_front()) {
-    claim(groups_.front()->loads());
-    LoadGroup::await_loads(groups_.front());
+  for (; !waiting_groups_.empty() && waiting_groups_.front()->has_turn();
+       waiting_groups_.pop_front()) {
+    claim(waiting_groups_.front()->loads());
+    LoadGroup::await_loads(waiting_groups_.front());
   }
 }
 

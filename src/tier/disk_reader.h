@@ -56,7 +56,7 @@ class DiskReader {
   size_t awaited() const { return flights_.size() - idle_.size() - abandoned_; }
 
   Tier& tier_;
-  std::deque<LoadGroupPointer> groups_;  // that wait for their turn
+  std::deque<LoadGroupPointer> waiting_groups_;
   std::deque<LoadPointer> queued_;
   std::array<InFlightRead, ReadQueue::kDepth> flights_;
   std::vector<InFlightRead*> idle_;

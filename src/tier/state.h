@@ -34,7 +34,7 @@ struct Tunables {
 };
 
 struct alignas(64) IoCounters {
-  // Of values from the disk. The time runs from the submission until the answer is taken.
+  // These count reads of values. The time runs from the submission until the answer is taken.
   std::atomic<uint64_t> reads{0}, read_bytes{0}, read_us{0};
   std::atomic<uint64_t> reads_in_place{0};
   std::atomic<uint64_t> written_bytes{0};  // with padding, and with the collector's copies

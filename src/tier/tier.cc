@@ -28,7 +28,7 @@ Result<std::unique_ptr<DiskReader>> Tier::open_reader(bool with_descriptor) {
 }
 
 // If the system allows no further queue, the thread waits for one until the timeout. It must not
-// wait for ever, since a script that rests on this thread may have the only one.
+// wait for ever, since a script that has yielded on this thread may have the only one.
 std::unique_ptr<DiskReader> Tier::take_reader(const WaitCallback& on_wait) {
   for (const int64_t until_ms = monotonic_clock_ms() + settings.timeout_ms.load();;) {
     MutexLock lock(mutex_);

@@ -49,7 +49,7 @@ class Tier {
 
   bool reads_time_out() const { return timed_out_at_.load() != kNoTimeout; }
   Forced forced() const { return settings.forced.load(std::memory_order_relaxed); }
-  // Of write buffers, loads and the collector. maxmemory does not count it.
+  // Write buffers, loads and the collector use it. maxmemory does not count it.
   size_t memory_bytes() const {
     return writer.memory_bytes() + loads.memory_bytes() + collector_bytes.load();
   }

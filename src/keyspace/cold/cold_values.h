@@ -1,5 +1,5 @@
 // Moves the values of one shard between memory and the tier. A move is no change: it makes a new
-// entry with the same TTL, map, last use and place in the log, and no listener hears of it (T3).
+// entry with the same TTL, map, last use and log location, and no listener hears of it (T3).
 // It voids each Found of its key.
 //
 // A stub notes the round in which it was last read. A round lasts for half as many cold reads as
@@ -27,12 +27,12 @@ class ColdValues {
  public:
   ColdValues(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
 
-  // -- down
+  // -- demotion
   // A few of the values that have idled longest, from the one of these tiered maps that has most.
   DemoteResult demote_coldest(MapSet maps);
   DemoteResult demote_anyway(int db, const Key& key);  // for DEBUG TIER
 
-  // -- up. REQUIRES: the load is that of the key's stub, and has its value.
+  // -- promotion. REQUIRES: the load is that of the key's stub, and has its value.
   bool swap_in(int db, Found stub, const tier::ValueLoad& load);  // False: no memory
   tier::Fault promote_in_place(int db, const Key& key);           // the key may be hot or absent
   // The key, if it still has the value that swap_in() gave it.

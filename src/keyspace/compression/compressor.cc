@@ -13,8 +13,8 @@ std::atomic<bool> all_strings_compressed{false};
 }  // namespace
 
 void Compressor::follow(const MapTable& table) {
-  maps_ = table.sets().compressed;
-  states_.resize(std::max<size_t>(states_.size(), std::bit_width(maps_)));
+  compressed_maps_ = table.sets().compressed;
+  states_.resize(std::max<size_t>(states_.size(), std::bit_width(compressed_maps_)));
   for (size_t map = 0; map < states_.size(); map++) {
     const auto& trainer = table[static_cast<MapNumber>(map)].trainer;
     if (states_[map].trainer == trainer) continue;
@@ -31,13 +31,13 @@ void Compressor::learn(MapState& state) {
 }
 
 bool Compressor::take_changes() {
-  for_maps(maps_, [&](MapNumber map) { learn(states_[map]); });
+  for_maps(compressed_maps_, [&](MapNumber map) { learn(states_[map]); });
   return std::exchange(has_changes_, false);
 }
 
 bool Compressor::train_if_due() {
   bool has_trained = false;
-  for_maps(maps_, [&](MapNumber map) {
+  for_maps(compressed_maps_, [&](MapNumber map) {
     if (!states_[map].trainer->is_due()) return;
     states_[map].trainer->train();
     has_trained = true;
@@ -48,7 +48,7 @@ bool Compressor::train_if_due() {
 // ---- values
 
 const Compressor::MapState* Compressor::state_of(MapNumber map) const {
-  return maps_ & map_bit(map) ? &states_[map] : nullptr;
+  return compressed_maps_ & map_bit(map) ? &states_[map] : nullptr;
 }
 
 // nullptr: this value of the map is not to be tried.
@@ -108,7 +108,7 @@ void Compressor::set_compresses_all(bool on) { all_strings_compressed.store(on);
 
 bool Compressor::compresses_all() { return all_strings_compressed.load(std::memory_order_relaxed); }
 
-// The learner hears nothing of these values, or it would give the map up.
+// The trainer hears nothing of these values, or it would give the map up.
 void Compressor::compress_anyway(MapNumber map, EntryContent& content, TextBuffer& buffer) {
   if (state_of(map) == nullptr) return;
   MapState& state = states_[map];

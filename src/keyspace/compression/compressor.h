@@ -10,8 +10,8 @@
 //       COPY and MOVE unpack a value. After a change of the maps, the walk does.
 //   Z4  A map has at most four dictionaries. With the fourth, the walk takes all values away from
 //       the oldest.
-//   Z5  The walk makes a new entry, which keeps the expiry, the map, the last use and the place in
-//       the log. It tells no listener. It never writes to the old block, which may be lent.
+//   Z5  The walk makes a new entry, which keeps the expiry, the map, the last use and the location
+//       in the log. It tells no listener. It never writes to the old block, which may be lent.
 //   Z6  The walk lets a value grow only where a client could write. If nothing may be evicted, it
 //       leaves some room to the clients.
 //
@@ -59,7 +59,7 @@ class Compressor {
     std::shared_ptr<compression::Trainer> trainer;  // nullptr: the map is not compressed
     compression::Model model;
     compression::Tally unreported;
-    uint32_t passed_over = 0;  // values of a futile map, since one was tried
+    uint32_t passed_over = 0;  // values of an incompressible map, since one was tried
   };
 
   const MapState* state_of(MapNumber map) const;
@@ -70,7 +70,7 @@ class Compressor {
   void compress(const MapState& state, EntryContent& content, TextBuffer& buffer) const;
 
   const EntryStore& entries_;
-  MapSet maps_ = 0;               // that are compressed
+  MapSet compressed_maps_ = 0;
   std::vector<MapState> states_;  // by map, up to the highest that was ever compressed
   bool has_changes_ = false;
 };

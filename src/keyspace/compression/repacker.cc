@@ -17,7 +17,7 @@ EntryContent content_with_text(const Entry& entry, Bytes text) {
 
 }  // namespace
 
-// A walk that runs is finished first, so that frequent news cannot keep it from its end.
+// A walk that runs is finished first, so that frequent changes cannot keep it from its end.
 bool Repacker::begin(const RoomOf& room_of) {
   constexpr int64_t kRetryMs = 1000;
   const uint64_t reassignments = keyspace_.maps().reassignments;

@@ -42,13 +42,13 @@ struct DefragCounts {
 // The waste that a round could not mend. The next round waits until there is a quarter more.
 class DefragBackoff {
  public:
-  void set(size_t waste) { waste_ = waste; }  // 0: no rest
+  void set(size_t waste) { waste_ = waste; }  // 0: no backoff
   bool is_on() const { return waste_ > 0; }
   bool is_ended_by(size_t waste) {
     waste_ = std::min(waste_, waste);
     return waste > waste_ + waste_ / 4;
   }
-  // Keys have changed. After 900 calls, a minute or two of writes, the same waste ends the rest.
+  // Keys have changed. After 900 calls, a minute or two of writes, the same waste ends the backoff.
   void shorten() { waste_ -= waste_ / 4096; }
 
  private:

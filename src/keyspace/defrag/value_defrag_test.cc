@@ -63,7 +63,7 @@ TEST_CASE("long strings stay while the heap has few gaps, and where nothing may 
   s.check();
 }
 
-TEST_CASE("after a round without a gain, defragmentation rests until the keys change") {
+TEST_CASE("after a round without a gain, defragmentation backs off until the keys change") {
   constexpr DefragLimits kThin{.heap_gaps = 1 << 30};
   LongStrings s;
   Upkeep& upkeep = s.keyspace.upkeep();

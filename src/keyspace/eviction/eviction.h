@@ -10,9 +10,9 @@
 //   volatile-*   only keys with a deadline are candidates
 //   *-lrm        only writes are hits
 //   *-random     a random candidate of the next line that has one
-//   volatile-ttl of the next 10 candidates the one that is due first
+//   volatile-ttl of the next 10 candidates the one that expires first
 //
-// Ages tick only while keys are evicted. When that begins again after a rest, they tick once, so
+// Ages tick only while keys are evicted. When that begins again after a pause, they tick once, so
 // that the keys that came while there was room are older than those that come now.
 //
 // Ages are kept only while they matter, and those by recency say little to frequency. So after a
@@ -34,7 +34,7 @@
 
 namespace cobnut {
 
-// What maxmemory-policy says, in two words.
+// maxmemory-policy is split into this order and `only_expiring`.
 enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
 
 struct EvictionSettings {
@@ -86,8 +86,8 @@ class Eviction {
 
  private:
   static constexpr int32_t kBarSteps = 8;            // the bar moves by an eighth of a tick
-  static constexpr uint32_t kLinesWithKeysMax = 8;   // that are looked at for one victim
-  static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl: of so many the first one due
+  static constexpr uint32_t kLinesWithKeysMax = 8;   // The search for one victim reads no more.
+  static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl compares so many keys.
   static constexpr uint32_t kLinesPerSearch = 4096;  // 15 ns each
   static constexpr uint32_t kStepsToReadLine = 16;   // with its entries
   static constexpr uint32_t kIdlePeriodsPerTick =
@@ -96,7 +96,7 @@ class Eviction {
   // What a search has met so far.
   struct Best {
     Victim victim;
-    int64_t rank = 0;    // the age, or how early the key is due
+    int64_t rank = 0;    // the age, or how early the key expires
     uint32_t looks = 0;  // lines with candidates, or candidates (volatile-ttl)
   };
 

@@ -259,7 +259,7 @@ TEST_CASE("volatile policies take keys that expire, and no others") {
   }
 }
 
-TEST_CASE("volatile-ttl takes keys that are due soon") {
+TEST_CASE("volatile-ttl takes keys that expire soon") {
   Store store(EvictionOrder::kTtl, true);
   constexpr int kKeys = 10'000;
   for (int i = 0; i < kKeys; i++) store.set(name(i), kNow + 1000 + i);
@@ -297,7 +297,7 @@ TEST_CASE("a search ends when no key may go, and begins again when one has chang
   }
 }
 
-TEST_CASE("volatile-ttl passes over keys that stay, however soon they are due") {
+TEST_CASE("volatile-ttl passes over sticky keys, however soon they expire") {
   Store store(EvictionOrder::kTtl, true);
   constexpr int kKeys = 5000;
   for (int i = 0; i < kKeys; i++) {

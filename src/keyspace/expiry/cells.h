@@ -10,7 +10,7 @@
 // when segments merge and when a table is flushed. When an item fires, its tick is compared with
 // that of the cell, and an old one is dropped. When there are more old items than cells, all items
 // fire at once (Wheel::renew): else keys with a short time to live would fill the wheel until those
-// with a long one are due.
+// with a long one expire.
 //
 // Cost: 256 bytes for a segment with expiries (0.4 a key), and one item for 8 to 12 keys.
 #pragma once

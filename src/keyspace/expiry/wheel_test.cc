@@ -234,7 +234,7 @@ TEST_CASE("the clock is set forward and back: items that are added again fire on
   }
 }
 
-TEST_CASE("after a step back each item fires at most twice, then the wheel rests") {
+TEST_CASE("after a step back each item fires at most twice, then the wheel is idle") {
   Wheel wheel(kOrigin);
   constexpr uint64_t kItems = 10'000;
   std::vector<int64_t> deadlines;

@@ -1,6 +1,6 @@
 // Which keys a walk by cursors has passed.
 //
-// A cursor alone does not tell. A segment of several slots may split while the walk rests in it.
+// A cursor alone does not tell. A segment of several slots may split while the walk pauses in it.
 // The walk then goes through both halves, and through the second one from its beginning. A caller
 // that wants each key once also asks has_passed() for every key that the walk meets.
 #pragma once

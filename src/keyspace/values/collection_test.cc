@@ -148,7 +148,7 @@ TEST_CASE("values that wait to be freed in slices, and those that were freed so,
   CHECK(values.freed.get() == 5);
 }
 
-TEST_CASE("members that are due are reaped, the key goes with the last") {
+TEST_CASE("expired members are reaped, the key goes with the last") {
   Shard s;
   s.put("a", 1000, kNow + 500);
   Blocks* b = s.put("b", 3, kNow + 500, kNow + 60'000);

@@ -6,7 +6,7 @@
 //                                      days), or how often (kCountsUses); written only on change
 //           6  key length         1 B  2 B more at 8 when kWideKey (keys of 256 B to 1 KiB)
 //           7  value length       1 B  1 or 3 B more after that: kValueLength2, kLargeValue
-//           8  [rest of the lengths] [place 4 B] [expiry 6 | 8 B] key value
+//           8  [rest of the lengths] [location 4 B] [expiry 6 | 8 B] key value
 //
 // The header has 8 bytes if key and value are shorter than 256 bytes: a key of 16 bytes and a value
 // of 64 take 88 bytes, in a block of 96. Longer values than kInlineValueMax and longer keys than
@@ -14,9 +14,9 @@
 // 12 bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
 // integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
 // large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
-// while the log was on have a place (log_location.h). A string may be compressed, and all lengths
-// are then those of that form (compression/dictionary.h). A cold entry has a stub of 13 bytes in
-// place of its value (tier/stub.h). Owner: the thread that holds the shard.
+// while the log was on have a location (log_location.h). A string may be compressed, and all
+// lengths are then those of that form (compression/dictionary.h). A cold entry has a stub of 13
+// bytes in place of its value (tier/stub.h). Owner: the thread that holds the shard.
 //
 // Readers that share the shard note their use in the header, while others read it (read_context.h).
 // That changes only the access and kCountsUses. Code that needs these two as a pair takes header().
@@ -135,7 +135,7 @@ class alignas(8) Entry {
   bool is_sticky() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
   MapNumber map() const { return static_cast<MapNumber>(flags() >> kMapBitsAt); }
 
-  // Its last whole record in the log. An entry without room for that has no place, and keeps none.
+  // Its last whole record in the log. An entry without room for that never has a location.
   bool has_room_for_location() const { return (flags() & kHasLocation) != 0; }
   LogLocation location() const;
   void set_location(LogLocation location);

@@ -338,7 +338,7 @@ Handle EntryStore::with_room_for_location(Handle handle) {
   return reshape(handle, at(handle)->flags() | kHasLocation, at(handle)->expiry_ms());
 }
 
-// Changes what stands between the lengths and the key: the place and the expiry.
+// Changes what stands between the lengths and the key: the log location and the expiry.
 Handle EntryStore::reshape(Handle handle, uint16_t flags, int64_t expiry_ms) {
   const EntryShape old_shape = EntryShape::of(*at(handle));
   const LogLocation location = at(handle)->location();

@@ -65,7 +65,7 @@ class EntryStore {
   }
 
   Handle create(const EntryContent& content);  // kNoHandle: no memory
-  // The same for an entry that replaces another one of its key. It keeps the map, the place,
+  // The same for an entry that replaces another one of its key. It keeps the map, the location,
   // whether eviction spares the key, and the last use, unless the change counts as one.
   Handle create_successor(Handle old, const EntryContent& content);
   // The same for the same value in another form. It always keeps the last use.
@@ -163,7 +163,7 @@ class EntryStore {
 
   const CompressedValues& compressed_values() const { return compressed_values_; }
 
-  size_t bytes_for(const EntryContent& content) const;  // that create() would take for a string
+  size_t bytes_for(const EntryContent& content) const;  // create() would take so many for a string.
   size_t bytes_of(Handle handle) const;                 // of one entry, with what lies outside
   size_t own_bytes_of(Handle handle) const;             // the same without its Collection
   // Without what was discarded and waits to be freed.

@@ -8,7 +8,7 @@
 //   A1  Each whole record that the log gets is counted, in the order of the log. A reader counts
 //       them in the same way, so the n-th number of a file is its n-th whole record of this shard.
 //   A2  A key gets its location while its record is made. Each later change marks it as changed.
-//   A3  No location is always right: the next compaction copies such a key.
+//   A3  It is always safe for a key to have no location, since the next compaction copies it.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -26,7 +26,7 @@ class LogLocation {
   // Each area numbers its records by itself. kYoung and kOld are the two generations of kept files.
   enum class Area : uint8_t { kNone, kStream, kYoung, kOld };
   static constexpr size_t kAreas = 4;
-  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // that a location tells apart
+  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // A location tells so many apart.
 
   LogLocation() = default;
   LogLocation(Area area, uint64_t number)

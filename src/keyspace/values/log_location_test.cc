@@ -13,7 +13,7 @@ namespace {
 
 using Area = LogLocation::Area;
 
-TEST_CASE("log places: each file has a run of numbers") {
+TEST_CASE("log locations: each file has a run of numbers") {
   LogLocations locations;
   locations.count(Area::kStream);
   locations.note_file(Area::kStream, 4);
@@ -34,7 +34,7 @@ TEST_CASE("log places: each file has a run of numbers") {
   CHECK(locations.runs(Area::kYoung).empty());
 }
 
-TEST_CASE("log places: a place tells its number after the low bits have wrapped") {
+TEST_CASE("log locations: a location tells its number after the low bits have wrapped") {
   LogLocations locations;
   locations.skip_for_test(Area::kOld, 3 * LogLocation::kNumbers - 1);
   const LogLocation before = locations.count(Area::kOld), after = locations.count(Area::kOld);
@@ -45,7 +45,7 @@ TEST_CASE("log places: a place tells its number after the low bits have wrapped"
   CHECK(locations.number_of(after) == 3 * LogLocation::kNumbers);
 }
 
-TEST_CASE("log places: an entry of any shape keeps its place, and each change marks it") {
+TEST_CASE("log locations: an entry of any shape keeps its location, and each change marks it") {
   const LogLocation location(Area::kYoung, 12345);
   for (const size_t key_bytes : {1, 16, 300, 2000}) {
     for (const size_t value_bytes : {0, 20, 64, 255, 256, 2048, 5000}) {

@@ -25,7 +25,7 @@ class KeySamples {
   explicit KeySamples(size_t loop_count) : loops_(loop_count) {}
 
   void add(size_t loop_index, const Key& key, int db);
-  Taken take();  // what came since the last call; one thread
+  Taken take();  // Returns the samples since the last call. One thread.
 
  private:
   struct alignas(64) PerLoop {

@@ -1,4 +1,4 @@
-// The two readers of which keys commands use: HOTKEYS and the console. Any thread.
+// Tells batches whether HOTKEYS or the console wants to know the keys that they use. Any thread.
 #pragma once
 
 #include <atomic>

@@ -36,17 +36,18 @@ struct CommandCost {
   }
 };
 
-// Of commands with keys. Each figure is a part of the one before it.
+// The costs of commands with keys. `sampled` is a part of `in_slots`, which is a part of `all`.
 struct HotKeyTotals {
   CommandCost all, in_slots, sampled;
-  uint64_t key_bytes = 0;  // what their keys got, without the remainders of the divisions
+  // The keys were charged so much. It lacks the remainders of the divisions.
+  uint64_t key_bytes = 0;
 };
 
 struct HotKeyReport {
   HotKeySettings settings;
   bool is_active = false;
   int64_t began_unix_ms = 0, duration_ms = 0;
-  int64_t user_ms = 0, system_ms = 0;  // of the process
+  int64_t user_ms = 0, system_ms = 0;  // CPU time of the process
   HotKeyTotals totals;
   std::vector<CountedKey> by_ns, by_bytes;
 };
