@@ -46,4 +46,17 @@ bool write_all(int file, Bytes bytes) {
   return true;
 }
 
+int sync_directory(int directory) {
+  if (fsync(directory) == 0 || errno == EINVAL || errno == EBADF) return 0;
+  return errno;
+}
+
+int sync_directory(const std::string& path) {
+  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return errno;
+  const int error = sync_directory(directory);
+  close(directory);
+  return error;
+}
+
 }  // namespace cobnut

@@ -17,4 +17,9 @@ std::string first_word_in(const std::string& path);  // empty: there is no such 
 int open_unnamed_file(const std::string& directory);
 bool write_all(int file, Bytes bytes);  // false: errno says why
 
+// Makes the entries of a directory durable. Returns 0 or an errno. It succeeds on a file system
+// that cannot sync directories.
+int sync_directory(int directory);
+int sync_directory(const std::string& path);
+
 }  // namespace cobnut

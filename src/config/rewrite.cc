@@ -13,7 +13,6 @@
 
 #include "base/files.h"
 #include "base/mutex.h"
-#include "base/sync_folder.h"
 #include "base/text.h"
 #include "config/config_file.h"
 #include "config/map_lines.h"

@@ -35,7 +35,7 @@
 #include "executor/deferred/deferred_command.h"
 #include "executor/home_loop.h"
 #include "executor/locks/route.h"
-#include "server_state/loop_waker.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 

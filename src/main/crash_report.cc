@@ -13,10 +13,10 @@
 #include <exception>
 #include <typeinfo>
 
-#include "base/build_id.h"
 #include "base/fiber.h"
 #include "base/fixed_text.h"
 #include "base/log.h"
+#include "base/own_program.h"
 #include "base/signal_stack.h"
 #include "base/thread.h"
 #include "base/version.h"

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "keyspace/cold/cold_counts.h"
+#include "keyspace/values/entry_store.h"
 #include "server_state/server.h"
 
 namespace cobnut {

@@ -14,7 +14,6 @@
 #include "base/files.h"
 #include "base/log.h"
 #include "base/numbers.h"
-#include "base/sync_folder.h"
 #include "rdb/crc64.h"
 
 namespace cobnut::rdb {

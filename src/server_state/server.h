@@ -2,6 +2,8 @@
 // lives until all of them have ended.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -21,6 +23,7 @@
 #include "config/published.h"
 #include "config/rewrite.h"
 #include "io/current_tls.h"
+#include "keyspace/values/entry.h"
 #include "memory/budget.h"
 #include "memory/pages.h"
 #include "memory/query_budget.h"
@@ -33,12 +36,10 @@
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
 #include "server_state/compression.h"
-#include "server_state/eviction_hints.h"
 #include "server_state/extended_streams.h"
 #include "server_state/group_records.h"
 #include "server_state/hot_keys/state.h"
 #include "server_state/lifecycle.h"
-#include "server_state/loop_waker.h"
 #include "server_state/maps.h"
 #include "server_state/module_keys.h"
 #include "server_state/replication.h"
@@ -49,12 +50,68 @@
 #include "server_state/stores.h"
 #include "server_state/sums.h"
 #include "server_state/users.h"
-#include "server_state/write_guards.h"
 #include "shard/shard_map.h"
 
 namespace cobnut {
 
 class TierCollector;
+
+// How other threads wake the clients of one loop. The loop's executor implements it. Each function
+// posts a message and returns at once. Any thread.
+class LoopWaker {
+ public:
+  // A reason to wait may have ended. Requests and replies that wait are checked again.
+  virtual void resume_clients() = 0;
+  // The disk, the backups or the replicas have more changes, or nobody has to wait for them now.
+  virtual void positions_moved() = 0;
+  // A script is slow, or all keys are being replaced. Commands that wait for a shard are refused.
+  virtual void refuse_queued() = 0;
+
+ protected:
+  ~LoopWaker() = default;
+};
+
+// The conditions that may refuse a write. The guards share one atomic word, so a write checks
+// for all with one load. executor/admission/admission.cc asks them for a refusal. Any thread.
+enum class WriteGuard : uint8_t {
+  kSaver,        // the last save has failed
+  kLog,          // the disk of the append-only log is full or has failed
+  kReplication,  // this server is a read-only replica, or lacks replicas
+  kBackups,      // the backups have not answered for too long
+  kMaps,         // some map has a limit
+  kStores,       // some map has a store
+  kTier,         // values may be cold. It refuses no write, but shares the test for stores
+};
+
+class WriteGuards {
+ public:
+  bool any() const {
+    return (word_.load(std::memory_order_relaxed) & ~bit_of(WriteGuard::kTier)) != 0;
+  }
+  // Whether a request may have to wait for a value.
+  bool has_gates() const {
+    return (word_.load() & (bit_of(WriteGuard::kStores) | bit_of(WriteGuard::kTier))) != 0;
+  }
+  bool has(WriteGuard guard) const { return (word_.load() & bit_of(guard)) != 0; }
+  void set(WriteGuard guard, bool on) {
+    on ? word_.fetch_or(bit_of(guard)) : word_.fetch_and(~bit_of(guard));
+  }
+
+ private:
+  static constexpr uint32_t bit_of(WriteGuard guard) { return 1U << static_cast<int>(guard); }
+
+  std::atomic<uint32_t> word_{0};
+};
+
+// What a round of evictions or demotions has learned about many shards, so that later rounds need
+// not read them again (executor/eviction/). A stale hint only makes a choice worse: no write is
+// refused by one. Any thread.
+struct alignas(64) EvictionHints {
+  std::atomic<uint64_t> candidates_of_fullest{UINT64_MAX};  // at the last walk over all shards
+  // Until this monotonic time, the tierable values of a map count as too few to demote. kNoMap
+  // stands for maxmemory.
+  std::array<std::atomic<int64_t>, kMapNumbers> keeps_values_until_us{};
+};
 
 struct Server {
   Server(Options initial, size_t loop_count)

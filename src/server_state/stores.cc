@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "config/map_fields.h"
 #include "server_state/server.h"

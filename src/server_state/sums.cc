@@ -2,12 +2,12 @@
 
 #include <map>
 
-#include "keyspace/cold/cold_counts.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
+#include "keyspace/values/entry_store.h"
 #include "shard/shard_sum.h"
 
 namespace cobnut {

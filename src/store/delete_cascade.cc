@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "server_state/server.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/missing_row.h"
+#include "base/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "resp/request_encoder.h"
 #include "types/json/pack.h"
 

@@ -7,7 +7,7 @@
 #include <deque>
 #include <vector>
 
-#include "base/store_limits.h"
+#include "base/store_protocol.h"
 #include "store/store_context.h"
 #include "tier/state.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "server_state/cluster.h"
 
 namespace cobnut::store {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "store_drivers/settings.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/numbers.h"
 #include "base/shared_by_key.h"
-#include "base/store_report.h"
+#include "base/store_protocol.h"
 #include "base/thread.h"
 #include "store_drivers/client_session.h"
 #include "store_drivers/follow/streams.h"

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <bitset>
 
-#include "base/build_id.h"
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/own_program.h"

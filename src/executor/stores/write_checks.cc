@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/errors.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
 #include "rdb/format.h"

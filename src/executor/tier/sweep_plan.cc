@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "keyspace/cold/sweep_tags.h"
+#include "keyspace/cold/cold_values.h"
 #include "tier/tier.h"
 
 namespace cobnut {

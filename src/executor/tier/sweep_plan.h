@@ -14,7 +14,7 @@ bool needs_sweep(const Server& server);
 
 struct SweepPlan {
   tier::Pin segment;    // the oldest with such keys; nothing: no cold key may go
-  tier::Tags tags = 0;  // of the keys that go (keyspace/cold/sweep_tags.h)
+  tier::Tags tags = 0;  // of the keys that go (keyspace/cold/cold_values.h)
 };
 SweepPlan plan_sweep(const Server& server);
 

@@ -8,7 +8,6 @@
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/sweep_plan.h"
 #include "keyspace/cold/cold_values.h"
-#include "keyspace/cold/sweep_tags.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "tier/tier.h"

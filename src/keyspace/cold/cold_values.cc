@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "keyspace/cold/sweep_tags.h"
 #include "keyspace/keyspace_parts.h"
 #include "tier/tier.h"
 

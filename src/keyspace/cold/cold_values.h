@@ -12,6 +12,8 @@
 #include <cstdint>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/values/entry.h"
+#include "tier/segments.h"
 #include "tier/stub.h"
 
 namespace cobnut {
@@ -65,5 +67,21 @@ class ColdValues {
   uint8_t round_ = 0;
   uint64_t reads_in_round_ = 0;
 };
+
+// The tags by which a segment of the tier tells which keys a sweep could evict there (T8). Each map
+// has one tag for its keys with a TTL, and one for the others. So the tags stay right when a policy
+// changes. Pure.
+static_assert(sizeof(tier::Tags) == 2 * sizeof(MapSet));
+
+constexpr tier::Tags sweep_tags(MapNumber map, bool only_expiring) {
+  return tier::Tags{map_bit(map)} << kMapNumbers | (only_expiring ? 0 : map_bit(map));
+}
+
+// Nothing watches the changes of a key outside of maps, so it has both tags.
+inline tier::Tags sweep_tags_of(const Entry& stub) {
+  if (stub.map() == kNoMap) return sweep_tags(kNoMap, false);
+  if (stub.is_sticky()) return 0;
+  return stub.has_expiry() ? sweep_tags(stub.map(), true) : map_bit(stub.map());
+}
 
 }  // namespace cobnut

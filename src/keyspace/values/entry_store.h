@@ -9,13 +9,13 @@
 
 #include "base/hash.h"
 #include "base/prefetch.h"
-#include "keyspace/cold/cold_counts.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/frequency.h"
 #include "keyspace/values/collection.h"
 #include "keyspace/values/entry.h"
 #include "memory/large.h"
 #include "memory/pool.h"
+#include "metrics/counters.h"
 #include "tier/geometry.h"
 
 namespace cobnut {
@@ -23,6 +23,12 @@ namespace cobnut {
 namespace tier {
 class Tier;
 }
+
+// The stubs of one shard. Those of a flushed table count until they are freed. Any thread may read.
+struct ColdCounts {
+  Counter keys;
+  Counter bytes;  // of their values
+};
 
 // What an entry is to hold. `key` and `value` may be views into entries of the same store, since
 // they are copied before anything is freed.

@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <cstring>
 
-#include "base/sync_folder.h"
+#include "base/files.h"
 #include "persist/log_reserve.h"
 #include "persist/snapshot/dump_file.h"
 

@@ -6,9 +6,7 @@
 #include <sstream>
 #include <tuple>
 
-#include "base/store_limits.h"
-#include "base/store_report.h"
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"

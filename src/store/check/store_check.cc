@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/store_report.h"
+#include "base/store_protocol.h"
 #include "base/text.h"
 #include "store/child_program.h"
 #include "store/store_program.h"

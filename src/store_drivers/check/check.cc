@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "base/store_report.h"
+#include "base/store_protocol.h"
 #include "store_drivers/check/findings.h"
 #include "store_drivers/follow/streams.h"
 #include "store_drivers/serving.h"

@@ -7,7 +7,7 @@ namespace cobnut::store_drivers {
 
 constexpr int kExitWrong = 1, kExitUnavailable = 2;
 
-// Returns the exit status. A report has the lines of base/store_report.h.
+// Returns the exit status. A report has the lines of base/store_protocol.h.
 int check_store(const Settings& settings, bool is_report);
 
 }  // namespace cobnut::store_drivers

@@ -8,7 +8,7 @@
 
 namespace cobnut::store_drivers {
 
-// base/store_report.h describes the texts.
+// base/store_protocol.h describes the texts.
 struct Findings {
   std::string server, place;
   std::vector<std::string> limits;

@@ -2,7 +2,7 @@
 // of a trigger or a view, and no SQL of the user's own: these may reach any table.
 #pragma once
 
-#include "base/table_catalog.h"
+#include "base/store_protocol.h"
 #include "store_drivers/sql/database.h"
 
 namespace cobnut::store_drivers {

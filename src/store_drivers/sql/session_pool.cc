@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/store_limits.h"
+#include "base/store_protocol.h"
 
 namespace cobnut::store_drivers {
 namespace {

@@ -7,7 +7,7 @@
 #include <iterator>
 #include <unordered_set>
 
-#include "base/missing_row.h"
+#include "base/store_protocol.h"
 
 namespace cobnut::store_drivers {
 namespace {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/files.h"
 #include "base/result.h"
-#include "base/sync_folder.h"
 #include "persist/aof/files/log_format.h"
 
 namespace cobnut::aof {

@@ -1,0 +1,48 @@
+// The limits, texts and types that the server and cobnut-store must agree on.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+// The database sessions for the loads of all maps with one address, and for those of one map.
+constexpr size_t kLoadSessionsMax = 9, kLoadSessionsOfMapMax = 4;
+
+// How cobnut-store refuses an update of a row that does not exist. The quoted key stands between
+// these two texts. The server recognizes them, also in its log.
+constexpr char kMissingRowHead[] = "the row of the key ", kMissingRowTail[] = " no longer exists";
+
+constexpr char kAnyTable[] = "*";
+
+// What the catalog of a database says about the table of a map. cobnut-store answers CATALOG with
+// it. The defaults stand for a table of which nothing is known.
+struct TableCatalog {
+  std::string database;    // the same for all addresses of one database; empty: unknown
+  bool has_checks = true;  // a constraint, a trigger or own SQL sees each write
+  // These two lists are sorted. Their names serve only for comparisons.
+  std::vector<std::string> tables = {kAnyTable};   // where the map's rows are
+  std::vector<std::string> reached = {kAnyTable};  // where a delete may change further rows
+  // A time has two colons, so its column stands here three times.
+  std::vector<std::string> key_parts;  // the names of the key columns
+};
+
+// What `cobnut-store --report` tells `cobnut --check-config` about one map. Each line of its stderr
+// begins with one of these tags, or else says why the store cannot work.
+namespace report_tag {
+
+constexpr Bytes kWarning = "-- warning: ";  // a comment, since a script may follow
+constexpr Bytes kSql = "sql: ";             // a statement that the database lacks
+constexpr Bytes kPlace = "place: ";         // where those must run, in words
+constexpr Bytes kServer = "server: ";       // the same for all addresses of one database server
+// RESOURCE MOST OTHERS OURS NAME. RESOURCE is `connections`, `senders` or `slots`. OTHERS and OURS
+// are in use now, by other programs and by all servers of Cobnut.
+constexpr Bytes kLimit = "limit: ";
+// The parts of a TableCatalog.
+constexpr Bytes kDatabase = "catalog: ", kTable = "stored in: ", kReached = "reaches: ";
+
+}  // namespace report_tag
+}  // namespace cobnut
