@@ -20,15 +20,14 @@ void WakeEvent::close() {
   changed_.notify_all();
 }
 
-// Neither sleep waits in a loop for `is_set_`. If they did, two quick wakes would end only one of
-// two sleeps.
-void WakeEvent::sleep() {
+// Neither wait loops until `is_set_`. If they did, two quick wakes would end only one sleep.
+void WakeEvent::wait() {
   std::unique_lock lock(mutex_);
   if (!is_set_ && !is_closed()) changed_.wait(lock);
   is_set_ = false;
 }
 
-bool WakeEvent::sleep_for(std::chrono::microseconds timeout) {
+bool WakeEvent::wait_for(std::chrono::microseconds timeout) {
   std::unique_lock lock(mutex_);
   const bool is_woken =
       is_set_ || is_closed() || changed_.wait_for(lock, timeout) == std::cv_status::no_timeout;
@@ -56,8 +55,8 @@ void Worker::stop() {
   for (Thread& thread : std::exchange(threads_, {})) thread.join();
 }
 
-bool Worker::sleep_until(const std::function<bool()>& has_work) {
-  for (; !is_stopping(); sleep()) {
+bool Worker::wait_for_work(const std::function<bool()>& has_work) {
+  for (; !is_stopping(); wait()) {
     if (has_work()) return true;
   }
   return false;

@@ -31,8 +31,8 @@ class WakeEvent {
   void close();                                       // rule 3
   bool is_closed() const { return is_closed_.load(); }
 
-  void sleep();
-  bool sleep_for(std::chrono::microseconds timeout);  // False: the timeout has passed.
+  void wait();
+  bool wait_for(std::chrono::microseconds timeout);  // False: the timeout has passed.
 
  private:
   // It is no Mutex, because condition_variable_any would wake the thread into a locked mutex.
@@ -60,11 +60,11 @@ class Worker {
   size_t running_threads() const { return running_threads_.load(); }
   bool is_running() const { return running_threads() > 0; }
 
-  // -- the worker's threads
-  void sleep() { event_.sleep(); }
-  bool sleep_for(std::chrono::microseconds timeout) { return event_.sleep_for(timeout); }
+  // -- the worker's threads. They sleep in these three.
+  void wait() { event_.wait(); }
+  bool wait_for(std::chrono::microseconds timeout) { return event_.wait_for(timeout); }
   // False: the worker is stopping, and `has_work` was not called again.
-  bool sleep_until(const std::function<bool()>& has_work);
+  bool wait_for_work(const std::function<bool()>& has_work);
   // Asks a sleeping thread of the pool to help. wake() could keep the caller itself from sleeping.
   void wake_another() { event_.wake_if_sleeping(); }
 

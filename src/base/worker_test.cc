@@ -12,7 +12,7 @@ namespace {
 // A condition variable may end a wait early, but it does not do so again and again.
 bool times_out_soon(Worker& worker) {
   for (int i = 0; i < 10; i++) {
-    if (!worker.sleep_for(std::chrono::microseconds(1))) return true;
+    if (!worker.wait_for(std::chrono::microseconds(1))) return true;
   }
   return false;
 }
@@ -20,14 +20,14 @@ bool times_out_soon(Worker& worker) {
 TEST_CASE("worker: wakes before a sleep are kept, and count as one") {
   Worker worker;
   for (int i = 0; i < 100; i++) worker.wake();
-  CHECK(worker.sleep_for(std::chrono::hours(1)));
+  CHECK(worker.wait_for(std::chrono::hours(1)));
   CHECK(times_out_soon(worker));
 }
 
 TEST_CASE("worker: a thread that asks for help can still sleep") {
   Worker worker;
   worker.wake_another();
-  CHECK_FALSE(worker.sleep_for(std::chrono::microseconds(0)));
+  CHECK_FALSE(worker.wait_for(std::chrono::microseconds(0)));
 }
 
 TEST_CASE("worker: no wake is lost between the look for work and the sleep") {
@@ -37,7 +37,7 @@ TEST_CASE("worker: no wake is lost between the look for work and the sleep") {
   WakeEvent done;
   Worker worker;
   const auto serve = [&] {
-    while (worker.sleep_until([&] { return has_work.load(); })) {
+    while (worker.wait_for_work([&] { return has_work.load(); })) {
       served++;
       has_work.store(false);
       done.wake();
@@ -47,7 +47,7 @@ TEST_CASE("worker: no wake is lost between the look for work and the sleep") {
   for (int i = 0; i < kRounds; i++) {
     has_work.store(true);
     worker.wake();
-    while (has_work.load()) done.sleep();
+    while (has_work.load()) done.wait();
   }
   CHECK(served == kRounds);
 }
@@ -57,9 +57,9 @@ TEST_CASE("worker: a stop ends the sleep of every thread, and each later sleep")
   std::atomic<size_t> looks{0}, stopped{0};
   Worker worker;
   const auto body = [&] {
-    stopped += !worker.sleep_until([&] { return looks++, false; });
-    worker.sleep();
-    worker.sleep_for(std::chrono::hours(1));
+    stopped += !worker.wait_for_work([&] { return looks++, false; });
+    worker.wait();
+    worker.wait_for(std::chrono::hours(1));
   };
   for (size_t i = 0; i < kPoolSize; i++) REQUIRE(worker.start("pool", body).ok());
   while (looks.load() < kPoolSize) std::this_thread::yield();
@@ -67,7 +67,7 @@ TEST_CASE("worker: a stop ends the sleep of every thread, and each later sleep")
   worker.request_stop();
   while (worker.is_running()) std::this_thread::yield();
   CHECK(stopped.load() == kPoolSize);
-  CHECK_FALSE(worker.sleep_until([] { return true; }));
+  CHECK_FALSE(worker.wait_for_work([] { return true; }));
 }
 
 TEST_CASE("worker: the destructor waits for the body, which runs under its name") {
@@ -75,7 +75,7 @@ TEST_CASE("worker: the destructor waits for the body, which runs under its name"
   {
     Worker worker;
     const auto body = [&] {
-      while (!worker.is_stopping()) worker.sleep();
+      while (!worker.is_stopping()) worker.wait();
       pthread_getname_np(pthread_self(), name, sizeof name);
     };
     REQUIRE(worker.start("a-worker", body).ok());
@@ -86,7 +86,7 @@ TEST_CASE("worker: the destructor waits for the body, which runs under its name"
 #ifdef __GLIBC__  // musl limits the default stack to 8 MiB
 TEST_CASE("worker: a failed start leaves no thread, and can be repeated") {
   Worker worker;
-  const auto body = [&] { worker.sleep_until([] { return false; }); };
+  const auto body = [&] { worker.wait_for_work([] { return false; }); };
   pthread_attr_t before, huge;
   REQUIRE(pthread_getattr_default_np(&before) == 0);
   REQUIRE(pthread_getattr_default_np(&huge) == 0);

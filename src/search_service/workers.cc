@@ -131,9 +131,9 @@ void Workers::idle() {
   const bool polls = !is_polled_ && !(live_.empty() && ended_.empty());
   is_polled_ |= polls;
   lock.unlock();
-  if (!polls) return threads_.sleep();
+  if (!polls) return threads_.wait();
   const bool is_quiet = monotonic_clock_us() - busy_us_.load() > kQuietPollUs;
-  threads_.sleep_for(std::chrono::microseconds(is_quiet ? kQuietPollUs : kPollUs));
+  threads_.wait_for(std::chrono::microseconds(is_quiet ? kQuietPollUs : kPollUs));
   lock.lock();
   is_polled_ = false;
 }

@@ -109,7 +109,7 @@ void StoreLoader::run(size_t index) {
       fill = {};
       is_filling_.store(false);
     } else {
-      context_.loader_threads.sleep_for(std::chrono::milliseconds(kLoaderSleepMs));
+      context_.loader_threads.wait_for(std::chrono::milliseconds(kLoaderSleepMs));
     }
   }
 }

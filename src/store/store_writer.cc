@@ -43,7 +43,7 @@ int64_t StoreWriter::oldest_wait_ms() const {
 void StoreWriter::run() {
   while (!context_.stops.load()) {
     if (const int64_t sleep_ms = round(); sleep_ms > 0)
-      context_.writer_thread.sleep_for(std::chrono::milliseconds(sleep_ms));
+      context_.writer_thread.wait_for(std::chrono::milliseconds(sleep_ms));
   }
 }
 

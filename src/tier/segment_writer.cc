@@ -227,7 +227,7 @@ void SegmentWriter::run() {
     MutexLock lock(mutex_);
     if (full_.empty()) {
       lock.unlock();
-      if (worker_.sleep_for(kSpareKept)) continue;
+      if (worker_.wait_for(kSpareKept)) continue;
       lock.lock();
       drop_spare();
       continue;
@@ -240,7 +240,7 @@ void SegmentWriter::run() {
     lock.unlock();
     has_written_.notify_all();
     pause_ms = is_written ? 0 : std::clamp(2 * pause_ms, kRetryMsMin, kRetryMsMax);
-    if (pause_ms > 0) worker_.sleep_for(std::chrono::milliseconds(pause_ms));
+    if (pause_ms > 0) worker_.wait_for(std::chrono::milliseconds(pause_ms));
   }
 }
 

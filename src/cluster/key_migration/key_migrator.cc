@@ -98,7 +98,7 @@ void KeyMigrator::work() {
       lock.lock();
     } else {
       lock.unlock();
-      worker_.sleep_for(std::chrono::milliseconds(kMigratorTickMs));
+      worker_.wait_for(std::chrono::milliseconds(kMigratorTickMs));
       drop_links();
       lock.lock();
     }

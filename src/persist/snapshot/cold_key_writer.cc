@@ -28,7 +28,7 @@ Status ColdKeyWriter::advance() {
 }
 
 ColdKeyWriter::Batch ColdKeyWriter::exchange_loading(Batch next) {
-  while (is_loading_.load()) loaded_.sleep();
+  while (is_loading_.load()) loaded_.wait();
   Batch loaded = std::exchange(loading_, std::move(next));
   is_loading_.store(worker_.is_running() && !loading_.keys.empty());
   worker_.wake();
@@ -36,7 +36,7 @@ ColdKeyWriter::Batch ColdKeyWriter::exchange_loading(Batch next) {
 }
 
 void ColdKeyWriter::load_batches() {
-  while (worker_.sleep_until([this] { return is_loading_.load(); })) {
+  while (worker_.wait_for_work([this] { return is_loading_.load(); })) {
     loading_.ahead.load();
     is_loading_.store(false);
     loaded_.wake();

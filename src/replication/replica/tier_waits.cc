@@ -106,7 +106,7 @@ void TierWaits::begin_wait() {
 
 // A replica that is behind stays so until the next slice has demoted enough.
 void TierWaits::run() {
-  while (worker_.sleep_until([this] { return is_wait_requested_.exchange(false); })) {
+  while (worker_.wait_for_work([this] { return is_wait_requested_.exchange(false); })) {
     if (std::exchange(needs_loads_, false)) ahead_.load();
     if (is_behind_) server_.tier->writer.await_room();
     goes_on_();

@@ -94,7 +94,7 @@ void Compactor::run() {
     aof.compaction_scheduled.store(false);
     return true;
   };
-  while (worker_.sleep_until(take_request)) {
+  while (worker_.wait_for_work(take_request)) {
     const int64_t began_ms = monotonic_clock_ms();
     aof.compaction_began_s.store(wall_clock_ms() / 1000);
     aof.copied_before.store(aof.copied.load());
@@ -122,7 +122,7 @@ void Compactor::note_obstacle(const std::string& obstacle) {
   MutexLock lock(mutex_);
   obstacle_ = obstacle;
   lock.unlock();
-  if (!obstacle.empty() && !stopped()) worker_.sleep_for(kRetryAfter);
+  if (!obstacle.empty() && !stopped()) worker_.wait_for(kRetryAfter);
 }
 
 void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {

@@ -144,7 +144,7 @@ class LogWriter final : public Mailbox {
   void publish_sizes();
   void publish_files();
   void idle(bool worked);
-  void sleep(int64_t ms) { wake_event_.sleep_for(std::chrono::milliseconds(ms)); }
+  void sleep(int64_t ms) { wake_event_.wait_for(std::chrono::milliseconds(ms)); }
 
   // -- log_writer_compactions.cc
   void invalidate_compactions();
