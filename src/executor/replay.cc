@@ -169,7 +169,7 @@ Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64
 }
 
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
-  const IgnoreExpiry still(keyspace);  // a due value is there until it is removed
+  const IgnoreExpiry still(keyspace);  // an expired value is there until it is removed
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, keyspace);
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))

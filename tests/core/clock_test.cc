@@ -55,7 +55,7 @@ int64_t new_id_s(Connection& client) {
 
 bool about(int64_t a, int64_t b) { return std::abs(a - b) <= 20; }  // s: machines may be slow
 
-// Keys and members that are due in 100 ms are gone soon, and nobody had to ask for them.
+// Keys and members that expire in 100 ms are gone soon, and nobody had to ask for them.
 void check_expiry(Connection& client) {
   const int64_t before = client.run({"DBSIZE"}).integer();
   for (int i = 0; i < 100; i++) {
@@ -97,8 +97,8 @@ TEST_CASE("clock: set forward and back, deadlines and ids follow it") {
   }
 }
 
-// Nobody has removed it, so it is there for a clock that says that it is not due yet.
-TEST_CASE("clock: a key that was due when the log was written anew outlives a clock set back") {
+// Nobody has removed it, so it is there for a clock that says that it has not expired yet.
+TEST_CASE("clock: a key that had expired at a compaction outlives a clock set back") {
   if (is_redis()) return;
   const Directory directory;
   const Flags flags = {"--dir",         directory.path, "--appendonly",           "yes",

@@ -155,7 +155,7 @@ TEST_CASE("transaction: a watched key that expires has changed, also if nobody l
   REQUIRE(server.ok());
   Connection client = server.connect(), other = server.connect();
   REQUIRE(run_line(other, "DEBUG SET-ACTIVE-EXPIRE 0") == "OK");
-  // EXISTS shows that the key was there when it was watched, and not due already.
+  // EXISTS shows that the key was there when it was watched, and had not expired yet.
   REQUIRE(eventually([&] {
     client.append({"UNWATCH"});
     client.append({"SET", "w", "1", "PX", "200"});

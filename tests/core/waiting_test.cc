@@ -213,7 +213,7 @@ TEST_CASE("waiting: a paused client that is killed takes its command with it") {
   CHECK(other.run({"EXISTS", "killed"}).integer() == 0);
 }
 
-TEST_CASE("waiting: nothing expires while clients are paused, and nothing due is seen") {
+TEST_CASE("waiting: nothing expires while clients are paused, and no expired key is seen") {
   ServerProcess server;
   REQUIRE(server.ok());
   Connection client = server.connect();

@@ -91,7 +91,7 @@ TEST_CASE("a replica of Redis has its keys, and each change") {
     CHECK(eventually([&] { return info_value(to_master, "stats", "sync_partial_ok") == "1"; }));
     CHECK(info_value(to_master, "stats", "sync_full") == "1");
   }
-  SUBCASE("a key that is due stays until the master removes it") {
+  SUBCASE("an expired key stays until the master removes it") {
     to_master.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});
     to_master.run({"SET", "short", "1", "PX", "1"});
     CHECK(eventually([&] {

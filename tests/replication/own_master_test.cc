@@ -215,7 +215,7 @@ TEST_CASE("a master that starts again goes on, and its replica hears what has ex
   }
 }
 
-TEST_CASE("a replica goes on from its dump.rdb, in the same database and with what is due") {
+TEST_CASE("a replica goes on from its dump.rdb, in the same database and with expired keys") {
   for (const std::string save : {"SAVE", "BGSAVE"}) {
     CAPTURE(save);
     const Directory directory;
@@ -240,7 +240,7 @@ TEST_CASE("a replica goes on from its dump.rdb, in the same database and with wh
   }
 }
 
-TEST_CASE("the replica of a replica gets what is due, and the database that is selected") {
+TEST_CASE("the replica of a replica gets expired keys, and the database that is selected") {
   const ServerProcess one(kFlags), two(kFlags), three(kFlags);
   Connection first = one.connect(), second = two.connect(), third = three.connect();
   for (Connection* each : {&first, &second, &third}) each->run({"SELECT", "3"});

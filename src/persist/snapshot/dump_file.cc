@@ -77,7 +77,7 @@ struct Empties {
 struct Tally {
   Empties empties;
   uint64_t expired = 0;
-  bool keeps_all = true;  // nothing can have been left out as due
+  bool keeps_all = true;  // nothing can have been left out as expired
 };
 
 // False: the value is malformed, there is no memory, or the key is there already.

@@ -74,7 +74,7 @@ void LocalExpiry::expire() {
   }
 }
 
-// True: more keys may be due there.
+// True: more keys may have expired there.
 bool LocalExpiry::expire_some(size_t shard) {
   if (!may_have_keys_[shard].load()) return false;
   const ShardGuard guard(server_, server_.shards.all().subspan(shard, 1), nullptr);
