@@ -5,26 +5,6 @@
 #include <utility>
 
 namespace cobnut {
-namespace {
-
-// Removes watches from the table of one shard, once that is free.
-class Unwatch final : public ShardJob {
- public:
-  Unwatch(WatchTable& table, WatchMark mark, std::vector<Transaction::Watched> keys)
-      : table_(table), mark_(std::move(mark)), keys_(std::move(keys)) {}
-  void run_locked(ShardLock&, Mailbox&) override {
-    for (const Transaction::Watched& watched : keys_)
-      table_.remove(watched.db, watched.key(), mark_);
-    delete this;
-  }
-
- private:
-  WatchTable& table_;
-  WatchMark mark_;
-  std::vector<Transaction::Watched> keys_;
-};
-
-}  // namespace
 
 // -- what is queued
 
@@ -92,7 +72,10 @@ void Transaction::unwatch(const ShardMap& shards, Mailbox& mailbox) {
       return &shards.of(watched.position) != &shard;
     });
     std::vector<Watched> keys(std::make_move_iterator(begin), std::make_move_iterator(end));
-    shard.lock.push(new Unwatch(shard.watches, mark_, std::move(keys)), mailbox);
+    auto remove = [&shard, mark = mark_, keys = std::move(keys)] {
+      for (const Watched& watched : keys) shard.watches.remove(watched.db, watched.key(), mark);
+    };
+    shard.lock.push_call(std::move(remove), mailbox);
     begin = end;
   }
   watched_.clear();

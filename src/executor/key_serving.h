@@ -4,16 +4,21 @@
 
 #include <span>
 
+#include "executor/locks/shard_guard.h"
 #include "server_state/server.h"
 
 namespace cobnut {
-
-class Effects;
 
 // Serves the clients whose keys have changed. REQUIRES: the shards are held by this thread, and
 // those that missing_shards() names for the command that has run. `effects`: of these shards,
 // nullptr: nobody listens.
 void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
+
+// The options of a loop that runs no command now. Its guard serves blocked clients, and it runs the
+// queues of the shards itself.
+inline GuardOptions between_commands(Mailbox& loop) {
+  return {.loop = &loop, .serve = serve_waiting};
+}
 
 // The next serve_waiting() also asks the clients with KeyTaker::is_polled, unless writes to their
 // keys must wait now. REQUIRES: the shard is held until then.

@@ -43,11 +43,8 @@ int64_t BigKeysScan::work(int64_t now_ms) {
 // False: the shard is busy, or the walk is done.
 bool BigKeysScan::slice() {
   bool has_more = true;
-  {
-    const ShardGuard guard(server_, server_.shards.all().subspan(shard_, 1), nullptr);
-    if (!guard.locked()) return false;
-    has_more = read_slice(server_.shards[shard_]->keyspace);
-  }
+  const auto read = [&] { has_more = read_slice(server_.shards[shard_]->keyspace); };
+  if (!try_with_shard(server_, shard_, read)) return false;
   for (const Seen& key : seen_)
     found_.add(Bytes(names_).substr(key.at, key.size), key.db, key.type, key.bytes);
   seen_.clear();

@@ -23,10 +23,11 @@ void MapDigestCheck::tick() {
 
 // A busy shard, or a pause of writes, puts it off until the next tick.
 void MapDigestCheck::publish(const std::string& digest) {
-  ShardGuard guard(server_, server_.shards.all().first(1), nullptr);  // I20
-  const int64_t now_ms = monotonic_clock_ms();
-  if (guard.locked() && server_.leads(now_ms) && !server_.pauses_writes(now_ms))
-    server_.group_records.set(guard.effects(), Maps::kDigestRecord, digest);
+  try_with_shard(server_, 0, [&](Effects* effects) {  // I20
+    const int64_t now_ms = monotonic_clock_ms();
+    if (server_.leads(now_ms) && !server_.pauses_writes(now_ms))
+      server_.group_records.set(effects, Maps::kDigestRecord, digest);
+  });
 }
 
 }  // namespace cobnut

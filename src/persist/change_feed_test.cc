@@ -127,20 +127,18 @@ TEST_CASE("change feed: a bookmark is appended only if nothing has changed since
 
 TEST_CASE("change feed: a replica's bookmark stands in the frame of its changes") {
   Setup s;
-  const Server& server = s.harness.server;
+  Server& server = s.harness.server;
   s.feed.add_reader(s.log);
   s.put("a", "1");
   records_for(s.log);
   for (const bool has_changes : {true, false}) {
-    REQUIRE(try_lock_shards(server, server.shards.all()));
-    Effects effects;
-    effects.begin(server.change_listeners, server.shards.all());
-    const Key key(Bytes("a"));
-    Keyspace& keyspace = server.shards.of(key.position).keyspace;
-    if (has_changes) keyspace.remove(0, key, keyspace.peek(0, key), Event::kDel);
-    effects.write_checkpoint(kCheckpoint);
-    effects.finish();
-    unlock_shards(server, server.shards.all());
+    const auto write = [&](Effects* effects) {
+      const Key key(Bytes("a"));
+      Keyspace& keyspace = server.shards.of(key.position).keyspace;
+      if (has_changes) keyspace.remove(0, key, keyspace.peek(0, key), Event::kDel);
+      effects->write_checkpoint(kCheckpoint);
+    };
+    REQUIRE(try_with_shards(server, server.shards.all(), write));
     std::vector<Chunk> chunks = s.log.take();
     REQUIRE(chunks.size() == 1);
     StreamFrame frame;

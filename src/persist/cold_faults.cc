@@ -1,9 +1,10 @@
 #include "persist/cold_faults.h"
 
+#include <optional>
 #include <string>
 
 #include "base/log.h"
-#include "command_api/changes/effects.h"
+#include "executor/locks/shard_guard.h"
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/eviction/evictor.h"
 
@@ -15,12 +16,9 @@ bool evict_if_unchanged(Server& server, const Key& key, uint64_t address) {
   Keyspace& home = shard[0]->keyspace;
   const ColdValues::FoundStub named = home.cold_values().find_stub(key, address);
   if (!named.stub) return false;
-  if (home.has_recorder()) return home.evictor().evict_if_allowed(named.db, key);
-  Effects effects;  // the last save and the end of a compaction change no other key (I19)
-  effects.begin(server.change_listeners, shard);
-  const bool is_evicted = home.evictor().evict_if_allowed(named.db, key);
-  effects.finish();
-  return is_evicted;
+  std::optional<ShardGuard> guard;  // the last save changes no other key, so it has none (I19)
+  if (!home.has_recorder()) guard.emplace(server, shard, GuardOptions{.keeps_time = true});
+  return home.evictor().evict_if_allowed(named.db, key);
 }
 
 const char* explanation_of(tier::Fault fault) {

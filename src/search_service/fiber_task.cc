@@ -9,7 +9,7 @@
 #include "clients/owned_args.h"
 #include "executor/admission/admission.h"
 #include "executor/key_serving.h"
-#include "executor/locks/shard_locking.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/waits/pause_reason.h"
 #include "search_service/task.h"
 

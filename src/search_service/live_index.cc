@@ -134,30 +134,6 @@ void LiveIndex::note_failure(Bytes key, const Document& document) {
 
 // ---- the backfill
 
-// A shard whose queue never ends is never free. So the holder of a busy shard runs the slice.
-class LiveIndex::QueuedSlice final : public ShardJob {
- public:
-  QueuedSlice(IndexPointer index, Shard& shard, Mailbox& loop)
-      : index_(std::move(index)), shard_(&shard), loop_(loop) {}
-
-  void deliver() override { shard_->lock.push(this, loop_); }
-  void run_locked(ShardLock&, Mailbox&) override {
-    advance_clocks({&shard_, 1});
-    Effects effects;
-    effects.begin(index_->server_.change_listeners, {&shard_, 1});
-    index_->backfill_slice(*shard_);
-    effects.finish();
-    shard_->publish_memory();
-    index_->is_walking_.store(false);
-    delete this;
-  }
-
- private:
-  const IndexPointer index_;
-  Shard* const shard_;
-  Mailbox& loop_;
-};
-
 bool LiveIndex::backfill(size_t queue_bytes_max) {
   constexpr int64_t kTurnUs = 4 * kSliceUs;
   const auto may_go_on = [&] {
@@ -170,14 +146,15 @@ bool LiveIndex::backfill(size_t queue_bytes_max) {
   const int64_t deadline_us = monotonic_clock_us() + kTurnUs;
   while (may_go_on() && monotonic_clock_us() < deadline_us) {
     prepare_slice();
-    const std::span<Shard* const> shard = server_.shards.all().subspan(walk_.shard(), 1);
-    const ShardGuard guard(server_, shard, nullptr);
-    if (!guard.locked()) {
-      Mailbox& loop = *server_.loops[walk_.shard() % server_.loops.size()];
-      loop.post(new QueuedSlice(shared_from_this(), *shard[0], loop));
-      return false;
-    }
-    backfill_slice(*shard[0]);
+    Shard& shard = *server_.shards[walk_.shard()];
+    if (try_with_shard(server_, shard.lock.id(), [&] { backfill_slice(shard); })) continue;
+    post_with_shard(server_, shard.lock.id(),
+                    [self = shared_from_this(), &shard](ShardGuard& guard) {
+                      self->backfill_slice(shard);
+                      guard.finish();
+                      self->is_walking_.store(false);
+                    });
+    return false;
   }
   is_walking_.store(false);
   return true;

@@ -84,7 +84,6 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
  private:
   static constexpr size_t kShardStripes = 128;
 
-  class QueuedSlice;
   Result<search::Document> document_of(const ChangedKey& changed) const;
   void note_failure(Bytes key, const search::Document& document);
   void prepare_slice();

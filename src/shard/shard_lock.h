@@ -40,6 +40,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "base/assert.h"
@@ -208,6 +209,22 @@ class ShardLock {
   // Queues a job for a shard that could not be entered. If the shard has become free meanwhile the
   // job runs at once, or from the run queue when the caller holds another shard.
   void push(ShardJob* job, Mailbox& me);
+  // The same for a function. One that touches keys needs post_with_shard() instead (I19).
+  template <typename Function>
+  void push_call(Function function, Mailbox& me) {
+    class QueuedCall final : public ShardJob {
+     public:
+      explicit QueuedCall(Function function) : function_(std::move(function)) {}
+      void run_locked(ShardLock&, Mailbox&) override {
+        function_();
+        delete this;
+      }
+
+     private:
+      Function function_;
+    };
+    push(new QueuedCall(std::move(function)), me);
+  }
 
   // unlock() for a thread that is no loop: it runs nothing. If work has arrived meanwhile, the loop
   // `helper` gets a message to do it.

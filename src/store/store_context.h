@@ -35,15 +35,15 @@ struct StoreContext {
   // the store is not in force or is stopping.
   template <typename F>
   bool with_own_shard(size_t index, F f) {
-    for (; !stops.load(); std::this_thread::sleep_for(std::chrono::microseconds(20))) {
-      ShardGuard guard(server, server.shards.all().subspan(index, 1), nullptr);
-      if (!guard.locked()) continue;
+    bool is_in_force = false;
+    const auto run = [&](Effects* effects) {
       const MapNumber map = server.maps.in_force().find(store.name);
-      if (server.stores.of(map) != &store) return false;
-      f(*server.shards[index], map, guard.effects());
-      return true;
-    }
-    return false;
+      is_in_force = server.stores.of(map) == &store;
+      if (is_in_force) f(*server.shards[index], map, effects);
+    };
+    while (!stops.load() && !try_with_shard(server, index, run))
+      std::this_thread::sleep_for(std::chrono::microseconds(20));
+    return is_in_force;
   }
   // The same for a write. It does not run either if the role has ended, or while writes are paused.
   template <typename F>

@@ -265,7 +265,8 @@ bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
   Server& server = context_.server;
   while (!context_.stops.load()) {
     tier::Room room = tier::Room::kNo;
-    run_with_all_shards(server, [&] { room = keep_while_room(loads); }).wait();
+    const auto keep = [&](Effects* effects) { room = keep_while_room(loads, effects); };
+    post_with_all_shards(server, keep).wait();
     if (room != tier::Room::kSoon) return room == tier::Room::kYes;
     server.tier->writer.await_room();
   }
@@ -273,14 +274,12 @@ bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
 }
 
 // Takes the rows off the front of `left`. It runs on a loop, since admission reads the options.
-tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left) {
+tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left, Effects* effects) {
   Server& server = context_.server;
   const MapNumber map = server.maps.in_force().find(context_.store.name);
   if (server.stores.of(map) != &context_.store || server.replication.is_replica.load())
     return tier::Room::kNo;
-  Effects effects;
-  effects.begin(server.change_listeners, server.shards.all());
-  Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects.if_begun());
+  Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects);
   tier::Room room = tier::Room::kYes;
   for (; !left.empty() && room == tier::Room::kYes; left = left.subspan(1)) {
     const FetchPointer& load = left.front();
@@ -302,7 +301,6 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left) {
     shard.fetches.note_use(load);
     shard.publish_memory();
   }
-  effects.finish();
   return room;
 }
 

@@ -49,7 +49,7 @@ class StoreLoader {
   bool fill_page(StoreLink& link, Fill& fill);
   std::vector<FetchPointer> begin_loads(std::span<const std::string> keys);
   bool keep_rows(std::span<const FetchPointer> loads);
-  tier::Room keep_while_room(std::span<const FetchPointer>& left);
+  tier::Room keep_while_room(std::span<const FetchPointer>& left, Effects* effects);
 
   StoreContext& context_;
   std::atomic<bool> is_filling_{false};

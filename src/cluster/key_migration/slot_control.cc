@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster/key_migration/key_migrator.h"
 #include "executor/key_serving.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
 #include "executor/stats/slot_usage.h"
 #include "executor/stores/outbox_records.h"
@@ -66,20 +67,6 @@ void end_shard_channels(Server& server) {
     });
   }
 }
-
-class RedirectWaiting final : public ShardJob {
- public:
-  RedirectWaiting(Server& server, Shard& shard) : server_(server), shard_(shard) {}
-  void deliver() override { shard_.lock.push(this, *server_.loops[0]); }
-  void run_locked(ShardLock&, Mailbox&) override {
-    redirect_waiting(server_, shard_);
-    delete this;
-  }
-
- private:
-  Server& server_;
-  Shard& shard_;
-};
 
 // Replies that wait for the lease will never leave.
 void count_lease_loss(Server& server) {
@@ -143,7 +130,8 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   if (!is_down) cluster.is_down.store(false);
   if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
   if (!goes_down) return;
-  for (Shard* shard : server.shards) server.loops[0]->post(new RedirectWaiting(server, *shard));
+  for (size_t i = 0; i < server.shards.size(); i++)
+    post_with_shard(server, i, [&server, i] { redirect_waiting(server, *server.shards[i]); });
 }
 
 bool awaits_stores(const Server& server) {

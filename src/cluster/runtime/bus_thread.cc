@@ -147,12 +147,9 @@ void BusThread::nudge() {
 // The job runs on a loop that holds all shards. Jobs run in the order of their posting (I3).
 void BusThread::post_job(std::function<void(Effects*)> job) {
   jobs_.fetch_add(1);
-  run_with_all_shards(server_, [this, job = std::move(job)] {
-    Effects effects;
-    effects.begin(server_.change_listeners, server_.shards.all());
-    job(effects.if_begun());
-    effects.finish();
-    for (Shard* shard : server_.shards) shard->publish_all_memory();
+  post_with_all_shards(server_, [this, job = std::move(job)](ShardGuard& guard) {
+    job(guard.effects());
+    guard.finish();
     jobs_.fetch_sub(1);
   });
 }

@@ -34,13 +34,12 @@ void drop_all_keys(Server& server, Effects* effects) {
 void drop_group_data(Server& server, Effects* outer) {
   if (!has_group_data(server)) return;
   log::info("cluster", "This node is no longer in its group, so it drops the group's data");
-  Effects effects;
-  effects.begin(server.change_listeners, server.shards.all());
-  drop_all_keys(server, effects.if_begun());
+  ShardGuard guard(server, server.shards.all(), {.keeps_time = true});
+  drop_all_keys(server, guard.effects());
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
-    if (kind->traits.belongs_to_group) kind->clear(effects.if_begun());
+    if (kind->traits.belongs_to_group) kind->clear(guard.effects());
   }
-  effects.finish();
+  guard.finish();
   server.search->follow();
   if (outer != nullptr) {
     for (Shard* shard : outer->shards()) shard->keyspace.set_recorder(outer);

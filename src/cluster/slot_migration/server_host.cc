@@ -117,13 +117,7 @@ bool ServerHost::write_slice(uint64_t role_epoch, const MigrationLink& link, con
 
 void ServerHost::with_shards(std::span<Shard* const> shards, const Job& job) {
   held_ = shards;
-  run_with_shards(server_, shards, [&] {
-    Effects effects;
-    effects.begin(server_.change_listeners, shards);
-    run_locked(effects.if_begun(), job);
-    effects.finish();
-    for (Shard* shard : shards) shard->publish_all_memory();
-  }).wait();
+  post_with_shards(server_, shards, [&](Effects* effects) { run_locked(effects, job); }).wait();
   held_ = {};
 }
 

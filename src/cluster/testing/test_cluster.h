@@ -4,6 +4,7 @@
 
 #include "cluster/key_migration/key_migrator.h"
 #include "cluster/key_migration/slot_control.h"
+#include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/testing/test_executor.h"
 #include "server_state/testing/test_fixed_cluster.h"
@@ -31,12 +32,13 @@ struct ClusterHarness : Harness {
 
   void set_slot(Bytes tag, SlotState state, bool drops_keys = false) {
     const auto slot = static_cast<uint16_t>(key_slot(tag));
-    const ShardGuard guard(server, server.shards.all(), &mailbox);
-    REQUIRE(guard.locked());
-    cluster.shown->owners[slot] = is_owned(state) ? 0 : 1;
-    cluster.shown->open_slots = {{slot, state == SlotState::kImporting, 1}};
-    const SlotChange change{slot, state, drops_keys};
-    change_slots(server, {&change, 1}, nullptr);
+    const auto set = [&] {
+      cluster.shown->owners[slot] = is_owned(state) ? 0 : 1;
+      cluster.shown->open_slots = {{slot, state == SlotState::kImporting, 1}};
+      const SlotChange change{slot, state, drops_keys};
+      change_slots(server, {&change, 1}, nullptr);
+    };
+    REQUIRE(try_with_shards(server, server.shards.all(), set, between_commands(mailbox)));
   }
   std::string ask(const std::string& lines) { return run(*client, lines + "\n"); }
   std::string turn() {  // what is written without a new request

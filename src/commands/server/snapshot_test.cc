@@ -54,6 +54,7 @@ struct Master {
   template <typename F>
   void hold(const F& f) {
     lock_shards(server.server, server.server.shards.all());
+    advance_clocks(server.server.shards.all());
     f();
     unlock_shards(server.server, server.server.shards.all());
   }

@@ -12,7 +12,6 @@
 #include "executor/eviction/background_eviction.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
-#include "executor/locks/shard_locking.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
 
@@ -46,33 +45,13 @@ NextSlice poll_clients(const ShardSlice& slice) {
   return slice.shard.waits.any_polled() ? NextSlice::kSoon : NextSlice::kIdle;
 }
 
-// A slice of expiry and eviction, by the shard's holder. It keeps the order of locks/shard_guard.h.
-class QueuedUpkeep final : public ShardJob {
- public:
-  QueuedUpkeep(Server& server, Shard& shard, std::shared_ptr<int> witness)
-      : server_(server), shard_(&shard), witness_(std::move(witness)) {}
-  void run_locked(ShardLock&, Mailbox&) override {
-    if (server_.lifecycle.phase() == Phase::kServing) tend({&shard_, 1});
-    delete this;
-  }
-
- private:
-  void tend(std::span<Shard* const> held) {
-    advance_clocks(held);
-    Effects effects;
-    effects.begin(server_.change_listeners, held);
-    shard_->keyspace.upkeep().remove_expired_keys(kSliceUs);
-    evict_from_held(server_, *shard_, kSliceUs);
-    poll_waiting(server_, *shard_);
-    serve_waiting(server_, held, effects.if_begun());
-    effects.finish();
-    shard_->publish_all_memory();
-  }
-
-  Server& server_;
-  Shard* const shard_;
-  const std::shared_ptr<int> witness_;
-};
+// A slice of expiry and eviction, which the holder of a busy shard runs.
+void tend_busy_shard(Server& server, Shard& shard) {
+  if (server.lifecycle.phase() != Phase::kServing) return;
+  shard.keyspace.upkeep().remove_expired_keys(kSliceUs);
+  evict_from_held(server, shard, kSliceUs);
+  poll_waiting(server, shard);
+}
 
 // A slice of what this loop's clients sent and were owed. True: more is left.
 bool free_discarded() {
@@ -164,14 +143,17 @@ NextSlice BackgroundWork::visit_chosen() {
 }
 
 NextSlice BackgroundWork::visit(ScheduledShard& scheduled, int64_t slice_us) {
-  Shard& shard = *scheduled.shard;
-  ShardGuard guard(server_, {&scheduled.shard, 1}, &loop_);
-  if (!guard.locked()) {
+  NextSlice next = NextSlice::kSoon;
+  const auto run = [&](Effects* effects) { next = run_tasks(scheduled, effects, slice_us); };
+  if (!try_with_shards(server_, {&scheduled.shard, 1}, run, between_commands(loop_)))
     note_busy(scheduled);
-    return NextSlice::kSoon;
-  }
+  return next;
+}
+
+NextSlice BackgroundWork::run_tasks(ScheduledShard& scheduled, Effects* effects, int64_t slice_us) {
+  Shard& shard = *scheduled.shard;
   scheduled.busy_since_ms = 0;
-  const ShardSlice slice{server_, shard, guard.effects(), monotonic_clock_us() + slice_us};
+  const ShardSlice slice{server_, shard, effects, monotonic_clock_us() + slice_us};
   NextSlice next = overdue_if(shard.keyspace.upkeep().run(slice_us));
   if (!scheduled.only_expires) {
     for (const ShardCron& task : tasks_) next = std::min(next, task(slice));
@@ -185,8 +167,8 @@ NextSlice BackgroundWork::visit(ScheduledShard& scheduled, int64_t slice_us) {
 void BackgroundWork::defragment() {
   for (auto at = defragmenting_.begin(); at != defragmenting_.end() && defrag_.has_time();) {
     ScheduledShard& scheduled = **at;
-    const ShardGuard guard(server_, {&scheduled.shard, 1}, &loop_);
-    if (guard.locked()) scheduled.is_defragmenting = defrag_.run(scheduled.shard->keyspace);
+    const auto run = [&] { scheduled.is_defragmenting = defrag_.run(scheduled.shard->keyspace); };
+    try_with_shards(server_, {&scheduled.shard, 1}, run, between_commands(loop_));
     at = scheduled.is_defragmenting ? std::next(at) : defragmenting_.erase(at);
   }
 }
@@ -213,7 +195,10 @@ void BackgroundWork::tend_in_queues() {
     starved_.pop_back();
     const auto witness = std::make_shared<int>();
     scheduled.queued = witness;
-    scheduled.shard->lock.push(new QueuedUpkeep(server_, *scheduled.shard, witness), loop_);
+    const auto tend = [&server = server_, shard = scheduled.shard, witness] {
+      tend_busy_shard(server, *shard);
+    };
+    post_with_shard(server_, scheduled.shard->lock.id(), tend, between_commands(loop_));
   }
   starved_.clear();
 }

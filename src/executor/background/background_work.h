@@ -36,6 +36,7 @@ class BackgroundWork {
   void choose_shards(int64_t now_ms);
   NextSlice visit_chosen();
   NextSlice visit(ScheduledShard& scheduled, int64_t slice_us);
+  NextSlice run_tasks(ScheduledShard& scheduled, Effects* effects, int64_t slice_us);
   void note_busy(ScheduledShard& scheduled);
   void tend_in_queues();
   void defragment();

@@ -16,15 +16,16 @@ namespace {
 constexpr int kKeys = 5000;
 
 void put_keys(Server& server, const std::string& prefix, int count) {
-  const ShardGuard guard(server, server.shards.all(), nullptr);
-  REQUIRE(guard.locked());
-  for (int i = 0; i < count; i++) {
-    const std::string name = prefix + std::to_string(i);
-    const Key key(name);
-    Keyspace& home = server.shards.of(key.position).keyspace;
-    REQUIRE(home.put(0, key, home.edit(0, key), string_value("v"), kNoExpiry, Event::kSet) ==
-            WriteResult::kOk);
-  }
+  const auto put = [&] {
+    for (int i = 0; i < count; i++) {
+      const std::string name = prefix + std::to_string(i);
+      const Key key(name);
+      Keyspace& home = server.shards.of(key.position).keyspace;
+      REQUIRE(home.put(0, key, home.edit(0, key), string_value("v"), kNoExpiry, Event::kSet) ==
+              WriteResult::kOk);
+    }
+  };
+  REQUIRE(try_with_shards(server, server.shards.all(), put));
 }
 
 TEST_CASE("background work: one task builds an index of all shards, while keys come") {
@@ -100,13 +101,16 @@ struct IdleHarness : Harness {
       if (wait_ms >= period_ms_of(NextSlice::kSoon)) return wait_ms;
     }
   }
-  void hold_all() { const ShardGuard guard(server, server.shards.all(), nullptr); }
+  void hold_all() {
+    try_with_shards(server, server.shards.all(), [] {});
+  }
   void put(int64_t ttl_ms) {
-    const ShardGuard guard(server, {&home, 1}, nullptr);
-    const Key key(Bytes("key"));
-    Keyspace& keys = home->keyspace;
-    REQUIRE(keys.put(0, key, keys.edit(0, key), string_value("v"), keys.now_ms() + ttl_ms,
-                     Event::kSet) == WriteResult::kOk);
+    with_shard(server, home->lock.id(), [&] {
+      const Key key(Bytes("key"));
+      Keyspace& keys = home->keyspace;
+      REQUIRE(keys.put(0, key, keys.edit(0, key), string_value("v"), keys.now_ms() + ttl_ms,
+                       Event::kSet) == WriteResult::kOk);
+    });
   }
 
   BackgroundWork work{server, 0, mailbox};
@@ -226,11 +230,11 @@ TEST_CASE("background work: while all shards are held for long, only some get a 
     return std::ranges::count_if(h.server.shards,
                                  [](const Shard* shard) { return shard->lock.has_queued_work(); });
   };
-  const ShardGuard guard(h.server, h.server.shards.all(), &h.mailbox);
-  REQUIRE(guard.locked());
+  REQUIRE(try_lock_shards(h.server, h.server.shards.all()));
   while (with_job() < 64) h.work.on_timer(h.now_ms += 1000);
   for (int i = 0; i < 10; i++) h.work.on_timer(h.now_ms += 1000);
   CHECK(with_job() == 64);
+  unlock_shards(h.server, h.server.shards.all(), &h.mailbox);
 }
 
 }  // namespace

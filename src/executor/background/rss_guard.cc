@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "executor/eviction/eviction.h"
+#include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/upkeep.h"
@@ -60,8 +61,9 @@ void RssGuard::empty_spans(size_t gaps_kept, size_t slices) {
   const DefragLimits limits{.on = server_.options.current().activedefrag,
                             .ignore_bytes = std::max(gaps_kept / count, kFrameBytes)};
   for (size_t passed = 0; passed < count && slices > 0;) {
-    const ShardGuard guard(server_, server_.shards.all().subspan(next_shard_, 1), &loop_);
-    if (guard.locked() && empty_spans_of(server_.shards[next_shard_]->keyspace, limits)) {
+    bool more = false;
+    const auto run = [&] { more = empty_spans_of(server_.shards[next_shard_]->keyspace, limits); };
+    if (try_with_shard(server_, next_shard_, run, between_commands(loop_)) && more) {
       slices--;
     } else {
       next_shard_ = (next_shard_ + 1) % count;

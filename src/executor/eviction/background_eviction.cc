@@ -5,6 +5,7 @@
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction_round.h"
 #include "executor/eviction/map_eviction_round.h"
+#include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "tier/tier.h"
 
@@ -72,10 +73,8 @@ bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   if (!server.lifecycle.has_data()) server.budget.mark();
   const bool may_free_more =
       free_at_maxmemory(server, budget_us, [&](Shard& shard, const auto& work) {
-        Shard* const shards[] = {&shard};
-        const ShardGuard guard(server, shards, &me);
-        if (guard.locked()) work(shard);
-        return guard.locked();
+        const auto run = [&] { work(shard); };
+        return try_with_shard(server, shard.lock.id(), run, between_commands(me));
       });
   if (may_free_more && server.tier != nullptr && server.pauses.has(PauseReason::kEvictionBehind) &&
       server.tier->writer.room() == tier::Room::kSoon)
@@ -96,11 +95,12 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   }
   const MapTablePointer table = server.maps.table();
   const auto with_lock = [&](Shard& shard, const auto& work) {
-    Shard* const shards[] = {&shard};
-    const ShardGuard guard(server, shards, &me);
-    const bool is_current = guard.locked() && &server.maps.in_force() == table.get();
-    if (is_current) work(shard);
-    return is_current;
+    bool is_current = false;
+    const auto run = [&] {
+      is_current = &server.maps.in_force() == table.get();
+      if (is_current) work(shard);
+    };
+    return try_with_shard(server, shard.lock.id(), run, between_commands(me)) && is_current;
   };
   // Two loops would evict too much. So each map has one, unless writers wait for its demotion.
   const bool writers_wait = server.pauses.has(PauseReason::kMapBehind);

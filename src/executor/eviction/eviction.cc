@@ -38,7 +38,7 @@ bool evict_for(const Request& request, const ShardsOfRequest& held, Server& serv
     round.evict_from(*fullest);
   if (!round.done()) {
     round.visit_fullest_first([&](Shard& shard) {
-      return evict_in_shard(shard, held, server, [&](Shard&) { round.evict_from(shard); });
+      return held.try_with(shard, [&](Shard&) { round.evict_from(shard); });
     });
   }
   // Other threads may have taken at once what was given.
@@ -52,9 +52,7 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Shard* writt
     return evicts_at_maxmemory(server) && evict_for(request, held, server);
   };
   if (server.maps.tiered() == 0) return evict();
-  const auto with_lock = [&](Shard& shard, const auto& work) {
-    return evict_in_shard(shard, held, server, work);
-  };
+  const auto with_lock = [&](Shard& shard, const auto& work) { return held.try_with(shard, work); };
   return DemotionRound(server, eviction_budget_us(server.options.current()))
       .run(written, with_lock, std::cref(evict));
 }

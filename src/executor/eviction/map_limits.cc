@@ -110,11 +110,9 @@ bool evict_for_map(const AdmissionRequest& attempt, const MapTable& table, MapNu
                          eviction_budget_us(attempt.server.options.current()), named.positions());
   const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
   const auto evict = [&](Shard& shard) { round.evict_from(shard); };
-  if (written != nullptr && round.has_its_share(*written))
-    evict_in_shard(*written, held, attempt.server, evict);
-  return round.done() || round.run([&](Shard& shard, const auto& work) {
-    return evict_in_shard(shard, held, attempt.server, work);
-  });
+  if (written != nullptr && round.has_its_share(*written)) held.try_with(*written, evict);
+  return round.done() ||
+         round.run([&](Shard& shard, const auto& work) { return held.try_with(shard, work); });
 }
 
 // False: nothing can be freed. Inside a script, keys are evicted only later.
@@ -127,9 +125,7 @@ bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, Ma
   };
   if (!table[map].is_tiered) return evict();
   const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
-  const auto with_lock = [&](Shard& shard, const auto& work) {
-    return evict_in_shard(shard, held, attempt.server, work);
-  };
+  const auto with_lock = [&](Shard& shard, const auto& work) { return held.try_with(shard, work); };
   // Only a slow disk holds a map's writers, so a request gets time to free as much as it brings.
   const int64_t budget_us = eviction_budget_us(attempt.server.options.current()) +
                             static_cast<int64_t>(demand.bytes / 16);

@@ -6,10 +6,9 @@
 #include <span>
 #include <vector>
 
-#include "command_api/changes/effects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/home_loop.h"
-#include "executor/locks/shard_locking.h"
+#include "executor/locks/shard_guard.h"
 
 namespace cobnut {
 
@@ -43,7 +42,7 @@ class NamedKeys {
 // while a batch is still gathered. The shards of that batch count as busy, and EXEC evicts there.
 class ShardsOfRequest {
  public:
-  ShardsOfRequest(const Request& request, const Keys* keys, const Server& server)
+  ShardsOfRequest(const Request& request, const Keys* keys, Server& server)
       : request_(request),
         keys_(keys),
         several_(keys != nullptr && request.spec->route > Route::kAll ? keys->held() : nullptr),
@@ -68,6 +67,12 @@ class ShardsOfRequest {
     if (batch_ == nullptr) return;
     for (const uint32_t index : batch_->indexes()) f(*server_.shards[index]);
   }
+  // Calls f(shard), and locks the shard for that unless it is one of these. False: it is busy.
+  template <typename F>
+  bool try_with(Shard& shard, const F& f) const {
+    if (has(shard)) return f(shard), true;
+    return try_with_shard(server_, shard.lock.id(), [&] { f(shard); });
+  }
 
  private:
   Shard* shard_of(size_t i) const {
@@ -77,24 +82,9 @@ class ShardsOfRequest {
   const Request& request_;
   const Keys* keys_;
   const ShardSet* several_;  // of EXEC and scripts
-  const Server& server_;
+  Server& server_;
   const BatchLocks* batch_ = nullptr;  // of the request's loop
 };
-
-// Calls evict(shard), and locks the shard for that if the request does not hold it. False: the
-// shard is busy.
-template <typename F>
-bool evict_in_shard(Shard& shard, const ShardsOfRequest& held, Server& server, const F& evict) {
-  if (held.has(shard)) return evict(shard), true;
-  Shard* const shards[] = {&shard};
-  if (!try_lock_shards(server, shards)) return false;
-  Effects effects;
-  effects.begin(server.change_listeners, shards);
-  evict(shard);
-  effects.finish();
-  unlock_shards(server, shards);
-  return true;
-}
 
 inline size_t arg_bytes(const Args& args) {
   size_t bytes = 0;

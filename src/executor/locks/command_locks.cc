@@ -5,7 +5,7 @@
 
 #include "base/fiber.h"
 #include "executor/admission/request_keys.h"
-#include "executor/locks/shard_locking.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/waits/key_waits.h"
 #include "keyspace/upkeep.h"
 #include "shard/late_lock.h"

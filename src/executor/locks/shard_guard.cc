@@ -1,100 +1,132 @@
 #include "executor/locks/shard_guard.h"
 
-#include <atomic>
+#include <algorithm>
+#include <chrono>
 #include <memory>
-#include <utility>
+#include <thread>
 
-#include "executor/key_serving.h"
+#include "base/clock.h"
 #include "shard/late_lock.h"
+#include "shard/ordered_lock.h"
 
 namespace cobnut {
-namespace {
 
-// A place in the queue of a shard, for a thread that is no loop. Only a loop can take that place.
-struct PlaceInQueue {
-  std::atomic<bool> is_decided{false};  // by the loop that takes it, or the thread that gives up
-  std::atomic<LateLock*> entry{nullptr};
+// ---- the duties
 
-  bool take_shard() const { return entry.load() != nullptr && entry.load()->take(); }
-  // REQUIRES: the caller has locked the shard in another way.
-  void give_up() {
-    if (!is_decided.exchange(true)) return;
-    while (entry.load() == nullptr) std::this_thread::yield();
-    ASSERT(entry.load()->give_up());
-  }
-};
-
-// A shard whose queue never ends is never free, so the thread joins that queue after a while. It
-// also keeps trying by itself, because the loop may be busy or stop.
-void await_shard(Server& server, size_t index) {
-  constexpr std::chrono::microseconds kBusyPause{20};
-  constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
-  const std::span<Shard* const> one = server.shards.all().subspan(index, 1);
-  ShardLock& lock = one[0]->lock;
-  std::shared_ptr<PlaceInQueue> place;
-  for (uint64_t pauses = 0; !try_lock_shards(server, one); pauses++) {
-    if (place != nullptr && place->take_shard()) {
-      advance_clocks(one);
-      return;
-    }
-    if (place == nullptr && pauses >= kPausesBeforeQueue && lock.has_queued_work()) {
-      place = std::make_shared<PlaceInQueue>();
-      Mailbox& loop = *server.loops[index % server.loops.size()];
-      loop.post_call([&server, &lock, &loop, place] {
-        if (server.lifecycle.phase() == Phase::kServing && !place->is_decided.exchange(true))
-          place->entry.store(LateLock::ask(lock, loop));
-      });
-    }
-    std::this_thread::sleep_for(kBusyPause);
-  }
-  if (place != nullptr) place->give_up();
-}
-
-}  // namespace
-
-ShardGuard::ShardGuard(Server& server, size_t index)
-    : server_(server),
-      shards_(server.shards.all().subspan(index, 1)),
-      loop_(nullptr),
-      locked_(true) {
-  await_shard(server, index);
-  effects_.begin(server_.change_listeners, shards_);
-}
-
-ShardGuard::ShardGuard(Server& server, std::span<Shard* const> shards, Mailbox* loop)
-    : server_(server), shards_(shards), loop_(loop), locked_(try_lock_shards(server, shards)) {
-  if (locked_) effects_.begin(server_.change_listeners, shards_);
+ShardGuard::ShardGuard(Server& server, std::span<Shard* const> shards, const GuardOptions& options)
+    : server_(server), shards_(shards), options_(options) {
+  if (!options.keeps_time) advance_clocks(shards);
+  effects_.begin(server.change_listeners, shards);
 }
 
 ShardGuard::~ShardGuard() {
-  if (!locked_) return;
-  if (loop_ != nullptr) serve_waiting(server_, shards_, effects_.if_begun());
-  effects_.finish();
-  if (loop_ == nullptr) {
-    unlock_shards(server_, shards_);
-    return;
-  }
-  for (Shard* shard : shards_) {
-    shard->publish_all_memory();
-    shard->unlock(*loop_);
-  }
+  if (!is_finished_) finish();
 }
 
-// ---- several shards, on a loop
+AwaitedPositions ShardGuard::finish() {
+  ASSERT(!is_finished_);
+  is_finished_ = true;
+  if (options_.serve != nullptr && std::ranges::any_of(shards_, &Shard::has_waiters))
+    options_.serve(server_, shards_, effects());
+  const AwaitedPositions needs = effects_.finish();
+  for (Shard* shard : shards_)
+    options_.keeps_slack ? shard->publish_memory() : shard->publish_all_memory();
+  return needs;
+}
+
+int64_t advance_clocks(std::span<Shard* const> shards) {
+  int64_t clock_ms = monotonic_clock_ms();
+  for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
+  const Timestamp now = timestamp_at(clock_ms);
+  for (Shard* shard : shards) shard->keyspace.set_time(now);
+  return now.unix_ms;
+}
+
+void publish_all_memory(std::span<Shard* const> shards) {
+  for (Shard* shard : shards) shard->publish_all_memory();
+}
+
+// ---- try
+
+static Mailbox& helper_loop_of(const Server& server, const ShardLock& lock) {
+  return *server.loops[lock.id() % server.loops.size()];
+}
+
+bool try_lock_shards(const Server& server, std::span<Shard* const> shards) {
+  const bool may_wait = shards.size() == 1 && LockCount::of_this_thread() == 0;
+  for (size_t i = 0; i < shards.size(); i++) {
+    if (may_wait ? lock_after_readers(shards[i]->lock) : shards[i]->lock.try_lock()) continue;
+    unlock_shards(server, shards.first(i));
+    return false;
+  }
+  return true;
+}
+
+void unlock_shards(const Server& server, std::span<Shard* const> shards, Mailbox* loop) {
+  for (Shard* shard : shards)
+    loop ? shard->unlock(*loop) : shard->lock.unlock_to(helper_loop_of(server, shard->lock));
+}
+
+// ---- wait
 
 namespace {
 
-class LockedShardsJob final : public MultiShardJob {
+// A place in the queue of a shard, for a thread that is no loop. Only a loop can take that place.
+class PlaceInQueue {
  public:
-  LockedShardsJob(Server& server, std::span<Shard* const> shards, std::function<void()> f)
-      : server_(server), shards_(shards), f_(std::move(f)) {
+  static std::shared_ptr<PlaceInQueue> request(Server& server, ShardLock& lock) {
+    auto place = std::make_shared<PlaceInQueue>();
+    Mailbox& loop = helper_loop_of(server, lock);
+    loop.post_call([&server, &lock, &loop, place] {
+      if (server.lifecycle.phase() == Phase::kServing && !place->is_decided_.exchange(true))
+        place->job_.store(LateLock::ask(lock, loop));
+    });
+    return place;
+  }
+
+  bool take_shard() const { return job_.load() != nullptr && job_.load()->take(); }
+  // False: its turn has come, so take_shard() succeeds now.
+  bool give_up() {
+    if (!is_decided_.exchange(true)) return true;
+    while (job_.load() == nullptr) std::this_thread::yield();
+    return job_.load()->give_up();
+  }
+
+ private:
+  std::atomic<bool> is_decided_{false};  // by the loop that takes it, or the thread that gives up
+  std::atomic<LateLock*> job_{nullptr};
+};
+
+}  // namespace
+
+// A shard whose queue never ends is never free, so the thread joins that queue after a while. It
+// also keeps trying by itself, because the loop may be busy or stop.
+void lock_shards(Server& server, std::span<Shard* const> shards) {
+  constexpr std::chrono::microseconds kBusyPause{20};
+  constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
+  ShardLock& first = shards[0]->lock;
+  std::shared_ptr<PlaceInQueue> place;
+  for (uint64_t pauses = 0; !try_lock_shards(server, shards); pauses++) {
+    if (place != nullptr && place->take_shard()) return;
+    const bool may_queue = place == nullptr && shards.size() == 1 && pauses >= kPausesBeforeQueue;
+    if (may_queue && first.has_queued_work()) place = PlaceInQueue::request(server, first);
+    shards.size() == 1 ? std::this_thread::sleep_for(kBusyPause) : std::this_thread::yield();
+  }
+  if (place != nullptr) ASSERT(place->give_up());
+}
+
+// ---- post
+
+namespace {
+
+class PostedFunction final : public MultiShardJob {
+ public:
+  PostedFunction(Mailbox& loop, std::span<Shard* const> shards, std::function<void()> f)
+      : loop_(loop), f_(std::move(f)) {
     for (Shard* shard : shards) locks.push_back(&shard->lock);
   }
-  void deliver() override { submit(this, *server_.loops[0]); }
-  void execute(Mailbox&) override {
-    advance_clocks(shards_);
-    f_();
-  }
+  void deliver() override { submit(this, loop_); }
+  void execute(Mailbox&) override { f_(); }
   void finished(Mailbox&) override {
     ended_.set_value();
     delete this;
@@ -102,23 +134,20 @@ class LockedShardsJob final : public MultiShardJob {
   std::future<void> end() { return ended_.get_future(); }
 
  private:
-  Server& server_;
-  const std::span<Shard* const> shards_;
+  Mailbox& loop_;
   const std::function<void()> f_;
   std::promise<void> ended_;
 };
 
 }  // namespace
 
-std::future<void> run_with_all_shards(Server& server, std::function<void()> f) {
-  return run_with_shards(server, server.shards.all(), std::move(f));
-}
-
-std::future<void> run_with_shards(Server& server, std::span<Shard* const> shards,
-                                  std::function<void()> f) {
-  auto* const job = new LockedShardsJob(server, shards, std::move(f));
+// One loop submits them all, so they keep their order.
+std::future<void> post_locked(Server& server, std::span<Shard* const> shards,
+                              std::function<void()> f) {
+  Mailbox& loop = *server.loops[0];
+  auto* const job = new PostedFunction(loop, shards, std::move(f));
   std::future<void> end = job->end();
-  server.loops[0]->post(job);
+  loop.post(job);
   return end;
 }
 

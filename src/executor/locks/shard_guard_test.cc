@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "command_api/changes/change_listeners.h"
+#include "executor/key_serving.h"
 #include "executor/testing/test_executor.h"
 
 namespace cobnut::testing {
@@ -17,7 +18,7 @@ struct Reader final : ChangeListener {
   std::string text;
 };
 
-TEST_CASE("held shards: a key that expires as it is looked up is recorded") {
+TEST_CASE("shard guard: a key that expires as it is looked up is recorded") {
   Harness h;
   const Key a("a");
   const size_t index = h.server.shards.index_of(a.position);
@@ -44,7 +45,7 @@ struct EndlessJob final : ShardJob {
   std::atomic<bool> ends{false};
 };
 
-TEST_CASE("held shards: a thread that is no loop gets a shard whose queue never ends") {
+TEST_CASE("shard guard: a thread that is no loop gets a shard whose queue never ends") {
   Harness h;
   ShardLock& lock = h.server.shards[0]->lock;
   EndlessJob job;
@@ -62,21 +63,17 @@ TEST_CASE("held shards: a thread that is no loop gets a shard whose queue never 
   CHECK(lock.word() == 0);
 }
 
-TEST_CASE("held shards: all of them or none") {
+TEST_CASE("shard guard: all of them or none") {
   Harness h;
   Shard* const shards[] = {h.server.shards[0], h.server.shards[1]};
   {
     Intruder intruder(*shards[1]);
-    const ShardGuard guard(h.server, shards, nullptr);
-    CHECK(!guard.locked());
+    CHECK(!try_with_shards(h.server, shards, [] { FAIL("a shard is busy"); }));
     CHECK(!shards[0]->lock.held());
     intruder.unlock();
   }
-  {
-    const ShardGuard guard(h.server, shards, &h.mailbox);
-    CHECK(guard.locked());
-    CHECK(shards[0]->keyspace.now_ms() == shards[1]->keyspace.now_ms());
-  }
+  const auto compare = [&] { CHECK(shards[0]->keyspace.now_ms() == shards[1]->keyspace.now_ms()); };
+  CHECK(try_with_shards(h.server, shards, compare, between_commands(h.mailbox)));
   CHECK(!shards[0]->lock.held());
 }
 

@@ -7,7 +7,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/key_serving.h"
-#include "executor/locks/shard_locking.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
 #include "keyspace/cold/materialized_entry.h"

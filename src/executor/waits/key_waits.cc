@@ -126,27 +126,6 @@ std::vector<uint32_t> missing_shards(const Server& server, const Request& reques
 
 // ---- the end of a wait
 
-namespace {
-
-class ForgetKeys final : public ShardJob {
- public:
-  ForgetKeys(Shard& shard, std::shared_ptr<KeyWait> wait, std::vector<size_t> keys)
-      : shard_(shard), wait_(std::move(wait)), keys_(std::move(keys)) {}
-  void run_locked(ShardLock&, Mailbox&) override {
-    for (const size_t key : keys_)
-      shard_.waits.remove(wait_->client.db, wait_->owned_args.args().key(key),
-                          {wait_->number, key});
-    delete this;
-  }
-
- private:
-  Shard& shard_;
-  std::shared_ptr<KeyWait> wait_;
-  std::vector<size_t> keys_;
-};
-
-}  // namespace
-
 void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, Mailbox& mailbox) {
   std::vector<std::pair<Shard*, size_t>> places;
   places.reserve(wait->sources);
@@ -158,7 +137,11 @@ void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, Mailbox& 
     for (; end < places.size() && places[end].first == places[begin].first; end++)
       keys.push_back(places[end].second);
     Shard& shard = *places[begin].first;
-    shard.lock.push(new ForgetKeys(shard, wait, std::move(keys)), mailbox);
+    auto remove = [&shard, wait, keys = std::move(keys)] {
+      for (const size_t key : keys)
+        shard.waits.remove(wait->client.db, wait->owned_args.args().key(key), {wait->number, key});
+    };
+    shard.lock.push_call(std::move(remove), mailbox);
   }
 }
 

@@ -318,6 +318,7 @@ class ShardsAtImport {
     for (Shard* shard : server_.shards) {
       shard->keyspace.upkeep().set_active_expire(true);
       shard->advance_clock(monotonic_clock_ms());
+      shard->publish_all_memory();
     }
     unlock_shards(server_, server_.shards.all());
   }

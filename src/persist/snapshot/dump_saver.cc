@@ -108,17 +108,22 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
   SaveState& saving = server_.saving;
   const int64_t began_ms = monotonic_clock_ms();
   saving.loading_began_s.store(now_s());
-  lock_shards(server_, server_.shards.all());
+  const std::span<Shard* const> shards = server_.shards.all();
+  lock_shards(server_, shards);
+  advance_clocks(shards);
   const auto progress = [&](size_t bytes) {
     saving.loaded_bytes.store(bytes);
     if (server_.compression.needs_recompression()) return;  // a loop would evict
-    unlock_shards(server_, server_.shards.all());           // loops free what they replace
-    lock_shards(server_, server_.shards.all());
+    publish_all_memory(shards);
+    unlock_shards(server_, shards);  // loops free what they replace
+    lock_shards(server_, shards);
+    advance_clocks(shards);
   };
   rdb::Origin origin;
   auto loaded = load_dump(server_, path, {.progress = progress, .origin = &origin});
   set_aside_at_start(server_, true);
-  unlock_shards(server_, server_.shards.all());
+  publish_all_memory(shards);
+  unlock_shards(server_, shards);
   if (!loaded.ok()) {
     return Error{loaded.error() +
                  "; to start without it, move the file away, or name another dbfilename"};

@@ -158,8 +158,10 @@ Status SnapshotWriter::write_kept_stubs(Target& to) {
 
 Status SnapshotWriter::leave_out(const ColdKey& key, tier::Fault fault) {
   const Entry& stub = key.stub.entry();
-  const ShardGuard guard(server_, server_.shards.index_of(key_position(stub.key())));
-  return evict_unreadable(server_, key.db, stub, fault);
+  Status evicted = Ok{};
+  with_shard(server_, server_.shards.index_of(key_position(stub.key())),
+             [&] { evicted = evict_unreadable(server_, key.db, stub, fault); });
+  return evicted;
 }
 
 // Waits for each key that the file has got since `keys_before`. It does so in short steps, since

@@ -102,6 +102,7 @@ bool Applier::try_slice_here() {
     const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);
     apply_slice();
   }
+  publish_all_memory(shards);
   unlock_shards(server_, shards);
   return nobody_waits;
 }
@@ -173,19 +174,15 @@ void Applier::apply_slice() {
   if (plan_.scope() != ShardScope::kAll && std::ranges::any_of(shards, has_moving_waiter))
     return plan_.widen(next_);
   replay_.set_speaks_valkey(speaks_valkey());
-  advance_clocks(shards);
-  Effects effects;
-  effects.begin(server_.change_listeners, shards);
-  effects.set_ignores_expiry();
-  run_slice(effects.if_begun());
-  if (effects.if_begun() != nullptr && !history_.empty() && !is_torn_)
-    effects.write_checkpoint({history_, offset(), static_cast<uint16_t>(db_)});
-  advance_clocks(shards);
-  if (std::ranges::any_of(shards, &Shard::has_waiters))
-    serve_waiting(server_, shards, effects.if_begun());
-  effects.finish();
   const bool is_plain = plan_.scope() == ShardScope::kPlain && tier_ == nullptr;
-  for (Shard* shard : shards) is_plain ? shard->publish_memory() : shard->publish_all_memory();
+  ShardGuard guard(server_, shards, {.serve = serve_waiting, .keeps_slack = is_plain});
+  Effects* const effects = guard.effects();
+  if (effects != nullptr) effects->set_ignores_expiry();
+  run_slice(effects);
+  if (effects != nullptr && !history_.empty() && !is_torn_)
+    effects->write_checkpoint({history_, offset(), static_cast<uint16_t>(db_)});
+  advance_clocks(shards);  // the replay has set a time at which nothing has expired
+  guard.finish();
   if (tier_ != nullptr) tier_->demote(shards);
 }
 

@@ -70,15 +70,16 @@ void LocalExpiry::expire() {
   const int64_t until_us = monotonic_clock_us() + kWorkUs;
   for (bool more = listens_.load(); more && monotonic_clock_us() < until_us;) {
     more = false;
-    for (size_t shard = 0; shard < shards_.size(); shard++) more |= expire_some(shard);
+    for (size_t shard = 0; shard < shards_.size(); shard++) {
+      if (may_have_keys_[shard].load())
+        try_with_shard(server_, shard, [&] { more |= expire_some(shard); });
+    }
   }
 }
 
-// True: more keys may have expired there.
+// True: more keys may have expired there. REQUIRES: the shard is locked.
 bool LocalExpiry::expire_some(size_t shard) {
-  if (!may_have_keys_[shard].load()) return false;
-  const ShardGuard guard(server_, server_.shards.all().subspan(shard, 1), nullptr);
-  if (!guard.locked() || !server_.replication.is_replica.load()) return false;
+  if (!server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
   keyspace.leave_expiry_to_master(false);
   const bool may_expire = keyspace.upkeep().active_expire() && !keyspace.expiry_paused();

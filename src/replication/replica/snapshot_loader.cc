@@ -136,12 +136,9 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
       warn_of_old_dump(adopted.error());
   }
   replaced_(loaded.ok() ? checkpoint_ : ReplicationCheckpoint());
-  advance_clocks(server_.shards.all());
-  for (Shard* shard : server_.shards) shard->publish_all_memory();
-  Effects effects;
-  effects.begin(server_.change_listeners, server_.shards.all());
-  if (effects.if_begun() != nullptr) effects.reloaded();
-  effects.finish();
+  ShardGuard guard(server_, server_.shards.all());
+  if (guard.effects() != nullptr) guard.effects()->reloaded();
+  guard.finish();
   server_.search->follow();
   return {loaded.ok() ? Outcome::kLoaded : Outcome::kHalf, loaded.ok() ? "" : loaded.error()};
 }

@@ -66,6 +66,7 @@ LogReplay::~LogReplay() {
 
 void LogReplay::run(Part& part) {
   enter(part.applier.shards());
+  advance_clocks(part.applier.shards());
   part.applier.begin();
   while (const std::shared_ptr<const File> file = next_for(part)) {
     if (has_failed()) continue;
@@ -78,6 +79,7 @@ void LogReplay::run(Part& part) {
   changed_.notify_all();
   while (!leaves_) changed_.wait(lock);
   lock.unlock();
+  publish_all_memory(part.applier.shards());
   unlock_shards(server_, part.applier.shards());
 }
 

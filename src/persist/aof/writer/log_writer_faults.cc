@@ -140,10 +140,8 @@ void LogWriter::drop_copies() {
 // these were have got an error. It never waits for a shard, since CONFIG SET, which holds them all,
 // may wait for this thread.
 void LogWriter::forget_needs() {
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    const ShardGuard guard(server_, server_.shards.all().subspan(i, 1), nullptr);
-    if (guard.locked()) server_.shards[i]->log_needs = {};  // else the next time
-  }
+  for (size_t i = 0; i < server_.shards.size(); i++)
+    try_with_shard(server_, i, [&] { server_.shards[i]->log_needs = {}; });  // else the next time
 }
 
 void LogWriter::tell_loops() {
