@@ -27,7 +27,7 @@ void Replicator::go_on_from(const ReplicationCheckpoint& checkpoint) {
   offset_.store(checkpoint.offset);
   tell_history();
   if (is_replica) return;
-  run_with_all_shards(server_, [this] { sender_.begin_leading(); }).wait();
+  post_with_all_shards(server_, [this] { sender_.begin_leading(); }).wait();
   sender_.lead(true);
   post_call([this] { on_timer(); });  // the backlog has its size before the first change
 }

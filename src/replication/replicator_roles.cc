@@ -226,7 +226,7 @@ void Replicator::advance_failover(int64_t now_ms) {
     log::info("replication", "Failover target %s:%d: %s, failing over.", chosen->address.c_str(),
               chosen->port,
               chosen->offset == sender_.offset() ? "it is synced" : "time out exceeded");
-    run_with_all_shards(server_, [this, to = *chosen] {
+    post_with_all_shards(server_, [this, to = *chosen] {
       {
         const MutexLock lock(mutex_);
         if (failover_.state() != FailoverState::State::kHandsOver) return;  // ABORT came first
@@ -235,7 +235,7 @@ void Replicator::advance_failover(int64_t now_ms) {
     });
   } else {
     log::info("replication", "Failover aborted: no replica had everything in time");
-    run_with_all_shards(server_, [this] { abort_failover(); });
+    post_with_all_shards(server_, [this] { abort_failover(); });
   }
 }
 
@@ -245,7 +245,7 @@ void Replicator::handed_over(bool done) {
     const MutexLock lock(mutex_);
     failover_.end();
   }
-  run_with_all_shards(server_, [this] { end_failover(); });
+  post_with_all_shards(server_, [this] { end_failover(); });
 }
 
 }  // namespace cobnut::replication

@@ -108,7 +108,7 @@ void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& go
 // too long.
 bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   awaits_replicas_.store(true);
-  const std::future<void> paused = run_with_all_shards(server_, [this] {
+  const std::future<void> paused = post_with_all_shards(server_, [this] {
     if (!awaits_replicas_.load()) return;
     server_.pauses.begin(PauseReason::kFailover);
     for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(true);
@@ -148,7 +148,7 @@ void Replicator::tell_who_lags(uint64_t position) const {
 
 void Replicator::let_clients_write() {
   if (!awaits_replicas_.exchange(false)) return;
-  run_with_all_shards(server_, [this] { end_failover(); });
+  post_with_all_shards(server_, [this] { end_failover(); });
 }
 
 }  // namespace cobnut::replication

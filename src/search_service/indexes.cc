@@ -258,7 +258,7 @@ std::optional<std::vector<Position>> Indexes::candidates(const Equality& equalit
 // ---- the main thread
 
 void Indexes::start() {
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     has_started_ = true;
     follow();
   }).wait();
@@ -294,7 +294,7 @@ void Indexes::tend() {
       retiring_.valid() && retiring_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
   if (!is_retiring && !altered.empty())
     retiring_ =
-        run_with_all_shards(server_, [this, altered] { reconcile(Cause::kRecords, altered); });
+        post_with_all_shards(server_, [this, altered] { reconcile(Cause::kRecords, altered); });
 }
 
 }  // namespace cobnut::search_service

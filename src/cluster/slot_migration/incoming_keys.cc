@@ -59,14 +59,14 @@ bool replaces_members(const CommandSpec& spec, std::span<const Bytes> argv) {
 IncomingKeys::IncomingKeys(const ServerHost& host, const SlotSet& slots)
     : host_(host), server_(host.server()), slots_(slots), replay_(server_) {
   replay_.set_speaks_valkey(true);  // the source is Valkey or Cobnut
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     server_.change_listeners.add(*this);
     for (ShardMaps* maps : maps_of_slots(server_, slots_)) maps->pause_idling();
   }).wait();
 }
 
 IncomingKeys::~IncomingKeys() {
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     server_.change_listeners.remove(*this);
     for (ShardMaps* maps : maps_of_slots(server_, slots_)) maps->resume_idling();
   }).wait();

@@ -58,13 +58,13 @@ OutgoingKeys::OutgoingKeys(ServerHost& host, const SlotSet& slots, SocketLink& l
   converter_.set_migrates(true);
   link_.say("CAPA", kProgressCapability);
   counts_from_ = link_.appended();
-  run_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
+  post_with_all_shards(server_, [this] { server_.change_listeners.add(*this); }).wait();
 }
 
 OutgoingKeys::~OutgoingKeys() {
   throttle(false);
   if (drains_since_ms_ != 0) server_.stores.end_drain(slots_);
-  run_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
+  post_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
 }
 
 // False: the rest of the shard has none of the slots.

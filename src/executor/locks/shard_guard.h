@@ -5,7 +5,7 @@
 //
 //   1. It sets the time of the shards, the same for all of them.
 //   2. It records changes from here on (I19). So the holder may look keys up, which removes those
-//      that have expired.
+//      that have expired. It may remove others, but only a command stores something.
 //   3. At its end, it serves the blocked clients whose keys have changed.
 //   4. It tells the change listeners: first the AOF, then clients.
 //   5. It publishes the memory that the shards use.
@@ -151,14 +151,6 @@ std::future<void> post_with_shards(Server& server, std::span<Shard* const> shard
 template <typename F>
 std::future<void> post_with_all_shards(Server& server, F f) {
   return post_with_shards(server, server.shards.all(), std::move(f));
-}
-
-// Runs `f`, which changes no key, without a guard.
-inline std::future<void> run_with_all_shards(Server& server, std::function<void()> f) {
-  return post_locked(server, server.shards.all(), [&server, f = std::move(f)] {
-    advance_clocks(server.shards.all());
-    f();
-  });
 }
 
 }  // namespace cobnut

@@ -37,6 +37,26 @@ TEST_CASE("shard guard: a key that expires as it is looked up is recorded") {
   h.server.change_listeners.remove(reader);
 }
 
+TEST_CASE("shard guard: the changes of a posted function are recorded") {
+  Harness h;
+  const Key a("a");
+  const size_t index = h.server.shards.index_of(a.position);
+  Keyspace& keyspace = h.server.shards[index]->keyspace;
+  with_shard(h.server, index, [&] {
+    keyspace.put(0, a, keyspace.peek(0, a), string_value("1"), kNoExpiry, Event::kSet);
+  });
+  Reader reader;
+  h.server.change_listeners.add(reader);
+  const auto remove = [&] { keyspace.remove(0, a, keyspace.peek(0, a), Event::kDel); };
+  SUBCASE("with one shard") { post_with_shard(h.server, index, remove); }
+  SUBCASE("with all shards") { post_with_all_shards(h.server, remove); }
+  CHECK(reader.text.empty());
+  while (h.mailbox.deliver_all() || h.mailbox.run_all()) continue;
+  CHECK(reader.text == "del:a ");
+  CHECK(h.server.shards[index]->lock.word() == 0);
+  h.server.change_listeners.remove(reader);
+}
+
 // Each time that it runs, it queues itself again.
 struct EndlessJob final : ShardJob {
   void run_locked(ShardLock& lock, Mailbox& me) override {

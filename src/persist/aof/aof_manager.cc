@@ -81,7 +81,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   }
   auto directory = LogDirectory::open(directory_of(options));
   if (!directory.ok()) return Error{directory.error()};
-  run_with_all_shards(server_, [this] { keep_locations(true); }).wait();
+  post_with_all_shards(server_, [this] { keep_locations(true); }).wait();
   if (is_dump_newer(options, directory_of(options)))
     return load_dump_instead(options, saver, std::move(*directory));
   const ReadOptions how{.on_corruption = on_corruption(options.log_corrupt),
@@ -145,7 +145,7 @@ void AofManager::judge_outbox(const std::string& directory, bool ends_cleanly) {
 // The mark stays until the disk has all that follows from it, for the outbox and for the cluster.
 void AofManager::unmark_snapshot() {
   if (!is_snapshot_) return;
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     if (settle().ok()) remove_snapshot_mark(path());
   }).wait();
 }
@@ -196,7 +196,7 @@ Status AofManager::begin_log(uint32_t number, std::unique_ptr<LogDirectory> dire
   FileHeader first{.number = number, .log_id = secure_random()};
   bool beside_data = false;
   Status writes = Ok{};
-  run_with_all_shards(server_, [&] {
+  post_with_all_shards(server_, [&] {
     beside_data = has_data() || number > 1;
     if (beside_data) first.flags = FileHeader::kBesideData;
     writes = write_from(first, std::move(directory));
@@ -341,7 +341,7 @@ void AofManager::end_refill() {
   uint64_t request = refill_.load();
   const bool is_over = compactor_.has_served(request) || !server_.aof.on.load();
   if (request == 0 || !is_over || !refill_.compare_exchange_strong(request, 0)) return;
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     if (refill_.load() == 0) server_.maps.end_refill();  // else another one has begun
   });
 }

@@ -180,7 +180,7 @@ bool DumpSaver::cancel() {
 
 void DumpSaver::begin_soon() {
   if (beginning_.exchange(true)) return;
-  run_with_all_shards(server_, [this] {
+  post_with_all_shards(server_, [this] {
     begin(false);
     beginning_.store(false);
   });

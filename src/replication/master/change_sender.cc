@@ -200,7 +200,7 @@ void ChangeSender::request_snapshot(const SyncSnapshot::Request& order) {
       replicas_.send();
     });
   };
-  run_with_all_shards(parts_.server, [this, whole, role_epoch = role_epoch_of(parts_.server)] {
+  post_with_all_shards(parts_.server, [this, whole, role_epoch = role_epoch_of(parts_.server)] {
     begin_snapshot(whole, role_epoch);
   });
 }
@@ -358,7 +358,7 @@ void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
 
 // A replica that comes meanwhile asks for all shards after this job, and turns the stream on again.
 void ChangeSender::end_stream() {
-  run_with_all_shards(parts_.server, [this, role_epoch = role_epoch_of(parts_.server)] {
+  post_with_all_shards(parts_.server, [this, role_epoch = role_epoch_of(parts_.server)] {
     if (role_epoch != role_epoch_of(parts_.server)) return;  // the server may be a master once more
     if (!parts_.server.replication.is_replica.load() && stays_on_.load()) return;
     if (is_on_.exchange(false)) parts_.feed.remove_reader(reader_);

@@ -179,7 +179,7 @@ bool Compactor::survey() {
 std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
-    run_with_all_shards(server_, [&] {
+    post_with_all_shards(server_, [&] {
       if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);       // I38
       if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);  // I39
       compaction = writer_.begin_compaction();
@@ -289,7 +289,7 @@ bool Compactor::copy_the_rest(Pace& pace) {
   }
   for (bool has_ended = false; !has_ended;) {
     if (!copy_moved_keys(pace)) return false;
-    run_with_all_shards(server_, [&] { has_ended = walk_.end(); }).wait();
+    post_with_all_shards(server_, [&] { has_ended = walk_.end(); }).wait();
   }
   return true;
 }
