@@ -31,7 +31,7 @@ struct StoreContext {
 
   StoreLink make_link() { return {program, store, stops}; }
 
-  // Runs f(Shard&, MapNumber, Effects*) as soon as the shard is free. False: it has not run, since
+  // Runs f(Shard&, MapNumber, Effects*) when it has locked the shard. False: it has not run, since
   // the store is not in force or is stopping.
   template <typename F>
   bool with_own_shard(size_t index, F f) {
@@ -41,8 +41,7 @@ struct StoreContext {
       is_in_force = server.stores.of(map) == &store;
       if (is_in_force) f(*server.shards[index], map, effects);
     };
-    while (!stops.load() && !try_with_shard(server, index, run))
-      std::this_thread::sleep_for(std::chrono::microseconds(20));
+    if (!stops.load()) with_shard(server, index, run, &stops);
     return is_in_force;
   }
   // The same for a write. It does not run either if the role has ended, or while writes are paused.

@@ -362,6 +362,25 @@ TEST_CASE_FIXTURE(Writing,
   CHECK(database.take_log() == "FENCE; m:b 2");
 }
 
+TEST_CASE_FIXTURE(Writing, "the writer gets a shard whose queue never ends") {
+  set("m:a", "1");
+  std::atomic<bool> is_sent{false};
+  const std::function<void()> requeue = [&] {
+    if (!is_sent) shard_of("m:a").lock.push_call(requeue, mailbox);
+  };
+  requeue();
+  std::thread thread([&] {
+    send_all();
+    is_sent = true;
+  });
+  while (!is_sent || !mailbox.idle()) {
+    mailbox.deliver_all();
+    mailbox.run_all();
+  }
+  thread.join();
+  CHECK(database.take_log() == "m:a 1");
+}
+
 // The first thread of a loader pings when it has no query to send.
 TEST_CASE_FIXTURE(Started, "O7: no load comes before the fence") {
   StoreLoader loader(context);

@@ -105,6 +105,24 @@ TEST_CASE("hot key: a map in its shard shrinks to a new limit") {
   });
 }
 
+TEST_CASE("hot key: writes to its shard reach their store") {
+  const Directory files;
+  const std::string socket = files.path + "/store";
+  ServerProcess store({"--unixsocket", socket}, 1);
+  REQUIRE(store.ok());
+  const std::string map = "{hot}m:* store unix:" + socket + " write through store-timeout 60s";
+  ServerProcess server({"--dir", files.path, "--map", map}, 4);
+  REQUIRE(server.ok());
+  Connection client = server.connect(), rows = store.connect();
+  rows.run({"SET", "{hot}m:count", "10"});
+  beside_readers(server, [&] {
+    for (int count = 11; count <= 13; count++) {
+      CHECK(client.run({"INCR", "{hot}m:count"}).integer() == count);
+      CHECK(rows.run({"GET", "{hot}m:count"}).text() == std::to_string(count));
+    }
+  });
+}
+
 TEST_CASE("hot key: BGSAVE ends, and has the keys of its shard") {
   const Directory directory;
   const Flags flags{"--dir", directory.path, "--save", ""};

@@ -101,18 +101,21 @@ class PlaceInQueue {
 
 // A shard whose queue never ends is never free, so the thread joins that queue after a while. It
 // also keeps trying by itself, because the loop may be busy or stop.
-void lock_shards(Server& server, std::span<Shard* const> shards) {
+bool lock_shards(Server& server, std::span<Shard* const> shards, const std::atomic<bool>* cancel) {
   constexpr std::chrono::microseconds kBusyPause{20};
   constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
   ShardLock& first = shards[0]->lock;
   std::shared_ptr<PlaceInQueue> place;
   for (uint64_t pauses = 0; !try_lock_shards(server, shards); pauses++) {
-    if (place != nullptr && place->take_shard()) return;
+    if (place != nullptr && place->take_shard()) return true;
+    if (cancel != nullptr && cancel->load())
+      return place != nullptr && !place->give_up() && place->take_shard();
     const bool may_queue = place == nullptr && shards.size() == 1 && pauses >= kPausesBeforeQueue;
     if (may_queue && first.has_queued_work()) place = PlaceInQueue::request(server, first);
     shards.size() == 1 ? std::this_thread::sleep_for(kBusyPause) : std::this_thread::yield();
   }
   if (place != nullptr) ASSERT(place->give_up());
+  return true;
 }
 
 // ---- post

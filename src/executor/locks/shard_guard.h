@@ -90,8 +90,10 @@ int64_t advance_clocks(std::span<Shard* const> shards);
 // one waits for its readers.
 bool try_lock_shards(const Server& server, std::span<Shard* const> shards);
 // Waits until all of them are free at once, and holds none meanwhile (I3). A single shard comes
-// even if its queue never ends. REQUIRES: the thread is no loop, and holds no shard.
-void lock_shards(Server& server, std::span<Shard* const> shards);
+// even if its queue never ends. False: `cancel` was set while it waited.
+// REQUIRES: the thread is no loop, and holds no shard.
+bool lock_shards(Server& server, std::span<Shard* const> shards,
+                 const std::atomic<bool>* cancel = nullptr);
 void publish_all_memory(std::span<Shard* const> shards);
 void unlock_shards(const Server& server, std::span<Shard* const> shards, Mailbox* loop = nullptr);
 // Runs `f` on a loop that has locked these shards.
@@ -117,11 +119,12 @@ bool try_with_shard(Server& server, size_t index, F f, const GuardOptions& optio
 
 // ---- wait
 
+// If `cancel` is set while it waits, it may return without running `f`.
 // REQUIRES: the thread is no loop, and holds no shard.
 template <typename F>
-void with_shard(Server& server, size_t index, F f) {
+void with_shard(Server& server, size_t index, F f, const std::atomic<bool>* cancel = nullptr) {
   const std::span<Shard* const> shard = server.shards.all().subspan(index, 1);
-  lock_shards(server, shard);
+  if (!lock_shards(server, shard, cancel)) return;
   ShardGuard(server, shard).run(f);
   unlock_shards(server, shard);
 }

@@ -83,6 +83,23 @@ TEST_CASE("shard guard: a thread that is no loop gets a shard whose queue never 
   CHECK(lock.word() == 0);
 }
 
+TEST_CASE("shard guard: a wait that is cancelled gives its place in the queue up") {
+  Harness h;
+  ShardLock& lock = h.server.shards[0]->lock;
+  Intruder intruder(*h.server.shards[0]);
+  lock.push_call([] {}, h.mailbox);
+  std::atomic<bool> cancel{false};
+  bool has_run = false;
+  const auto run = [&] { has_run = true; };
+  std::thread other([&] { with_shard(h.server, 0, run, &cancel); });
+  while (!(lock.word() & ShardLock::kGrants)) h.mailbox.deliver_all();
+  cancel = true;
+  other.join();
+  intruder.unlock();
+  CHECK(!has_run);
+  CHECK(lock.word() == 0);
+}
+
 TEST_CASE("shard guard: all of them or none") {
   Harness h;
   Shard* const shards[] = {h.server.shards[0], h.server.shards[1]};
