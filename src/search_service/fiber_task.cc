@@ -209,19 +209,14 @@ bool FiberTask::hold(std::span<Shard* const> shards, const Step& step) {
 
 // It keeps the order of shard_guard.h.
 void FiberTask::execute(Mailbox&) {
-  advance_clocks(shards_);
   if (!is_admitted()) return;
-  Effects effects;
-  effects.begin(server.change_listeners, shards_);
+  ShardGuard guard(server, shards_, {.serve = serve_waiting, .keeps_slack = true});
   const int64_t began_us = monotonic_clock_us();
   slice_end_us_ = began_us + kSliceUs;
   is_in_shard_ = true;
-  (*std::exchange(step_, nullptr))(effects.if_begun());
+  (*std::exchange(step_, nullptr))(guard.effects());
   is_in_shard_ = false;
   worked_us_ += monotonic_clock_us() - began_us;
-  serve_waiting(server, shards_, effects.if_begun());
-  effects.finish();
-  for (Shard* shard : shards_) shard->publish_memory();
 }
 
 }  // namespace

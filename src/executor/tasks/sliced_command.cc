@@ -109,9 +109,9 @@ void SlicedCommand::run_slice() {
     return;
   }
   missing_.clear();
-  Effects effects;
-  effects.begin(server().change_listeners, shards_);
-  held_ = {now_ms, &held, effects.if_begun()};
+  ShardGuard guard(server(), shards_,
+                   {.serve = serve_waiting, .keeps_time = true, .keeps_slack = true});
+  held_ = {now_ms, &held, guard.effects()};
   home_.clock.begin_batch();
   const size_t shard = shard_;
   const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
@@ -119,9 +119,7 @@ void SlicedCommand::run_slice() {
     step(server().shards[shard]->keyspace);
   } while (!is_over_ && !waits_for_store_ && !waits_for_tier_ && shard_ == shard &&
            monotonic_clock_us() < deadline_us);
-  serve_waiting(server(), shards_, effects.if_begun());
-  log_needs_.raise(effects.finish());
-  for (Shard* each : shards_) each->publish_memory();
+  log_needs_.raise(guard.finish());
 }
 
 // Visits one key, or chooses those of one segment.
