@@ -1,11 +1,11 @@
 // All shards, for a thread that is no loop and needs them for long: the last save, and a full sync.
 // Clients that need a shard wait meanwhile, and the loops serve the others.
 //
-//   auto* const hold = new AllShardsLock(server);
-//   server.loops[0]->post(hold);
-//   while (!hold->wait(...)) { ... }   // or unlock(), to give up
+//   auto* const lock = new AllShardsLock(server);
+//   server.loops[0]->post(lock);
+//   while (!lock->wait(...)) { ... }   // or unlock(), to give up
 //   ...                                // the shards are this thread's
-//   hold->unlock();                    // the last call: it deletes itself
+//   lock->unlock();                    // the last call: it deletes itself
 #pragma once
 
 #include <chrono>

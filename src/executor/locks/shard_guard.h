@@ -19,6 +19,8 @@
 // The function is f(), f(Effects*) or f(ShardGuard&). The caller holds no mutex, because unlocking
 // runs the commands that have queued meanwhile (I17).
 //
+// A thread that keeps all shards for long takes an AllShardsLock.
+//
 // Commands keep the same order without a guard. A batch (batch_locks.h) serves blocked clients
 // after each command. A deferred command (command_locks.h) posts its reply in the middle of 4.
 #pragma once
