@@ -1,4 +1,4 @@
-// A function with a stack of its own, which may rest in the middle and be resumed later. Scripts
+// A function with a stack of its own, which may yield in the middle and be resumed later. Scripts
 // run on fibers, so that a slow one lets its loop serve others. Owner: one thread, which also
 // resumes it.
 #pragma once
@@ -19,9 +19,9 @@ class Fiber {
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
 
-  // Sees to it that the next fiber of this thread gets a stack. False: there is no memory.
+  // Ensures that the next fiber of this thread gets a stack. False: there is no memory.
   static bool reserve_stack();
-  // Runs the body until it rests or ends. True: it has ended.
+  // Runs the body until it yields or ends. True: it has ended.
   bool resume();
 
   // -- for the body, and what it calls
@@ -36,13 +36,13 @@ class Fiber {
 
   std::function<void()> body_;
   const char* work_;
-  Stack* stack_ = nullptr;  // while the body runs or rests
-  void* place_ = nullptr;   // where the body rests
+  Stack* stack_ = nullptr;  // nullptr unless the body runs or is suspended
+  void* place_ = nullptr;   // where the body is suspended
   void* caller_ = nullptr;  // where resume() was called
   bool ended_ = false;
   [[maybe_unused]] void* sanitizer_ =
-      nullptr;  // the fiber as the thread sanitizer knows it, as the next
-  [[maybe_unused]] void* caller_sanitizer_ = nullptr;  // who resumed it
+      nullptr;  // ThreadSanitizer's handle for this fiber
+  [[maybe_unused]] void* caller_sanitizer_ = nullptr;  // and for the fiber that resumed it
 
   static constinit thread_local Fiber* current_;
 };

@@ -9,7 +9,7 @@
 namespace cobnut {
 namespace {
 
-TEST_CASE("fiber: rests where it stands, also below other calls") {
+TEST_CASE("fiber: yields where it stands, also below other calls") {
   std::string steps;
   Fiber fiber([&] {
     const std::string kept = "local";

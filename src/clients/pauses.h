@@ -2,7 +2,8 @@
 // request checks for all with one load. executor/waits/pause_reason.h says which requests wait for
 // each, and executor/admission/ which are refused.
 //
-// Who ends a hold for which requests wait calls Server::resume_clients() afterwards. Any thread.
+// A thread that ends a pause for which requests wait calls Server::resume_clients() afterwards. Any
+// thread.
 #pragma once
 
 #include <atomic>

@@ -4,11 +4,11 @@
 //   state          entered from kIdle by               left for kIdle by
 //   kReady         make_ready(): bytes have come, or   take_turn(): the executor chooses its
 //                  a wait is over                      next commands
-//   kDeferred  defer_reply(): its command found   resume(): the reply is here, or the
+//   kDeferred      defer_reply(): its command found    resume(): the reply is here, or the
 //                  a shard busy, or runs elsewhere     news that the command waits for keys
 //   kBlocked       block(): its command has no reply   unblock(): the event or the time has
 //                  yet, and waits                      come, or CLIENT UNBLOCK
-//   kPostponed      postpone(): its next command may   unpostpone(): the reason is gone, and the
+//   kPostponed     postpone(): its next command may    unpostpone(): the reason is gone, and the
 //                  not run now                         command tries again
 //   kStalled       stall(): too many replies are       unstall(): the client has read half
 //                  unread                              of them
@@ -16,8 +16,8 @@
 //                  leave yet, and nothing is to run
 //
 // A connection may end in any state. HomeLoop::forget() undoes what the state has registered
-// elsewhere. A session in kDeferred or kBlocked is destroyed only when no letter to it is on
-// its way (net/connection.h).
+// elsewhere. A session in kDeferred or kBlocked is destroyed only when no message to it is on its
+// way (net/connection.h).
 //
 // To add a state: a value of State with a comment, a line in the table above, and a function for
 // each way in and out. Then decide what HomeLoop::forget() and the functions of net/connection.cc
@@ -58,7 +58,7 @@ class SessionState {
   enum class State : uint8_t {
     kIdle,       // has nothing to run, or runs in the current batch
     kReady,      // has something to run, and is in the executor's list
-    kDeferred,   // a letter to its loop will bring the reply to its only command (I6)
+    kDeferred,   // a message to its loop will bring the reply to its only command (I6)
     kBlocked,    // its command waits for an event, a key or a time: blocking.h
     kPostponed,  // its next command waits in the input: executor/waits/pause_reason.h
     kStalled,    // the client does not read: no command runs until half of the replies are gone
@@ -76,7 +76,7 @@ class SessionState {
     state_ = State::kIdle;
   }
 
-  // For commands too: a letter to this loop will call HomeLoop::complete().
+  // For commands too: a message to this loop will call HomeLoop::complete().
   void defer_reply() { change(State::kIdle, State::kDeferred); }
   void resume() { change(State::kDeferred, State::kIdle); }
 

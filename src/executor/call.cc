@@ -121,7 +121,8 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   return perform_plain();
 }
 
-// A reader needs no scope, since it runs alone if it meets something that has expired.
+// A reader needs no scope, since it is retried with exclusive locks if it meets something that has
+// expired.
 [[gnu::noinline]] Outcome Call::perform_importing(const ScriptRights* script, RequestWait* wait) {
   const ImportScope importing(server_, request_, keys);
   return perform(script, wait);
@@ -136,8 +137,8 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
          read_needs_store(server_, keys.db(), key, is_there, reading);
 }
 
-// False: the request needs its shards alone. All that decides this is asked before it runs, so
-// there is nothing to take back.
+// False: the request needs its shards exclusively. All that decides this is asked before it runs,
+// so there is nothing to take back.
 [[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
   DEBUG_ASSERT(request_.spec->flags & kShares);
   ReadContext& reading = *keys.reading();

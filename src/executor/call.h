@@ -1,6 +1,6 @@
 // Runs one request: asks whether it may run (admission.h), calls the function of its command, and
 // lets its changes be recorded. Every way to run a command ends here: batches, commands that waited
-// for a shard, EXEC, scripts, clients that waited for a key, and the repeating of files.
+// for a shard, EXEC, scripts, clients that waited for a key, and the replay of files.
 #pragma once
 
 #include <cstddef>
@@ -20,12 +20,12 @@ struct RequestWait;
 
 class Call {
  public:
-  // What the thread holds for the request.
+  // The shards that are locked for the request, with their time and their recorder.
   struct Locks {
     int64_t now_ms;
     const ShardSet* shards = nullptr;  // nullptr: not known
     Effects* effects = nullptr;        // nullptr: nobody listens
-    // Only for a command with kShares. nullptr: all of its shards are held alone.
+    // Only for a command with kShares. nullptr: all of its shards are held exclusively.
     ReadContext* reading = nullptr;
   };
   // For a command that runs inside another one: EXEC, or a script.
@@ -45,14 +45,14 @@ class Call {
   // CallSite::kRun, for a batch, which is timed as a whole. With Locks::reading this and the next
   // may return Outcome::kNeedsExclusive.
   Outcome run();
-  // Any way. Also does what CLIENT NO-TOUCH asks for. `wait`: the caller can wait for stores,
-  // before the request runs and afterwards. Another caller that gets Outcome::kWaits passes it on
-  // to such.
+  // Runs it for any call site, and heeds CLIENT NO-TOUCH. With `wait`, the caller can wait for
+  // stores and the tier. A caller without it must defer the request when it gets Outcome::kWaits.
   Outcome run(CallSite site, const ScriptRights* script = nullptr, RequestWait* wait = nullptr);
-  // The same, and takes the time.
+  // The same, and measures its duration.
   Outcome run_timed(CallSite site, const ScriptRights* script = nullptr,
                     RequestWait* wait = nullptr);
-  // CallSite::kServe: its client has waited, and now one of its keys has something. Takes the time.
+  // CallSite::kServe: its client has waited, and now one of its keys has something. Measures its
+  // duration.
   Outcome serve(const KeyTaker& taker, size_t key);
 
   uint64_t took_ns() const { return took_ns_; }

@@ -148,7 +148,7 @@ void Executor::begin_run() {
 }
 
 [[gnu::cold]] void Executor::record_effects() {
-  if (home_.locks.effects() != nullptr) return;  // time goes on for shards that were entered before
+  if (home_.locks.effects() != nullptr) return;  // time goes on for shards that were locked before
   refused_.clear();
   home_.locks.record();
 }
@@ -294,7 +294,8 @@ void Executor::take_back(std::span<Request> requests) {
   batch_size_ -= requests.size();
 }
 
-// The rest of the pipeline holds its shards alone too. It may well meet the same.
+// The rest of the pipeline holds its shards exclusively too. It would probably need a retry as
+// well.
 void Executor::retry_exclusive(const Request& request) {
   Session& session = *request.session;
   take_back(requests_after(request));
@@ -304,8 +305,8 @@ void Executor::retry_exclusive(const Request& request) {
   home_.sessions.ready(session);
 }
 
-// The request has to wait for a store or the tier, so it travels. The loads of the requests after
-// it begin now, so that the misses of a pipeline make one question, and its reads overlap.
+// The request has to wait for a store or the tier, so it is deferred. The loads of the requests
+// after it begin now, so that the misses of a pipeline make one query, and its reads overlap.
 void Executor::send_to_wait(const Request& request) {
   Session& session = *request.session;
   const std::span<Request> later = requests_after(request);

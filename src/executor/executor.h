@@ -2,7 +2,7 @@
 // some, and runs them as one batch, so that they lock each shard once and their cache misses
 // overlap:
 //
-//   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and enters
+//   gather   takes about 32 commands: parses them, finds their rows, hashes their keys and locks
 //            the shards. A command that only reads shares its shards with other loops. A command
 //            with the name or the key of the one before it reuses what was found for that one. The
 //            last session may take the batch above 32, so that no other client's command runs
@@ -10,13 +10,13 @@
 //   warm     fetches into the cache what the commands will read (batch/prefetcher.h)
 //   run      runs the commands in order, each with its whole reply: a reply that was written later
 //            could show half of another client's change
-//   leave    unlocks the shards
+//   unlock   unlocks the shards
 //
 // Commands of one session take effect in the order in which they were sent. If a shard is busy, the
 // batch passes over that session. It comes first in the next batch, which is empty then and can
-// wait some microseconds for its shards (shard/ordered_lock.h). If they stay busy, the command
-// goes into the shard's queue, or through the sequencer if it needs several, and the session waits
-// for the reply. Commands marked kSolo run alone, between batches.
+// wait some microseconds for its shards (shard/ordered_lock.h). If they stay busy, the command goes
+// into the shard's queue, or through the sequencer if it needs several, and the session waits for
+// the reply. Commands marked kSolo run by themselves, between batches.
 //
 // What follows MULTI is queued while a batch is gathered, since it needs no shard. EXEC then joins
 // the batch, if each command of its queue could. Scripts run when the batch has unlocked its shards
@@ -151,10 +151,10 @@ class Executor final : private LoopWaker {
   Outcome run_into(const Request& request, Output& output);
   void run_with_modes(const Request& request, Bytes refused);
   void run_transaction(const Request& exec);
-  void heed_alerts(Session& session);  // of other threads: CLIENT KILL, new permissions
+  void heed_alerts(Session& session);  // other threads raise them: CLIENT KILL, new permissions
   void serve_blocked_clients();
   void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
-  std::span<Request> requests_after(const Request& request);  // of its session, in the batch
+  std::span<Request> requests_after(const Request& request);  // in the batch, from the same session
   void take_back(std::span<Request> requests);
   void retry_exclusive(const Request& request);
   void send_to_wait(const Request& request);
@@ -181,14 +181,14 @@ class Executor final : private LoopWaker {
   Prefetcher prefetcher_{server_.shards};
   WantedShards wanted_{server_};
   int64_t active_ms_ = 0;       // monotonic; of the turn, for idle times
-  Session* writing_ = nullptr;  // whose output is open on the arena
+  Session* writing_ = nullptr;  // its output is open on the arena
 
   // the current batch
   Request batch_[kBatchCommandsMax];
-  Position positions_[kBatchCommandsMax];  // of requests with one key
+  Position positions_[kBatchCommandsMax];  // for requests with one key
   size_t batch_size_ = 0;
   size_t batch_keys_ = 0;
-  Call::Locks held_[2] = {};         // by Request::shares
+  Call::Locks held_[2] = {};         // indexed by Request::shares
   bool batch_shares_value_ = false;  // two neighbours may name members of one value
   // For the session that is being gathered: kShares or 0, and whether requests are taken before
   // their shards are locked.

@@ -35,7 +35,7 @@ size_t long_request_bytes(const Session& session) {
 }  // namespace
 
 // Adds the next commands of a session to the batch. False: the batch ends here, because the session
-// has reached a limit or its next command must run alone.
+// has reached a limit or its next command must run solo.
 //
 // Inlined into run_turn(), it would grow too large for the compiler to inline the parser.
 [[gnu::noinline]] bool Executor::gather_session(Session& session) {
@@ -101,7 +101,7 @@ LockMode mode_of(const Request& request) {
 
 constexpr Bytes kOk = "+OK\r\n", kQueued = "+QUEUED\r\n";
 
-// XREAD without BLOCK need not run alone.
+// XREAD without BLOCK need not run solo.
 bool waits_never(const Request& request) {
   const CommandSpec& spec = *request.spec;
   return spec.may_wait != nullptr && !spec.may_wait(request.args.argv());
@@ -319,7 +319,7 @@ void Executor::write_owed(Session& session) {
 }
 
 // Adds EXEC, which stands at the end of the batch, with the shards of all keys of its queue. False:
-// it has to run alone.
+// it has to run solo.
 bool Executor::join_batch(const Request& exec) {
   Session& session = *exec.session;
   const size_t before = prefetcher_.inner_count();
@@ -400,7 +400,7 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Finds the keys of the request, and locks their shards. False: one is busy; the batch keeps those
-// that were entered, and leaves them at its end.
+// that were locked, and unlocks them at its end.
 [[gnu::always_inline]] inline bool Executor::lock_keys(Request& request) {
   const int db = request.session->client.db;
   if (is_key_first(*request.spec)) [[likely]] {
@@ -428,7 +428,7 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // The lock of a shard is seldom in the cache of this core. So a request is taken before its shards
-// are entered, and their locks come while the next requests are parsed.
+// are locked, and the locks are prefetched while the next requests are parsed.
 [[gnu::noinline, gnu::flatten]] Executor::Gathered Executor::gather_ahead(Session& session,
                                                                           Request& request) {
   constexpr size_t kAhead = 4;  // requests that take as long to parse as a lock takes to come
@@ -470,7 +470,7 @@ bool Executor::lock_until(size_t end) {
 
 // ---- seldom
 
-// Enters the shards to which this command may move elements of waiting clients. False: one is busy.
+// Locks the shards to which this command may move elements of waiting clients. False: one is busy.
 [[gnu::noinline]] bool Executor::lock_targets(const Request& request) {
   BatchLocks& locks = home_.locks;
   for (;;) {

@@ -111,7 +111,7 @@ TEST_CASE("a read runs beside another reader, and a write after it waits for tha
   h.executor.home().forget(*session);
 }
 
-TEST_CASE("a reader that meets a due key runs again alone, and each request runs once") {
+TEST_CASE("a reader that meets an expired key is retried exclusively, and each request runs once") {
   Harness h(4, 2);
   auto session = make_session(), other = make_session();
   Keyspace& keyspace = h.shard_of("a").keyspace;
@@ -205,7 +205,7 @@ TEST_CASE("a block is claimed once, and a claim is for one block") {
   CHECK(word.claim(first));
   CHECK(!word.claim(first));
   CHECK(word.current() == 0);
-  h.executor.home().wake_due(150);  // the time comes too late: a letter is on its way
+  h.executor.home().wake_due(150);  // the time comes too late: a message is on its way
   CHECK(session->state() == Session::State::kBlocked);
   CHECK(h.executor.home().next_wake_ms() == INT64_MAX);
   h.executor.home().blocked.post_wake(7, UnblockReason::kError);
@@ -218,7 +218,7 @@ TEST_CASE("a block is claimed once, and a claim is for one block") {
   h.executor.home().forget(*session);
 }
 
-TEST_CASE("a session that ends while it is blocked is free at once, or when a letter has come") {
+TEST_CASE("a session that ends while it is blocked is free at once, or when a message has come") {
   Harness h;
   auto session = make_session();
   h.run(*session, "block 100\r\n");
@@ -346,7 +346,7 @@ TEST_CASE("CLIENT NO-TOUCH leaves the idle time of keys as it is") {
   h.executor.home().forget(*session);
 }
 
-TEST_CASE("maxmemory is judged when the command runs") {
+TEST_CASE("maxmemory is checked when the command runs") {
   Harness h;
   auto session = make_session();
   h.run(*session, "put a 1\r\n");

@@ -1,10 +1,10 @@
 // The loop that a client belongs to, as the client's commands see it: ClientInfo::home. It has the
 // loop's clock, its lists of sessions, and the four ways in which a client waits:
 //
-//   held      before a command: the request stays in the input (waits/pause_reason.h)
-//   blocked   inside a command: for a key, for replicas or for the disk
-//   signals   before or after a command: for a store or a cold value (waits/fetch.h)
-//   gate      after a command: the reply stays in the output
+//   postponed  before a command: the request stays in the input (waits/pause_reason.h)
+//   blocked    inside a command: for a key, for replicas or for the disk
+//   signals    before or after a command: for a store or a cold value (waits/fetch.h)
+//   gate       after a command: the reply stays in the output
 //
 // None of these runs a command; executor.h does. Owner: the loop's thread.
 #pragma once
@@ -51,7 +51,7 @@ struct HomeLoop {
   void forget(Session& session);
 
   Server& server;
-  const size_t index;  // of the loop
+  const size_t index;  // in Server::loops
   Mailbox& mailbox;
   LoopCounters& counters;
   Arena arena;  // for one turn of the loop
@@ -59,7 +59,7 @@ struct HomeLoop {
   CommandClock clock;
   BatchLocks locks;
   CommandLocks* script_shards =
-      nullptr;  // of the script that has the token (deferred/script_queue.h)
+      nullptr;  // set while a script has the script lock
   PostponedRequests postponed;
   SignalWaits signals{mailbox};
   LoopReads* cold = nullptr;  // only with a tier

@@ -16,7 +16,7 @@ namespace cobnut {
 // replica, or if the command names a key that has a store.
 class ImportScope {
  public:
-  // REQUIRES: the request is admitted, and holds its shards alone.
+  // REQUIRES: the request is admitted, and holds its shards exclusively.
   ImportScope(const Server& server, const Request& request, Keys& keys);
 
  private:

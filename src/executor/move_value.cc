@@ -14,7 +14,7 @@ Value value_of(Found found, TextBuffer& buffer) {
 }
 
 WriteResult move_value(const KeyAt& from, const KeyAt& to, Event event) {
-  // The target comes first: if it is due, its removal invalidates the entry of the source.
+  // The target comes first: if it has expired, its removal invalidates the entry of the source.
   const Found overwritten = to.home.peek(to.db, to.key);
   const Found found = from.home.peek(from.db, from.key);
   const bool has_map_ttl = found->has_map_ttl();

@@ -53,7 +53,7 @@ TEST_CASE("a request that can't be queued is refused in its place, and EXEC with
   h.executor.home().forget(*session);
 }
 
-TEST_CASE("EXEC waits for a busy shard, with the words that it was sent") {
+TEST_CASE("EXEC waits for a busy shard, with the arguments that it was sent") {
   Harness h;
   auto first = make_session_of(h);
   auto second = make_session_of(h);

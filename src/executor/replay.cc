@@ -243,7 +243,7 @@ Status Replay::apply_command(const Record& record, const Key& key, Keyspace& key
     return Error{shown(record) + " names another key than its record"};
   Args args(record.argv);
   args.set_keys(&key.position, 1, range.first, range.step);
-  // These also stand for members that were due (effects.h), so nothing is due for them.
+  // These also stand for expired members (effects.h), so they ignore expiry.
   if (spec->flags & kRemovesMembers) now_ms = kBeforeAllExpiry;
   const TimeOverride then(keyspace, ignores_expiry_ ? kBeforeAllExpiry : now_ms);
   if (ignores_expiry_ && !stores_present(*spec, record.argv)) now_ms = kBeforeAllExpiry;

@@ -1,7 +1,7 @@
 // Repeats records (record.h) on some shards: the start does it with all that the log holds.
 //
 // Each record runs at the time at which it was written, also where that is before the time of the
-// record before it, so that what was due then is due now. No limit of clients applies: neither
+// record before it, so that the same keys count as expired. No limit of clients applies: neither
 // maxmemory nor proto-max-bulk-len. A command is found by its original name, and also by the name
 // that rename-command has given it, which Redis and Valkey write.
 //
@@ -58,8 +58,8 @@ class Replay {
   // then, and to pass over it would lose a change.
   bool has_met_tier_fault() const { return has_met_tier_fault_; }
 
-  // A request that another server has written: it may name several keys, and runs when nothing is
-  // due. Returns the error that it replied, or nothing. Error: no such request can be repeated.
+  // A request that another server has written: it may name several keys, and ignores expiry.
+  // Returns the error that it replied, or nothing. Error: no such request can be repeated.
   // `effects`: of the held shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
   // Those that add_replayed_keys() asks for are held.
   Result<std::string> run_request(std::span<const Bytes> argv, int db, Effects* effects = nullptr);
@@ -81,7 +81,7 @@ class Replay {
   // until the next call.
   std::span<const Bytes> with_original_name(std::span<const Bytes> argv);
 
-  // Whether what is applied next ran when nothing was due, whatever its time.
+  // Whether the next records ran with expiry ignored, whatever their time.
   void set_ignores_expiry(bool ignores_expiry) { ignores_expiry_ = ignores_expiry; }
 
   // apply() in two steps, for a caller that fetches the places of several keys into the cache.
@@ -113,7 +113,7 @@ class Replay {
   bool accepts_scripts_ = false;
   bool ignores_expiry_ = false;
   bool has_met_tier_fault_ = false;
-  Arena arena_;  // of replies
+  Arena arena_;  // for replies
 };
 
 }  // namespace cobnut

@@ -35,7 +35,7 @@ class SlotPurge {
       : ranges_(std::move(ranges)), notifies_(notifies) {}
   static std::optional<Range> range_of(Bytes first, Bytes last);
 
-  std::vector<Range> ranges_;  // whose slots may still have keys
+  std::vector<Range> ranges_;  // these slots may still have keys
   Notifies notifies_;
 };
 

@@ -20,16 +20,18 @@ class Acceptor final : public Listener::Owner {
   Acceptor(Server& server, std::span<const std::unique_ptr<LoopThread>> loops)
       : server_(server), loops_(loops) {}
 
-  // Before the loops run. All of bind, and the unix socket. An error tells which one failed.
+  // Listens on all addresses of bind, and on the unix socket. An error tells which one failed.
+  // REQUIRES: the loops do not run yet.
   Status listen(const Options& options);
   void start();  // before the loops run: on the first loop
   // Until this call, clients wait in the backlog of their port. Any thread, once.
   void begin_accepting();
-  // Other values of bind, port and tls-port, while the loops run. Clients stay connected. An error:
-  // what was listened on before still is. REQUIRES: one call at a time (the lock of CONFIG SET).
+  // Applies new values of bind, port and tls-port, while the loops run. Clients stay connected.
+  // After an error the old sockets still listen. REQUIRES: one call at a time (the lock of CONFIG
+  // SET).
   Status move(const Options& options);
-  // Before loops[0] is told to stop; then wait() until no socket will be handed to another loop any
-  // more.
+  // Returns when the listeners have closed, so that no more sockets are handed to other loops. They
+  // close when loops[0] is told to stop.
   void wait_closed() { closed_.wait(); }
 
  private:
@@ -76,7 +78,7 @@ class Acceptor final : public Listener::Owner {
   bool stopped_ = false;
   std::latch closed_{1};
 
-  std::vector<Bound> bound_;  // of move(); the descriptors live as long as their listeners
+  std::vector<Bound> bound_;  // for move(); the descriptors live as long as their listeners
 };
 
 }  // namespace cobnut

@@ -7,7 +7,7 @@
 //      (Session::closing). In both cases what it is owed is still written.
 //   2. close() closes the socket, unless ClientInfo::heir gets it. The executor may still hold the
 //   session, in any of its states.
-//   3. on_closed(): the handle has closed. If a letter to the session is on its way, because a
+//   3. on_closed(): the handle has closed. If a message to the session is on its way, because a
 //      command of it runs elsewhere or because somebody wakes it (B4), the session waits for it.
 //   4. LoopThread::destroy().
 #pragma once
@@ -35,7 +35,7 @@ class Connection final : private Stream::Owner, public Session {
   void check_output_limits();  // client-output-buffer-limit; also called once a second
 
  private:
-  bool handle_closed_ : 1 = false;    // it exists only until a letter has arrived
+  bool handle_closed_ : 1 = false;    // it exists only until a message has arrived
   bool expects_big_arg_ : 1 = false;  // its last long read was part of one
 
  public:

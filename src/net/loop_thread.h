@@ -11,10 +11,10 @@
 //                 one write for each connection. Evicts keys if a command took far too much memory,
 //                 and gives gaps back if the process grows too much
 //
-// The first loop ticks at least ten times a second. Each other one *rests* when it has nothing to
-// do: its timer is set to its next deadline. Any turn ends the rest, so a tick follows each turn
-// within 100 ms. In each tick the first loop wakes those that rest although they have news. The
-// news stay until their loop takes them, so no wake-up is lost, and no command pays for one.
+// The first loop ticks at least ten times a second. Each other one is *dormant* when it has nothing
+// to do: its timer is set to its next deadline. Any turn ends that, so a tick follows each turn
+// within 100 ms. In each tick the first loop wakes the dormant ones whose schedule has new work.
+// That flag stays set until its loop clears it, so no wake-up is lost, and no command pays for one.
 #pragma once
 
 #include <atomic>

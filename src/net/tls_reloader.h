@@ -24,7 +24,7 @@ class TlsReloader {
   void tick();  // the main thread: tls-reload-seconds
 
  private:
-  using Stamps = std::vector<std::array<int64_t, 4>>;  // of each file: they change when it does
+  using Stamps = std::vector<std::array<int64_t, 4>>;  // one per file; it changes with the file
   struct State {
     uint64_t version = UINT64_MAX;  // Options::tls_version
     TlsSettings settings;

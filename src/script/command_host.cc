@@ -28,7 +28,7 @@ struct ReplyMode {
 thread_local ReplyMode script_replies;
 
 constexpr Bytes kNoMemoryForReply = "-ERR not enough memory for the reply of this command\r\n";
-constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects before it rests
+constexpr size_t kMonitorLinesMax = 1 << 20;  // bytes that a script collects before it yields
 
 }  // namespace
 
@@ -107,7 +107,7 @@ Bytes CommandHost::call(std::span<const Bytes> argv, int resp) {
 }
 
 // A script can make messages and lines for MONITOR without end. Its loop passes them on while it
-// rests, and then client-output-buffer-limit bounds them.
+// yields, and then client-output-buffer-limit bounds them.
 void CommandHost::let_messages_leave() const {
   HomeLoop* const home = session_.info().home;
   const bool are_many =

@@ -14,7 +14,7 @@ namespace cobnut {
 
 class CommandLocks;
 
-// Those of the script that runs for `cx`, if it has the token. Else nullptr.
+// Returns the shard locks of the script that runs for `cx`. nullptr: it lacks the script lock.
 CommandLocks* locks_of_script(const Context& cx);
 
 class CommandHost final : public ScriptHost, private ScriptYield {
@@ -48,15 +48,15 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   RunningScript& running_;
   CommandLocks* const shards_ = locks_of_script(cx_);
   bool is_stopped_ = false;  // it was killed while it waited for a shard or for the tier
-  const int db_;             // of the client
-  // Read once: the options may change while the script rests.
+  const int db_;             // the client's database before the script
+  // Read once: the options may change while the script yields.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
   int64_t served_ms_;                // monotonic: when the loop last served others
   bool is_slow_ = false;             // it has run for busy-reply-threshold, or 5 s if that is 0
   bool is_busy_ = false;             // it is slow, and other clients get -BUSY
-  std::vector<Position> positions_;  // of the keys of the command that it calls
+  std::vector<Position> positions_;  // where the keys of the called command are
   Position only_position_ = 0;  // instead, if that has one key: most scripts then allocate nothing
-  char last_key_[64];           // of the commands that it has called, and its position
+  char last_key_[64];           // the last key that was hashed, and its position
   size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet
   Position last_position_ = 0;
   Output nested_reply_;  // if another script has called this one

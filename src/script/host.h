@@ -1,4 +1,4 @@
-// What a script may do outside of its interpreter. commands/ implements it.
+// What a script may do outside of its interpreter. command_host.h implements it.
 #pragma once
 
 #include <span>

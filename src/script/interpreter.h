@@ -72,7 +72,7 @@ class Interpreter {
   // table with other texts in it.
   struct ArgArray {
     int name = 0, table = 0;          // their numbers in the registry
-    std::optional<TableShape> shape;  // of the table when it was new; nothing: do not use it again
+    std::optional<TableShape> shape;  // as the table was when new; nothing: do not use it again
   };
 
   static Interpreter& of(lua_State* lua);
@@ -120,7 +120,7 @@ class Interpreter {
   // Values that are always there, by their numbers in the registry.
   struct RegistryRefs {
     int scripts, callbacks;  // id of a script, name of a function -> compiled function
-    int globals;             // of scripts, not protected
+    int globals;             // the unprotected globals of scripts
     int traceback, enter;    // the functions of these names
   };
 
@@ -136,7 +136,7 @@ class Interpreter {
   void* body_ = nullptr;
   void (*run_body_)(void*) = nullptr;
 
-  ScriptHost* host_ = nullptr;  // of the script that runs
+  ScriptHost* host_ = nullptr;  // set while a script runs
   int instructions_ = 0;        // between two looks
   int64_t looked_ms_ = 0;
   bool running_function_ = false;
@@ -144,7 +144,7 @@ class Interpreter {
   int resp_ = 2;                    // redis.setresp()
   bool calling_ = false;            // within redis.call
 
-  Library* loading_ = nullptr;  // whose functions are being registered
+  Library* loading_ = nullptr;  // set while a library registers its functions
   LuaFunction registering_;
   int64_t loading_until_ms_ = 0;
 };

@@ -23,7 +23,7 @@ class InterruptCheck {
   }
 
  private:
-  static constexpr size_t kSteps = 100'000;  // of some nanoseconds each
+  static constexpr size_t kSteps = 100'000;  // a step takes some nanoseconds
 
   void look() {
     steps_ = 0;

@@ -212,7 +212,8 @@ Result<Library> open_library(Bytes code, bool is_stored) {
 
 void trim_interpreters() {
   auto& idle = InterpreterLease::idle_;
-  if (idle.size() > 1) idle.erase(idle.begin());  // scripts that rested at the same time had them
+  // Scripts that were suspended at the same time had them.
+  if (idle.size() > 1) idle.erase(idle.begin());
   for (const auto& kept : idle) kept->forget_removed_scripts();
   called_scripts.follow(script_store().generation());
   evaluated_scripts.follow(script_store().generation());
@@ -269,7 +270,7 @@ bool script_has_room(Context& cx, Args args, const ScriptFlags& flags) {
 }
 
 // Why the script may not start; empty: it may. A script without a shebang declares nothing, so its
-// first write is judged when it comes.
+// first write is checked when it comes.
 Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool room,
                        TransactionAdmission& admission) {
   const bool is_read_only_call = (cx.spec.flags & kReadonly) != 0;

@@ -22,7 +22,7 @@ struct RunningScript {
   enum class Kind : uint8_t { kScript, kFunction };
   const Kind kind;
   const std::string& name;
-  const Args args;         // of its command, for FUNCTION STATS
+  const Args args;         // for FUNCTION STATS
   const int64_t began_ms;  // monotonic
   std::atomic<bool> killed{false};
   std::atomic<bool> wrote{false};  // it can't be killed any more
@@ -65,7 +65,7 @@ std::shared_ptr<const Script> script_to_call(Bytes sha);  // in upper or lower c
 std::shared_ptr<const Script> script_with_text(Bytes text);
 std::shared_ptr<const LuaFunction> function_to_call(Bytes name);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
-// scripts may rest on the same loop.
+// scripts may yield on the same loop.
 class InterpreterLease {
  public:
   InterpreterLease();
@@ -86,10 +86,10 @@ class InterpreterLease {
     void forget_removed_scripts();
 
     Interpreter interpreter;
-    uint64_t removals = script_store().removals();  // that it knows
+    uint64_t removals = script_store().removals();  // how many it has seen
     uint64_t functions = 0;                         // generation of their store that it knows
   };
-  struct All;  // of the process
+  struct All;  // the interpreters of all threads
   static All& all();
   static thread_local std::vector<std::unique_ptr<Pooled>> idle_;
   std::unique_ptr<Pooled> pooled_;
@@ -117,7 +117,8 @@ void run_function(Context& cx, Args args, const LuaFunction& function);
 constexpr uint64_t kRunsScript =
     kNoscript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys | kAtHome | kMayYield;
 constexpr KeySpec kScriptKeysAt = {.first = 3, .last = -1, .step = 1, .count_at = 2};
-// The shards of KEYS. A script with the token enters others later (executor/locks/command_locks.h).
+// The shards of KEYS. A script with the script lock adds others later
+// (executor/locks/command_locks.h).
 void script_shards(const Server& server, Args args, ShardSet& wanted);
 // For commands that remove or replace scripts or libraries: all shards. So they have the first
 // (I20), and cannot run between two scripts of an EXEC (I36).

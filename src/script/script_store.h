@@ -72,7 +72,7 @@ class ScriptStore {
 
   Mutex mutex_;
   std::map<std::string, Entry, std::less<>> scripts_ GUARDED_BY(mutex_);
-  std::list<std::string> used_ GUARDED_BY(mutex_);  // of EVAL, the latest last
+  std::list<std::string> used_ GUARDED_BY(mutex_);  // scripts from EVAL, the latest last
   std::atomic<uint64_t> evicted_{0};
   std::deque<uint64_t> removed_ GUARDED_BY(mutex_);  // the latest last, up to kEvalMax
   std::atomic<uint64_t> removals_{0};

@@ -131,7 +131,8 @@ void Fetches::sweep(int64_t now_ms) {
   keyspace_.remove_listener(this);
 }
 
-// Loading, expiry and eviction leave the row as it is. Who invalidates a key sees to its fetch.
+// Loading, expiry and eviction leave the row as it is. The caller that invalidates a key also
+// handles its fetch.
 void Fetches::on_mutation(const Mutation& mutation) {
   const Event event = mutation.event;
   if (mutation.db != 0 || mutation.kind == Mutation::Kind::kNotice || event == Event::kLoaded ||

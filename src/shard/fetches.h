@@ -86,7 +86,7 @@ class Fetches final : private MutationListener {
     // Both by views of Fetch::key.
     std::unordered_map<Bytes, FetchPointer> current;
     std::unordered_multimap<Bytes, FetchPointer> outdated;
-    size_t bytes = 0;  // of `current`
+    size_t bytes = 0;  // what `current` takes
   };
 
   static size_t bytes_of(const Fetch& fetch) { return sizeof(Fetch) + fetch.key.size(); }

@@ -4,7 +4,7 @@
 //   LateLock* const entry = LateLock::ask(lock, me);
 //   while (!entry->take()) { ... }   // the loop must get to its run queue meanwhile
 //
-// REQUIRES: the thread that waits has the token (sequencer.h), or holds no shard.
+// REQUIRES: the thread that waits has the script lock (sequencer.h), or holds no shard.
 // Owner: that thread. If it is no loop, a loop calls ask() for it.
 #pragma once
 

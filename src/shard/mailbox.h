@@ -96,8 +96,8 @@ class Mailbox {
   Runnable* run_tail_ = nullptr;       // owning loop
 };
 
-// How many shards this thread holds, and which loops it must wake when it has left the last one
-// (I2). ShardLock counts here whenever it is entered or left, for one instruction each.
+// How many shards this thread holds, and which loops it must wake when it has unlocked the last one
+// (I2). ShardLock counts here whenever it is locked or unlocked, for one instruction each.
 class LockCount {
  public:
   static uint32_t of_this_thread() { return state_.locks; }

@@ -29,13 +29,13 @@ struct Work : Runnable {
   }
 };
 
-// A port that only counts its wakes, also those sent under a lock.
+// A mailbox that only counts its wakes, also those sent under a lock.
 struct CountingMailbox : Mailbox {
   int wakes = 0;
   void wake() override { wakes++; }
 };
 
-TEST_CASE("port: messages arrive in order, a bounded number per call") {
+TEST_CASE("mailbox: messages arrive in order, a bounded number per call") {
   TestLoop loop;
   std::vector<int> delivered;
   std::deque<NumberedMessage> messages(Mailbox::kDeliverMax + 10);
@@ -55,7 +55,7 @@ TEST_CASE("port: messages arrive in order, a bounded number per call") {
   CHECK(loop.wakes() == 0);
 }
 
-TEST_CASE("port: what was posted before a delivery is in it, though more comes meanwhile") {
+TEST_CASE("mailbox: what was posted before a delivery is in it, though more comes meanwhile") {
   constexpr int kRounds = 20'000;
   TestLoop loop;
   std::vector<int> delivered;
@@ -81,7 +81,7 @@ TEST_CASE("port: what was posted before a delivery is in it, though more comes m
   CHECK(all);
 }
 
-TEST_CASE("port: only a sleeping loop is woken, and once") {
+TEST_CASE("mailbox: only a sleeping loop is woken, and once") {
   TestLoop loop;
   std::vector<int> delivered;
   NumberedMessage messages[4];
@@ -96,12 +96,12 @@ TEST_CASE("port: only a sleeping loop is woken, and once") {
   loop.post(&messages[2]);
   loop.post(&messages[3]);
   CHECK(loop.wakes() == 1);
-  loop.sleep();  // there are letters: it does not block
+  loop.sleep();  // there are messages: it does not block
   loop.turn_until_idle();
   CHECK(delivered.size() == 4);
 }
 
-TEST_CASE("port: work that enqueues itself again keeps nobody waiting for ever") {
+TEST_CASE("mailbox: work that enqueues itself again keeps nobody waiting for ever") {
   TestLoop loop;
   Work greedy, other;
   greedy.again = true;
@@ -119,7 +119,7 @@ TEST_CASE("port: work that enqueues itself again keeps nobody waiting for ever")
   CHECK(!loop.run_all());
 }
 
-TEST_CASE("port: a wake waits until the last lock is left") {
+TEST_CASE("mailbox: a wake waits until the last shard is unlocked") {
   TestLoop sleeper, me;
   ShardLock a(0), b(1);
   std::vector<int> delivered;
@@ -153,7 +153,7 @@ TEST_CASE("port: a wake waits until the last lock is left") {
     b.unlock(me);
     CHECK(sleeper.wakes() == 1);
   }
-  SUBCASE("a thread that is no loop leaves") {
+  SUBCASE("a thread that is no loop unlocks") {
     b.unlock_to(me);
     CHECK(sleeper.wakes() == 1);
   }
@@ -161,7 +161,7 @@ TEST_CASE("port: a wake waits until the last lock is left") {
   sleeper.turn_until_idle();
 }
 
-TEST_CASE("port: no wake is lost, however many loops are told of something under one lock") {
+TEST_CASE("mailbox: no wake is lost, however many loops are told of something under one lock") {
   TestLoop me;
   ShardLock lock(0);
   std::vector<int> delivered;

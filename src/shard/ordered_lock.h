@@ -4,7 +4,7 @@
 //
 // A thread waits for shards in ascending order, and keeps those that it has. So waiting threads
 // form no cycle. Jobs and scripts keep no such order, but they queue at the shards that they need.
-// So the thread leaves all and begins again when work queues at a shard that it keeps.
+// So the thread unlocks all and begins again when work queues at a shard that it keeps.
 #pragma once
 
 #include <cstdint>
@@ -39,8 +39,8 @@ enum class LockResult : uint8_t {
   kTimedOut,
 };
 
-// Enters all of `locks`, or none. `yields`: work for the loop interrupts it. REQUIRES: they are in
-// ascending order, and the thread holds no shard.
+// Locks all of `locks`, or none. `is_interruptible`: work for the loop interrupts it. REQUIRES:
+// they are in ascending order, and the thread holds no shard.
 LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailbox& me,
                          SpinBackoff& backoff, bool is_interruptible = true);
 

@@ -142,7 +142,7 @@ DOCTEST_TEST_CASE("scenario: a multi-shard job over every shard while all loops 
       order.multi = new EveryShard;
       order.multi->finished_count = &done;
       for (auto& lock : locks) order.multi->locks.push_back(lock.get());
-      // In two rounds of three this thread, which is no loop, stands in the way and leaves last or
+      // In two rounds of three this thread, which is no loop, stands in the way and unlocks last or
       // in between.
       ShardLock& mine = *locks[static_cast<size_t>(round) % locks.size()];
       const bool hold = round % 3 != 0;

@@ -108,7 +108,7 @@ void Sequencer::wake_next() {
   if (next != nullptr) next->on_script_lock_free();
 }
 
-// The token becomes free. Returns the loop that is to hear of that.
+// The script lock becomes free. Returns the loop that is to hear of that.
 ScriptLockWaiter* Sequencer::pass_on() {
   if (waiters_.empty()) return nullptr;
   const Waiting& longest = waiters_.front();

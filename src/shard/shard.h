@@ -39,15 +39,15 @@ struct alignas(64) Shard {
         lock(id),
         keyspace(id * slots, slots, setup.databases, setup.pages, setup.large, setup.now_ms) {}
 
-  // After entering: the shard goes on from the latest time that any loop has brought, as loops read
-  // their clocks at different moments. `clock_ms` is monotonic. Over several shards: the latest of
-  // them all goes to each (advance_clocks).
+  // Sets the shard's time after locking. It never goes back, although loops read their clocks at
+  // different times. `clock_ms` is monotonic. advance_clocks() does this for several shards.
   void advance_clock(int64_t clock_ms) {
     keyspace.set_time(timestamp_at(std::max(clock_ms, keyspace.clock_ms())));
   }
-  // Before leaving, and before a command is admitted against maxmemory. While the entries keep
-  // their size this only reads (a line that is written goes from core to core); what tables and
-  // wheel grew by meanwhile is published with the next change, or by the background slice.
+  // Tells the budget what the shard uses. It is called before unlocking, and before a command is
+  // admitted against maxmemory. While the entries keep their size it only reads, so the cache line
+  // stays shared. The growth of tables and of the wheel is then published with the next change, or
+  // by background work.
   void publish_memory() {
     if (keyspace.entry_bytes() != entry_bytes.get()) publish_memory_except(budget.slack());
   }
@@ -79,11 +79,11 @@ struct alignas(64) Shard {
     lock.unlock(me);
   }
 
-  // What a holder uses as it leaves shares the first cache line with the word of the lock.
+  // What a holder uses as it unlocks shares the first cache line with the word of the lock.
   MemoryBudget& budget;
   int64_t published_bytes = 0;
   Counter unpublished_bytes;   // the slack that it uses (memory/budget.h)
-  Counter entry_bytes;         // of these two, without tables: read by INFO from anywhere
+  Counter entry_bytes;         // the entries without their tables. INFO reads it on any thread
   AwaitedPositions log_needs;  // after the last change; only while replies wait
   ShardLock lock;
 

@@ -9,8 +9,9 @@
 namespace cobnut {
 namespace {
 
-// The word after its holder has left. If work is left, kDrain is set, so that some loop does it. If
-// the bit was not set before, the leaving thread must give the Drain to a loop; else one has it.
+// The word after its holder has unlocked. If work is left, kDrain is set, so that some loop does
+// it. If the bit was not set before, the unlocking thread must give the Drain to a loop; else one
+// has it.
 uint32_t released(uint32_t word, bool work_left) {
   word &= ~ShardLock::kHeld;
   return work_left ? word | ShardLock::kDrain : word;
@@ -45,7 +46,7 @@ void ShardLock::raise_work_flag() {
   if (work_flag_ != nullptr) std::exchange(work_flag_, nullptr)->raise(WorkFlag::kRoutine);
 }
 
-// -- leaving
+// -- unlocking
 
 void ShardLock::unlock_contended(Mailbox& me) {
   raise_work_flag();
@@ -56,7 +57,7 @@ void ShardLock::unlock_contended(Mailbox& me) {
     ASSERT(word & kHeld);
     // Single commands come first, since a chain of multi-shard jobs would keep them waiting for
     // ever. The reverse cannot happen, since only kDrainMax of them run here. If some are left,
-    // they run when the multi-shard job leaves.
+    // they run when the multi-shard job unlocks.
     if ((word & kQueue) && budget > 0) {
       budget = drain(budget, me);
       continue;
@@ -77,7 +78,7 @@ void ShardLock::unlock_contended(Mailbox& me) {
 }
 
 // Runs up to `budget` jobs, and returns how much of the budget is left. Clears the bit before it
-// reads the queue, so that a job that comes later sets it again and makes leaving fail. Sets the
+// reads the queue, so that a job that comes later sets it again and makes unlocking fail. Sets the
 // bit itself if the budget ends before the queue.
 int ShardLock::drain(int budget, Mailbox& me) {
   word_.fetch_and(~kQueue);
@@ -159,7 +160,7 @@ void ShardLock::attend(Mailbox& me) {
   }
 }
 
-// Locks a shard that nobody holds or shares, even if work waits there. REQUIRES: the caller leaves
+// Locks a shard that nobody holds or shares, even if work waits there. REQUIRES: the caller unlocks
 // it at once, which does that work.
 bool ShardLock::take() {
   uint32_t word = word_.load();
@@ -173,7 +174,7 @@ bool ShardLock::take() {
   return false;
 }
 
-// Clears kDrain and locks the shard, in one step. If another thread holds the shard, its leaving
+// Clears kDrain and locks the shard, in one step. If another thread holds the shard, its unlocking
 // fails because the word has changed, and it does the work. So does the last reader.
 void ShardLock::drain_later(Mailbox& me) {
   uint32_t word = word_.load();

@@ -1,14 +1,14 @@
 // The lock of one shard, and commands that need several shards.
 //
-// A loop that needs a free shard enters it and runs its command there, on its own thread. If the
+// A loop that needs a free shard locks it and runs its command there, on its own thread. If the
 // shard is held, the command goes into the shard's queue, and the thread that holds the shard runs
-// the queue before it leaves. So no loop depends on another being scheduled. Sending each command
+// the queue before it unlocks. So no loop depends on another being scheduled. Sending each command
 // to a thread that owns the shard was half as fast for single commands in a prototype with two
 // threads, and far slower when a thread was not scheduled.
 //
 // The state of a shard is one word:
 //
-//   HELD     a thread holds the shard alone, or will when its readers have gone
+//   HELD     a thread holds the shard exclusively, or will when its readers have gone
 //   QUEUE    commands wait in its queue
 //   GRANTS   commands over several shards wait in its grant queue
 //   DRAIN    some loop has a Drain of this shard in its run queue
@@ -18,11 +18,11 @@
 // A waiting writer keeps new readers out, and so does queued work. If work is queued, the last
 // reader becomes the holder and runs it.
 //
-// A thread leaves by a compare-and-swap of this word, which fails if work has arrived meanwhile. So
-// no work is missed between the last look and the leaving.
+// A thread unlocks by a compare-and-swap of this word, which fails if work has arrived meanwhile.
+// So no work is missed between the last check and the unlock.
 //
-// Several shards: a thread enters one after another. It may wait briefly for a busy one
-// (ordered_lock.h). If that stays busy, the thread leaves those that it has, and submit() puts the
+// Several shards: a thread locks one after another. It may wait briefly for a busy one
+// (ordered_lock.h). If that stays busy, the thread unlocks those that it has, and submit() puts the
 // job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at
 // the head of its queue. The loop that grants the last shard of a job runs the job from its own run
 // queue.
@@ -35,7 +35,7 @@
 // own command has ended. push() and submit() may be called by a thread that still holds shards;
 // they then put a Drain into its run queue instead of running anything.
 //
-// Cost: entering and unlocking a free shard is two atomic read-modify-writes, about 5 ns.
+// Cost: locking and unlocking a free shard is two atomic read-modify-writes, about 5 ns.
 #pragma once
 
 #include <atomic>
@@ -57,7 +57,7 @@ class ShardLock;
 enum class LockMode : uint8_t { kNone, kShared, kExclusive };
 
 // A command for one shard that was busy. The thread that holds the shard calls run_locked() once,
-// before it leaves. run_locked() posts the reply to the loop that the command came from (I16).
+// before it unlocks. run_locked() posts the reply to the loop that the command came from (I16).
 // After push() only run_locked() may touch the job.
 class ShardJob : public Message {
  public:
@@ -81,9 +81,9 @@ class MultiShardJob : public Message, public Runnable {
   // (I3).
   std::vector<ShardLock*> locks;
   // Fixed before submit(): the loop that execute() must run on. nullptr: the one that grants the
-  // last shard. The shards stay held while the job travels to its loop.
+  // last shard. The shards stay held while the job is posted to its loop.
   Mailbox* runs_on = nullptr;
-  // Fixed before submit(): its loop has taken the token for it (sequencer.h).
+  // Fixed before submit(): its loop has taken the script lock for it (sequencer.h).
   bool has_script_lock = false;
 
   // execute() sets this to go on later: it is called again in another turn of the loop. The shards
@@ -92,7 +92,7 @@ class MultiShardJob : public Message, public Runnable {
   bool yields = false;
   // execute() sets this beside `yields`, to be called again only after resume().
   bool awaits_resume = false;
-  // Any thread, once after each such rest.
+  // Any thread, once after each such yield.
   void resume() { runs_on->post(&resume_message_); }
 
   // Runnable. Inline, so that the class has no key function: tests are built with run-time types,
@@ -118,7 +118,7 @@ class MultiShardJob : public Message, public Runnable {
     MultiShardJob& job;
   };
   void granted(Mailbox& me);      // the last shard, by a command on the loop `me`
-  void run_granted(Mailbox& me);  // execute, pop from each grant queue, leave each, finished
+  void run_granted(Mailbox& me);  // execute, pop from each grant queue, unlock each, finished
 
   std::vector<Link> links_;           // one per lock: its place in the grant queue
   std::atomic<uint32_t> pending_{0};  // shards not yet granted
@@ -150,7 +150,7 @@ class ShardLock {
     on_locked();
     return true;
   }
-  // Enters as a reader. Fails if the shard is held, and if a writer or queued work waits for it.
+  // Locks as a reader. Fails if the shard is held, and if a writer or queued work waits for it.
   bool try_lock_shared() {
     for (uint32_t word = 0; !word_.compare_exchange_weak(word, word + kReader);) {
       if (word & keeps_out(LockMode::kShared)) return false;
@@ -168,18 +168,20 @@ class ShardLock {
   // has_readers() is false, and must wait for that.
   bool try_claim();
 
-  // The next thread that gets the shard alone raises `version`, before it changes anything. False:
-  // the shard is held now. Any thread. REQUIRES: it is always the same `version` (shard_sum.h).
-  // This sets the pointer and reads the word, and a writer does the reverse. So one sees the other.
+  // The next thread that gets the shard exclusively raises `version`, before it changes anything.
+  // False: the shard is held now. Any thread. REQUIRES: it is always the same `version`
+  // (shard_sum.h). This sets the pointer and reads the word, and a writer does the reverse. So one
+  // sees the other.
   bool watch(std::atomic<uint64_t>& version) {
     if (version_.load() == nullptr) version_.store(&version);
     return (word_.load() & kHeld) == 0;
   }
-  // The next holder raises this flag too. So does the caller, if it leaves to queued work.
+  // The next holder raises this flag too. So does the caller, if it finds queued work when it
+  // unlocks.
   // REQUIRES: the caller holds the shard, and has called watch().
   void report_next_holder(WorkFlag* flag) { work_flag_ = flag; }
 
-  // Between these two calls no new reader enters.
+  // Between these two calls no new reader gets the lock.
   void mark_writer() { word_.fetch_add(kWriter); }
   void unmark_writer() { word_.fetch_sub(kWriter); }
 
@@ -206,7 +208,7 @@ class ShardLock {
     mode == LockMode::kExclusive ? unlock(me) : unlock_shared(me);
   }
 
-  // Queues a job for a shard that could not be entered. If the shard has become free meanwhile the
+  // Queues a job for a shard that could not be locked. If the shard has become free meanwhile the
   // job runs at once, or from the run queue when the caller holds another shard.
   void push(ShardJob* job, Mailbox& me);
   // The same for a function. One that touches keys needs post_with_shard() instead (I19).
@@ -230,7 +232,8 @@ class ShardLock {
   // `helper` gets a message to do it.
   void unlock_to(Mailbox& helper);
 
-  // Jobs. A leaving loop spends at most about 64 us on the commands of others, at 1 us each.
+  // The most jobs that one unlock() runs. So a loop spends at most about 64 us on the commands of
+  // others, at 1 us each.
   static constexpr int kDrainMax = kStressBuild ? 4 : 64;
 
   // The bits of word().
@@ -249,7 +252,7 @@ class ShardLock {
     return kHeld | kQueue | kGrants | (mode == LockMode::kExclusive ? kReaders : kWriters);
   }
 
-  // The thread that entered last: in debug and sanitizer builds, else nobody asks.
+  // Remembers the thread that locked last. It is empty except in debug and sanitizer builds.
   struct Holder {
 #if COBNUT_DEBUG_ASSERTS
     void set() { thread.store(LockCount::this_thread(), std::memory_order_relaxed); }
@@ -276,7 +279,7 @@ class ShardLock {
     void deliver() override { loop->enqueue(this); }
     void discard() override {}
     void run(Mailbox& me) override { lock_.drain_later(me); }
-    Mailbox* loop = nullptr;  // whose inbox it is posted to
+    Mailbox* loop = nullptr;  // the loop that it is posted to
 
    private:
     ShardLock& lock_;
@@ -306,15 +309,15 @@ class ShardLock {
   const uint32_t id_;
   // See watch(). It shares the cache line of the word, and only the holder clears it.
   std::atomic<std::atomic<uint64_t>*> version_{nullptr};
-  MpscQueue queue_;   // of ShardJob; any loop pushes, the holder pops (I15)
-  MpscQueue grants_;  // of MultiShardJob::Link; pushed under the sequencer, popped by the holder
+  MpscQueue queue_;   // ShardJobs: any loop pushes, the holder pops (I15)
+  MpscQueue grants_;  // MultiShardJob::Links: pushed under the sequencer, popped by the holder
   Drain drain_;
-  WorkFlag* work_flag_ = nullptr;  // of the holder
+  WorkFlag* work_flag_ = nullptr;  // only the holder uses it
   [[no_unique_address]] Holder holder_;
 };
 
-// May be called while shards are held, also some of the job's own: it never runs before
-// the caller has left those, and never inside submit().
+// Queues the job at all its shards. The caller may hold shards, also some of the job's own. The job
+// never runs before the caller has unlocked those, and never inside submit().
 void submit(MultiShardJob* job, Mailbox& me);
 
 }  // namespace cobnut

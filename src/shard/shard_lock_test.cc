@@ -76,7 +76,7 @@ TEST_CASE("lock: one holder at a time") {
 
 static_assert(ShardLock::kDrainMax >= 4);
 
-TEST_CASE("lock: jobs of a held shard run in order when it is left") {
+TEST_CASE("lock: jobs of a held shard run in order when it is unlocked") {
   TestLoop me, other;
   ShardLock lock(0);
   std::vector<int> order;
@@ -159,7 +159,7 @@ TEST_CASE(
   lock.push(&last, second);  // drains all
   CHECK(lock.word() == ShardLock::kDrain);
   CHECK(lock.try_lock());
-  SUBCASE("left before the drain comes") {
+  SUBCASE("unlocked before the drain comes") {
     lock.unlock(second);
     first.turn_until_idle();
   }
@@ -248,7 +248,7 @@ TEST_CASE("multi-shard job: runs from the run queue of the loop that grants the 
     origin.turn_until_idle();
     CHECK(multi.ran_on == &origin);
   }
-  SUBCASE("one busy: its holder, not inside leave") {
+  SUBCASE("one busy: its holder, not inside unlock") {
     REQUIRE(b.try_lock());
     on_another_thread([&] { submit(&multi, origin); });
     CHECK(origin.idle());
@@ -315,7 +315,7 @@ TEST_CASE("multi-shard job: a command never runs inside another one") {
     submit(&inner, me);
     inside = false;
   };
-  SUBCASE("brought by a command that entered") {
+  SUBCASE("brought by a command that has the lock") {
     REQUIRE(a.try_lock());
     bring();
     CHECK(job.runs == 0);

@@ -42,7 +42,7 @@ struct SummedShards {
   TestLoop loop;
 };
 
-TEST_CASE("a sum reads only the groups in which a shard was held alone") {
+TEST_CASE("a sum reads only the groups in which a shard was held exclusively") {
   SummedShards s;
   CHECK(s.get() == 0);
   CHECK(s.take_reads() == s.shards.size());

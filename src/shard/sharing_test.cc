@@ -1,4 +1,4 @@
-// Readers, waiting in order, and the token, step by step.
+// Readers, waiting in order, and the script lock, step by step.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -180,9 +180,9 @@ TEST_CASE_FIXTURE(Waiter, "order: work for its loop interrupts a waiter, which l
   its_loop.turn();
 }
 
-// ---- the token
+// ---- the script lock
 
-TEST_CASE("token: jobs over several shards wait for a script, in order; others do not") {
+TEST_CASE("script lock: jobs over several shards wait for a script, in order; others do not") {
   TestLoop me;
   ShardLock a(0), b(1);
   CountedTaker taker;
@@ -202,7 +202,7 @@ TEST_CASE("token: jobs over several shards wait for a script, in order; others d
   CHECK(second.runs == 1);
 }
 
-TEST_CASE("token: scripts and jobs take turns") {
+TEST_CASE("script lock: scripts and jobs take turns") {
   TestLoop me;
   ShardLock a(0), b(1);
   CountedTaker taker;
@@ -225,7 +225,7 @@ TEST_CASE("token: scripts and jobs take turns") {
   sequencer().unlock_scripts(me);
 }
 
-TEST_CASE("token: a loop that has waited for long gets it next") {
+TEST_CASE("script lock: a loop that has waited for long gets it next") {
   TestLoop me;
   CountedTaker awake, sleeper;
   REQUIRE(sequencer().try_lock_scripts(awake));
@@ -243,7 +243,7 @@ TEST_CASE("token: a loop that has waited for long gets it next") {
   sequencer().unlock_scripts(me);
 }
 
-TEST_CASE("token: a thread that awaits the running scripts sees what they have written") {
+TEST_CASE("script lock: a thread that awaits the running scripts sees what they have written") {
   TestLoop me;
   CountedTaker taker;
   bool is_written = false;
@@ -260,7 +260,7 @@ TEST_CASE("token: a thread that awaits the running scripts sees what they have w
   other.join();
 }
 
-TEST_CASE("late entry: one that was given up leaves the shard by itself") {
+TEST_CASE("late lock: one that was given up unlocks the shard by itself") {
   TestLoop me, holder;
   ShardLock lock(0);
   REQUIRE(lock.try_lock());

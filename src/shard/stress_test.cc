@@ -180,7 +180,7 @@ class StressLoop : public TestLoop, public ScriptLockWaiter {
 
 void Stop::deliver() { loop->stopped = true; }
 
-// A reply that travels apart from its command, which frees itself.
+// A reply that is posted apart from its command, which frees itself.
 struct Completion : Message {
   explicit Completion(Connection& c) : connection(c) {}
   Connection& connection;
@@ -350,7 +350,7 @@ bool StressLoop::read(Connection& connection, const std::vector<ShardLock*>& loc
   return true;
 }
 
-// False: the script rests. Now and then it is killed while it waits, and ends with what it has.
+// False: the script yields. Now and then it is killed while it waits, and ends with what it has.
 bool StressLoop::lock_next(Script& script) {
   ShardLock& lock = *script.locks[script.locked];
   if (script.awaited == nullptr && !lock.try_lock()) script.awaited = LateLock::ask(lock, *this);

@@ -160,7 +160,7 @@ Bytes slots_are_here(const AdmissionRequest& attempt) {
   return memory_admits(attempt.request, attempt.keys, attempt.server) ? Bytes() : err::kOutOfMemory;
 }
 
-// TierGate judges this for a command and for EXEC. A script's writes are not known that early.
+// TierGate checks this for a command and for EXEC. A script's writes are not known that early.
 Bytes script_may_promote(const AdmissionRequest& attempt) {
   if (attempt.client.over_limit || attempt.server.tier == nullptr || !grows_by_promotion(attempt))
     return {};
@@ -278,7 +278,7 @@ constexpr uint32_t kNeedingMemory = sites({kRun, kTransaction, kScript, kServe})
 constexpr uint32_t kWriting = sites({kRun, kQueue, kTransaction, kScriptStart, kScript, kServe});
 constexpr uint32_t kOfArgs = ~sites({kTransaction, kScriptStart, kScript});
 
-// How often a check judges a transaction (I36).
+// How often a check runs for a transaction (I36).
 enum class Frequency : uint8_t {
   // The answer depends only on the command, on its client, or on state that nobody can change
   // without the shards that the transaction holds.
@@ -393,7 +393,7 @@ template <CallSite site, bool kPlain = false>
                                    std::make_index_sequence<std::size(kChecks)>());
 }
 
-// For the ways by which a transaction comes to its first write.
+// For the call sites at which a transaction comes to its first write.
 template <CallSite site>
 Bytes admit(const AdmissionRequest& attempt, TransactionAdmission* admission) {
   const Bytes error = first_error<site>(attempt, admission);
@@ -402,7 +402,7 @@ Bytes admit(const AdmissionRequest& attempt, TransactionAdmission* admission) {
   return error;
 }
 
-// Whether the client is neither judged nor routed. One instruction compares both flags.
+// Whether the client needs neither an ACL check nor routing. One instruction compares both flags.
 [[gnu::always_inline]] inline bool is_plain(const Client& client) {
   constexpr size_t kAt = offsetof(Client, needs_acl_check);
   static_assert(offsetof(Client, routed) == kAt + 1);

@@ -1,11 +1,11 @@
-// Whether a request may run: one list of checks, in the order in which Redis makes them. Every way
-// to run a command asks it. Each check is one function in admission.cc, and says for which ways it
-// holds. So a new limit, as a right of a user or a slot that has moved, is written once.
+// Decides whether a request may run, by one list of checks in the order in which Redis makes them.
+// Every call site asks it. Each check is one function in admission.cc, and names the sites at which
+// it applies. So a new limit, such as a permission or a slot that has moved, is written once.
 //
 // What depends on the client's state (loading, a slow script, its subscriptions) is asked as soon
 // as the request is read: it needs no shard, and may be over before the request runs.
 //
-// Each check also says whether it judges every command of a transaction, or the transaction once
+// Each check also says whether it runs for every command of a transaction, or once for the whole
 // (I36). A transaction is an EXEC with all of its scripts, or a script outside of EXEC.
 #pragma once
 
@@ -33,13 +33,13 @@ bool is_surely_admitted(const AdmissionRequest& attempt);
 
 // Replies that error. EXEC has discarded its queue then, and says so.
 void reply_refusal(const Request& request, Bytes error, Reply& reply);
-// How a refused request counts.
+// Returns the outcome under which the statistics count a refused request.
 Outcome refused_outcome(const Request& request);
 
 Bytes busy_error(const Server& server);  // while a script is slow
 
-// What an HTTP request begins with. A web page can make a browser send one to a server that only
-// the user's own machine reaches, with commands in its body.
+// Whether the command is the start of an HTTP request. A web page can make a browser send one to a
+// server that only the user's own machine reaches, with commands in its body.
 bool is_web_request(const Request& request);
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// What the checks of admission.h are asked about.
+// The input of the checks in admission.h.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace cobnut {
 
-// How a request comes to run.
+// The place from which a request is checked.
 enum class CallSite : uint32_t {
   kRead = 1 << 0,           // a client has sent it, and no shard is held yet
   kRun = 1 << 1,            // it runs for its client: at once, or when its shards are free
@@ -22,11 +22,11 @@ enum class CallSite : uint32_t {
   kInTransaction = 1 << 4,  // EXEC runs it
   kScript = 1 << 5,         // a script calls it
   kServe = 1 << 6,          // its client has waited for a key, and now gets something
-  kReplay = 1 << 7,         // a file repeats it
+  kReplay = 1 << 7,         // it is replayed from a file
   kScriptStart = 1 << 8,    // EVAL or FCALL is about to run its script
 };
 
-// What the checks that judge a transaction once have decided (I36). Its first write decides.
+// The result of the checks that run once for a transaction (I36). Its first write decides.
 struct TransactionAdmission {
   bool is_granted = false;  // they refuse none of its commands any more
   std::string refusal;      // they have refused a write with this error, and refuse later ones too
@@ -53,7 +53,7 @@ struct ScriptRights {
   std::span<const Bytes> keys;                    // its KEYS
   std::span<const uint32_t> declared_slots;       // their slots in order, with declared_keys_only
   std::optional<std::pair<int, Bytes>> only_key;  // MAP.FCALL: its database and name
-  TransactionAdmission* admission = nullptr;      // of the script's transaction
+  TransactionAdmission* admission = nullptr;
   ScriptYield* yield = nullptr;
 };
 
@@ -62,7 +62,7 @@ struct AdmissionRequest {
   const Request& request;
   const Client& client;
   Server& server;
-  Keys* keys = nullptr;  // of the shards that are held; nullptr: none
+  Keys* keys = nullptr;  // nullptr: no shard is held
   // kTransaction: the flags of all that is queued. kScriptStart: kWrite and kStale, if the script
   // declares that it writes or that it accepts stale data.
   uint64_t queued = 0;

@@ -16,7 +16,7 @@ inline const OutputLimit& output_limit_of(const Session& session, const Options&
   return session.subscribed() ? options.output_limit_pubsub : options.output_limit_normal;
 }
 
-// For Output::set_limit(). The connection judges what is left after a write (net/connection.h), so
+// For Output::set_limit(). The connection checks what is left after a write (net/connection.h), so
 // until then an output may have one write more than the hard limit.
 inline size_t hard_output_bytes(const OutputLimit& limit) {
   constexpr size_t kOneWrite = 1 << 20;

@@ -24,7 +24,7 @@
 
 namespace cobnut {
 
-// The error reply; empty: the request runs here. EXEC is judged by all that is queued.
+// The error reply; empty: the request runs here. EXEC is checked with all that is queued.
 std::string redirect(const AdmissionRequest& attempt);
 // The same as if the cluster were up. For the commands of a script that may run to its end (I36).
 std::string redirect_while_up(const AdmissionRequest& attempt);

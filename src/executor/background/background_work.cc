@@ -53,7 +53,7 @@ void tend_busy_shard(Server& server, Shard& shard) {
   poll_waiting(server, shard);
 }
 
-// A slice of what this loop's clients sent and were owed. True: more is left.
+// Frees a slice of the buffers that this loop's clients have discarded. True: more is left.
 bool free_discarded() {
   if (discarded_blocks().empty()) return false;
   const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
@@ -184,7 +184,7 @@ void BackgroundWork::note_busy(ScheduledShard& scheduled) {
 // A shard whose queue never ends is never free. Its keys must expire and be evicted all the same.
 //
 // A job may read all shards to find the fullest, so only a few wait at a time. With a job in each
-// shard, a command over all shards would take so long to leave them that each gets the next job.
+// shard, a command over all shards would take so long to unlock them that each gets the next job.
 void BackgroundWork::tend_in_queues() {
   constexpr size_t kJobsOfAllLoops = 64;
   std::erase_if(queued_,

@@ -22,10 +22,10 @@ class BackgroundWork {
  public:
   BackgroundWork(Server& server, size_t index, Mailbox& loop);
 
-  void add(ShardCron task) { tasks_.push_back(std::move(task)); }  // of a higher layer
+  void add(ShardCron task) { tasks_.push_back(std::move(task)); }  // for higher layers
 
   // For the loop's timer. A shard that is busy has its turn the next time. `now_ms` is monotonic.
-  // Returns the ms until the next tick is due. INT64_MAX: not before the agenda has news.
+  // Returns the ms until the next tick is due. INT64_MAX: not before the schedule gets new work.
   int64_t on_timer(int64_t now_ms);
   // After the commands of a turn. True: the timer is overdue.
   bool relieve_memory();
@@ -49,7 +49,7 @@ class BackgroundWork {
   DefragPace defrag_;
   std::vector<ShardCron> tasks_;
   std::list<ScheduledShard*> defragmenting_;  // the first ones get the time that there is
-  std::vector<ScheduledShard*> starved_;      // of this tick: busy for long, and without a job
+  std::vector<ScheduledShard*> starved_;      // busy for long, and still without a job
   std::vector<ScheduledShard*> queued_;       // a job of this loop may wait in their queue
   int64_t chosen_ms_ = 0;                     // monotonic: when it last chose shards
   int64_t overdue_shards_ = 0;                // in the last tick

@@ -38,8 +38,8 @@ class DefragPace {
   int64_t began_us_ = 0;                                           // monotonic
   int64_t credit_us_ = 0;      // what may be spent; negative: too much was
   uint64_t heap_percent_ = 0;  // what the heap wastes, if that is too much
-  int64_t percent_ = 0;        // of time, while something is due
-  int64_t wasted_most_ = 0;    // percent, of the shards that are due
+  int64_t percent_ = 0;        // the share of time while work is due
+  int64_t wasted_most_ = 0;    // percent, in the worst shard that needs work
 };
 
 }  // namespace cobnut

@@ -37,7 +37,7 @@ struct ScheduledShard {
   bool is_chosen = false;
   bool only_expires = false;  // in the visit that it is chosen for
   bool is_defragmenting = false;
-  int64_t busy_since_ms = 0;  // monotonic; 0: the last visit has entered it
+  int64_t busy_since_ms = 0;  // monotonic; 0: the last visit has locked it
   // A job owns this while it waits in the queue of the busy shard, so that there is only one.
   std::weak_ptr<int> queued;
 };
@@ -75,7 +75,7 @@ class ShardSchedule {
   ShardVersions& versions_;
   std::deque<ScheduledShard> shards_;
   std::deque<ScheduledShard*> chosen_;
-  size_t next_routine_ = 0;  // of shards_: where the credit ran out
+  size_t next_routine_ = 0;  // the index in shards_ at which the credit ran out
   int64_t credit_ = 0;       // in thousandths of a routine visit
   int64_t credited_ms_ = 0;  // monotonic
   int64_t due_ms_ = INT64_MAX;

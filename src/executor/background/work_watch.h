@@ -16,7 +16,7 @@ namespace cobnut {
 
 class WorkWatch {
  public:
-  enum class Need : uint8_t { kNothing, kTick, kAllShards };  // of each loop
+  enum class Need : uint8_t { kNothing, kTick, kAllShards };  // what each loop has to do
 
   // Each loop gets a tick when this number of a higher layer has risen.
   void add(std::function<uint64_t()> version) { versions_.push_back(std::move(version)); }

@@ -19,7 +19,7 @@ class Prefetcher {
   explicit Prefetcher(const ShardMap& shards) : shards_(shards) {}
 
   // With many shards, the way to a root misses the cache too. These misses overlap only if no shard
-  // is entered in between.
+  // is locked in between.
   void fetch_roots(std::span<const Request> batch) const;
   // The roots of these requests' keys were fetched before. `keys`: how many
   // they have. `shares_value`: two neighbours may name members of one value.

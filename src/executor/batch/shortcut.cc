@@ -26,7 +26,7 @@ bool shows_all_its_keys(const Server& server) {
 }
 
 // Unlocks all shards, and waits briefly for this one. BatchLocks::await() would restart the time
-// that the request has waited for all shards, so beside a resting script it would never queue.
+// that the request has waited for all shards, so beside a suspended script it would never queue.
 bool share_only(const Shard& shard, BatchLocks& locks) {
   locks.unlock_all();
   SpinBackoff backoff(SpinBackoff::kUsualUs / 2);
@@ -89,7 +89,7 @@ bool Shortcut::draw_key(const CommandSpec& spec, int db) {
 }
 
 // If the shards have as many keys as the database, no other shard has one. They are only shared
-// until that is known, since no count is exact while a shard is held alone.
+// until that is known, since no count is exact while a shard is held exclusively.
 bool Shortcut::lock_shards_with_keys(const CommandSpec& spec, int db) {
   const size_t shards = server_.shards.size();
   KeyDistribution spread(server_, db);

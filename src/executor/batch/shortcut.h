@@ -24,7 +24,7 @@ class Shortcut {
  public:
   Shortcut(Server& server, BatchLocks& locks) : server_(server), locks_(locks) {}
 
-  // True: the request may run with the shards that are entered now. Either way the caller leaves
+  // True: the request may run with the shards that are locked now. Either way the caller unlocks
   // them. REQUIRES: the batch is empty.
   bool try_for(const Request& request) {
     return (request.spec->flags & (kCountsKeys | kDrawsKey | kListsKeys)) && prepare(request);

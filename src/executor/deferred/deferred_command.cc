@@ -45,8 +45,8 @@ void count_lease_loss(ClusterState& cluster) {
 
 }  // namespace
 
-// The batch may still hold other shards. It leaves them soon, without waiting for anything, so this
-// cannot be a deadlock.
+// The batch may still hold other shards. It unlocks them soon, without waiting for anything, so
+// this cannot be a deadlock.
 void DeferredCommands::send(const Request& request, RequestWait wait) {
   if (may_yield(request)) {
     queue_script(request, std::move(wait));
@@ -326,7 +326,7 @@ void MultiShardCommand::add_shards(std::span<const uint32_t> more) {
 }
 
 // A client may have begun to wait since the shards were chosen, for whom one more is needed. Then
-// all are left, and the command waits for more. As the set only grows, this ends.
+// all are unlocked, and the command waits for more. As the set only grows, this ends.
 void MultiShardCommand::execute(Mailbox& me) {
   missing_ = command_->missing(server_, shards_);
   if (!missing_.empty()) return;
@@ -335,7 +335,7 @@ void MultiShardCommand::execute(Mailbox& me) {
     yields = !fiber_->resume();
     return;
   }
-  // While it rests, the thread does not count as holding its late shards either.
+  // While it yields, the thread does not count as holding its late shards either.
   CommandLocks& shards = *owner_->home_.script_shards;
   for (size_t i = 0; i < shards.late_count(); i++) LockCount::increment();
   yields = !fiber_->resume();
@@ -353,7 +353,7 @@ void MultiShardCommand::run_with_shards() {
   run(own);
 }
 
-// Goes on with a command that rests, and whose shards are in no grant queue.
+// Resumes a command that has yielded, and whose shards are in no grant queue.
 class MultiShardCommand::Continuation final : public Message, public Runnable {
  public:
   explicit Continuation(MultiShardCommand& command) : job_(command) {}

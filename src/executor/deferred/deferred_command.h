@@ -2,7 +2,7 @@
 // its client, so that any loop can run it. Only the reply goes back: it is posted to the loop of
 // the connection before the shards are unlocked (I16).
 //
-// A command that waits for a store or the tier travels too: it is parked, and then sent anew.
+// A command that waits for a store or the tier is deferred too: it is parked, and then sent anew.
 //
 // When a script is slow, the loop of the connection answers -BUSY to what still waits
 // (refuse_queued). At the end of the process it drops what still waits (drop_queued).
@@ -30,7 +30,7 @@ namespace cobnut {
 
 class DeferredCommand;
 
-// Those of one loop's clients. Owner: the loop's thread.
+// The deferred commands of one loop's clients. Owner: the loop's thread.
 class DeferredCommands {
  public:
   explicit DeferredCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
@@ -39,7 +39,7 @@ class DeferredCommands {
   // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
   // session sent before has run.
   void send(const Request& request, RequestWait wait = {});  // `wait`: of an earlier try
-  // The same for a request that may rest. It starts with the next ScriptQueue::run().
+  // The same for a request that may yield. It starts with the next ScriptQueue::run().
   void queue_script(const Request& request, RequestWait wait = {});
   // The same for a request that is sent only when the signals of `wait` have fired.
   void park(const Request& request, RequestWait wait);
@@ -67,15 +67,16 @@ class DeferredCommand final : public Message {
  public:
   DeferredCommand(DeferredCommands& owner, const Request& request, RequestWait wait);
   Request request() const { return {&session_, spec_, owned_args_.args()}; }
-  // For the connection's loop, which then answers the client itself. False: the command runs
-  // already.
+  // Cancels the command. The connection's loop calls this, and then answers the client itself.
+  // False: the command runs already.
   bool withdraw() { return !taken_.exchange(true); }
-  // More shards that it needs, for clients who wait (key_waits.h). REQUIRES: `shards` are held.
+  // Returns the further shards that it needs to serve blocked clients (key_waits.h). REQUIRES:
+  // `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
   void run(Server& server, Client& client, CommandLocks& shards);
-  // For the connection's loop, while it runs the request itself: this goes there instead of into
-  // the inbox. nullptr: no longer.
+  // Makes the reply go into `replies` instead of the mailbox, while the connection's loop runs the
+  // request itself. nullptr ends that.
   void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
   void deliver() override;
   // It has not run, since it found a reason to wait (pause_reason.h). Queues it anew if that is
@@ -99,11 +100,11 @@ class DeferredCommand final : public Message {
   HomeLoop& home_;
   Session& session_;  // gone if the command was withdrawn
   const CommandSpec* spec_;
-  // A script is judged anew: a pause or a failover may have had the token before it.
+  // A script is checked anew: a pause or a failover may have had the script lock before it.
   const DispatchStage stage_;
   OwnedArgs owned_args_;
   const std::list<DeferredCommand*>::iterator place_;  // among those of its loop
-  std::atomic<bool> taken_{false};                     // by who runs it, or by withdraw()
+  std::atomic<bool> taken_{false};                     // claimed to run it, or by withdraw()
   std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
@@ -118,7 +119,7 @@ class DeferredCommand final : public Message {
   std::string map_name_;             // only such a write has it
 };
 
-// For one shard that was busy.
+// The job that runs a deferred command in the queue of its only shard.
 class SingleShardCommand final : public ShardJob {
  public:
   SingleShardCommand(DeferredCommands& owner, const Request& request, Shard& shard,
@@ -133,7 +134,7 @@ class SingleShardCommand final : public ShardJob {
   DeferredCommand* command_;
 };
 
-// For several shards, one of which was busy, and for a command that may rest.
+// The job that runs a deferred command over several shards, or one that may yield.
 class MultiShardCommand final : public QueuedScript {
  public:
   MultiShardCommand(DeferredCommands& owner, const Request& request, std::span<Shard* const> shards,
@@ -152,13 +153,13 @@ class MultiShardCommand final : public QueuedScript {
   void add_shards(std::span<const uint32_t> more);
   void run_with_shards();
 
-  DeferredCommands* owner_ = nullptr;  // only of a command that may rest
+  DeferredCommands* owner_ = nullptr;  // set only if the command may yield
   Server& server_;
   std::vector<Shard*> shards_;
   std::vector<uint32_t> missing_;
   Client client_;
   DeferredCommand* command_;
-  std::optional<Fiber> fiber_;  // of a command that may rest
+  std::optional<Fiber> fiber_;  // likewise
 };
 
 }  // namespace cobnut

@@ -27,7 +27,7 @@ void ScriptQueue::run() {
   added_.clear();
   if (!waiting_.empty() && !has_lent_lock_ && (!has_asked_ || sequencer().may_lock_scripts(*this)))
     run_with_script_lock();
-  // Only now, so that other loops have the token meanwhile.
+  // The replies are delivered last, so that other loops can have the script lock meanwhile.
   for (Message* reply : replies_) reply->deliver();
   replies_.clear();
 }
@@ -45,7 +45,7 @@ void ScriptQueue::wake_next() {
 }
 
 // Once for each wait: a slow script elsewhere must not slow down each turn of this loop. If it was
-// in vain, the loop with the token may lack a core. Then the next waits do not spin.
+// in vain, the loop with the script lock may lack a core. Then the next waits do not spin.
 bool ScriptQueue::run_after_spinning() {
   constexpr int64_t kTurnOfScriptsUs = 2 * SpinBackoff::kUsualUs;
   constexpr size_t kWaitsAfterFailure = 16;
@@ -89,7 +89,7 @@ void ScriptQueue::take_lock_back() {
 }
 
 // True: the script has ended, and is gone. Messages do not interrupt the wait, since a script can
-// only queue afterwards, and would keep the token for longer.
+// only queue afterwards, and would keep the script lock for longer.
 bool ScriptQueue::start(QueuedScript* script) {
   SpinBackoff backoff;
   if (lock_in_order(script->locks, LockMode::kExclusive, home_.mailbox, backoff, false) ==
@@ -100,7 +100,7 @@ bool ScriptQueue::start(QueuedScript* script) {
   return false;
 }
 
-// As a reader, and before the token is taken: so it keeps nobody waiting for long.
+// As a reader, and before the script lock is taken: so it keeps nobody waiting for long.
 void ScriptQueue::prefetch_keys() {
   for (const QueuedScript* script : added_) prefetch_for_writing(script->locks.front());
   for (const QueuedScript* script : added_) {

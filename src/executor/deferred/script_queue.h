@@ -1,9 +1,10 @@
 // The scripts of one loop's clients that are about to run, and each EXEC with a script inside. They
 // run between batches, one after the other.
 //
-// A script that may use any key needs the token (shard/sequencer.h). The loop takes it once for
-// several scripts. If one of them rests, or has to queue for its first shards, it keeps the token
-// and no other starts. While the loop lacks the token, it serves its other clients.
+// A script that may use any key needs the script lock (shard/sequencer.h). The loop takes it once
+// for several scripts. If one of them yields, or has to queue for its first shards, it keeps the
+// script lock and no other starts. While the loop lacks the script lock, it serves its other
+// clients.
 //
 // Each client has at most one script here (I6). Owner: the loop's thread.
 #pragma once
@@ -22,13 +23,14 @@ namespace cobnut {
 
 struct HomeLoop;
 
-// What the line needs of a script.
+// What the queue needs of a script.
 class QueuedScript : public MultiShardJob {
  public:
   virtual Request request() const = 0;
   virtual int db() const = 0;
-  // Instead of submit(), for its own loop, which has entered all of its locks. It takes them over.
-  // True: the script has ended and is gone, and its reply is in `replies`. False: it goes on later.
+  // Runs the script without submit(). Its own loop has locked all of its shards, and the script
+  // takes them over. True: the script has ended and is gone, and its reply is in `replies`. False:
+  // it resumes later.
   virtual bool run_locked(Mailbox& me, std::vector<Message*>& replies) = 0;
 };
 
@@ -41,14 +43,16 @@ class ScriptQueue final : private ScriptLockWaiter {
   bool has_some() const { return !added_.empty() || !waiting_.empty() || owes_wake_; }
   void run();       // REQUIRES: the thread holds no shard
   void run_soon();  // any thread: by a message
-  // For a loop that has nothing else to do: spins for the token. True: scripts have run.
+  // For a loop that has nothing else to do: spins for the script lock. True: scripts have run.
   bool run_after_spinning();
-  // The pipelines of this loop have no further script for now. A loop that sleeps gets the token.
+  // The pipelines of this loop have no further script for now. A loop that sleeps gets the script
+  // lock.
   void wake_next();
-  // The script that has kept the token has unlocked its shards.
+  // The script that has kept the script lock has unlocked its shards.
   void take_lock_back();
 
-  // One turn with the token. It also ends when the coarse clock moves on.
+  // The most scripts that run in one turn with the script lock. A turn also ends when the coarse
+  // clock moves on.
   static constexpr size_t kScriptsAtOnce = 32;
 
  private:
@@ -61,13 +65,13 @@ class ScriptQueue final : private ScriptLockWaiter {
   Prefetcher prefetcher_;
   CommandLocks script_shards_;
   std::vector<QueuedScript*> added_;
-  std::deque<QueuedScript*> waiting_;  // for the token
-  std::vector<Message*> replies_;      // of the scripts that have ended in this run()
-  bool has_asked_ = false;             // it stands in the token's list
-  bool has_spun_ = false;              // since it last had the token
+  std::deque<QueuedScript*> waiting_;  // for the script lock
+  std::vector<Message*> replies_;      // from the scripts that have ended in this run()
+  bool has_asked_ = false;             // the sequencer lists it as a waiter
+  bool has_spun_ = false;              // since it last had the script lock
   bool owes_wake_ = false;
   size_t waits_without_spin_ = 0;
-  bool has_lent_lock_ = false;          // to a script that rests or has queued
+  bool has_lent_lock_ = false;          // to a script that yields or has queued
   std::atomic<bool> is_called_{false};  // the message of run_soon() is on its way
 };
 

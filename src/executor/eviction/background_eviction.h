@@ -12,8 +12,8 @@ namespace cobnut {
 // process has beyond the data counts: it is given back sooner. REQUIRES: the options can't change.
 bool is_nearly_full(const Server& server);
 
-// For a loop that holds no shard: what commands had no time for, and what a lower maxmemory asks
-// for. Then the clients that wait for it go on. True: more is due.
+// Evicts what commands had no time for, and what a lower maxmemory asks for. Then resumes the
+// clients that wait for memory. True: more is due. REQUIRES: the loop holds no shard.
 bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us);
 // Whether so much more than maxmemory is used that this should not wait for the loop's timer.
 bool is_far_over_limit(const Server& server);

@@ -38,7 +38,7 @@ class DemotionRound {
     kAwaitsDisk,  // there is no free buffer or segment
     kExhausted,   // no value can go down
   };
-  End run_in_held(std::span<Shard* const> held);  // steps 1 and 3 in these shards alone
+  End run_in_held(std::span<Shard* const> held);  // steps 1 and 3, only in these shards
   End free_in_held(Shard& held, int64_t bytes);   // the same for at most so many bytes
 
   int64_t excess() const;  // bytes above the limit; negative: below it
@@ -55,7 +55,7 @@ class DemotionRound {
   Server& server_;
   const MapTable* const table_ = nullptr;
   const MapNumber map_ = kNoMap;
-  const MapSet maps_;  // whose values may go
+  const MapSet maps_;  // their values may be demoted
   const uint64_t limit_;
   const int64_t budget_us_;
   uint64_t searches_ = 0;

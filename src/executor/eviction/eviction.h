@@ -33,7 +33,7 @@
 
 namespace cobnut {
 
-int64_t eviction_budget_us(const Options& options);  // of one command
+int64_t eviction_budget_us(const Options& options);  // per command
 
 // Whether maxmemory allows a command that may need memory. `keys`: nullptr if it holds no shard, as
 // when MULTI queues it.

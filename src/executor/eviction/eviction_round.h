@@ -37,7 +37,7 @@ inline bool has_evictable_keys(const Server& server) {
            shard->keyspace.maps().evicted_last.get() > 0;
   });
 }
-// Above it keys are evicted.
+// Returns the bytes above which keys are evicted.
 inline uint64_t data_limit(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;
   const uint64_t withheld = server.budget.withheld();
@@ -70,8 +70,8 @@ class EvictionRound {
   bool has_enough(uint64_t shard_bytes) const {
     return shard_bytes >= server_.budget.used() / server_.shards.size() / 2;
   }
-  // Of many shards each gives at most an eighth of its keys at a time, so that a large excess takes
-  // the hot keys of none. REQUIRES: it is held.
+  // Evicts keys from one shard. With many shards it takes at most an eighth of its keys at a time,
+  // so that a large excess costs no shard its hot keys. REQUIRES: the shard is held.
   void evict_from(Shard& shard);
   // Visits the shards until done(), the one with the most candidates first. `visit` locks a shard
   // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a

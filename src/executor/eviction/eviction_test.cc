@@ -105,7 +105,7 @@ TEST_CASE("listeners hear of each eviction, also if MULTI queues a write beside 
   full.server.change_listeners.add(heard);
   full.limit(full.maxmemory() - 10 * kValueBytes, 100);
   const auto other = make_session();
-  full.receive(*other, "get a\r\n");  // the batch enters the only shard with keys
+  full.receive(*other, "get a\r\n");  // the batch locks the only shard with keys
   CHECK(full.run(*full.session, "multi\r\nput a 1\r\nexec\r\n").ends_with("*1\r\n+OK\r\n"));
   CHECK(heard.count > 0);
   CHECK(heard.count == full.shard_of("a").keyspace.stats().evicted.get());

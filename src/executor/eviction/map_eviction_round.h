@@ -17,12 +17,12 @@ namespace cobnut {
 
 // What a request is about to add to a map.
 struct MapDemand {
-  uint64_t keys = 0;   // that do not exist yet
-  uint64_t bytes = 0;  // of its arguments
+  uint64_t keys = 0;   // new keys
+  uint64_t bytes = 0;  // the size of its arguments
 };
 
 // A limit in bytes admits a write while the map is below it, since nobody knows what the write will
-// take. Without a demand, the question is whether the map is within its limit.
+// take. Without a demand, this tells whether the map is within its limit.
 bool has_room(const MapTable& table, MapNumber map, const MapDemand& demand);
 // Whether the map's policy may evict some key in some shard. Any thread.
 bool has_candidates(const Server& server, MapNumber map);

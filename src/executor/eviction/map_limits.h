@@ -15,7 +15,7 @@
 
 namespace cobnut {
 
-// The error for a write that finds a map full; empty: it may run. REQUIRES: question.keys.
+// The error for a write that finds a map full; empty: it may run. REQUIRES: attempt.keys.
 std::string map_refusal(const AdmissionRequest& attempt);
 
 // Counts a refusal by this map, and returns its error. REQUIRES: a shard is held.

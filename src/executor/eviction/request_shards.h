@@ -38,8 +38,9 @@ class NamedKeys {
   std::vector<Position> all_;
 };
 
-// The shards that this thread holds alone while it runs the request. MULTI may queue a request
-// while a batch is still gathered. The shards of that batch count as busy, and EXEC evicts there.
+// The shards that this thread holds exclusively while it runs the request. MULTI may queue a
+// request while a batch is still gathered. The shards of that batch count as busy, and EXEC evicts
+// there.
 class ShardsOfRequest {
  public:
   ShardsOfRequest(const Request& request, const Keys* keys, Server& server)
@@ -81,7 +82,7 @@ class ShardsOfRequest {
 
   const Request& request_;
   const Keys* keys_;
-  const ShardSet* several_;  // of EXEC and scripts
+  const ShardSet* several_;  // set for EXEC and scripts
   Server& server_;
   const BatchLocks* batch_ = nullptr;  // of the request's loop
 };

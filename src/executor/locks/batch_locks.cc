@@ -49,7 +49,7 @@ BatchLocks::BatchLocks(Server& server, Mailbox& mailbox, LoopCounters& counters)
   return false;
 }
 
-// An interrupted wait counts as a quarter of the patience at least: a script that rests on this
+// An interrupted wait counts as a quarter of the spin time at least: a script that yields on this
 // loop interrupts every wait at once.
 LockResult BatchLocks::await(std::span<Shard* const> shards, LockMode mode) {
   unlock_all();

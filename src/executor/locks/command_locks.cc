@@ -93,7 +93,7 @@ bool CommandLocks::lock_late(Shard& shard, Mailbox& me, const IsKilled& is_kille
     keyspace.set_time(now_);
   } else {
     shard.advance_clock(now_.clock_ms);
-    // What is due could not be removed, and must stay hidden.
+    // What has expired could not be removed, and must stay hidden.
     if (!keyspace.expiry_paused()) set_back_.emplace_back(keyspace, now_.unix_ms);
   }
   // CLIENT TRACKING needs no shard, so somebody may have begun to listen since the start.

@@ -1,9 +1,9 @@
 // The shards of a command that runs outside of a batch (executor/deferred/deferred_command.h), with
 // their time and the record of their changes.
 //
-// A script with the token (shard/sequencer.h) starts with the shards of its KEYS, and enters others
-// when its commands need them. It keeps all until its end. That is two-phase locking, so the script
-// is atomic. Owner: the thread that runs the command.
+// A script with the script lock (shard/sequencer.h) starts with the shards of its KEYS, and locks
+// others when its commands need them. It keeps all until its end. That is two-phase locking, so the
+// script is atomic. Owner: the thread that runs the command.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ class CommandLocks {
   void record() { effects_.begin(server_.change_listeners, all_); }
   // Each shard has its own time again, and all have the same. REQUIRES: nothing is recorded.
   void advance_time();
-  // Unlocks the shards that lock_for() has entered. REQUIRES: nothing is recorded.
+  // Unlocks the shards that lock_for() has locked. REQUIRES: nothing is recorded.
   void end(Mailbox& me);
 
   std::span<Shard* const> all() const { return all_; }
@@ -41,10 +41,10 @@ class CommandLocks {
   Call::Locks held() { return {now_.unix_ms, &set_, effects_.if_begun()}; }
   bool is_behind(const Keys& keys) const { return keys.held() == &set_; }
 
-  // -- for a script with the token
-  // Asked while it waits for a shard. It may rest. True: the script is to end.
+  // -- for a script with the script lock
+  // Asked while it waits for a shard. It may yield. True: the script is to end.
   using IsKilled = std::function<bool()>;
-  // Enters what a command of the script needs: the shards of its route, and those to which blocked
+  // Locks what a command of the script needs: the shards of its route, and those to which blocked
   // clients would move its elements. False: the script was killed while it waited.
   // REQUIRES: the request is routable, and has its keys. The caller is on a fiber of this loop.
   bool lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed);
@@ -60,7 +60,7 @@ class CommandLocks {
 
   Server& server_;
   ShardSet set_;
-  std::vector<Shard*> all_;  // the first ones, and then those that were entered late
+  std::vector<Shard*> all_;  // the first ones, and then those that were locked late
   size_t first_count_ = 0;
   bool have_waiters_ = false;
   Timestamp now_{};

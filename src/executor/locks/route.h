@@ -1,4 +1,4 @@
-// Which shards a request needs.
+// Finds the shards that a request needs.
 #pragma once
 
 #include <span>

@@ -129,7 +129,7 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
   account(last, {outcome, ns - others * (length - 1), error_code});
 }
 
-// Reads the options again: CONFIG SET is judged by what it has set, as on Redis.
+// Reads the options again: CONFIG SET is observed according to what it has set, as on Redis.
 [[gnu::noinline]] void CommandClock::observe(const Request& request, const CallStats& call) {
   if (!call.error_code.empty() && call.error_code[0] != Reply::kCountedBefore) {
     counters_.errors.add();

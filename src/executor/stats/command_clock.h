@@ -23,7 +23,7 @@ namespace cobnut {
 struct CallStats {
   Outcome outcome = Outcome::kRan;
   uint64_t ns = 0;          // how long it took
-  Bytes error_code;         // of its error reply; empty: none
+  Bytes error_code;         // empty: the reply is no error
   bool after_wait = false;  // MONITOR has seen it when it began to wait
   bool in_script = false;   // a script has called it
 };
@@ -34,7 +34,7 @@ class CommandClock {
 
   // Starts the clock, and reads the options that say which commands are observed.
   void begin_batch();
-  // The same before a command that runs alone. It is always observed, since it may change who
+  // The same before a command that runs solo. It is always observed, since it may change who
   // observes (MONITOR, CONFIG SET).
   void begin_solo();
 
@@ -53,7 +53,7 @@ class CommandClock {
   // Counts a command of one of this loop's sessions that was executed, here or elsewhere, and shows
   // it to SLOWLOG, LATENCY and MONITOR where they want to see it.
   void account(const Request& request, const CallStats& call);
-  // Whether weigh() wants to know of each command how large it was.
+  // Whether weigh() has to be called for each command.
   bool weighs() const { return weighs_; }
   // Keeps a large command for COMMANDLOG, and counts each for its slot and its keys.
   void weigh(const Request& request, Outcome outcome, size_t reply_bytes);
@@ -84,7 +84,7 @@ class CommandClock {
   uint64_t run_length_ = 0;    // commands that have ended since, all of one row
   int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kTimeEach
   uint64_t observed_ns_ = 0;   // a command that took at least as long is observed
-  uint64_t took_ns_ = 0;       // of the command that was observed last
+  uint64_t took_ns_ = 0;       // how long the last observed command took
   bool track_latency_ = true;  // option latency-tracking, as of the batch
   bool weighs_ = false;        // weigh() has a reader, as of the batch
   bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch

@@ -38,7 +38,7 @@ class KeyUsage {
 
   HotKeyState& state_;
   const size_t loop_index_;
-  uint8_t readers_ = 0;  // of this batch
+  uint8_t readers_ = 0;  // as of begin_batch()
   uint32_t batches_to_sample_ = 1;
   std::vector<Key> keys_;  // for track()
 };

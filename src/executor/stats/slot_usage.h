@@ -28,7 +28,7 @@ class SlotUsage {
  private:
   ClusterState& cluster_;
   std::unordered_map<uint64_t, uint32_t> inner_slots_;  // by client, while its EXEC or script runs
-  SlotUse* last_ = nullptr;                             // of the last count_time()
+  SlotUse* last_ = nullptr;                             // what the last count_time() has counted in
 };
 
 void reset(SlotUse& use);  // any thread

@@ -183,7 +183,7 @@ struct TestMailbox final : Mailbox {
   void wake() override {}
 };
 
-// Another thread that holds a shard until it is told to leave it.
+// Another thread that holds a shard until it is told to unlock it.
 class Intruder {
  public:
   explicit Intruder(Shard& shard, LockMode mode = LockMode::kExclusive)

@@ -1,5 +1,5 @@
-// What threads owe to the tier that store keys without admission: a start, a replica, and the
-// target of a slot migration. Without a tier each call tests one pointer.
+// Demotion for threads that store keys without admission: a start, a replica, and the target of a
+// slot migration. Without a tier each call tests one pointer.
 //
 // REQUIRES (all): the thread reads options (I21), and holds `held`, which is in ascending order.
 #pragma once
@@ -11,8 +11,8 @@
 namespace cobnut {
 
 // Demotes values of these shards until maxmemory and the limits of maps hold. It waits for write
-// buffers, and for the collector. With a full tier the data stay in memory, and the log says so.
-// It voids each Found. REQUIRES: no client is served, so that the wait harms nobody.
+// buffers, and for the collector. With a full tier the data stay in memory, and the log says so. It
+// invalidates each Found. REQUIRES: no client is served, so that the wait harms nobody.
 void demote_loaded(Server& server, std::span<Shard* const> held);
 // The same for a caller that has published the memory of each shard that it has changed. Below the
 // limits it reads no shard, so it may follow each key.

@@ -53,7 +53,7 @@ class TierCollector {
 
   // the thread
   bool has_swept_ = false;  // the last pass was a sweep
-  int64_t backoff_ms_ = 0;  // the rest after the last pass
+  int64_t backoff_ms_ = 0;  // the sleep after the last pass
 
   std::atomic<bool> has_pass_{false};
   Mutex mutex_;  // a leaf

@@ -35,7 +35,7 @@ bool is_reachable(const AdmissionRequest& attempt, const KeyAccess& access, cons
           attempt.keys->holds(attempt.keys->shard_index(key.position)));
 }
 
-// EXEC judges its queue only when it runs. What it will refuse must neither be read nor evicted.
+// EXEC checks its queue only when it runs. What it will refuse must neither be read nor evicted.
 bool is_refused_in_queue(const AdmissionRequest& attempt, const KeyAccess& access) {
   if (attempt.request.spec->route != Route::kQueued) return false;
   if (attempt.request.session->transaction->failed()) return true;
@@ -319,7 +319,7 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   if (server.options.current().maxmemory > 0) run({server, kBudgetUs});
 }
 
-// False: the request goes on without one. A hold stops other writers, and MAP.FCALL between its
+// False: the request goes on without one. A pause stops other writers, and MAP.FCALL between its
 // slices. None stops a script, so it waits here. It does not wait for a free segment, since the
 // collector needs the script's shards for that.
 bool TierGate::await_write_buffer() {

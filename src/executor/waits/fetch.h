@@ -72,7 +72,7 @@ class FetchGate {
 
   FetchWait* const wait_;
   const uint64_t role_epoch_;
-  std::vector<FetchPointer> outdated_;  // of earlier tries
+  std::vector<FetchPointer> outdated_;  // from earlier tries
   std::vector<FetchPointer> fetches_;
   std::vector<SignalPointer> signals_;
   int64_t until_ms_ = INT64_MAX;

@@ -17,8 +17,8 @@
 // EXEC. So nobody else can take what a client waits for.
 //
 // What BLMOVE takes goes to another key, whose shard must be held too. So a command that may change
-// a key also enters the shards to which its waiting clients would move something, and those to
-// which the clients who wait there would (missing_shards()).
+// a key also locks the shards to which its waiting clients would move something, and those to which
+// the clients who wait there would (missing_shards()).
 #pragma once
 
 #include <cstdint>
@@ -36,12 +36,12 @@ struct HomeLoop;
 
 // How a command gets something from one of its keys, `key` counting from 0.
 struct KeyTaker {
-  Type type;  // that its keys must have
+  Type type;  // its keys must have this type
   // Whether the key has something for a client that waits in this command. Changes nothing.
   bool (*has_some)(Context&, Args, size_t key);
   // Takes it and replies. Also called for a command that need not wait.
   void (*take)(Context&, Args, size_t key);
-  // It waits for its first keys only, so many of them, and the others are where it moves things.
+  // How many of its first keys the command waits for. The others are destinations.
   size_t sources = SIZE_MAX;
   // has_some() wants to see the key even if it has gone.
   bool minds_absence = false;
@@ -49,7 +49,8 @@ struct KeyTaker {
   bool is_polled = false;
 };
 
-// What a waiting client is served by: its request, and who it is. Fixed while it waits.
+// The request and the identity of a blocked client, so that any thread can serve it. They do not
+// change while it waits.
 struct KeyWait {
   KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until);
 
@@ -76,7 +77,7 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
 void take_up_key_wait(Session& session);
 
 // Shards that are not held, and that may be needed to serve clients after this request. If they are
-// entered too, more may be missing.
+// locked too, more may be missing.
 std::vector<uint32_t> missing_shards(const Server& server, const Request& request,
                                      const ShardSet& held);
 

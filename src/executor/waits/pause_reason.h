@@ -6,7 +6,7 @@
 // flags allow. So a transaction never waits half way.
 //
 // To add a reason, add a value to the list PauseReason (clients/pauses.h) and a row to the table.
-// The row holds in every way unless it names some. commands/client/pause_reason_test.cc checks
+// The row applies at every stage unless it names some. commands/client/pause_reason_test.cc checks
 // that.
 #pragma once
 

@@ -18,7 +18,7 @@ class PostponedRequests {
       : server_(server), sessions_(sessions) {}
 
   void add(Session& session, PauseReason reason);
-  // The same for a command that has left the input: it has travelled, or runs in slices.
+  // The same for a command that has left the input: it is deferred, or runs in slices.
   void add(std::function<void()> goes_on, PauseReason reason);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
@@ -34,7 +34,7 @@ class PostponedRequests {
   ReadySessions& sessions_;
   std::vector<Session*> postponed_;
   std::vector<std::function<void()>> others_;  // requests that have left the input
-  PauseSet reasons_;                           // for which they wait
+  PauseSet reasons_;                           // why they wait
 };
 
 }  // namespace cobnut

@@ -26,7 +26,8 @@ struct RequestWait : FetchWait {
     ~Turn() { signal->fire(); }
   };
   std::unique_ptr<Turn> turn;
-  TicketPointer after;  // of the write before it in its pipeline, if that has no reply yet
+  // The ticket of the previous write in its pipeline, if that has no reply yet.
+  TicketPointer after;
 
   std::vector<TicketPointer> tickets;
   int64_t tickets_until_ms = 0;

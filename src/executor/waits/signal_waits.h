@@ -24,7 +24,7 @@ class SignalWaits {
 
  private:
   Mailbox& mailbox_;
-  std::multimap<int64_t, std::shared_ptr<SignalWaiter>> waiters_;  // by the end of their wait
+  std::multimap<int64_t, std::shared_ptr<SignalWaiter>> waiters_;  // keyed by deadline
 };
 
 }  // namespace cobnut
