@@ -40,8 +40,7 @@ class Fiber {
   void* place_ = nullptr;   // where the body is suspended
   void* caller_ = nullptr;  // where resume() was called
   bool ended_ = false;
-  [[maybe_unused]] void* sanitizer_ =
-      nullptr;  // ThreadSanitizer's handle for this fiber
+  [[maybe_unused]] void* sanitizer_ = nullptr;         // ThreadSanitizer's handle for this fiber
   [[maybe_unused]] void* caller_sanitizer_ = nullptr;  // and for the fiber that resumed it
 
   static constinit thread_local Fiber* current_;

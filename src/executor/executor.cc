@@ -15,8 +15,8 @@
 #include "executor/tier/loop_reads.h"
 #include "executor/tier/tier_gate.h"
 #include "executor/waits/key_waits.h"
-#include "executor/waits/log_needs.h"
 #include "executor/waits/pause_reason.h"
+#include "executor/waits/reply_gate.h"
 
 namespace cobnut {
 

@@ -58,8 +58,7 @@ struct HomeLoop {
   ReadySessions sessions;
   CommandClock clock;
   BatchLocks locks;
-  CommandLocks* script_shards =
-      nullptr;  // set while a script has the script lock
+  CommandLocks* script_shards = nullptr;  // set while a script has the script lock
   PostponedRequests postponed;
   SignalWaits signals{mailbox};
   LoopReads* cold = nullptr;  // only with a tier

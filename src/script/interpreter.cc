@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "base/assert.h"
@@ -23,7 +24,6 @@
 #include "script/libraries.h"
 #include "script/lua_strings.h"
 #include "script/sandbox.h"
-#include "script/table_shape.h"
 
 namespace cobnut {
 namespace {
@@ -67,6 +67,20 @@ int panic(lua_State* lua) {
   log::warning("script", "an error of Lua outside of a protected call: %s",
                text != nullptr ? log::user_data(text, SIZE_MAX).c_str() : "no text");
   abort();
+}
+
+// Lua's API does not tell the shape, so this reads the table itself, in the layout of Lua 5.1.5.
+// REQUIRES: there is a table at `index`.
+TableShape shape_at(lua_State* lua, int index) {
+  struct {
+    void* next;
+    uint8_t type, marked, flags, hash_size_log;
+    void *metatable, *array, *hash_part, *last_free, *gray_next;
+    int array_size;
+  } table;
+  static_assert(sizeof table == 64);
+  memcpy(&table, lua_topointer(lua, index), sizeof table);
+  return {table.metatable, table.hash_part, table.array_size};
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,9 +22,19 @@
 #include "script/function_store.h"
 #include "script/host.h"
 #include "script/lua.h"
-#include "script/table_shape.h"
 
 namespace cobnut {
+
+// What a Lua table is apart from its values.
+// The shape changes when a table gets a metatable, or a key that it has no room for. While the
+// shape of a new array stays the same, only the values of its elements can have changed.
+struct TableShape {
+  const void* metatable;
+  const void* hash_part;  // all tables without one share an empty one
+  int array_size;
+
+  bool operator==(const TableShape&) const = default;
+};
 
 class Interpreter {
  public:

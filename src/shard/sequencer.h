@@ -75,7 +75,7 @@ class alignas(64) Sequencer {
 
   std::mutex mutex_;
   // These two change under the mutex.
-  std::atomic<int> users_{0};                           // the jobs that share the script lock, or kScript
+  std::atomic<int> users_{0};  // the jobs that share the script lock, or kScript
   std::atomic<ScriptLockWaiter*> next_owner_{nullptr};  // no other loop may take the script lock
   uint64_t turns_ = 0;                                  // how often a loop has unlocked it
   std::vector<MultiShardJob*> jobs_;  // waiting jobs: at most one for each client or task

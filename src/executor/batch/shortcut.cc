@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 #include "clients/session.h"
-#include "executor/waits/log_needs.h"
+#include "executor/waits/reply_gate.h"
 #include "server_state/key_distribution.h"
 #include "server_state/slot_migrations.h"
 

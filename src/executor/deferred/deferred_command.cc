@@ -14,8 +14,8 @@
 #include "executor/session_steps.h"
 #include "executor/tier/loop_reads.h"
 #include "executor/waits/key_waits.h"
-#include "executor/waits/log_needs.h"
 #include "executor/waits/pause_reason.h"
+#include "executor/waits/reply_gate.h"
 #include "executor/waits/slot_waits.h"
 
 namespace cobnut {

@@ -79,7 +79,7 @@ class EvictionRound {
   void visit_fullest_first(const std::function<bool(Shard&)>& visit);
 
  private:
-  static constexpr uint64_t kVictimsPerLook = 16;  // at the clock
+  static constexpr uint64_t kVictimsPerLook = 16;  // between two reads of the clock
   static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
 
   void visit_once(const std::function<bool(Shard&)>& visit);

@@ -2,7 +2,7 @@
 // slices. A record lives if a stub has its address.
 //
 //   sweep   Above 80 % of live bytes, it evicts the keys of the largest map from the oldest segment
-//           that has some (sweep_plan.h).
+//           that has some.
 //   copy    Below 4 free segments, it takes the emptiest one, and appends what lives anew.
 //
 // It frees no segment itself: that happens when the last stub and pin have gone (T2). So a record

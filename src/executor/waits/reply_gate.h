@@ -17,8 +17,10 @@
 #include <span>
 #include <vector>
 
+#include "command_api/command.h"
 #include "executor/batch/ready_sessions.h"
 #include "executor/waits/doorbell.h"
+#include "server_state/backup_state.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -61,6 +63,19 @@ class ReplyGate {
   int64_t lease_until_ms_ = INT64_MAX;  // under which this turn runs; INT64_MAX: none to check
   uint32_t lease_losses_ = 0;           // when the turn began
 };
+
+// Whether a reply tells of keys, so that it waits for their changes. Operators get their answers
+// while the disk is full, though not to DEBUG, which may change keys. DBSIZE is the one fast
+// command over all shards that only reads. It answers too, unless replies wait for backups.
+inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
+  const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
+  const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
+  return !operates && (!counts || backups.gates_replies.load());
+}
+
+// The one refusal that waits. ASK sends a client to the target, so the successor of this master
+// must know that the key has gone there.
+inline bool shows_absent_key(Bytes error_code) { return error_code == "ASK"; }
 
 // A reply or a push shows changes of any shard, so it waits for all that were made until now.
 void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsBoth);
