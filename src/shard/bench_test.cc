@@ -63,7 +63,7 @@ DOCTEST_TEST_CASE("bench: one thread, nobody in the way" * doctest::skip()) {
     owned.push_back(std::make_unique<ShardLock>(i));
     locks.push_back(owned.back().get());
   }
-  measure("enter and leave a free shard", kRounds, [&](int64_t i) {
+  measure("lock and unlock a free shard", kRounds, [&](int64_t i) {
     ShardLock& lock = *locks[static_cast<size_t>(i) % 16];
     ASSERT(lock.try_lock());
     lock.unlock(me);
@@ -71,7 +71,7 @@ DOCTEST_TEST_CASE("bench: one thread, nobody in the way" * doctest::skip()) {
   for (size_t count : {2, 4, 16}) {
     const std::span<ShardLock* const> some(locks.data(), count);
     char what[64];
-    snprintf(what, sizeof what, "enter and leave %zu free shards", count);
+    snprintf(what, sizeof what, "lock and unlock %zu free shards", count);
     measure(what, kRounds / 4, [&](int64_t) {
       ASSERT(try_lock_all(some, me));
       unlock_all(some, me);

@@ -208,7 +208,7 @@ DOCTEST_TEST_CASE(
   ASSERT_OP(steady.runs, >=, kProducers * kEach / Mailbox::kDeliverMax);
 }
 
-DOCTEST_TEST_CASE("scenario: a letter between two sleepers is never left lying") {
+DOCTEST_TEST_CASE("scenario: a message between two sleepers is never left lying") {
   struct Ball : Message {
     Mailbox* sides[2] = {};
     std::atomic<int>* passes = nullptr;

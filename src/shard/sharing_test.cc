@@ -35,7 +35,7 @@ struct CountedMulti : MultiShardJob {
   void finished(Mailbox&) override {}
 };
 
-struct CountedTaker : ScriptLockWaiter {
+struct CountedWaiter : ScriptLockWaiter {
   int calls = 0;
   void on_script_lock_free() override { calls++; }
 };
@@ -185,7 +185,7 @@ TEST_CASE_FIXTURE(Waiter, "order: work for its loop interrupts a waiter, which l
 TEST_CASE("script lock: jobs over several shards wait for a script, in order; others do not") {
   TestLoop me;
   ShardLock a(0), b(1);
-  CountedTaker taker;
+  CountedWaiter taker;
   CountedMulti first({&a, &b}), second({&a, &b}), of_one({&a}), of_script({&a, &b});
   second.body = [&] { CHECK(first.runs == 1); };
   of_script.has_script_lock = true;
@@ -205,7 +205,7 @@ TEST_CASE("script lock: jobs over several shards wait for a script, in order; ot
 TEST_CASE("script lock: scripts and jobs take turns") {
   TestLoop me;
   ShardLock a(0), b(1);
-  CountedTaker taker;
+  CountedWaiter taker;
   CountedMulti early({&a, &b}), late({&a, &b});
   REQUIRE(b.try_lock());
   submit(&early, me);
@@ -227,7 +227,7 @@ TEST_CASE("script lock: scripts and jobs take turns") {
 
 TEST_CASE("script lock: a loop that has waited for long gets it next") {
   TestLoop me;
-  CountedTaker awake, sleeper;
+  CountedWaiter awake, sleeper;
   REQUIRE(sequencer().try_lock_scripts(awake));
   CHECK(!sequencer().try_lock_scripts(sleeper));
   const int64_t fair_us = monotonic_clock_us() + Sequencer::kFairAfterUs;
@@ -245,7 +245,7 @@ TEST_CASE("script lock: a loop that has waited for long gets it next") {
 
 TEST_CASE("script lock: a thread that awaits the running scripts sees what they have written") {
   TestLoop me;
-  CountedTaker taker;
+  CountedWaiter taker;
   bool is_written = false;
   std::atomic<bool> has_begun{false};
   REQUIRE(sequencer().try_lock_scripts(taker));

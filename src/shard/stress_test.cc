@@ -181,8 +181,8 @@ class StressLoop : public TestLoop, public ScriptLockWaiter {
 void Stop::deliver() { loop->stopped = true; }
 
 // A reply that is posted apart from its command, which frees itself.
-struct Completion : Message {
-  explicit Completion(Connection& c) : connection(c) {}
+struct ReplyMessage : Message {
+  explicit ReplyMessage(Connection& c) : connection(c) {}
   Connection& connection;
   void deliver() override {
     connection.loop->completed(connection);
@@ -255,8 +255,8 @@ struct MultiCommand : MultiShardJob {
   World& world;
   Connection& connection;
   uint64_t operation;
-  Completion* completion = nullptr;  // posted from within, the job is freed in finished()
-  SideMulti* side = nullptr;         // submitted from within
+  ReplyMessage* completion = nullptr;  // posted from within, the job is freed in finished()
+  SideMulti* side = nullptr;           // submitted from within
   void execute(Mailbox& me) override {
     for (ShardLock* lock : locks) ASSERT(lock->held());
     world.touch_all(locks, connection.id, operation);
@@ -327,7 +327,7 @@ void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
   sequenced++;
   auto* multi = new MultiCommand(world, connection);
   multi->locks = std::move(locks);
-  if (random() % 2 == 0) multi->completion = new Completion(connection);
+  if (random() % 2 == 0) multi->completion = new ReplyMessage(connection);
   if (random() % 4 == 0) {
     multi->side = new SideMulti(world, *this);
     multi->side->locks = multi->locks;
