@@ -32,7 +32,10 @@ class ChosenKeys {
   // True: values have to be loaded before next() is visited. REQUIRES: the shard is held.
   using NeedsValue = std::function<bool(const Entry&)>;
   bool look_ahead(const Keyspace& keyspace, int db, const NeedsValue& needs_value);
-  void look_again() { looked_at_ = 0; }  // after a fault, if next() is to get another try
+  void look_again() {  // after a fault, if next() is to get another try
+    has_read_ahead_ = false;
+    batch_.clear();
+  }
 
   ReadAhead take_reads() { return std::exchange(reads_, {}); }
   // Loads take_reads() on a loop, and then calls goes_on(). False: there is nothing to load.
@@ -40,7 +43,7 @@ class ChosenKeys {
 
  private:
   std::vector<std::string> names_;
-  size_t looked_at_ = 0;  // so many of the last names belong to the batch
+  bool has_read_ahead_ = false;  // for next()
   ReadAhead reads_;
   std::vector<std::shared_ptr<tier::ValueLoad>> batch_;
 };

@@ -208,7 +208,8 @@ def test_walks_over_more_than_memory(fixture: TierFixture) -> None:
     assert run(node, "MAP.FCALL visit MATCH h:* NORESULT") == count
     assert run(node, "FT.AGGREGATE i * LOAD 1 @visits GROUPBY 1 @visits REDUCE COUNT 0 AS keys")[1:] == [
         [b"visits", b"1", b"keys", b"%d" % count]]
-    assert node.figure("reads_in_place") < node.figure("reads") / 5
+    # The walks read nothing in place. A function rarely does, if its own value was demoted to make room for it.
+    assert node.figure("reads") > count and node.figure("reads_in_place") < count / 10
     assert is_error(ask(node, "SORT_RO ids BY h:*->body ALPHA"), "OOM")
 
 
