@@ -1,7 +1,5 @@
 #include "executor/home_loop.h"
 
-#include <utility>
-
 #include "clients/transaction.h"
 #include "executor/session_steps.h"
 #include "executor/waits/key_waits.h"
@@ -24,18 +22,6 @@ void HomeLoop::complete(Session& session, Output& reply) {
   begin_skipped_reply(session);
   end_one_shot_modes(session);
   sessions.answer(session, reply);
-}
-
-void HomeLoop::post_reply(Session& session, std::function<void(Reply&)> write) {
-  mailbox.post_call([this, &session, write = std::move(write)] {
-    Output output;
-    output.open(nullptr);
-    Reply reply(output, session.client.resp);
-    write(reply);
-    if (reply.failed()) counters.errors.add();
-    output.close();
-    complete(session, output);
-  });
 }
 
 void HomeLoop::begin_wait(Session& session) {

@@ -12,12 +12,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 
 #include "base/arena.h"
 #include "executor/batch/ready_sessions.h"
 #include "executor/locks/batch_locks.h"
 #include "executor/stats/command_clock.h"
+#include "executor/tasks/task_scheduler.h"
 #include "executor/waits/blocked_clients.h"
 #include "executor/waits/postponed_requests.h"
 #include "executor/waits/reply_gate.h"
@@ -36,8 +36,6 @@ struct HomeLoop {
 
   // -- for a session in kDeferred, whose command has run elsewhere
   void complete(Session& session, Output& reply);
-  // The same on any thread. `write` writes the reply, on this loop.
-  void post_reply(Session& session, std::function<void(Reply&)> write);
   void begin_wait(Session& session);  // the command has begun to wait for keys
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
@@ -64,6 +62,7 @@ struct HomeLoop {
   LoopReads* cold = nullptr;  // only with a tier
   ReplyGate gate;
   BlockedClients blocked;
+  TaskScheduler tasks{mailbox, counters};
 };
 
 // Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread

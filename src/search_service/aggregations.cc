@@ -8,7 +8,8 @@
 namespace cobnut::search_service {
 namespace {
 
-search::ResultTable run_aggregation(Task& task, Coordinator& coordinator, const IndexPointer& index,
+search::ResultTable run_aggregation(SearchTask& task, Coordinator& coordinator,
+                                    const IndexPointer& index,
                                     const search::AggregateRequest& request) {
   search::aggregation::PipelineRun run(request.plan->pipeline, index->definition(), task,
                                        request.recipe.table_bytes_max);
@@ -18,12 +19,13 @@ search::ResultTable run_aggregation(Task& task, Coordinator& coordinator, const 
 
 // These errors may also come from another master.
 bool is_about_size(Bytes error) {
-  return error == Task::kTooLarge || error == search::kTooManyRows || error == Exchange::kTooLarge;
+  return error == SearchTask::kTooLarge || error == search::kTooManyRows ||
+         error == Exchange::kTooLarge;
 }
 
 }  // namespace
 
-Cursors::Contents aggregate(Task& task, Coordinator& coordinator, const IndexPointer& index,
+Cursors::Contents aggregate(SearchTask& task, Coordinator& coordinator, const IndexPointer& index,
                             const search::AggregateRequest& request) {
   if (!request.cursor || request.plan->pipeline.has_groups())
     return {run_aggregation(task, coordinator, index, request)};
@@ -44,7 +46,7 @@ Cursors::Contents aggregate(Task& task, Coordinator& coordinator, const IndexPoi
 }
 
 // The recipe is parsed for each page, since FT.ALTER may have changed the definition.
-void complete_page(Task& task, Coordinator& coordinator, const IndexPointer& index,
+void complete_page(SearchTask& task, Coordinator& coordinator, const IndexPointer& index,
                    Cursors::Page& page) {
   if (page.recipe != nullptr && page.count > 0) {
     const auto request = task.check(search::parse_recipe(*page.recipe, index->definition()));
@@ -60,8 +62,8 @@ void complete_page(Task& task, Coordinator& coordinator, const IndexPointer& ind
   note_rows(task, coordinator, page.table, page.first, page.count);
 }
 
-void note_rows(Task& task, Coordinator& coordinator, const search::ResultTable& table, size_t first,
-               size_t count) {
+void note_rows(SearchTask& task, Coordinator& coordinator, const search::ResultTable& table,
+               size_t first, size_t count) {
   constexpr size_t kNamesMax = 1024;  // at once
   if (task.client.no_touch) return;
   const search::KeyNames& all = table.names();

@@ -80,18 +80,10 @@ void Coordinator::remove_documents(const search::Definition& definition) {
            (!lacks_keys || index->index.contains(document.id));
   };
   task_.depend_on(index);
-  const auto reads =
-      task_.may_yield() ? CoveredWalk::ColdReads::kAhead : CoveredWalk::ColdReads::kInPlace;
-  for (CoveredWalk walk(definition, reads); walk.shard() < server.shards.size() && task_.ok();) {
-    const auto shard = server.shards.all().subspan(walk.shard(), 1);
-    task_.hold(shard, [&](Effects* effects) {
-      task_.check(walk.run_slice(*shard[0], [&](const search::StoredKey& key) {
-        if (is_document(key)) remove_key(server, 0, key.key, effects, Notifies::kYes);
-        return true;
-      }));
-    });
-    task_.load(walk.take_reads());
-  }
+  task_.for_each_key(covered_keys(definition), [&](const ScannedKey& at) {
+    if (is_document(stored_key(at))) remove_key(server, 0, at.key, task_.effects(), Notifies::kYes);
+    return KeyScan::Next::kKey;
+  });
   task_.depend_on(nullptr);
 }
 

@@ -10,13 +10,13 @@
 #include "search/aggregate/pipeline_run.h"
 #include "search/run/selection.h"
 #include "search_service/index_view.h"
-#include "search_service/task.h"
+#include "search_service/search_task.h"
 
 namespace cobnut::search_service {
 
 class Coordinator {
  public:
-  explicit Coordinator(Task& task) : task_(task) {}
+  explicit Coordinator(SearchTask& task) : task_(task) {}
   virtual ~Coordinator() = default;
 
   // Call it before changing or listing the catalog, and when an index is not found there.
@@ -42,10 +42,10 @@ class Coordinator {
   virtual void remove_documents(const search::Definition& definition);
 
  protected:
-  Task& task_;
+  SearchTask& task_;
 };
 
-std::unique_ptr<Coordinator> make_coordinator(Task& task);
+std::unique_ptr<Coordinator> make_coordinator(SearchTask& task);
 
 // The index with this name or alias. During the backfill of FT.ALTER it is the previous one, if
 // these arguments of a query cannot mean a new field. nullptr: there is none.

@@ -17,17 +17,17 @@ namespace {
 // A chunk that was taken has to be published, also if its query fails meanwhile.
 class PacedBudget final : public search::Budget {
  public:
-  explicit PacedBudget(Task& task) : task_(task) { task.defer_charges(); }
+  explicit PacedBudget(SearchTask& task) : task_(task) { task.defer_charges(); }
   ~PacedBudget() override { task_.resume_charges(); }
 
  private:
   void checkpoint() override { task_.step(kUnitsPerCheckpoint); }
-  Task& task_;
+  SearchTask& task_;
 };
 
 constexpr size_t kRowsAtOnce = 16;  // a query locks the shards of this many rows in one step
 
-Timestamp timestamp_of_read(const Task& task, std::span<Shard* const> shards) {
+Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shards) {
   int64_t clock_ms = INT64_MIN;
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
   if (!task.may_yield()) return {clock_ms, task.now_ms()};
@@ -37,7 +37,7 @@ Timestamp timestamp_of_read(const Task& task, std::span<Shard* const> shards) {
 }  // namespace
 
 // A search thread takes longer to wake than a few documents take to build.
-void catch_up(Task& task, LiveIndex& index) {
+void catch_up(SearchTask& task, LiveIndex& index) {
   ChangeQueue& queue = index.queue;
   const uint64_t end = queue.appended();
   const auto lags = [&] { return queue.published() < end && index.is_live() && task.ok(); };
@@ -55,7 +55,7 @@ void catch_up(Task& task, LiveIndex& index) {
 // ---- the snapshot
 
 // A follower drops keys before it opens its gate. So the gates come before the queue.
-IndexView::IndexView(Task& task, IndexPointer index) : task_(task), index_(std::move(index)) {
+IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_(std::move(index)) {
   for (const StorePointer& store : covered_stores(task.server, index_->definition()))
     pass_gate(*store);
   if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
@@ -122,7 +122,7 @@ void IndexView::take_private_snapshot() {
   batch_ = index_->queue.appended();
   if (index_->is_backfilling()) return index_all_keys();
   catch_up(task_, *index_);
-  snapshot_ = task_.indexes.private_snapshots.take(*index_, task_.own_changes(), task_);
+  snapshot_ = task_.indexes.private_snapshots.take(*index_, task_.effects(), task_);
   if (snapshot_ == nullptr && task_.ok()) index_all_keys();
 }
 
@@ -135,12 +135,10 @@ void IndexView::index_all_keys() {
   if (keys > kKeysMax)
     return task_.fail("TRYAGAIN the index is backfilling, and a transaction or script cannot wait");
   ChangeQueue::Documents documents;
-  CoveredWalk walk(index_->definition(), CoveredWalk::ColdReads::kInPlace);
-  while (walk.shard() < shards.size() && task_.ok()) {
-    task_.check(walk.run_slice(*shards[walk.shard()], [&](const search::StoredKey& key) {
-      return task_.take(documents.emplace_back(index_->extractor.extract(key)).bytes());
-    }));
-  }
+  task_.for_each_key(covered_keys(index_->definition()), [&](const ScannedKey& at) {
+    documents.push_back(index_->extractor.extract(stored_key(at)));
+    return task_.take(documents.back().bytes()) ? KeyScan::Next::kKey : KeyScan::Next::kStop;
+  });
   const search::Index empty(std::make_shared<const search::Definition>(index_->definition()));
   snapshot_ = search::Overlay(empty, empty.snapshot()).add(documents, task_);
 }
@@ -181,7 +179,7 @@ std::vector<std::string> IndexView::tag_values(search::FieldNumber field,
 
 // ---- keys
 
-void touch_keys(Task& task, std::span<const std::string> names) {
+void touch_keys(SearchTask& task, std::span<const std::string> names) {
   std::vector<Position> positions;
   for (size_t i = 0; i < names.size() && task.step(4); i++)
     positions.push_back(Key(names[i]).position);
@@ -190,12 +188,13 @@ void touch_keys(Task& task, std::span<const std::string> names) {
   ReadContext reading(task.server.counters[0]);  // it counts nothing there
   for (auto next = positions.begin(); next != positions.end() && task.ok();) {
     Shard& shard = shards.of(*next);
-    task.share(shards.all().subspan(shard.lock.id(), 1), [&](std::span<Shard* const> locked) {
-      reading.begin(timestamp_of_read(task, locked));
-      do {
-        reading.visit_position(shard.keyspace, 0, *next++, [](const Entry&) {});
-      } while (next != positions.end() && &shards.of(*next) == &shard && !task.is_slice_over());
-    });
+    task.with_shared_lock(
+        shards.all().subspan(shard.lock.id(), 1), [&](std::span<Shard* const> locked) {
+          reading.begin(timestamp_of_read(task, locked));
+          do {
+            reading.visit_position(shard.keyspace, 0, *next++, [](const Entry&) {});
+          } while (next != positions.end() && &shards.of(*next) == &shard && !task.is_slice_over());
+        });
   }
 }
 
@@ -225,17 +224,18 @@ void IndexView::read_next_shards(Reads& reads) {
     shard.prefetch_fields(LockMode::kShared);
     wanted[count++] = &shard;
   }
-  task_.share({wanted.data(), count},
-              [&](std::span<Shard* const> locked) { read_in(locked, LockMode::kShared, reads); });
+  task_.with_shared_lock({wanted.data(), count}, [&](std::span<Shard* const> locked) {
+    read_in(locked, LockMode::kShared, reads);
+  });
   const auto shard_at = [&](Position at) { return shards.all().subspan(shards.index_of(at), 1); };
   if (reads.left.size() == left && task_.ok()) {
     const auto shard = shard_at(reads.next().position);
-    task_.hold(shard, [&](Effects*) { read_in(shard, LockMode::kExclusive, reads); });
+    task_.with_lock(shard, [&](Effects*) { read_in(shard, LockMode::kExclusive, reads); });
   }
   for (const std::string& name : std::exchange(reads.damaged, {})) {
     const Key key(name);
-    task_.hold(shard_at(key.position),
-               [&](Effects*) { evict_damaged(shards.of(key.position).keyspace, key); });
+    task_.with_lock(shard_at(key.position),
+                    [&](Effects*) { evict_damaged(shards.of(key.position).keyspace, key); });
   }
 }
 

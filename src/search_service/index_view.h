@@ -7,7 +7,7 @@
 #include "executor/waits/request_wait.h"
 #include "keyspace/read_context.h"
 #include "search/run/local_finder.h"
-#include "search_service/task.h"
+#include "search_service/search_task.h"
 
 namespace cobnut::search_service {
 
@@ -21,7 +21,7 @@ enum class RowAccess : uint8_t {
 class IndexView final : private search::KeyReader {
  public:
   // It waits for the stores of the covered maps, for the backfill, and for the queue.
-  IndexView(Task& task, IndexPointer index);
+  IndexView(SearchTask& task, IndexPointer index);
 
   // `slots`: only keys of these count; nullptr: all.
   search::ResultRows find(const search::Selection& selection, const search::Slots* slots,
@@ -64,7 +64,7 @@ class IndexView final : private search::KeyReader {
   void take_ticket(Shard& shard, const Key& key);
   void await_tickets();
 
-  Task& task_;
+  SearchTask& task_;
   IndexPointer index_;
   search::IndexSnapshot snapshot_;
   uint64_t batch_ = 0;           // the snapshot includes at least the batches up to this one
@@ -76,9 +76,9 @@ class IndexView final : private search::KeyReader {
 
 // Returns when the index has all that is in its queue now, or has ended, or the task has failed. A
 // task that runs in place does not wait for what other threads are building.
-void catch_up(Task& task, LiveIndex& index);
+void catch_up(SearchTask& task, LiveIndex& index);
 
 // Counts those of the keys that this node has as used. It reads no value.
-void touch_keys(Task& task, std::span<const std::string> names);
+void touch_keys(SearchTask& task, std::span<const std::string> names);
 
 }  // namespace cobnut::search_service

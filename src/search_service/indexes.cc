@@ -75,7 +75,6 @@ const IndexSet::Named* IndexSet::find(Bytes name) const {
 Indexes::Indexes(Server& server)
     : server_(server),
       has_started_(server.lifecycle.phase() != Phase::kLoading),
-      schedulers(server.counters.size()),
       workers(server, backpressure_, search_threads(server)) {}
 
 std::shared_ptr<const IndexSet> Indexes::index_set() const {

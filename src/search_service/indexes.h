@@ -16,7 +16,6 @@
 #include "search_service/live_index.h"
 #include "search_service/prefix_table.h"
 #include "search_service/private_snapshots.h"
-#include "search_service/scheduler.h"
 #include "search_service/vector_refiner.h"
 #include "search_service/workers.h"
 
@@ -105,8 +104,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   PrivateSnapshots private_snapshots{server_};
   // The role epoch in which this master last pulled the catalog.
   std::atomic<uint64_t> pulled_epoch{UINT64_MAX};
-  std::vector<Scheduler> schedulers;  // by loop
-  Workers workers;                    // last, since its threads use the others
+  Workers workers;  // last, since its threads use the others
 };
 
 }  // namespace cobnut::search_service

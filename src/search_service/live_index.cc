@@ -135,7 +135,7 @@ void LiveIndex::note_failure(Bytes key, const Document& document) {
 // ---- the backfill
 
 bool LiveIndex::backfill(size_t queue_bytes_max) {
-  constexpr int64_t kTurnUs = 4 * kSliceUs;
+  constexpr int64_t kTurnUs = 4 * TaskScheduler::kSliceUs;
   const auto may_go_on = [&] {
     const bool is_queue_full = queue.is_half_full() || queue.bytes() > queue_bytes_max;
     return has_keys_to_read() && is_live() && !(is_backfilling() && is_queue_full) &&
@@ -146,60 +146,67 @@ bool LiveIndex::backfill(size_t queue_bytes_max) {
   const int64_t deadline_us = monotonic_clock_us() + kTurnUs;
   while (may_go_on() && monotonic_clock_us() < deadline_us) {
     prepare_slice();
-    Shard& shard = *server_.shards[walk_.shard()];
-    if (try_with_shard(server_, shard.lock.id(), [&] { backfill_slice(shard); })) continue;
-    post_with_shard(server_, shard.lock.id(),
-                    [self = shared_from_this(), &shard](ShardGuard& guard) {
-                      self->backfill_slice(shard);
-                      guard.finish();
-                      self->is_walking_.store(false);
-                    });
+    if (try_with_shard(server_, scan_->shard(), [this] { backfill_slice(); })) continue;
+    post_with_shard(server_, scan_->shard(), [self = shared_from_this()](ShardGuard& guard) {
+      self->backfill_slice();
+      guard.finish();
+      self->is_walking_.store(false);
+    });
     return false;
   }
   is_walking_.store(false);
   return true;
 }
 
+// Keys that have expired are visited too. A replica keeps them, and its clock may go back.
+KeyScan::Plan covered_keys(const search::Definition& definition) {
+  return {
+      .expired = SlicedWalk::Expired::kVisited,
+      .type = definition.on == search::KeyType::kHash ? Type::kHash : Type::kJson,
+      .chooses = [&definition](int, Bytes key, const Entry&) { return definition.covers(key); }};
+}
+
 // is_backfilling() stays true throughout, by the order of the stores.
 void LiveIndex::prepare_slice() {
   if (has_missed_write_.load()) {
-    walk_.restart();
+    scan_.reset();
     backfilled_shards_.store(0);
     has_missed_write_.store(false);
     is_refining_.store(false);
   } else if (backfilled_shards_.load() == server_.shards.size()) {
-    if (!is_refining_.exchange(true)) walk_.restart();
+    if (!is_refining_.exchange(true)) scan_.reset();
     queue.recount();
   }
-  walk_.take_reads().load();
+  if (!scan_) scan_.emplace(server_.shards, covered_keys(*definition_));
+  scan_->take_reads().load();
 }
 
-void LiveIndex::backfill_slice(Shard& shard) {
+void LiveIndex::backfill_slice() {
   if (!is_live()) return;
-  if (is_refining_.load()) return refine_slice(shard);
+  if (is_refining_.load()) return refine_slice();
   ChangeQueue::Documents batch;
   size_t bytes = 0;
-  const Status read = walk_.run_slice(shard, [&](const search::StoredKey& key) {
-    batch.push_back(extractor.extract(key));
-    note_failure(key.key.bytes, batch.back());
+  const Status read = scan_->run_slice([&](const ScannedKey& at) {
+    batch.push_back(extractor.extract(stored_key(at)));
+    note_failure(at.key.bytes, batch.back());
     bytes += batch.back().bytes();
-    return bytes < ChangeQueue::kChunkBytes / 4;
+    return bytes < ChangeQueue::kChunkBytes / 4 ? KeyScan::Next::kKey : KeyScan::Next::kSlice;
   });
   if (!batch.empty()) queue.append(std::move(batch));
-  backfilled_shards_.store(walk_.shard());
+  backfilled_shards_.store(scan_->shard());
   if (!read.ok()) stall(read.error());
   if (!read.ok() || !is_backfilling()) queue.note_progress();
 }
 
 // Vectors that are still missing at the end belong to keys that have changed, or to a field that
 // has begun later. The pause lets the former leave the index before another walk begins.
-void LiveIndex::refine_slice(Shard& shard) {
-  const Status read = walk_.run_slice(shard, [this](const search::StoredKey& key) {
-    index.refine(extractor.extract(key));
-    return true;
+void LiveIndex::refine_slice() {
+  const Status read = scan_->run_slice([this](const ScannedKey& at) {
+    index.refine(extractor.extract(stored_key(at)));
+    return KeyScan::Next::kKey;
   });
   if (!read.ok()) return stall(read.error());
-  if (walk_.shard() < server_.shards.size()) return;
+  if (!scan_->is_done()) return;
   retry_at_ms_.store(monotonic_clock_ms() + kWalkRetryMs);
   is_refining_.store(false);
 }

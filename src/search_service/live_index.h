@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "command_api/changes/effects.h"
+#include "executor/tasks/key_scan.h"
 #include "search/document/extractor.h"
 #include "search/info.h"
 #include "search_service/change_queue.h"
-#include "search_service/covered_walk.h"
 
 namespace cobnut::search_service {
 
@@ -25,6 +25,10 @@ struct ChangedKey {
   bool keeps_value;  // only its expiry or its flag against eviction has changed
 };
 using ChangedKeys = std::vector<ChangedKey>;  // in the order of the writes; a key may repeat
+
+// Chooses the keys that an index covers. REQUIRES: the definition outlives the scan.
+KeyScan::Plan covered_keys(const search::Definition& definition);
+inline search::StoredKey stored_key(const ScannedKey& at) { return {at.key, at.entry, at.now_ms}; }
 
 class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
  public:
@@ -87,8 +91,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   Result<search::Document> document_of(const ChangedKey& changed) const;
   void note_failure(Bytes key, const search::Document& document);
   void prepare_slice();
-  void backfill_slice(Shard& shard);  // REQUIRES: it is held, and its changes are recorded
-  void refine_slice(Shard& shard);
+  void backfill_slice();  // REQUIRES: it is held, and its changes are recorded
+  void refine_slice();
   void stall(const std::string& error);
 
   Server& server_;
@@ -106,8 +110,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   std::atomic<Lifecycle> lifecycle_{Lifecycle::kLive};
   std::shared_ptr<LiveIndex> successor_;
 
-  std::atomic<bool> is_walking_{false};  // the thread that sets it owns walk_
-  CoveredWalk walk_{*definition_, CoveredWalk::ColdReads::kAhead};
+  std::atomic<bool> is_walking_{false};  // the thread that sets it owns scan_
+  std::optional<KeyScan> scan_;
   std::atomic<size_t> backfilled_shards_;
   std::atomic<bool> has_missed_write_{false};  // so the backfill has to begin again
   std::atomic<bool> is_refining_{false};       // a walk for floats is under way

@@ -1,7 +1,7 @@
 // Publish and subscribe. clients/channels.h says who gets which message when.
 #include "command_api/arguments.h"
 #include "commands/families.h"
-#include "executor/home_loop.h"
+#include "executor/deferred/deferred_reply.h"
 #include "resp/reply_text.h"
 #include "server_state/cluster.h"
 
@@ -81,11 +81,11 @@ void cmd_unsubscribe(Context& cx, Args args) {
 
   HomeLoop* const home = session.info().home;
   if (home == nullptr || session.queueing()) return cx.reply.output().append(confirmations);
-  session.defer_reply();
-  cx.server.channels.fence(home->mailbox, [home, &session, text = std::move(confirmations)] {
-    session.push(text);
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  cx.server.channels.fence(home->mailbox, [deferred, text = std::move(confirmations)] {
+    deferred->session().push(text);
     Output nothing;
-    home->complete(session, nothing);
+    deferred->send(nothing);
   });
 }
 

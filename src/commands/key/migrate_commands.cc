@@ -7,7 +7,7 @@
 #include "cluster/key_migration/key_migrator.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
-#include "executor/home_loop.h"
+#include "executor/deferred/deferred_reply.h"
 #include "server_state/cluster_errors.h"
 
 namespace cobnut {
@@ -93,17 +93,15 @@ std::optional<KeyMigration> read_migration(Context& cx, Args args) {
 void cmd_migrate(Context& cx, Args args) {
   std::optional<KeyMigration> migration = read_migration(cx, args);
   if (!migration) return;
-  Session* const session = cx.session;
-  HomeLoop* const home = session == nullptr ? nullptr : session->info().home;
-  if (home == nullptr || cx.client.never_waits) return cx.reply.error(err::kMigrateCannotWait);
-  session->defer_reply();
-  cx.server.cluster.migrator->submit(
-      std::move(*migration), [home, session](const KeyMigrationResult& end) {
-        home->post_reply(*session, [home, session, end](Reply& reply) {
-          need_all_changes(*session, home->server);
-          end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
-        });
-      });
+  if (cx.session == nullptr || cx.session->info().home == nullptr || cx.client.never_waits)
+    return cx.reply.error(err::kMigrateCannotWait);
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  cx.server.cluster.migrator->submit(std::move(*migration), [=](const KeyMigrationResult& end) {
+    deferred->post([=](Reply& reply) {
+      need_all_changes(deferred->session(), deferred->home().server);
+      end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
+    });
+  });
 }
 
 // The migrator reads cold values by itself.

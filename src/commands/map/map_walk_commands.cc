@@ -1,4 +1,4 @@
-// The commands over many keys: MAP.CLEAR and MAP.FCALL. executor/tasks/sliced_command.h runs them.
+// The commands over many keys: MAP.CLEAR and MAP.FCALL. map_task.h runs them.
 #include <atomic>
 #include <utility>
 
@@ -7,58 +7,55 @@
 #include "command_api/table.h"
 #include "commands/families.h"
 #include "commands/map/entry_query.h"
+#include "commands/map/map_task.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/client_memory.h"
 #include "executor/remove_key.h"
-#include "executor/tasks/sliced_command.h"
 #include "script/script_running.h"
 
 namespace cobnut {
 namespace {
 
-// Whether the client can wait for a reply that comes later. If not, the error is replied.
-bool can_wait_for_slices(Context& cx) {
-  const bool can = cx.session->info().home != nullptr && !cx.client.never_waits;
-  if (!can) cx.reply.error(err::kNotInMulti);
-  return can;
-}
-
 // ---- MAP.CLEAR
 
-class MapClearing final : public SlicedCommand {
+class MapClearTask final : public MapTask {
  public:
-  MapClearing(Context& cx, Args args, MapTablePointer maps, MapNumber map)
-      : SlicedCommand(cx, args, 0, cx.server.shards[0]->keyspace.databases()),
-        maps_(std::move(maps)),
-        map_(map),
-        client_(cx.client) {
-    client_.needs_acl_check = false;  // each slice checks the rights for the whole prefix
-  }
+  MapClearTask(Context& cx, Args args, MapTablePointer maps, MapNumber map)
+      : MapTask(cx, args), maps_(std::move(maps)), map_(map) {}
 
  private:
-  void begin_shard(Shard& shard) override {
-    shard.fetches.cancel_if([&](Bytes key) { return maps_->match(0, key) == map_; });
+  void perform(Reply& reply) override {
+    const auto cancel_fetches = [this](Shard& shard) {
+      shard.fetches.cancel_if([this](Bytes key) { return maps_->match(0, key) == map_; });
+    };
+    const KeyScan::Plan plan{
+        .end_db = server.shards[0]->keyspace.databases(),
+        .chooses = [this](int db, Bytes key,
+                          const Entry&) { return maps_->match(db, key) == map_; },
+        .restarts_after_swap = true,
+        .needs_value = [](const Entry&) { return false; },
+        .before_shard = cancel_fetches};
+    Client caller = client;
+    caller.needs_acl_check = false;  // Each slice checks the permissions for the whole prefix.
+    call_for_each_key(plan, [&](const ScannedKey& at) {
+      const Bytes argv[] = {"del", at.key.bytes};
+      caller.db = at.db;
+      call(removal_row(), argv, at, caller);
+      return true;
+    });
+    reply.integer(static_cast<int64_t>(keys_done()));
   }
-  bool chooses(int db, Bytes key, const Entry&) const override {
-    return maps_->match(db, key) == map_;
-  }
-  void visit(int db, const Key& key, const Entry&) override {
-    const Bytes argv[] = {"del", key.bytes};
-    client_.db = db;
-    call(removal_row(), argv, key, client_);
-  }
-  void write_reply(Reply& reply) override { reply.integer(static_cast<int64_t>(keys_done())); }
 
   const MapTablePointer maps_;  // as they were at the start
   const MapNumber map_;
-  Client client_;
 };
 
 void cmd_map_clear(Context& cx, Args args) {
   MapTablePointer maps = cx.server.maps.table();
   const MapNumber map = maps->find(args[1]);
   if (map == kNoMap) return cx.reply.error(err::kNoSuchMap);
-  if (can_wait_for_slices(cx)) (new MapClearing(cx, args, std::move(maps), map))->begin();
+  if (!Task::can_yield(cx)) return cx.reply.error(err::kNotInMulti);
+  (new MapClearTask(cx, args, std::move(maps), map))->start();
 }
 
 KeyPrefix prefix_to_clear(std::span<const Bytes> argv) {
@@ -69,62 +66,74 @@ KeyPrefix prefix_to_clear(std::span<const Bytes> argv) {
 
 constexpr size_t kQueryAt = 2;
 
-class EntryProcessor final : public SlicedCommand {
+class EntryProcessor final : public MapTask {
  public:
   // `fcall`: the row by which each key's call is admitted.
-  EntryProcessor(Context& cx, Args request, const CommandSpec& fcall)
-      : SlicedCommand(cx, request, cx.keys.db(), cx.keys.db() + 1),
-        query_(*read_entry_query(args().argv().subspan(kQueryAt))),
+  EntryProcessor(Context& cx, Args args, const CommandSpec& fcall)
+      : MapTask(cx, args),
+        query_(*read_entry_query(request().args.argv().subspan(kQueryAt))),
         fcall_(fcall),
-        session_(*cx.session),
-        argv_{fcall.name, args()[1], "1", {}} {
+        argv_{fcall.name, request().args[1], "1", {}} {
     argv_.insert(argv_.end(), query_.arguments.begin(), query_.arguments.end());
-    results_.set_limit(reply_bytes_max(session_, cx.server.options.current()));
+    results_.set_limit(reply_bytes_max(session(), server.options.current()));
     running_scripts().begin_walk(is_killed_);
-    if (cx.keys.db() == 0) ask_indexes();
   }
   ~EntryProcessor() override { running_scripts().end_walk(is_killed_); }
 
  private:
   static constexpr size_t kKeyAt = 3;
 
-  void ask_indexes() {
+  void perform(Reply& reply) override {
+    const auto needs_value = [this](const Entry& entry) {
+      return query_.conditions.empty() || entry.type() == Type::kHash;
+    };
+    KeyScan::Plan plan{
+        .first_db = client.db,
+        .end_db = client.db + 1,
+        .positions = ask_indexes(),
+        .chooses = [this](int, Bytes key, const Entry&) { return glob_match(query_.pattern, key); },
+        .needs_value = needs_value};
+    call_for_each_key(std::move(plan), [this](const ScannedKey& at) { return visit(at); });
+    if (ok()) write_reply(reply);
+  }
+
+  // Nothing: no index can name the candidates.
+  std::optional<std::vector<Position>> ask_indexes() const {
+    if (client.db != 0) return std::nullopt;
     const std::string prefix = glob_prefix(query_.pattern).literal;
     for (const FieldCondition& condition : query_.conditions) {
       if (condition.if_less || condition.if_greater) continue;
-      if (auto found = server().search->candidates({prefix, condition.field, condition.value}))
-        return keep_to(std::move(*found));
+      if (auto found = server.search->candidates({prefix, condition.field, condition.value}))
+        return found;
     }
+    return std::nullopt;
   }
 
-  Bytes reason_to_end() const override {
-    return is_killed_.load(std::memory_order_relaxed) ? "ERR killed by the user" : Bytes();
+  bool is_admitted() override { return MapTask::is_admitted() && check_not_killed(); }
+  bool check_not_killed() {
+    if (is_killed_.load(std::memory_order_relaxed)) fail("ERR killed by the user");
+    return ok();
   }
-  bool chooses(int, Bytes key, const Entry&) const override {
-    return glob_match(query_.pattern, key);
-  }
-  bool needs_value(const Entry& entry) const override {
-    return query_.conditions.empty() || entry.type() == Type::kHash;
-  }
-  void visit(int, const Key& key, const Entry& entry) override {
-    if (!query_.is_met_by(entry, now_ms())) return;
-    argv_[kKeyAt] = key.bytes;
-    Client client = session_.client;
-    client.has_one_key = true;
-    const std::optional<Bytes> result = call(fcall_, argv_, key, client);
+
+  bool visit(const ScannedKey& at) {
+    if (!query_.is_met_by(at.entry, at.now_ms)) return true;
+    argv_[kKeyAt] = at.key.bytes;
+    Client caller = client;
+    caller.has_one_key = true;
+    const std::optional<Bytes> result = call(fcall_, argv_, at, caller);
     if (result && query_.has_results && *result != "$-1\r\n" && *result != "_\r\n")
-      add_result(key, *result);
-    if (keys_done() == query_.calls_max) end_early();
+      add_result(at.key, *result);
+    return keys_done() != query_.calls_max && check_not_killed();
   }
   void add_result(const Key& key, Bytes result) {
     results_.open(nullptr);
-    Reply(results_, session_.client.resp).bulk(key.bytes);
+    Reply(results_, client.resp).bulk(key.bytes);
     results_.append(result);
     results_.close();
     result_count_++;
     if (results_.is_cut()) fail("ERR the results are too large for a reply: use NORESULT");
   }
-  void write_reply(Reply& reply) override {
+  void write_reply(Reply& reply) {
     if (!query_.has_results) return reply.integer(static_cast<int64_t>(keys_done()));
     reply.map(result_count_);
     reply.output().close();
@@ -134,7 +143,6 @@ class EntryProcessor final : public SlicedCommand {
 
   const EntryQuery query_;
   const CommandSpec& fcall_;
-  Session& session_;
   std::vector<Bytes> argv_;  // of one call
   Output results_;
   size_t result_count_ = 0;
@@ -168,7 +176,8 @@ void cmd_map_fcall(Context& cx, Args args) {
   const CommandSpec* row = writes ? nullptr : command_table().find_by_either_name("fcall_ro");
   if (!is_allowed(row)) row = command_table().find_by_either_name("fcall");
   if (!is_allowed(row)) return cx.reply.error(err::kMapFcallNeedsFcall);
-  if (can_wait_for_slices(cx)) (new EntryProcessor(cx, args, *row))->begin();
+  if (!Task::can_yield(cx)) return cx.reply.error(err::kNotInMulti);
+  (new EntryProcessor(cx, args, *row))->start();
 }
 
 KeyPrefix prefix_to_process(std::span<const Bytes> argv) {

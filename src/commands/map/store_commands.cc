@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
-#include "executor/home_loop.h"
+#include "executor/deferred/deferred_reply.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "server_state/server.h"
@@ -145,15 +145,13 @@ void cmd_map_load(Context& cx, Args args) {
 
 // ---- MAP.SYNC
 
-void await_sync(Session& session, const StorePointer& store, const SignalPointer& synced,
-                int64_t until_ms) {
-  HomeLoop& home = *session.info().home;
-  if (!synced->has_fired() && !session.closing && monotonic_clock_ms() < until_ms) {
-    return home.signals.add(*synced, until_ms, [&session, store, synced, until_ms] {
-      await_sync(session, store, synced, until_ms);
-    });
+void await_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePointer& store,
+                const SignalPointer& synced, int64_t until_ms) {
+  if (!synced->has_fired() && !deferred->session().closing && monotonic_clock_ms() < until_ms) {
+    return deferred->home().signals.add(*synced, until_ms,
+                                        [=] { await_sync(deferred, store, synced, until_ms); });
   }
-  home.post_reply(session, [store, synced](Reply& reply) {
+  deferred->post([store, synced](Reply& reply) {
     if (synced->has_fired()) return reply.ok();
     const FollowStats stats = store->stats().follow.value_or(FollowStats{});
     const bool has_cause = !stats.has_stream && !stats.stream_error.empty();
@@ -168,8 +166,8 @@ void cmd_map_sync(Context& cx, Args args) {
   if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
   if (cx.server.cluster.enabled() && !cx.server.has_slots()) return cx.reply.ok();
-  cx.session->defer_reply();
-  await_sync(*cx.session, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  await_sync(deferred, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
 }
 
 KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {

@@ -1,4 +1,4 @@
-// Foresees for ACL DRYRUN what a search command will demand with Task::require(). Any thread.
+// Foresees for ACL DRYRUN what a search command will demand with SearchTask::require(). Any thread.
 #pragma once
 
 #include <span>

@@ -9,7 +9,7 @@
 namespace cobnut {
 namespace {
 
-void answer_node(search_service::Task& task, Args args, Reply& reply) {
+void answer_node(search_service::SearchTask& task, Args args, Reply& reply) {
   if (!task.server.cluster.enabled()) return task.fail(std::string(err::kClusterDisabled));
   const bool may_write = (task.request().spec->flags & kWrite) != 0;
   if (!task.require({.prefixes = {""}}, may_write ? acl::kReadsAndWrites : acl::kReads)) return;

@@ -16,26 +16,27 @@ namespace {
 
 using search_service::CatalogEntry;
 using search_service::IndexCatalog;
-using search_service::Task;
+using search_service::SearchTask;
 
 // What happens if the thing to add exists, or the thing to remove does not.
 enum class Conflict : uint8_t { kFails, kIsFine, kReplaces };
 
-void change_catalog(Task& task, Reply& reply, const std::function<void(IndexCatalog&)>& edit) {
+void change_catalog(SearchTask& task, Reply& reply,
+                    const std::function<void(IndexCatalog&)>& edit) {
   const auto coordinator = search_service::make_coordinator(task);
   coordinator->pull_catalog();
   if (task.edit_catalog(edit)) coordinator->push_catalog();
   reply.ok();
 }
 
-void put_entry(Task& task, IndexCatalog& catalog, CatalogEntry entry) {
+void put_entry(SearchTask& task, IndexCatalog& catalog, CatalogEntry entry) {
   entry.version = task.client.replays ? CatalogEntry::kFromRedis : catalog.next_version();
   const std::string name = entry.argv[0];
   if (task.ok()) task.check(catalog.put(name, std::move(entry)));
 }
 
 // A definition that this version cannot read may cover any key.
-bool require_index(Task& task, const CatalogEntry& entry) {
+bool require_index(SearchTask& task, const CatalogEntry& entry) {
   Result<search::Definition> definition = entry.definition();
   return task.require(definition.ok() ? *definition : search::Definition{.prefixes = {""}},
                       acl::kReads);
@@ -53,7 +54,7 @@ void warn_of_covered_stores(const Server& server, const search::Definition& defi
 }
 
 template <Conflict kConflict>
-void create_index(Task& task, Args args, Reply& reply) {
+void create_index(SearchTask& task, Args args, Reply& reply) {
   if (task.client.db != 0) return task.fail("Cannot create index on db != 0");
   const auto definition = task.check(search::parse_create(args.argv().subspan(1)));
   if (!definition || !task.check(search::Extractor::make(*definition)) ||
@@ -68,7 +69,7 @@ void create_index(Task& task, Args args, Reply& reply) {
 }
 
 template <Conflict kConflict>
-void alter_index(Task& task, Args args, Reply& reply) {
+void alter_index(SearchTask& task, Args args, Reply& reply) {
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const entry = catalog.find(args[1]);
     if (entry == nullptr) return fail_without_index(task, args[1], err::kNoIndex);
@@ -81,7 +82,7 @@ void alter_index(Task& task, Args args, Reply& reply) {
   });
 }
 
-void remove_documents(Task& task, Bytes name) {
+void remove_documents(SearchTask& task, Bytes name) {
   const auto coordinator = search_service::make_coordinator(task);
   coordinator->pull_catalog();
   const IndexCatalog catalog(task.server);
@@ -93,7 +94,7 @@ void remove_documents(Task& task, Bytes name) {
 
 // The documents go first. So a drop that fails half way can be repeated.
 template <Conflict kConflict, DropDocuments kUsual>
-void drop_index(Task& task, Args args, Reply& reply) {
+void drop_index(SearchTask& task, Args args, Reply& reply) {
   if (task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes)
     remove_documents(task, args[1]);
   if (!task.ok()) return;
@@ -105,7 +106,7 @@ void drop_index(Task& task, Args args, Reply& reply) {
   });
 }
 
-void list_indexes(Task& task, Args, Reply& reply) {
+void list_indexes(SearchTask& task, Args, Reply& reply) {
   search_service::make_coordinator(task)->pull_catalog();
   const auto index_set = task.indexes.index_set();
   std::vector<Bytes> names;
@@ -118,13 +119,13 @@ void list_indexes(Task& task, Args, Reply& reply) {
 
 // ---- aliases
 
-void take_alias(Task& task, IndexCatalog& catalog, CatalogEntry owner, Bytes alias) {
+void take_alias(SearchTask& task, IndexCatalog& catalog, CatalogEntry owner, Bytes alias) {
   std::erase(owner.aliases, alias);
   put_entry(task, catalog, std::move(owner));
 }
 
 template <Conflict kConflict>
-void add_alias(Task& task, Args args, Reply& reply) {
+void add_alias(SearchTask& task, Args args, Reply& reply) {
   const Bytes alias = args[1], name = args[2];
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const target = catalog.find(name);
@@ -144,7 +145,7 @@ void add_alias(Task& task, Args args, Reply& reply) {
 }
 
 template <Conflict kConflict>
-void delete_alias(Task& task, Args args, Reply& reply) {
+void delete_alias(SearchTask& task, Args args, Reply& reply) {
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const owner = catalog.of_alias(args[1]);
     if (owner == nullptr && kConflict == Conflict::kFails) task.fail("Alias does not exist");
@@ -152,7 +153,7 @@ void delete_alias(Task& task, Args args, Reply& reply) {
   });
 }
 
-void list_aliases(Task& task, Args args, Reply& reply) {
+void list_aliases(SearchTask& task, Args args, Reply& reply) {
   search_service::make_coordinator(task)->pull_catalog();
   const IndexCatalog catalog(task.server);
   const CatalogEntry* const entry = catalog.find(args[1]);

@@ -18,12 +18,13 @@ namespace cobnut {
 namespace {
 
 using search_service::Cursors;
-using search_service::Task;
+using search_service::SearchTask;
 
 // The index that a command names. It is usable unless the task has failed.
 class QueriedIndex final : public search::Finder {
  public:
-  QueriedIndex(Task& task, Bytes name, std::span<const Bytes> query, const char* absent = nullptr)
+  QueriedIndex(SearchTask& task, Bytes name, std::span<const Bytes> query,
+               const char* absent = nullptr)
       : coordinator(search_service::make_coordinator(task)),
         index(search_service::index_for(task.indexes, name, query)),
         task_(task),
@@ -100,7 +101,7 @@ class QueriedIndex final : public search::Finder {
     }
   }
 
-  Task& task_;
+  SearchTask& task_;
   const Bytes name_;
   const std::span<const Bytes> query_;
   const char* const absent_;
@@ -110,7 +111,7 @@ class QueriedIndex final : public search::Finder {
 // ---- cursors
 
 // Returns 0 if the task has failed.
-int64_t open_cursor(Task& task, const QueriedIndex& asked, const Cursors::Contents& contents,
+int64_t open_cursor(SearchTask& task, const QueriedIndex& asked, const Cursors::Contents& contents,
                     const search::CursorOptions& options) {
   if (!task.ok()) return 0;
   return task
@@ -120,7 +121,8 @@ int64_t open_cursor(Task& task, const QueriedIndex& asked, const Cursors::Conten
 }
 
 // The rows of a page that fails are lost, so its cursor ends.
-void write_page(Task& task, const QueriedIndex& asked, int64_t id, size_t count, Reply& reply) {
+void write_page(SearchTask& task, const QueriedIndex& asked, int64_t id, size_t count,
+                Reply& reply) {
   Cursors& cursors = task.indexes.cursors;
   auto page = cursors.read(asked.cursor_owner(), id, count, monotonic_clock_ms());
   if (!page) return task.fail("Cursor not found, id: " + std::to_string(id));
@@ -131,7 +133,7 @@ void write_page(Task& task, const QueriedIndex& asked, int64_t id, size_t count,
   if (!task.ok()) cursors.close(asked.cursor_owner(), id);
 }
 
-void read_cursor(Task& task, Args args, Reply& reply) {
+void read_cursor(SearchTask& task, Args args, Reply& reply) {
   const std::optional<int64_t> id = parse_int(args[3]);
   if (!id) return task.fail("Bad cursor ID");
   const bool has_count = args.size() == 6 && equal_ignore_case(args[4], "count");
@@ -142,7 +144,7 @@ void read_cursor(Task& task, Args args, Reply& reply) {
   if (task.ok()) write_page(task, asked, *id, *count, reply);
 }
 
-void delete_cursor(Task& task, Args args, Reply& reply) {
+void delete_cursor(SearchTask& task, Args args, Reply& reply) {
   const std::optional<int64_t> id = parse_int(args[3]);
   if (!id) return task.fail("Bad cursor ID");
   const QueriedIndex asked(task, args[2], {});
@@ -153,7 +155,7 @@ void delete_cursor(Task& task, Args args, Reply& reply) {
 
 // ---- queries
 
-void search_index(Task& task, Args args, Reply& reply) {
+void search_index(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_search);
   if (!request) return;
@@ -161,7 +163,7 @@ void search_index(Task& task, Args args, Reply& reply) {
   if (task.ok()) search::write_search(reply, *request, rows, task);
 }
 
-void aggregate_index(Task& task, Args args, Reply& reply) {
+void aggregate_index(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_aggregate);
   if (!request) return;
@@ -174,7 +176,7 @@ void aggregate_index(Task& task, Args args, Reply& reply) {
   write_page(task, asked, open_cursor(task, asked, result, *request->cursor), 0, reply);
 }
 
-void search_hybrid(Task& task, Args args, Reply& reply) {
+void search_hybrid(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_hybrid);
   if (!request) return;
@@ -192,7 +194,7 @@ void search_hybrid(Task& task, Args args, Reply& reply) {
     search::write_hybrid(reply, table, static_cast<double>(task.elapsed_us()) / 1000, task);
 }
 
-void list_tags(Task& task, Args args, Reply& reply) {
+void list_tags(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
   asked.refresh();
   if (!task.ok()) return;
@@ -206,7 +208,7 @@ void list_tags(Task& task, Args args, Reply& reply) {
   }
 }
 
-void describe_index(Task& task, Args args, Reply& reply) {
+void describe_index(SearchTask& task, Args args, Reply& reply) {
   bool is_local = false;
   for (const Bytes arg : args.argv().subspan(2)) {
     if (search::is_wholeness_option(arg)) continue;

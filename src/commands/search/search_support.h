@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "command_api/command.h"
-#include "search_service/task.h"
+#include "search_service/search_task.h"
 
 namespace cobnut {
 
@@ -32,9 +32,9 @@ inline Result<DropDocuments> read_drop_option(std::span<const Bytes> argv, DropD
 }
 
 // The function of a row, from the body of its task.
-template <search_service::Task::Body kBody>
+template <search_service::SearchTask::Body kBody>
 void as_task(Context& cx, Args args) {
-  search_service::Task::run(cx, args, kBody);
+  (new search_service::SearchTask(cx, args, kBody))->start();
 }
 
 constexpr uint64_t kReadsIndex = kReadonly | kSolo | kSearches;

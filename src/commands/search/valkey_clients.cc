@@ -23,7 +23,7 @@ bool has_valkey_library(const Client& client) {
 
 }  // namespace
 
-void fail_without_index(search_service::Task& task, Bytes name, std::string error) {
+void fail_without_index(search_service::SearchTask& task, Bytes name, std::string error) {
   if (task.ok() && has_valkey_library(task.client)) {
     if (error == err::kNoIndexToDrop) error = err::kNoIndex;  // mem0 looks for this spelling
     error += ". Index with name '" + search::shown(name) + "' not found in database 0";

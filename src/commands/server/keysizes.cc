@@ -3,16 +3,12 @@
 #include <array>
 #include <bit>
 #include <map>
-#include <optional>
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/errors.h"
 #include "config/option_table.h"
-#include "executor/home_loop.h"
-#include "executor/tier/chosen_keys.h"
-#include "keyspace/cold/materialized_entry.h"
-#include "keyspace/sliced_walk.h"
+#include "executor/tasks/task.h"
 #include "types/hash/hash.h"
 #include "types/list/list_value.h"
 #include "types/set/set.h"
@@ -56,71 +52,45 @@ std::string size_bins_text(const SizeBins& bins) {
   return join(filled, ",");
 }
 
-// Owner: the loop of the client. The object deletes itself when it has replied.
-class KeysizesWalk final : private MultiShardJob {
+class KeysizesTask final : public Task {
  public:
-  KeysizesWalk(Session& session, std::string info)
-      : session_(session), home_(*session.info().home), info_(std::move(info)) {
-    runs_on = &home_.mailbox;
-  }
-
-  // A slice begins by a message, so that the loop looks at its sockets first.
-  void go_on() {
-    const Server& server = home_.server;
-    if (session_.closing || !server.lifecycle.has_data()) {
-      bins_.clear();
-    } else if (shard_ < server.shards.size() && error_.empty()) {
-      locks = {&server.shards[shard_]->lock};
-      return home_.mailbox.post_call([this] { submit(this, home_.mailbox); });
-    }
-    home_.post_reply(session_, [all = text(), error = error_](Reply& reply) {
-      error.empty() ? reply.verbatim(all, "txt") : reply.error(error);
-    });
-    delete this;
-  }
+  KeysizesTask(Context& cx, Args args, std::string info)
+      : Task(cx, args, {}), info_(std::move(info)) {}
 
  private:
-  void execute(Mailbox&) override {
+  // Only a cold hash needs a visit. All other keys are counted while the scan chooses.
+  void perform(Reply& reply) override {
     constexpr int64_t kSliceUs = 100;
-    if (!home_.server.lifecycle.has_data()) return;
-    Keyspace& keyspace = home_.server.shards[shard_]->keyspace;
-    if (!walk_) walk_.emplace(keyspace, SlicedWalk::Expired::kVisited);
-    const int64_t deadline_us = monotonic_clock_us() + kSliceUs;
-    bool goes_on = true;
-    do {
-      goes_on = cold_.empty() ? count_segment() : count_next_cold(keyspace);
-    } while (goes_on && monotonic_clock_us() < deadline_us);
-  }
-  void finished(Mailbox&) override {
-    if (!cold_.await_reads(home_, [this] { go_on(); })) go_on();
-  }
-
-  // These two return whether the slice may go on.
-  bool count_segment() {
-    const auto visit = [this](Found found) {
-      is_cold_hash(*found.entry) ? cold_.add(found->key()) : count(*found.entry);
+    const auto count_or_choose = [this](int db, Bytes, const Entry& entry) {
+      if (!is_cold_hash(entry)) count(db, entry);
+      return is_cold_hash(entry);
     };
-    if (walk_->step(visit)) return true;
-    walk_.reset();
-    shard_++;
-    return false;
-  }
-  bool count_next_cold(const Keyspace& keyspace) {
-    if (cold_.look_ahead(keyspace, walk_->db(), is_cold_hash)) return false;
-    if (const Entry* const entry = keyspace.reader(walk_->db()).with_expired().find(cold_.next())) {
-      if (const MaterializedEntry whole(keyspace, *entry); whole)
-        count(*whole);
-      else
-        error_ = tier::error_of(whole.fault());
+    const KeyScan::Plan plan{.end_db = server.shards[0]->keyspace.databases(),
+                             .expired = SlicedWalk::Expired::kVisited,
+                             .chooses = count_or_choose,
+                             .needs_value = is_cold_hash,
+                             .on_fault = KeyScan::OnFault::kFailWithoutName,
+                             .slice_us = kSliceUs};
+    for_each_key(plan, [this](const ScannedKey& at) {
+      count(at.db, at.entry);
+      return KeyScan::Next::kKey;
+    });
+    if (error() == err::kLoadingData) {  // The other sections are still right.
+      clear_error();
+      bins_.clear();
     }
-    cold_.pop();
-    return error_.empty();
+    reply.verbatim(text(), "txt");
   }
 
-  void count(const Entry& entry) {
+  // It shows no key, so neither a pause nor a new role stops it.
+  bool is_admitted() override {
+    if (!server.lifecycle.has_data()) fail(std::string(err::kLoadingData));
+    return ok();
+  }
+
+  void count(int db, const Entry& entry) {
     for (const SizedType& row : kSizedTypes) {
-      if (row.type == entry.type())
-        bins_[{walk_->db(), &row}][std::bit_width(row.size_of(entry))]++;
+      if (row.type == entry.type()) bins_[{db, &row}][std::bit_width(row.size_of(entry))]++;
     }
   }
 
@@ -133,21 +103,15 @@ class KeysizesWalk final : private MultiShardJob {
     return all;
   }
 
-  Session& session_;
-  HomeLoop& home_;
   const std::string info_;
-  size_t shard_ = 0;
-  std::optional<SlicedWalk> walk_;                             // of that shard, once it was entered
   std::map<std::pair<int, const SizedType*>, SizeBins> bins_;  // by database and type
-  ChosenKeys cold_;                                            // the cold hashes of one segment
-  std::string error_;
 };
 
 }  // namespace
 
-void reply_with_keysizes(Session& session, std::string info) {
-  session.defer_reply();
-  (new KeysizesWalk(session, std::move(info)))->go_on();
+void reply_with_keysizes(Context& cx, Args args, std::string info) {
+  if (!Task::can_yield(cx)) return cx.reply.verbatim(info, "txt");
+  (new KeysizesTask(cx, args, std::move(info)))->start();
 }
 
 }  // namespace cobnut

@@ -5,12 +5,11 @@
 
 #include <string>
 
-#include "clients/session.h"
+#include "command_api/command.h"
 
 namespace cobnut {
 
-// Makes the session wait, and later replies `info` with the section appended.
-// REQUIRES: the session has a home, and its command runs alone there, outside of EXEC and scripts.
-void reply_with_keysizes(Session& session, std::string info);
+// Replies `info` with the section appended. EXEC and scripts cannot wait, so they get only `info`.
+void reply_with_keysizes(Context& cx, Args args, std::string info);
 
 }  // namespace cobnut

@@ -10,7 +10,7 @@
 #include "clients/session.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
-#include "executor/home_loop.h"
+#include "executor/deferred/deferred_reply.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -71,13 +71,10 @@ void cmd_backup(Context& cx, Args args) {
   if (is_subcommand_of_redis(args[1])) return cx.reply.error(err::kBackupOfRedis);
   if (!is_backup_name(args[1])) return cx.reply.error(err::kBackupName);
   if (!cx.server.aof.on.load()) return cx.reply.error(err::kNoLog);
-  Session& session = *cx.session;
-  HomeLoop& home = *session.info().home;
-  session.defer_reply();
-  cx.server.aof.log->back_up(std::string(args[1]), [&home, &session](const Status& made) {
-    home.post_reply(session, [made](Reply& reply) {
-      made.ok() ? reply.ok() : reply.error("ERR " + made.error());
-    });
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  cx.server.aof.log->back_up(std::string(args[1]), [deferred](const Status& made) {
+    deferred->post(
+        [made](Reply& reply) { made.ok() ? reply.ok() : reply.error("ERR " + made.error()); });
   });
 }
 

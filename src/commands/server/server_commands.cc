@@ -17,8 +17,8 @@
 #include "config/option_table.h"
 #include "config/tier_checks.h"
 #include "executor/admission/admission.h"
+#include "executor/deferred/deferred_reply.h"
 #include "executor/eviction/eviction.h"
-#include "executor/home_loop.h"
 #include "executor/stats/slot_usage.h"
 #include "server_state/server.h"
 #include "server_state/user_sources.h"
@@ -40,9 +40,7 @@ void cmd_info(Context& cx, Args args) {
   const std::span<const Bytes> names = args.argv().subspan(1);
   const InfoSections sections = info_sections(names);
   std::string text = info_text(gather_server_stats(cx.server, sections), sections);
-  if (has_option(names, {"keysizes"}) && !cx.client.never_waits &&
-      cx.session->info().home != nullptr)
-    return reply_with_keysizes(*cx.session, std::move(text));
+  if (has_option(names, {"keysizes"})) return reply_with_keysizes(cx, args, std::move(text));
   cx.reply.verbatim(text, "txt");
 }
 
@@ -251,12 +249,11 @@ void cmd_shutdown(Context& cx, Args args) {
   if (!flags->force && !aof_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
   Session& session = *cx.session;
   log::warning("server", "client %s asked for a shutdown", session.info().address.c_str());
-  session.defer_reply();
-  HomeLoop* const home = session.info().home;
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
   cx.server.clients.count_blocked(1);
-  cx.server.shutdown(*flags, [home, &session](bool ends) {
-    home->server.clients.count_blocked(-1);
-    home->post_reply(session, [ends, &session](Reply& reply) {
+  cx.server.shutdown(*flags, [deferred, &session](bool ends) {
+    deferred->home().server.clients.count_blocked(-1);
+    deferred->post([ends, &session](Reply& reply) {
       ends ? session.close_after_reply() : reply.error(err::kShutdownFailed);
     });
   });

@@ -9,6 +9,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/call.h"
+#include "executor/deferred/deferred_reply.h"
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
@@ -249,26 +250,16 @@ void DeferredCommand::reply() {
   const Request request = this->request();
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
-  home_.clock.account(request, {outcome_, took_ns_, error_code_});
-  if (home_.clock.weighs()) home_.clock.weigh(request, outcome_, output_.bytes());
-  if (outcome_ == Outcome::kRejected) note_refusal(session_, request, home_.server);
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_code_))
     session_.reply_needs.add_positions(log_needs_);
   if (outcome_ != Outcome::kRan && shows_absent_key(error_code_))
     need_outbox_removals(session_, home_.server);
-  if (home_.server.cluster.enabled() && depends_on_lease(*spec_))
-    home_.gate.check(session_, lease_losses_);
   // The reply gate may have dropped the replies before this one.
   if (session_.closing && (next_ != nullptr || request_wait_.after != nullptr)) output_.clear();
-  if (next_ != nullptr) {
-    append_reply(session_, output_);
-    home_.sessions.touch(session_);
-  } else if (session_.info().key_wait != nullptr) {
-    home_.begin_wait(session_);
-  } else {
-    home_.complete(session_, output_);
-  }
+  const bool checks_lease = home_.server.cluster.enabled() && depends_on_lease(*spec_);
+  send_deferred_reply(home_, request, {outcome_, took_ns_, error_code_}, output_,
+                      checks_lease ? &lease_losses_ : nullptr, next_ != nullptr);
   delete this;
 }
 

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "command_api/table.h"
+#include "executor/deferred/deferred_reply.h"
 #include "executor/executor.h"
 #include "executor/multi.h"
 #include "executor/waits/key_waits.h"
@@ -107,9 +108,8 @@ inline void cmd_await(Context& cx, Args args) {
 }
 
 // Another thread could have written its reply.
-inline void cmd_later(Context& cx, Args) {
-  cx.session->defer_reply();
-  cx.session->info().home->post_reply(*cx.session, [](Reply& reply) { reply.ok(); });
+inline void cmd_later(Context& cx, Args args) {
+  std::make_shared<DeferredReply>(cx, args)->post([](Reply& reply) { reply.ok(); });
 }
 
 inline void cmd_multi(Context& cx, Args) {

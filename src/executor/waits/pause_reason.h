@@ -25,8 +25,8 @@ enum class DispatchStage : uint8_t {
   kBatch = 1 << 1,    // into a batch, whose shards are held
   kSolo = 1 << 2,     // to run by itself: a script, EXEC, a command that may block, and the like
   kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
-  // To run on its own loop, which has its shards now: a slice (tasks/sliced_command.h), or a
-  // script. Also back to its shards, after it was parked.
+  // To run on its own loop, which has its shards now: a step of a task, or a script.
+  // Also back to its shards, after it was parked.
   kSlice = 1 << 4,
 };
 

@@ -258,7 +258,7 @@ void ClusterCoordinator::remove_documents(const search::Definition& definition) 
 
 }  // namespace
 
-std::unique_ptr<Coordinator> make_coordinator(Task& task) {
+std::unique_ptr<Coordinator> make_coordinator(SearchTask& task) {
   if (!task.server.cluster.enabled() || task.client.replays)
     return std::make_unique<Coordinator>(task);
   return std::make_unique<ClusterCoordinator>(task);

@@ -7,7 +7,7 @@
 #include "cluster/key_migration/key_migrator.h"
 #include "resp/request_encoder.h"
 #include "search_service/cluster/own_answer.h"
-#include "search_service/task.h"
+#include "search_service/search_task.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
 

@@ -14,13 +14,13 @@
 
 namespace cobnut::search_service {
 
-class Task;
+class SearchTask;
 
 class Masters {
  public:
   using Answers = std::vector<NodeAnswer>;
 
-  explicit Masters(Task& task) : task_(task) {}
+  explicit Masters(SearchTask& task) : task_(task) {}
 
   // The answers are sorted by node id, so every coordinator breaks ties alike.
   Result<Answers> ask(NodeRequest& request);
@@ -37,12 +37,12 @@ class Masters {
   Status await(Exchange& exchange, int64_t until_ms);
   Error refusal_of(const NodeView& node, const NodeRequest& request, const Response& response);
 
-  Task& task_;
+  SearchTask& task_;
   std::shared_ptr<const ClusterView> view_;
   std::vector<const NodeView*> asked_;  // they point into view_
   std::set<std::string> targets_;       // nodes that own no slot, but have got keys by MIGRATE
   bool has_old_master_ = false;
-  bool is_exempt_ = false;  // Task::await_exemption() has returned
+  bool is_exempt_ = false;  // SearchTask::await_exemption() has returned
 };
 
 }  // namespace cobnut::search_service

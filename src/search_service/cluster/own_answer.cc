@@ -45,7 +45,7 @@ bool has_fields_of(const NodeRequest& request, const search::Definition& definit
 }
 
 // nullptr: the task has failed.
-IndexPointer asked_index(Task& task, const IndexSet& index_set, const NodeRequest& request) {
+IndexPointer asked_index(SearchTask& task, const IndexSet& index_set, const NodeRequest& request) {
   if (const IndexSet::Named* const named = index_set.find(request.index)) {
     const bool needs_no_more = named->previous != nullptr && named->index->is_backfilling() &&
                                request.field_count <= named->previous->definition().fields.size();
@@ -56,7 +56,7 @@ IndexPointer asked_index(Task& task, const IndexSet& index_set, const NodeReques
   return nullptr;
 }
 
-void compare_entries(Task& task, const NodeRequest& request, NodeAnswer& answer) {
+void compare_entries(SearchTask& task, const NodeRequest& request, NodeAnswer& answer) {
   EntriesByHash entries = own_entries(task.server);
   for (const auto& [hash, entry] : entries) answer.hashes.push_back(hash);
   for (const uint64_t hash : request.hashes) {
@@ -65,7 +65,7 @@ void compare_entries(Task& task, const NodeRequest& request, NodeAnswer& answer)
   for (auto& [hash, entry] : entries) answer.entries.push_back(std::move(entry));
 }
 
-void aggregate_part(Task& task, const NodeRequest& request, const IndexPointer& index,
+void aggregate_part(SearchTask& task, const NodeRequest& request, const IndexPointer& index,
                     const search::Slots& slots, NodeAnswer& answer) {
   size_t owned = 0;
   for (const SlotRange& range : answer.slots) owned += range.last - range.first + 1;
@@ -81,7 +81,7 @@ void aggregate_part(Task& task, const NodeRequest& request, const IndexPointer& 
   answer.part = run.finish_part();
 }
 
-void carry_out(Task& task, const NodeRequest& request, const IndexPointer& index,
+void carry_out(SearchTask& task, const NodeRequest& request, const IndexPointer& index,
                const search::Slots& slots, NodeAnswer& answer) {
   switch (request.kind) {
     case NodeRequest::Kind::kFind:
@@ -123,7 +123,7 @@ void carry_out(Task& task, const NodeRequest& request, const IndexPointer& index
 }  // namespace
 
 // The slots are noted before the snapshot is taken, so that has all keys that came with them.
-NodeAnswer own_answer(Task& task, const NodeRequest& request) {
+NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   const ClusterState& state = task.server.cluster;
   const std::shared_ptr<const IndexSet> index_set = task.indexes.index_set();
   NodeAnswer answer{.digest = index_set->digest};
@@ -161,10 +161,10 @@ EntriesByHash own_entries(Server& server) {
 }
 
 // A query merges too, and its admission does not know that it writes.
-bool merge_entries(Task& task, const NodeRequest& merge) {
+bool merge_entries(SearchTask& task, const NodeRequest& merge) {
   Server& server = task.server;
   bool may_write = false;
-  task.hold(server.shards.all(), [&](Effects* effects) {
+  task.with_lock(server.shards.all(), [&](Effects* effects) {
     may_write =
         !server.replication.is_replica.load() && !server.pauses_writes(monotonic_clock_ms());
     if (!may_write) return;

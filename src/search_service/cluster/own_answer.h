@@ -16,15 +16,15 @@ struct Server;
 
 namespace cobnut::search_service {
 
-class Task;
+class SearchTask;
 
-NodeAnswer own_answer(Task& task, const NodeRequest& request);
+NodeAnswer own_answer(SearchTask& task, const NodeRequest& request);
 
 using EntriesByHash = std::map<uint64_t, EncodedEntry>;
 EntriesByHash own_entries(Server& server);
 uint64_t hash_of(const EncodedEntry& entry);  // the same on all nodes
 
 // Takes the entries of a merge that are newer than its own. False: it may not write now.
-bool merge_entries(Task& task, const NodeRequest& merge);
+bool merge_entries(SearchTask& task, const NodeRequest& merge);
 
 }  // namespace cobnut::search_service

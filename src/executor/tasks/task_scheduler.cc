@@ -1,18 +1,18 @@
-#include "search_service/scheduler.h"
+#include "executor/tasks/task_scheduler.h"
+
+#include <utility>
 
 #include "base/clock.h"
-#include "search_service/covered_walk.h"
 
-namespace cobnut::search_service {
+namespace cobnut {
 
-void Scheduler::add(Work& work, HomeLoop& home) {
-  home_ = &home;
+void TaskScheduler::add(Work& work) {
   ready_.push_back(&work);
-  if (!std::exchange(is_scheduled_, true)) home.mailbox.enqueue(this);
+  if (!std::exchange(is_scheduled_, true)) mailbox_.enqueue(this);
 }
 
-void Scheduler::run(Mailbox& me) {
-  const uint64_t turn = home_->counters.turns.get();
+void TaskScheduler::run(Mailbox& me) {
+  const uint64_t turn = counters_.turns.get();
   if (std::exchange(turn_, turn) != turn) left_us_ = kSliceUs;
   const int64_t deadline_us = monotonic_clock_us() + left_us_;
   while (!ready_.empty() && left_us_ > 0) {
@@ -26,4 +26,4 @@ void Scheduler::run(Mailbox& me) {
   if (is_scheduled_) me.post_call([this, &me] { me.enqueue(this); });
 }
 
-}  // namespace cobnut::search_service
+}  // namespace cobnut

@@ -1,0 +1,37 @@
+#include "executor/deferred/deferred_reply.h"
+
+#include <utility>
+
+namespace cobnut {
+
+DeferredReply::DeferredReply(Context& cx, Args args)
+    : session_(*cx.session), home_(session_.info().home), spec_(cx.spec), args_(args) {
+  session_.defer_reply();
+}
+
+void DeferredReply::require_lease() {
+  const ClusterState& cluster = home_->server.cluster;
+  if (cluster.enabled()) lease_losses_ = cluster.lease_losses.load();
+}
+
+void DeferredReply::send(const Write& write) {
+  Output output;
+  output.open(nullptr);
+  Reply reply(output, session_.client.resp);
+  write(reply);
+  output.close();
+  send(output, reply.error_code());
+}
+
+void DeferredReply::send(Output& output, Bytes error_code) {
+  send_deferred_reply(*home_, request(),
+                      {.ns = work_ns_, .error_code = error_code, .after_wait = true}, output,
+                      lease_losses_ ? &*lease_losses_ : nullptr);
+}
+
+void DeferredReply::post(Write write) {
+  home_->mailbox.post_call(
+      [self = shared_from_this(), write = std::move(write)] { self->send(write); });
+}
+
+}  // namespace cobnut
