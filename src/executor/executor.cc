@@ -371,6 +371,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   begin_run();
   home_.clock.begin_solo();
   is_short ? shortcut.use_for([&] { run_one(request); }) : run_one(request);
+  home_.clock.end_solo();
   take_up_key_wait(session);
   if (home_.locks.have_waiters()) {
     // What EXEC has put there may have expired meanwhile.

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "cluster/key_migration/key_migrator.h"
 #include "command_api/arguments.h"
@@ -96,8 +97,10 @@ void cmd_migrate(Context& cx, Args args) {
   if (cx.session == nullptr || cx.session->info().home == nullptr || cx.client.never_waits)
     return cx.reply.error(err::kMigrateCannotWait);
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  const int64_t began_us = monotonic_clock_us();
   cx.server.cluster.migrator->submit(std::move(*migration), [=](const KeyMigrationResult& end) {
     deferred->post([=](Reply& reply) {
+      deferred->add_work_us(monotonic_clock_us() - began_us);  // as on Redis, with the network
       need_all_changes(deferred->session(), deferred->home().server);
       end.error.empty() ? reply.simple(end.had_keys ? "OK" : "NOKEY") : reply.error(end.error);
     });
@@ -115,7 +118,7 @@ constexpr CommandSpec kMigrateRows[] = {
     {.name = "migrate",
      .run = cmd_migrate,
      .arity = -6,
-     .flags = kWrite | kMovableKeys | kAtHome | kBypassesStores | kMigrates,
+     .flags = kWrite | kMovableKeys | kSolo | kAtHome | kBypassesStores | kMigrates,
      .keys = {kKeyAt, kKeyAt, 1},
      .key_uses = kMigrateKeys,
      .route = Route::kCustom,

@@ -6,7 +6,9 @@ namespace cobnut {
 
 DeferredReply::DeferredReply(Context& cx, Args args)
     : session_(*cx.session), home_(session_.info().home), spec_(cx.spec), args_(args) {
+  ASSERT((spec_.flags & kSolo) != 0);
   session_.defer_reply();
+  if (home_ != nullptr) work_ns_ = home_->clock.defer();
 }
 
 void DeferredReply::require_lease() {
@@ -24,6 +26,7 @@ void DeferredReply::send(const Write& write) {
 }
 
 void DeferredReply::send(Output& output, Bytes error_code) {
+  home_->clock.begin_batch();  // The options may have changed since the last batch.
   send_deferred_reply(*home_, request(),
                       {.ns = work_ns_, .error_code = error_code, .after_wait = true}, output,
                       lease_losses_ ? &*lease_losses_ : nullptr);

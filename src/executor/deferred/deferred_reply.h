@@ -27,13 +27,8 @@ namespace cobnut {
                                                        const uint32_t* lease_losses,
                                                        bool has_next = false) {
   Session& session = *request.session;
-  if (!stats.after_wait || (request.spec->flags & kSearches)) {
-    home.clock.account(request, stats);
-  } else if (!stats.error_code.empty()) {
-    home.counters.errors.add();
-  }
-  if (home.clock.weighs() && !stats.after_wait)
-    home.clock.weigh(request, stats.outcome, reply.bytes());
+  home.clock.account(request, stats);
+  if (home.clock.weighs()) home.clock.weigh(request, stats.outcome, reply.bytes());
   if (stats.outcome == Outcome::kRejected) note_refusal(session, request, home.server);
   if (lease_losses != nullptr) home.gate.check(session, *lease_losses);
   if (has_next) {

@@ -63,14 +63,14 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
 
 [[gnu::noinline]] void CommandClock::account(const Request& request, const CallStats& call) {
   if (call.outcome == Outcome::kRan) {
-    if ((request.spec->flags & (kBlocking | kSearches)) && !call.after_wait) [[unlikely]] {
+    if ((request.spec->flags & (kBlocking | kSolo)) && !call.after_wait) [[unlikely]] {
       // It is counted when its wait ends.
-      if ((request.spec->flags & kSearches) && !call.in_script && !request.session->queueing()) {
-        if (!(request.spec->flags & kAdmin)) show_to_monitors(request);
+      if (is_deferred_) {
+        if (!(request.spec->flags & (kAdmin | kSkipMonitor))) show_to_monitors(request);
         return;
       }
-      if (const auto& wait = request.session->info().key_wait) {
-        wait->took_ns = call.ns;
+      if ((request.spec->flags & kBlocking) && request.session->info().key_wait) {
+        request.session->info().key_wait->took_ns = call.ns;
         return show_to_monitors(request);
       }
     }
@@ -107,6 +107,11 @@ void CommandClock::begin_solo() {
   begin_batch();
   observed_ns_ = 0;
   coarse_ns_ = kTimeEach;
+}
+
+uint64_t CommandClock::defer() {
+  is_deferred_ = true;
+  return lap_ns();
 }
 
 // Since the last call: the end of one run is the beginning of the next.
@@ -188,7 +193,7 @@ void CommandClock::count_usage(const Request& request, Outcome outcome, size_t r
 }
 
 void CommandClock::weigh(const Request& request, Outcome outcome, size_t reply_bytes) {
-  if (request.spec == nullptr) return;
+  if (request.spec == nullptr || is_deferred_) return;
   if (logs_large_commands(server_.options.current())) log_if_large(request, reply_bytes);
   count_usage(request, outcome, reply_bytes);
 }

@@ -37,6 +37,10 @@ class CommandClock {
   // The same before a command that runs solo. It is always observed, since it may change who
   // observes (MONITOR, CONFIG SET).
   void begin_solo();
+  // That command defers its reply, so account() and weigh() skip it until end_solo(). Returns the
+  // ns that it has taken so far.
+  uint64_t defer();
+  void end_solo() { is_deferred_ = false; }
 
   // A command of this loop has ended. REQUIRES: all since the last end_run() are of its row.
   void ended(const Request& request, Outcome outcome, const Reply& reply) {
@@ -88,6 +92,7 @@ class CommandClock {
   bool track_latency_ = true;  // option latency-tracking, as of the batch
   bool weighs_ = false;        // weigh() has a reader, as of the batch
   bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch
+  bool is_deferred_ = false;   // see defer()
   std::string monitor_lines_;  // not yet published
   SlotUsage slots_{server_.cluster};
   KeyUsage keys_;

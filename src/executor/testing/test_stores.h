@@ -26,7 +26,7 @@ struct FakeStore final : Store {
   void note_outdated(Bytes) override {}
   bool begin_fill() override { return false; }
   void retry() override {}
-  SignalPointer sync() override { return std::make_shared<Signal>(); }
+  SignalPointer sync() override { return synced; }
   void note_filled(Bytes) override {}
   StoreStats stats() const override { return {}; }
   void stop() override {}
@@ -35,14 +35,17 @@ struct FakeStore final : Store {
 
   std::vector<FetchPointer> asked;  // the test answers them
   std::vector<std::string> new_columns;
+  const SignalPointer synced = std::make_shared<Signal>();
 };
 
 constexpr char kStringColumns[] = "id, body, expiry", kHashColumns[] = "id, *, expiry";
 
-inline FakeStore& add_store(Server& server, StoreWrite write, const char* columns) {
-  const MapDefinition map{.name = "m:*",
-                          .store = {.kind = "sqlite", .columns = columns, .write = write},
-                          .store_tuning = {.write_delay_ms = 0}};
+inline FakeStore& add_store(Server& server, StoreWrite write, const char* columns,
+                            bool follows = false) {
+  const MapDefinition map{
+      .name = "m:*",
+      .store = {.kind = "sqlite", .columns = columns, .write = write, .follows = follows},
+      .store_tuning = {.write_delay_ms = 0}};
   const auto store = std::make_shared<FakeStore>(map.name, map.store);
   server.stores.open = [store](const MapDefinition&) { return StorePointer(store); };
   Options options = server.options.current();

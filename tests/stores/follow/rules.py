@@ -317,7 +317,7 @@ def test_sync(fixture: FollowFixture) -> None:
         first.wait()
         with store.holding("PONG") as second:
             waiters = [fixture.begin(node, f"MAP.SYNC {MAP}; GET m:a") for _ in range(20)]
-            until("all wait", lambda: node.calls("map.sync") == 20)
+            until("all wait", lambda: client.text("CLIENT LIST").count("cmd=map.sync") == 20)
             waiters.pop().close()
             first.end.set()
             second.wait()
@@ -348,9 +348,9 @@ def test_sync_errors(fixture: FollowFixture) -> None:
         node.tune("store-timeout 20ms")
         client.expect(f"MAP.SYNC {MAP}", "STORE timeout: unknown command")
         node.tune("store-timeout 1h")
-        calls = node.calls("map.sync")
-        fixture.begin(node, f"MAP.SYNC {MAP}")
-        until("a client waits", lambda: node.calls("map.sync") > calls)
+        fixture.begin(node, f"CLIENT SETNAME waiter; MAP.SYNC {MAP}")
+        until("a client waits", lambda: any("name=waiter" in line and "cmd=map.sync" in line
+                                            for line in client.text("CLIENT LIST").splitlines()))
 
 
 def test_map_load(fixture: FollowFixture) -> None:
