@@ -1,5 +1,6 @@
 #include "cluster/bus_state.h"
 
+#include "base/assert.h"
 #include "cluster/backups/backups.h"
 #include "cluster/nodes_text.h"
 #include "cluster/ownership/ownership.h"
@@ -279,6 +280,9 @@ void BusState::Parts::settle() {
   ownership_.advance(bus);
   local_actions_.update_slots(bus);
   action::Serve serve = serving_.judge(bus);
+  const bool can_be_outvoted = bus.myself().is_voter() && bus.slots.voters() > 2;
+  ASSERT(!can_be_outvoted || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
+  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);  // rule 5 of backups/README.md
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
   const NodeReadiness readiness = scaling_.readiness(bus);
@@ -307,7 +311,12 @@ void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   bus.now_ms = now.clock_ms;
   bus.unix_ms = now.unix_ms;
   bus.actions = actions;
+  const uint64_t vote = bus.last_vote_epoch, promise = bus.copy.promise.epoch();
+  const uint64_t config_epoch = bus.myself().config_epoch;
   parts_->step(input);
+  ASSERT(actions->saves || bus.last_vote_epoch <= vote);                // I26
+  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);  // I26
+  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);        // I26
   bus.actions = nullptr;
 }
 

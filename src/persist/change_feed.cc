@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "persist/aof/files/log_format.h"
 
@@ -107,6 +108,8 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
 }
 
 uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
+  ASSERT(server_.shards.are_all_held());  // S6
+  ASSERT(!stream_.readers().empty());     // E1
   if (!server_.group_records.set(nullptr, name, value)) return appended();
   const Bytes argv[] = {GroupRecords::kCommand, name, value};
   std::string record;

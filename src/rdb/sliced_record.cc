@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "keyspace/values/collection.h"
@@ -105,7 +106,7 @@ bool SlicedRecord::is_wanted(const MemberView& member) const {
 }
 
 void SlicedRecord::write(KeyRecords& to, const MemberView& member) {
-  ASSERT_OP(written_, <, members_);
+  ASSERT_OP(written_, <, members_);  // U4
   member_form_.write(to.out_, member);
   written_++;
 }
@@ -115,7 +116,7 @@ void SlicedRecord::step(KeyRecords& to) {
   const bool has_more = walk_->step(step_members_, [&](const MemberView& member) {
     if (is_wanted(member)) write(to, member);
   });
-  if (!has_more) ASSERT_EQ(written_, members_);
+  if (!has_more) ASSERT_EQ(written_, members_);  // U3
   if (written_ == members_) leave_collection();
 }
 
@@ -151,6 +152,7 @@ void SlicedRecord::add_charge(size_t bytes) {
 }
 
 void SlicedRecord::drop_charge(size_t bytes) {
+  ASSERT_OP(bytes, <=, charged_bytes_);  // U7
   charged_bytes_ -= bytes;
   charge_(-static_cast<int64_t>(bytes));
 }

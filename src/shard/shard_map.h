@@ -41,6 +41,10 @@ class ShardMap {
   Shard* operator[](size_t index) const { return shards_[index]; }
   auto begin() const { return shards_.begin(); }
   auto end() const { return shards_.end(); }
+  // For assertions. It does not tell which threads hold them.
+  bool are_all_held() const {
+    return std::ranges::all_of(shards_, [](const Shard* shard) { return shard->lock.held(); });
+  }
 
  private:
   char* array_ = nullptr;

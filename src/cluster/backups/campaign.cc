@@ -2,6 +2,7 @@
 
 #include <tuple>
 
+#include "base/assert.h"
 #include "cluster/backups/group.h"
 #include "cluster/state/serving.h"
 
@@ -190,6 +191,8 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
 }
 
 void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
+  ASSERT(stage_ == Stage::kAsks && candidacy_->epoch() == epoch_);  // rule 4
+  ASSERT(gives_up_ || waits_for_.empty());                          // rule 7
   Node& myself = bus.myself();
   if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
   if (gives_up_)

@@ -1,5 +1,6 @@
 #include "cluster/backups/group.h"
 
+#include "base/assert.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
@@ -37,6 +38,7 @@ bool stands_still(const BusContext& bus) {
 }
 
 bool give_promise(BusContext& bus, uint64_t epoch) {
+  ASSERT(bus.can_save);  // I26
   if (!bus.copy.promise.give(epoch)) return false;
   bus.copy.is_ruled = true;
   bus.current_epoch = std::max(bus.current_epoch, epoch);

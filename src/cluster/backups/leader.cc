@@ -1,5 +1,6 @@
 #include "cluster/backups/leader.h"
 
+#include "base/assert.h"
 #include "cluster/backups/group.h"
 
 namespace cobnut::cluster {
@@ -73,6 +74,9 @@ void Leader::begin_anew(BusContext& bus) {
 
 void Leader::write(BusContext& bus, Roster roster, bool is_first) {
   CopyState& copy = bus.copy;
+  ASSERT(bus.myself().is_master() && !roster.lists.empty());  // rule 2
+  ASSERT(is_first || !copy.is_deposed());                     // rule 9
+  ASSERT(is_first || roster.version.epoch == copy.term);      // rule 8
   bus.note(describe(roster));
   if (is_first) {
     *this = {};

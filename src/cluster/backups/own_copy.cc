@@ -1,5 +1,6 @@
 #include "cluster/backups/own_copy.h"
 
+#include "base/assert.h"
 #include "cluster/backups/group.h"
 #include "cluster/state/serving.h"
 
@@ -175,6 +176,7 @@ void OwnCopy::renew_gate(BusContext& bus) {
 
   Gate gate = {copy.gate.number, copy.is_ruled, copy.is_ruled ? open_epoch(bus) : 0, saved,
                wanted,           token_};
+  DEBUG_ASSERT(gate.epoch == 0 || gate.epoch >= copy.promise.epoch());  // I29
   if (!bus.can_save || (gate == copy.gate && copy.needed_gate <= gate.number)) return;
   gate.number++;
   bus.actions->gate = copy.gate = gate;

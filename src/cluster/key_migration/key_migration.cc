@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/errors.h"
 #include "cluster/key_migration/key_migrator.h"
@@ -100,6 +101,10 @@ class Transfer {
     const bool stops = server_.lifecycle.phase() == Phase::kLastSave || server_.lifecycle.hurries();
     const bool has_role = server_.replication.role_epoch.load() == migration_.role_epoch;
     return (!stops && has_role) || fail(err::kMigrateInterrupted);
+  }
+
+  bool is_closed(const Key& key) const {
+    return server_.cluster.slots.is_closed(slot_of(key.position));
   }
 
   // REQUIRES: its shard is held.
@@ -232,6 +237,7 @@ class Transfer {
       for (size_t bytes = 0;
            !left.empty() && copies.size() < kMigrateBatchKeys && bytes < kBatchBytes;
            left = left.subspan(1)) {
+        ASSERT(is_closed(left.front()));  // I23
         const Found found = keyspace.peek(migration_.db, left.front());
         if (!found) continue;
         const MaterializedEntry whole(keyspace, *found.entry);
@@ -293,6 +299,7 @@ class Transfer {
   // This is a write, so it waits for the end of a pause.
   void remove(size_t shard, std::span<const Key> keys) {
     constexpr std::chrono::milliseconds kPausePoll{1};
+    for (const Key& key : keys) ASSERT(is_closed(key));  // I23
     for (bool waits = !keys.empty(); waits;) {
       with_shard(server_, shard, [&](Effects* effects) {
         const bool may = may_go_on();

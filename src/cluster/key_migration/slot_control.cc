@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "cluster/key_migration/key_migrator.h"
 #include "executor/key_serving.h"
@@ -84,6 +85,7 @@ void enable_cluster(Server& server, Cluster& cluster) {
 }
 
 void change_slots(Server& server, std::span<const SlotChange> changes, Effects* effects) {
+  ASSERT(server.shards.are_all_held());  // I22
   ShardSet changed(server.shards);
   std::bitset<kSlots> changed_slots;
   bool loses = false, group_loses = false, drops = false;
@@ -147,6 +149,8 @@ bool drop_lost_keys(Server& server, size_t shard, Effects* effects, int64_t budg
   if (lost.empty() || server.pauses_writes(monotonic_clock_ms())) return false;
   const int64_t until_us = monotonic_clock_us() + budget_us;
   while (!lost.empty() && monotonic_clock_us() < until_us) {
+    const SlotState state = server.cluster.slots.state(lost.back());
+    ASSERT(!is_owned(state) && state != SlotState::kImporting);  // I25
     if (!drop_some(server, lost.back(), effects)) lost.pop_back();
   }
   return !lost.empty();

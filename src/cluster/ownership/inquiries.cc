@@ -1,5 +1,6 @@
 #include "cluster/ownership/inquiries.h"
 
+#include "base/assert.h"
 #include "cluster/ownership/slot_changes.h"
 #include "cluster/state/sending.h"
 #include "cluster/state/slot_owners.h"
@@ -15,6 +16,7 @@ void send_inquiry(BusContext& bus, const Node& to, const Inquiry& inquiry) {
 
 // A master with backups vouches only for what its data say. Its table may be all that it has left.
 Statement own_statement(const BusContext& bus) {
+  ASSERT(leads(bus) && !bus.ownership.needs_write);  // rule 2
   const SlotRecord& record = bus.ownership.record;
   Statement statement = {.given = record.given};
   for (const uint16_t slot : bus.slots.slots_of(bus.myself()))

@@ -1,5 +1,6 @@
 #include "cluster/ownership/ownership.h"
 
+#include "base/assert.h"
 #include "cluster/backups/group.h"
 #include "cluster/ownership/slot_changes.h"
 
@@ -42,6 +43,15 @@ void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
     bus.changed();
     return true;
   });
+}
+
+// Whether the heartbeats of this master claim a slot that its record has given away.
+bool claims_disowned_slot(const BusContext& bus) {
+  const auto is_claimed = [&](uint16_t slot) {
+    return bus.slots.owner(slot) == &bus.myself() && !bus.slots.is_released(slot);
+  };
+  const SlotRecord& record = bus.ownership.record;
+  return slots_where(record.given | record.gone, is_claimed).any();
 }
 
 // The record may be older than the table, so only the entries that agree with the table stay.
@@ -169,6 +179,8 @@ void Ownership::write_record(BusContext& bus) {
   if (!std::exchange(state.needs_write, false) && !(is_outdated && !record.is_empty()) &&
       !(begins_term && state.writes > 0))
     return;
+  ASSERT((record.held & (record.given | record.gone)).none());                       // I37
+  ASSERT(!claims_disowned_slot(bus) || !bus.settings.keeps(Safeguard::kHeldSlots));  // I37
   record.term = term;
   record.group = bus.myself().group;
   bus.actions->slot_record = {std::make_shared<const SlotRecord>(record), ++state.writes};

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/assert.h"
 #include "cluster/key_migration/slot_control.h"
 #include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
@@ -196,6 +197,7 @@ void BusThread::begin_request(AdminRequest request, Done done, Effects* effects)
 }
 
 void BusThread::tell_shards(Effects* effects) {
+  ASSERT(server_.shards.are_all_held());  // I22
   LocalChange change = state_.begin_change();
   slot_migrator_.amend(change.slots);
   if (change.role) copy_.change_role(*change.role);
@@ -270,6 +272,9 @@ void BusThread::tick(int64_t now_ms) {
 
 // An error: nodes.conf could not be saved.
 Status BusThread::perform(const BusWork& work) {
+  ASSERT(!work.actions.role && work.actions.slots.empty());  // I22: those are for the shards
+  ASSERT(!work.actions.saves || work.to_save != nullptr);    // I26
+  ASSERT_EQ(LockCount::of_this_thread(), 0u);                // I27
   perform_at_once(work.actions);
   if (work.needs_shards) post_job([this](Effects* effects) { tell_shards(effects); });
   Status saved = work.to_save != nullptr ? save(*work.to_save) : Ok{};

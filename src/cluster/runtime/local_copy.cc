@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {
@@ -62,6 +63,7 @@ void LocalCopy::tell_loops() { server_.positions_moved(); }
 
 // Returns the position up to which replies were answered. REQUIRES: replies wait.
 StreamPosition LocalCopy::give_up_replies() {
+  ASSERT(server_.shards.are_all_held());  // I28: no write may follow the range in doubt
   BackupState& backups = server_.backups;
   const StreamPosition answered = backups.answered.load();
   backups.doubt_after.store(answered);
@@ -150,6 +152,8 @@ void LocalCopy::set_id(const std::string& id) {
 
 void LocalCopy::set_gate(const Gate& gate) {
   const MutexLock lock(mutex_);
+  ASSERT_OP(gate.number, >, gate_.number);  // I29: an old gate never opens again
+  ASSERT_OP(gate.saved, <=, gate.wanted);   // I30
   if (gate.number < first_gate_) return;
   if (gate.wanted > gate_.wanted && server_.aof.on.load()) {
     secured_at_ = replicator_.position();
@@ -319,6 +323,7 @@ bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
     term.acks.take(roster.master, keeps_all ? end : std::min(disk, end));
     answered = std::max(before, std::min(term.acks.answerable(roster, term.first_position),
                                          term.acks.of(roster.master)));
+    DEBUG_ASSERT(answered <= end);  // I28
     backups.answered.store(answered);
   }
   // A master that is alone waits for nobody. Its replies need not pass this thread.

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/random.h"
 
 namespace cobnut::cluster {
@@ -135,6 +136,7 @@ bool SharedState::awaits_shards() const {
 // No client can see the new view beside old slot states, because the caller holds all shards.
 LocalChange SharedState::begin_change() {
   const MutexLock lock(mutex_);
+  ASSERT(!changes_shards_ && !changes_role_);  // I22: the previous change has ended
   LocalChange change{std::exchange(actions_.role, {}), std::exchange(actions_.slots, {}),
                      std::exchange(actions_.slot_record, {}), std::exchange(actions_.roster, {})};
   asked_for_shards_ = false;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/assert.h"
+
 namespace cobnut::cluster {
 
 bool Leftovers::clean_up(const std::vector<MigrationRecord>& records) {
@@ -37,6 +39,8 @@ void Leftovers::finish(const MigrationRecord& taken) const {
 
 // False: keys are left.
 bool Leftovers::drop(const MigrationRecord& record) const {
+  ASSERT(record.kind == MigrationRecord::Kind::kArriving ||
+         record.kind == MigrationRecord::Kind::kDropped);  // I25
   bool is_done = true;  // while writes are paused, there is no hurry
   host_.write(host_.role_epoch(), [&] {
     SlotSet slots = host_.in_state(record.slots, SlotState::kElsewhere) & ~host_.slot_record().held;

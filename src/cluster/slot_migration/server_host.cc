@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "cluster/backups/roster.h"
 #include "cluster/key_migration/key_migrator.h"
@@ -175,6 +176,7 @@ bool ServerHost::drop_keys(const SlotSet& slots) {
 }
 
 void ServerHost::set_closed(const SlotSet& slots, bool closed) {
+  ASSERT(!closed || server_.shards.are_all_held());  // I31
   for_each_slot(slots, [&](uint16_t slot) { closed_[slot].store(closed); });
   closings_.fetch_add(closed ? 1 : -1);
   server_.cluster.migrator->count_closed(closed);

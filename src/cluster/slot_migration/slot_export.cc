@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -198,6 +199,7 @@ int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
 
 // Slots that have only just come here stay until their own migration is settled.
 bool SlotExport::close_slots() {
+  ASSERT(phase_ == Phase::kStreaming && !is_closed_);  // I31
   for (const MigrationRecord& other : host_.records()) {
     if ((other.slots & record_.slots).any()) return false;
   }
@@ -216,6 +218,7 @@ void SlotExport::open_slots() {
 }
 
 int64_t SlotExport::await_request(int64_t now_ms) {
+  ASSERT(is_closed_);  // I31
   const SourceStep step =
       source_step({.is_closed = is_closed_,
                    .is_requested = wants_slots_,
@@ -307,6 +310,7 @@ void SlotExport::withhold_slots() {
 
 // The grant is repeated, because the target may have a new master, or an older version.
 void SlotExport::grant(const NodeView& target, int64_t now_ms) {
+  ASSERT(phase_ == Phase::kGiven && is_disowned_);  // I37, and rule 1 of migration_rules.h
   if (link_ == nullptr || linked_to_ != target.id || !link_problem(now_ms).empty()) {
     if (now_ms - connected_ms_ < kRepeatMs) return;
     keys_.reset();
@@ -329,6 +333,7 @@ int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
 
 // The record ends last. A successor that still finds it asks the target again.
 int64_t SlotExport::take_back() {
+  ASSERT(refuses_ || is_abandoned_);  // rule 5 of migration_rules.h
   const bool took = host_.write(role_epoch_, [this] {
     const SlotSet given = host_.slot_record().given & record_.slots;
     host_.administer({SlotStep::kTake, ranges_of(given), {}});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/text.h"
 
@@ -242,6 +243,7 @@ ImportVerdict SlotImport::recorded_verdict() const {
 
 // Valkey never grants again, so nobody needs to remember that its slots were taken.
 int64_t SlotImport::record(ImportVerdict verdict) {
+  ASSERT(phase_ >= Phase::kComplete && verdict_ == ImportVerdict::kNone);  // rules 3, 4
   bool is_stored = false;
   host_.write(role_epoch_, [&] {
     if (keys_ != nullptr && !keys_->problem().empty()) verdict = ImportVerdict::kRefused;
@@ -261,6 +263,7 @@ int64_t SlotImport::record(ImportVerdict verdict) {
 
 // The SlotRecord takes the place of this migration's record. So a repeated grant changes nothing.
 int64_t SlotImport::claim() {
+  ASSERT(verdict_ == ImportVerdict::kTaken);  // rule 3 of migration_rules.h
   bool is_late = false;
   const auto take = [&] {
     is_late = !is_cobnut_ && owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots;

@@ -1,5 +1,6 @@
 #include "cluster/state/election.h"
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "cluster/backups/witnessing.h"
 #include "cluster/state/roles.h"
@@ -84,6 +85,7 @@ void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
   const std::string subject =
       candidate.label() + " in epoch " + std::to_string(request.current_epoch);
   if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
+  ASSERT(bus.can_save);  // I26
   bus.note("Voting for " + subject);
   bus.last_vote_epoch = request.current_epoch;
   bus.changed();
@@ -148,6 +150,7 @@ bool Election::is_our_turn(BusContext& bus) {
 }
 
 void Election::ask(BusContext& bus, bool is_forced) {
+  ASSERT(bus.can_save);  // I26
   if (attempts_.size() == kAttemptsMax) {
     bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
              " brought " + std::to_string(attempts_.front().voters.size()) + " of " +

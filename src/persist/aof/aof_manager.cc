@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "command_api/changes/effects.h"
@@ -208,6 +209,7 @@ Status AofManager::begin_log(uint32_t number, std::unique_ptr<LogDirectory> dire
 // REQUIRES: all shards are held.
 Status AofManager::write_from(const FileHeader& first, std::unique_ptr<LogDirectory> directory,
                               bool has_damage) {
+  ASSERT(server_.shards.are_all_held());  // E2
   set_path(directory->path());
   if (Status begun = begin_writer(std::move(directory), first, has_damage); !begun.ok())
     return begun;
@@ -280,6 +282,7 @@ void AofManager::end() { writer_.end(); }
 
 // REQUIRES: all shards are held.
 void AofManager::keep_locations(bool keeps) {
+  DEBUG_ASSERT(server_.shards.are_all_held());  // A1, E2
   for (Shard* shard : server_.shards) shard->keyspace.keep_locations(keeps);
 }
 

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "command_api/table.h"
@@ -68,6 +69,7 @@ void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
 // ---- the stream of a master
 
 void ChangeSender::turn_on() {
+  DEBUG_ASSERT(parts_.server.shards.are_all_held());  // E2
   if (is_on_.load()) return;
   began_at_.store(parts_.feed.appended());
   parts_.feed.add_reader(reader_);
@@ -138,6 +140,7 @@ void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
 // If there are too many marks, every other one goes. So the old ones are still there for a replica
 // that is behind, only farther apart.
 void ChangeSender::note_mark() {
+  DEBUG_ASSERT(marks_.empty() || marks_.back().position <= position_);  // S3
   if (marks_.size() == kMarksMax) {
     size_t kept = 0;
     for (size_t i = 1; i < marks_.size(); i += 2) marks_[kept++] = marks_[i];
@@ -213,6 +216,7 @@ void ChangeSender::stop_syncs() {
 
 // On a loop that holds all shards. What is appended to the stream later comes after the snapshot.
 void ChangeSender::begin_snapshot(const SyncSnapshot::Request& order, uint64_t role_epoch) {
+  ASSERT(parts_.server.shards.are_all_held());  // E2
   const bool is_replica = parts_.server.replication.is_replica.load();
   const bool holds =
       role_epoch == role_epoch_of(parts_.server) && !parts_.server.lifecycle.is_replacing();

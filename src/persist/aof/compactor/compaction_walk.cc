@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "command_api/changes/value_record.h"
 #include "keyspace/cold/materialized_entry.h"
@@ -35,6 +36,7 @@ void swap_names(std::set<std::pair<int, std::string>>& names, int a, int b) {
 // ---- while all shards are held
 
 void CompactionWalk::begin(Kind kind) {
+  ASSERT(server_.shards.are_all_held());  // G1
   kind_ = kind;
   follows_moves_ = kind != Kind::kSurvey;
   counts_ = {};
@@ -50,6 +52,8 @@ void CompactionWalk::begin(Kind kind) {
 
 // A client may rename a value more often than its parts can be copied. So the last try is whole.
 bool CompactionWalk::end() {
+  ASSERT(server_.shards.are_all_held());  // K4
+  ASSERT(cold_.empty());                  // K6
   obstacle_.clear();
   for (size_t i = 0; i < shards_.size(); i++) {
     begin_moved_keys(i);
@@ -105,6 +109,8 @@ void CompactionWalk::note_moved_out(int db, const Key& key) {
 // ---- slices
 
 void CompactionWalk::begin_shard(size_t index, const Plan& plan) {
+  ASSERT((kind_ == Kind::kFull) == (plan.live_records == nullptr));  // G2
+  ASSERT(kind_ != Kind::kGenerational || !at_from_.empty());         // G3, K2
   shard_ = index;
   plan_ = plan;
   is_at_moved_keys_ = false;
@@ -310,6 +316,7 @@ uint64_t CompactionWalk::estimate(const Entry& entry) {
 // ---- copies
 
 void CompactionWalk::copy(int db, Found found, Area to) {
+  ASSERT(to == Area::kStream || !found->location().is_changed());  // K1
   const MaterializedEntry whole(home(), *found.entry);
   if (!whole) return leave_out(db, *found.entry, whole.fault());
   LogLocations& locations = home().locations();
@@ -390,6 +397,7 @@ void CompactionWalk::append_others(size_t index, Bytes records) {
 }
 
 void CompactionWalk::append(size_t index, Bytes records) {
+  ASSERT(server_.shards[index]->lock.held());  // K1
   if (records.empty()) return;
   Keyspace& keyspace = server_.shards[index]->keyspace;
   uint32_t serial = 0;

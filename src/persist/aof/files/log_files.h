@@ -93,6 +93,7 @@ class StreamFile {
   const FileHeader& header() const { return header_; }
   uint64_t size() const { return size_; }
   uint64_t synced() const { return synced_; }
+  bool is_synced() const { return synced_ == size_; }
 
  private:
   StreamFile(int file, const FileHeader& header) : file_(file), header_(header) {}

@@ -100,6 +100,8 @@ uint64_t LogStream::append_small(Bytes records, int64_t now_ms, uint32_t flags, 
 
 char* LogStream::reserve(size_t size, uint32_t flags) {
   const Block& block = block_with(size);
+  DEBUG_ASSERT(appended_.load() + size <= block.begin + block.capacity);  // S1
+  DEBUG_ASSERT(block.serial == serial_);                                  // S5
   char* const address = block.bytes.get() + (appended_.load() - block.begin);
   count(size, flags);
   return address;
@@ -180,6 +182,7 @@ bool take_frame(Chunk* chunk, StreamFrame* frame) {
   if (chunk->size == 0) return false;
   const char* const address = chunk->bytes;
   const size_t bytes = load_as<uint64_t>(address + offsetof(LogStream::Frame, bytes));
+  DEBUG_ASSERT(sizeof(LogStream::Frame) + bytes <= chunk->size);  // S1
   frame->records = {address + sizeof(LogStream::Frame), bytes};
   frame->now_ms = load_as<int64_t>(address + offsetof(LogStream::Frame, now_ms));
   frame->flags = load_as<uint32_t>(address + offsetof(LogStream::Frame, flags));
@@ -280,10 +283,12 @@ std::vector<Chunk> StreamReader::take() {
     for (LogStream::Block& block : stream_.blocks_) {
       const uint64_t end = stream_.end_of(block);
       if (end <= taken_) continue;
+      DEBUG_ASSERT(block.begin <= taken_);  // S4
       char* const bytes = block.bytes.get() + (taken_ - block.begin);
       taken.push_back({block.bytes, bytes, end - taken_, end, block.serial});
       taken_ = end;
     }
+    DEBUG_ASSERT(taken_ == stream_.appended_.load());  // S7
     stream_.blocks_.back().is_closed |= stream_.blocks_.size() <= LogStream::kBlocksOfUsual;
   }
   stream_.await_copies(taken.back().end);
@@ -293,7 +298,7 @@ std::vector<Chunk> StreamReader::take() {
 void StreamReader::release(uint64_t position) {
   const MutexLock guard(stream_.mutex_, MutexLock::Spinning{});
   if (!attached_.load()) return;
-  ASSERT(position >= released_.load() && position <= taken_);
+  ASSERT(position >= released_.load() && position <= taken_);  // S3, S4
   released_.store(position);
   stream_.drop_released();
 }

@@ -15,6 +15,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
@@ -197,6 +198,7 @@ bool LogWriter::write_chunk(const Chunk& chunk) {
     chunk_begin_ = file_->size();
   }
   const uint64_t before = file_->size() - chunk_begin_;  // of an attempt that found the disk full
+  ASSERT_OP(before, <=, chunk.size);                     // W4
   const int error = file_->write({chunk.bytes + before, chunk.size - before});
   if (error == 0) return true;
   is_full(error) ? disk_is_full() : disk_failed("write", error);
@@ -232,6 +234,7 @@ bool LogWriter::next_file(uint8_t flags) {
 }
 
 int LogWriter::make_file(uint8_t flags) {
+  ASSERT(!sealed_ && (file_ == nullptr || file_->is_synced()));  // W1
   FileHeader header = next_;
   header.flags |= flags;
   header.format = std::max(stream_.format(), header.marks != 0 ? kSecondFormat : header.format);
@@ -245,6 +248,7 @@ int LogWriter::make_file(uint8_t flags) {
   std::unique_ptr<StreamFile> made;
   if (const int error = StreamFile::create(directory_->descriptor(), header, &made); error != 0)
     return error;
+  ASSERT(made->is_synced());  // N1
   if (const int error = name_newest(header.number, made->synced()); error != 0) {
     directory_->remove(header.number);
     return error;
@@ -269,6 +273,7 @@ int LogWriter::name_newest(uint32_t number, uint64_t bytes) {
 // An empty frame. Its header tells how much of the file was synced before. REQUIRES: no chunk is
 // written in part.
 bool LogWriter::write_mark(uint32_t flags) {
+  ASSERT(!sealed_);  // W1
   if (file_->write_frame({}, flags) != 0) return false;
   marked_ = file_->size();
   return true;
@@ -308,6 +313,8 @@ bool LogWriter::sync() {
 }
 
 void LogWriter::publish_durable() {
+  ASSERT(file_->is_synced());                           // W2
+  ASSERT_OP(written_, >=, server_.aof.durable.load());  // S3
   if (server_.aof.failed.load()) return;
   server_.aof.durable.store(written_);
   tell_loops();

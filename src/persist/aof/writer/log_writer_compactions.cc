@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "command_api/changes/record.h"
 #include "persist/aof/writer/log_writer.h"
@@ -102,6 +103,7 @@ bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) const
 
 // True: the disk has the record, and each new file repeats what it says (W3).
 bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
+  ASSERT(!sealed_);  // W6
   std::string record;
   append_record(record,
                 {.kind = Record::Kind::kCompaction, .key_index = 0, .from = from, .marks = marks});
@@ -123,6 +125,8 @@ bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
 // The directory may also have kept files of a worthless compaction. What cannot be deleted costs
 // room alone, and the next start tries again.
 void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
+  ASSERT_EQ(next_.from, from);  // W3
+  ASSERT(file_->is_synced());   // W6
   std::vector<FileName> names;
   for (const auto& [name, file] : files_.all()) {
     if (name.kind == FileHeader::Kind::kKept || name.number < from) names.push_back(name);

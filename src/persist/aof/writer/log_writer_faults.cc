@@ -3,6 +3,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "executor/locks/shard_guard.h"
@@ -128,6 +129,7 @@ void LogWriter::recover() {
 // files before them. Numbers may not have gaps, so the newest file goes first, and the directory is
 // synced before each deletion.
 void LogWriter::drop_copies() {
+  ASSERT(file_ == nullptr && !sealed_);  // W5
   if (files_.newest() <= last_needed_ || name_newest(last_needed_, 0) != 0) return;
   for (uint32_t number = 0; (number = files_.newest()) > last_needed_;) {
     if (directory_->sync() != 0 || directory_->remove(number) != 0) return;
