@@ -67,7 +67,7 @@ struct Start {
 };
 // The last input of a server whose disk has all of its data.
 struct End {};
-// It is due at BusState::next_tick_ms(), and may come earlier. It brings the facts of replication.
+// It is due at BusState::next_tick_ms(), and may come earlier. It brings the state of replication.
 struct Tick {
   uint64_t offset = 0;  // a replica: what it has applied of its present master's stream, else 0
   int64_t link_down_ms = 0;  // for how long; 0: it is up; kForever: it never was, to this master
@@ -158,12 +158,12 @@ struct SetRole {
   uint64_t first_gate = 0;     // earlier gates were meant for the role before; 0: there were none
   std::string master_id;       // only this node may send data
   bool changes_group = false;  // the data are those of another group than the new master's
-  // Of a new master: it has won by the rule of backups, or has caught up with a paused master.
+  // A new master may have won by the rule of backups, or have caught up with a paused master.
   bool has_backups = false, was_handed_over = false;
 };
 struct WriteRoster {
   std::shared_ptr<const Roster> roster;
-  bool is_first;  // of its epoch: no write may come before it
+  bool is_first;  // it begins its epoch, so no write may come before it
   // It follows no election, so another master may have led meanwhile. Replies that wait are lost.
   bool gives_up_writes = false;
 };

@@ -1,5 +1,5 @@
 // The one listener that writes down what commands change. It appends their records to a stream
-// (log/log_stream.h), from which the AOF and the thread of replication read.
+// (aof/writer/log_stream.h), from which the AOF and the thread of replication read.
 //
 //   E1  It listens while the stream has a reader. So the log and the replicas can each be on
 //       without the other, and nothing is recorded while both are off.
@@ -28,44 +28,43 @@ class ChangeFeed final : private ChangeListener {
  public:
   explicit ChangeFeed(Server& server) : server_(server) {}
 
-  // The keeper of the log, which wants to know of each change.
+  // AofManager implements it, to learn which file gets each change.
   class Follower {
    public:
     virtual ~Follower() = default;
-    // The thread that holds the shards of these changes. `serial`: of the file that gets them.
+    // The thread that holds the changed shards calls it. `serial` names the file.
     virtual void appended(const Effects& effects, uint32_t serial) = 0;
   };
 
   LogStream& stream() { return stream_; }
   uint64_t appended() const { return stream_.appended(); }
-  // More waits for some reader than its limit allows. Unlike the pause of E3, this also holds while
-  // the log refuses commands that write.
+  // Whether some reader lags by more than its limit. Unlike the pause of E3, this is also true
+  // while the log refuses writes.
   bool is_full() const { return stream_.has_reader_behind(stream_.appended()); }
 
   // REQUIRES (both): all shards are held, or no loop runs. The reader gets what is appended from
   // now on, and the follower stays as long as the reader.
   void add_reader(StreamReader& reader, Follower* follower = nullptr);
-  // The commands that have paused for it alone go on. Without such a reader it does nothing.
+  // Resumes the commands that only this reader has paused. An unknown reader is ignored.
   void remove_reader(StreamReader& reader);
 
   // Sets a group record, in a frame of its own. Returns the position after that. REQUIRES: all
   // shards are held, and the stream has a reader.
   uint64_t write_group_record(Bytes name, Bytes value);
-  // Appends records of format 2 that replicas pass over. They count as a change, so they void the
-  // checkpoint before them. REQUIRES: the same.
+  // Appends records that replicas skip. They count as a change, so they invalidate the checkpoint
+  // before them. REQUIRES: the same.
   void write_for_log(Bytes records, uint16_t format);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
-  // has changed since position `since`: that up to which the offset counts. False: something has,
+  // has changed since `since`, the position that matches the offset. False: something has changed,
   // or the log lacks keys. A replica writes its checkpoints with its changes
   // (Effects::write_checkpoint).
   bool checkpoint(const ReplicationCheckpoint& checkpoint, uint64_t since);
-  // The same once more, if nothing has changed since the last one. The compactor calls it at the
+  // Writes the last checkpoint again, if nothing has changed since. The compactor calls it at the
   // beginning of a compaction.
   void repeat_checkpoint();
 
-  // The reader's thread, after release(): commands that have paused for it go on if it has caught
-  // up.
+  // Resumes the paused commands if the reader has caught up. Its thread calls this after release().
   void end_pause(const StreamReader& reader);
 
  private:

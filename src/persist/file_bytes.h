@@ -17,7 +17,7 @@ class FileBytes final : public rdb::FileInput {
   static Result<std::unique_ptr<FileBytes>> open(const std::string& path);
   // An open file, which the object closes.
   static Result<std::unique_ptr<FileBytes>> take(int file);
-  // All of them at once; the file is closed again.
+  // Reads the whole file at once, and closes it.
   static Result<std::unique_ptr<FileBytes>> read(const std::string& path);
   ~FileBytes() override;
 

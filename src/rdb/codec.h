@@ -34,20 +34,20 @@ class Loaded {
     return false;
   }
 
-  Keyspace& keyspace;  // that it goes into: collections are made on its heap, its time is now
+  Keyspace& keyspace;  // collections use its heap, and members expire by its clock
   Value value;
-  std::string bytes;  // of a string or a blob: value.bytes is a view of it, or of the payload
+  std::string bytes;  // value.bytes of a string or a blob points here, or into the payload
   bool empty = false;
   bool is_extended_stream = false;  // I39
-  Bytes trailer;                    // of a payload: what follows the value
+  Bytes trailer;                    // what follows the value in a payload
 };
 
 // The functions are references, so that a codec without one of them does not compile.
 struct Codec {
   Type type;
   uint64_t reads = 0;                         // a bit for each ValueType
-  std::span<const uint64_t> module_ids = {};  // that it reads after ValueType::kModule
-  // Writes the value type and the value. False: all members are due, nothing is there.
+  std::span<const uint64_t> module_ids = {};  // the module types that it reads
+  // Writes the value type and the value. False: all members have expired, so it wrote nothing.
   bool (&save)(Writer& out, const Entry& entry, int64_t now_ms);
   // Mixes in the value as Redis's DEBUG DIGEST does.
   void (&digest)(Digest& digest, const Entry& entry, int64_t now_ms);
@@ -72,10 +72,10 @@ constexpr uint64_t reads(std::initializer_list<ValueType> types) {
 }
 
 const Codec& codec_of(Type type);
-// The payload of DUMP; nothing: all members are due. `trailer` follows the value, and every server
-// passes over it.
+// The payload of DUMP; nothing: all members have expired. `trailer` follows the value, and every
+// server passes over it.
 std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer = {});
-// The value type and the value, uncompressed, with the members that are due. load() reads it.
+// The value type and the value, uncompressed, with the expired members. load() reads it.
 void append_value_body(std::string& to, const Entry& entry);
 
 // Whether load() reads a value of this type, at whose beginning `in` stands.

@@ -32,7 +32,7 @@ class FileInput : public LazyBytes {
 struct FileKey {
   int db = 0;
   Bytes name;              // a view, valid during the call
-  uint8_t type = 0;        // of the value
+  uint8_t type = 0;        // a ValueType
   int64_t expiry_ms = -1;  // -1: none
   AccessHistory use;
   bool stays = false;  // eviction spares it
@@ -42,9 +42,9 @@ struct FileKey {
 
 struct FileInfo {
   uint64_t keys = 0;
-  size_t bytes = 0;                    // of the file that were read
-  uint64_t used_memory = 0;            // of that server, when it wrote the file; 0: it says nothing
-  std::vector<std::string> libraries;  // of functions: their codes
+  size_t bytes = 0;                    // how much of the file was read
+  uint64_t used_memory = 0;            // what the writing server used; 0: the file does not say
+  std::vector<std::string> libraries;  // the code of each function library
   std::map<std::string, std::string, std::less<>> side_fields;  // by what follows kSideAuxPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
   bool is_of_valkey = false;
@@ -52,7 +52,7 @@ struct FileInfo {
 };
 
 // Calls `key` for each key; it reads the value from `in`, and returns false if it can't. After it
-// all views of the file are void. `progress` gets what is known after every 1024 keys, and after
+// all views of the file are invalid. `progress` gets what is known after every 1024 keys, and after
 // the key with which 4 MB were read.
 using ReadKey = std::function<bool(const FileKey& key, Reader& in)>;
 enum class Follows : uint8_t {

@@ -19,7 +19,7 @@ namespace cobnut::rdb {
 
 class FileWriter {
  public:
-  // `who`: a part of the name until then, since two files may be written at a time.
+  // `temporary_tag` goes into the temporary name, since two files may be written at a time.
   static Result<std::unique_ptr<FileWriter>> create(const std::string& path, const FileForm& form,
                                                     const std::string& who = "");
   // A file without a name in this directory: it is gone when nobody has it open any more. Empty: in
@@ -33,16 +33,16 @@ class FileWriter {
   void keep_free(DiskReserve reserve) { reserve_ = reserve; }  // writes fail rather than take it
   bool has_met_reserve() const { return has_met_reserve_; }
 
-  // A text that servers read past if they do not know its name. Not between a key and what belongs
-  // to it.
+  // Servers skip an auxiliary field whose name they do not know. Do not add one between a key and
+  // its own auxiliary fields.
   void add_aux_field(Bytes name, Bytes value);
-  void add_library(Bytes code);  // of functions; before all keys
+  void add_library(Bytes code);  // a function library; call it before all keys
   Status add(int db, const KeyRecords& records);
   uint64_t keys() const { return keys_; }
   int file() const { return file_; }
   uint64_t written() const { return written_; }  // bytes
   Status finish();   // all is on disk then, if the file has a name. REQUIRES: once, after all keys
-  Status replace();  // gives the file the name that counts. REQUIRES: it has one; once, last
+  Status replace();  // renames the file to its path. REQUIRES: it has one; once, last
 
  private:
   FileWriter(std::string path, std::string temporary, int file, const FileForm& form)
@@ -68,7 +68,7 @@ class FileWriter {
   uint64_t sum_ = 0;
   uint64_t keys_ = 0;
   uint64_t hashes_without_ttls_ = 0;
-  int db_ = -1;  // of the keys that were written last
+  int db_ = -1;  // the database that the file has selected
   uint16_t version_ = kVersionWritten;
 };
 

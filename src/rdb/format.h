@@ -64,7 +64,7 @@ enum class Opcode : uint8_t {
   kModuleData = 247,      // of no key
   kIdle = 248,            // seconds since the last use of the next key
   kFrequency = 249,       // a byte: the LFU counter of the next key
-  kAuxiliary = 250,       // name, text: facts of the server that wrote the file
+  kAuxiliary = 250,       // name, text: an auxiliary field
   kResizeDatabase = 251,  // keys, keys with an expiry
   kExpiryMs = 252,        // i64, of the next key
   kExpirySeconds = 253,   // i32, as older servers wrote it
@@ -75,12 +75,12 @@ enum class Opcode : uint8_t {
 constexpr uint8_t kTypeOldModule = 6, kTypeArray = 28;
 constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a file
 
-// Facts that other servers read past. This one belongs to the next key: eviction spares it.
+// Auxiliary fields that other servers skip. This one belongs to the next key: eviction spares it.
 constexpr char kNoEvictAux[] = "cobnut-no-evict";
 // So does this one: its expiry is the TTL of a map. In a payload of MIGRATE, the same text follows
 // the value.
 constexpr std::string_view kMapTtlAux = "cobnut-map-ttl";
-// Facts with this prefix hold the kinds of server_state/side_data.h, except those that are named
+// Fields with this prefix carry the kinds of server_state/side_data.h, except those that are named
 // here.
 constexpr std::string_view kSideAuxPrefix = "cobnut-";
 // This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it

@@ -28,7 +28,7 @@ class KeyRecords {
       : uses_(form.uses),
         out_(form.compressed ? LongTexts::kLeft : LongTexts::kPlain, form.deadlines) {}
 
-  // Nothing is added if all members of the value are due. REQUIRES: the entry is no stub.
+  // Nothing is added if all members of the value have expired. REQUIRES: the entry is no stub.
   void add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms);
   void add(Bytes key, const Entry& entry, const AccessHistory& use,
            int64_t now_ms);  // needs no shard
@@ -44,7 +44,7 @@ class KeyRecords {
   // key counts with its last slice.
   bool is_cut() const { return is_cut_; }
   uint64_t hashes_without_ttls() const { return out_.hashes_without_ttls(); }
-  uint16_t version() const { return out_.version(); }  // that a reader of these records needs
+  uint16_t version() const { return out_.version(); }  // the lowest that can read these records
   void write_to(Writer& out) const;  // with its long texts compressed, if they are to be
 
  private:

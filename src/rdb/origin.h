@@ -1,5 +1,5 @@
 // What a dump.rdb says of replication: its keys are those of one history at one offset, and the
-// stream of changes has this database selected there. Redis and Valkey use the same three facts.
+// stream of changes has this database selected there. Redis and Valkey use the same three fields.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct Origin {
 
   static bool is_id(Bytes text);
   bool is_whole() const { return !id.empty() && offset >= 0 && db >= 0; }
-  // Takes a fact of a file. It passes over other names, and over values that can't be right.
+  // Takes an auxiliary field. It passes over other names, and over values that can't be right.
   void read(Bytes name, Bytes value);
   std::vector<std::pair<std::string, std::string>> aux_fields() const;  // names and values
 };

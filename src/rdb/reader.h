@@ -88,7 +88,7 @@ class Reader {
   // What follows kSpecialLzf; the text is of `text_bytes`. Empty: failed.
   Bytes compressed_text(uint64_t* text_bytes);
 
-  Bytes rest_;                 // what is there of it
+  Bytes rest_;                 // the unread bytes that are in memory
   LazyBytes* lazy_ = nullptr;  // nullptr: all is there
   bool failed_ = false;
 };

@@ -74,8 +74,8 @@ class SlicedRecord final : private MemberObserver {
   const int64_t now_ms_;
   const Charge charge_;
   std::unique_ptr<MemberWalk> walk_;
-  const size_t members_;  // of the record
-  size_t written_ = 0;    // of these, into a slice or aside
+  const size_t members_;  // how many the record has in all
+  size_t written_ = 0;    // members that are in a slice, or put aside
   size_t step_members_ = 1;
   MemberForm member_form_;
   Collection* collection_ = nullptr;  // while it is observed

@@ -27,8 +27,8 @@ enum class Deadlines : uint8_t {
 
 class Writer {
  public:
-  // A text that was left: as it is, without its length. Whoever reads what was written puts it
-  // there with text().
+  // A long text whose compression is put off. It stands in the output without its length. The
+  // consumer of the output writes it with text().
   struct Left {
     size_t at, bytes;
   };
@@ -81,7 +81,7 @@ class Writer {
     left_.clear();
     hashes_without_ttls_ = 0;
   }
-  void cut(size_t bytes);  // of which so many stay: a record that is not to be
+  void cut(size_t bytes);  // truncates the output to `bytes`, which drops an unwanted record
   const std::vector<Left>& left() const { return left_; }
   uint16_t version() const { return version_; }
 

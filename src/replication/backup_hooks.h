@@ -35,8 +35,8 @@ class BackupHooks {
  public:
   virtual ~BackupHooks() = default;
 
-  virtual bool is_ruled() const = 0;  // false: a look ten times a second is enough
-  // A look begins with this. Returns the number of the gate in force.
+  virtual bool is_ruled() const = 0;  // false: an update ten times a second is enough
+  // An update begins with this. Returns the number of the gate in force.
   virtual uint64_t begin_update() = 0;
   // `offset`: nothing if the data belong to no history. `is_idle`: no change is on its way.
   virtual void end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) = 0;

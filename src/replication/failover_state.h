@@ -6,7 +6,7 @@
 //   kHandsOver  this server follows that replica, which takes over as it is asked to. If it can't,
 //               this server is the master again
 //
-// The class decides, and changes nothing itself. Owner: who holds replicator.h's mutex.
+// The class decides, and changes nothing itself. The mutex of Replicator guards it.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ class FailoverState {
   void begin(FailoverRequest failover, int64_t now_ms);
   void end() { state_ = State::kNone; }
 
-  // The replica that is to take over now, once. `offset`: of the master.
+  // Returns the replica that takes over now, and does so only once. `offset` is the master's.
   std::optional<ReplicaStats> choose(const std::vector<ReplicaStats>& replicas, int64_t offset,
                                      int64_t now_ms);
   // Its time is over, and it has to end.

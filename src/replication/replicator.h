@@ -45,8 +45,8 @@ class Replicator final : public Replication,
   // Before the data are loaded: a server that the options call a replica is one from then on.
   void take_role();
   // After that: connects to the master, if there is one. `checkpoint`: where the replication of
-  // these data has stopped, so that it can go on there. A master ends the hold on expiry that the
-  // load has begun.
+  // these data has stopped, so that it can go on there. A master resumes the expiry that the load
+  // has paused.
   Status start(const std::optional<ReplicationCheckpoint>& checkpoint);
   // Before the end: waits until the replicas have all changes, but not longer than that. The log
   // names those that lag. Then the process ends, or else let_clients_write() is called.
@@ -65,7 +65,7 @@ class Replicator final : public Replication,
 
   // -- for a node of a cluster
   void set_backup_hooks(BackupHooks& hooks) { backup_hooks_ = &hooks; }  // before start()
-  void update_soon();                         // the keeper wants something else now. Any thread
+  void update_soon();                         // the gate or the roster has changed. Any thread
   void master_answered(MasterAnswer answer);  // on the cluster bus. Any thread
   // Returns the position after it. The stream stays on from then on. REQUIRES: all shards are held.
   uint64_t write_group_record(Bytes name, Bytes value);
@@ -187,7 +187,7 @@ class Replicator final : public Replication,
   ReplicationCheckpoint checkpointed_;  // the last one that the log took
 
   // any thread
-  std::atomic<int64_t> offset_{0};         // of a master
+  std::atomic<int64_t> offset_{0};         // only on a master
   std::atomic<bool> updates_soon_{false};  // the message of update_soon() is on its way
   std::atomic<bool> awaits_replicas_{false};
   std::atomic<int64_t> stops_at_ms_{0};  // monotonic: when that wait ends; 0: there is none
@@ -195,7 +195,7 @@ class Replicator final : public Replication,
   ReplicationStats stats_ GUARDED_BY(mutex_);
   FailoverState failover_ GUARDED_BY(mutex_);
   std::optional<ReplicationCheckpoint> last_checkpoint_
-      GUARDED_BY(mutex_);  // of a master, from note_end()
+      GUARDED_BY(mutex_);  // note_end() sets it on a master
   // Whether the keys of a replica are those of stats_.id at the offset of the applier.
   bool has_history_ GUARDED_BY(mutex_) = false;
   struct Rules {  // options: what clients may do

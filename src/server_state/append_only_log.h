@@ -41,7 +41,8 @@ class AppendOnlyLog {
   using Done = std::function<void(const Status&)>;
   virtual void back_up(const std::string& name, Done done) = 0;
 
-  // -- REQUIRES: all shards are held. For follow() only if appendonly or appendfsync changes.
+  // -- REQUIRES: all shards are held. follow() needs that only if appendonly or appendfsync
+  // changes.
   virtual Status follow(const Options& before, const Options& after) = 0;  // CONFIG SET
   virtual Status settle() = 0;  // waits until the disk has all changes
   // The maps have changed while the log is on, perhaps in their persistence.
@@ -49,14 +50,14 @@ class AppendOnlyLog {
   // DEBUG LOADAOF: syncs the log, drops all keys and side data, and reads them from the log. If the
   // log is damaged, they stay as they are. REQUIRES: nobody records what changes.
   virtual Status reload() = 0;
-  // DEBUG LOG-VERIFY: whether the files have each key where its place says, and with its value.
+  // DEBUG LOG-VERIFY: whether the files have each key at its location, and with its value.
   virtual Status verify() = 0;
   // A replica has taken over all keys of its master: the log begins anew beside them. Until its
   // first compaction has ended, a start brings back the keys from before.
   virtual Status begin_anew() = 0;
 };
 
-// What INFO tells of it, and what the hot path looks at. Any thread.
+// The state of the AOF that INFO and the command path read. Any thread.
 struct AppendOnlyLogState {
   AppendOnlyLog* log = nullptr;            // fixed before the loops start; nullptr in tests
   std::atomic<bool> on{false};             // appendonly
@@ -76,19 +77,19 @@ struct AppendOnlyLogState {
     return gates_replies.load() && position > durable.load();
   }
 
-  std::atomic<bool> write_ok{true};  // the last write or sync
-  std::atomic<uint64_t> bytes{0};    // of all files
+  std::atomic<bool> write_ok{true};  // the last write or sync has succeeded
+  std::atomic<uint64_t> bytes{0};    // the size of all files
   // The live data as the last compaction saw them: in the log, and at that time in memory.
   std::atomic<uint64_t> base_bytes{0}, base_entry_bytes{0};
-  std::atomic<uint64_t> files{0}, kept_files{0};  // all, and of these the files N.kept
+  std::atomic<uint64_t> files{0}, kept_files{0};  // kept_files counts only N.kept
   std::atomic<uint64_t> written{0};               // bytes, since the start
-  std::atomic<uint64_t> slow_syncs{0};            // that took more than a second
-  // Of `written`, what compactions have copied: all, and what they had before the last one began.
+  std::atomic<uint64_t> slow_syncs{0};            // syncs that took more than a second
+  // The part of `written` that compactions have copied, and its value when the last one began.
   std::atomic<uint64_t> copied{0}, copied_before{0};
   std::atomic<bool> compaction_runs{false};
   std::atomic<bool> compaction_scheduled{false};
   std::atomic<bool> compaction_ok{true};       // the last one
-  std::atomic<uint64_t> compactions{0};        // that have ended well
+  std::atomic<uint64_t> compactions{0};        // only successful ones
   std::atomic<int64_t> compaction_began_s{0};  // Unix time
   std::atomic<int64_t> compaction_took_s{-1};  // the last one; -1: there was none
 };

@@ -41,7 +41,7 @@ class BackupState {
     kInDoubt,   // the backups may never get it: the client is told so
     kUnbacked,  // the same, but it leaves: fail-on-indeterminate no
   };
-  // Of a reply that shows the changes up to this position.
+  // What happens to a reply that shows the changes up to this position.
   Fate fate_of(uint64_t position) const {
     const bool waits = gates_replies.load();  // first: it ends after the doubt has begun
     if (position > doubt_after.load() && position <= doubt_until.load()) return Fate::kInDoubt;

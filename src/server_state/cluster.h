@@ -32,13 +32,13 @@ struct BusStats {
     uint64_t queued_bytes = 0;
   };
   std::vector<Link> links;
-  uint64_t queued_bytes = 0;  // of all messages that wait to be sent
+  uint64_t queued_bytes = 0;  // all messages that wait to be sent
   uint64_t overflows = 0;     // links that were closed because their queue was too long
 };
 
 // The faults that DEBUG asks for.
 struct BusFaults {
-  int dropped_type = -1;  // of messages that are not read; -1: none; -2: all
+  int dropped_type = -1;  // messages of this type are ignored; -1: none; -2: all
   bool closes_link_on_drop = false;
   bool pings_at_random = true;
 };
@@ -60,7 +60,7 @@ class Cluster {
 
   virtual SlotMigrations* slot_migrator() = 0;  // nullptr only in tests
 
-  // Carries the order out, and sets its field `has_keys` for that. `done` is called once, on any
+  // Executes the request, and sets its field `has_keys` for that. `done` is called once, on any
   // thread, when nodes.conf is saved. No shard is needed for that.
   struct Answer {
     bool is_error = false;

@@ -1,7 +1,7 @@
-// The cursor of CLUSTERSCAN: "origin-{tag}-place". It has Valkey's form, so that a scan can cross a
+// The cursor of CLUSTERSCAN: "origin-{tag}-inner". It has Valkey's form, so that a scan can cross a
 // mixed cluster. Clients route it as a key, and its hash tag leads to the slot at which the scan
-// goes on. The place means something only to the process that the origin names. Any other starts
-// that slot again. Any thread.
+// goes on. The inner cursor means something only to the process that the origin names. Any other
+// starts that slot again. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,8 @@ struct ClusterCursor {
   static std::optional<ClusterCursor> parse(Bytes text);
   std::string text() const;
 
-  // The origin of a cursor of this process whose place holds for the slots before `end_slot`.
+  // The origin of a cursor of this process whose inner cursor is valid for the slots before
+  // `end_slot`.
   static std::string origin_of(Bytes run_id, uint32_t end_slot);
   // For the source of a migrating slot: whether it sends this cursor to the target, by ASK.
   static bool is_for_target(Bytes text, Bytes run_id);

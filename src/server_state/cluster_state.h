@@ -1,4 +1,4 @@
-// What the way of a command looks at in cluster mode. The bus thread changes it through
+// The state of the cluster that the command path reads. The bus thread changes it through
 // slot_control.h.
 #pragma once
 

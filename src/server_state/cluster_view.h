@@ -159,7 +159,7 @@ struct SetSlot {
 struct MigrateSlots {
   enum class Step : uint8_t { kGive, kTake, kSettle } step;
   std::vector<SlotRange> ranges;  // REQUIRES: as in AddSlots
-  std::string source_group;       // of kTake; empty: the source will not ask again
+  std::string source_group;       // only for kTake; empty: the source will not ask again
 };
 struct BumpEpoch {};
 struct SetConfigEpoch {

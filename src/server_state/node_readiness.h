@@ -1,5 +1,4 @@
-// Whether a node has its place in the cluster, as /health/ready tells it. cluster/state/readiness.h
-// decides that.
+// Whether a node is ready, as /health/ready tells it. cluster/state/readiness.h decides that.
 #pragma once
 
 #include <cstdint>

@@ -34,12 +34,13 @@ enum class LinkState : uint8_t {
 };
 
 // A replica of this server.
-enum class ReplicaState : uint8_t { kWaits, kReceives, kOnline };  // for all keys, and these
+// The first two are steps of a full sync.
+enum class ReplicaState : uint8_t { kWaits, kReceives, kOnline };
 struct ReplicaStats {
   std::string address;  // without its port
   int port = 0;         // on which it serves clients; 0: unknown
   ReplicaState state = ReplicaState::kWaits;
-  int64_t offset = -1;  // that it has acknowledged; -1: it has sent no ACK yet
+  int64_t offset = -1;  // from its last ACK; -1: it has sent none yet
   int64_t silent_ms = 0;
   // Positions in the stream of changes (persist/change_feed.h) up to which it has all; -1: not
   // known.
@@ -59,28 +60,28 @@ struct ReplicationStats {
   std::string id, second_id;
   int64_t offset = 0, second_offset = -1;
 
-  // -- of replicas, and of what is kept for them
+  // -- this server's replicas, and the backlog
   const char* handover = "no-failover";  // master_failover_state
   std::vector<ReplicaStats> replicas;
   bool has_backlog = false;
   int64_t backlog_begin = 0, backlog_bytes = 0;
   uint64_t backlog_memory = 0, backlog_disk_bytes = 0;
-  int64_t stop_left_ms = -1;  // that the end of the process still waits for them; -1: it does not
+  int64_t stop_left_ms = -1;  // how much longer the shutdown waits for them; -1: it does not
 
-  // -- of a replica
+  // -- only on a replica
   LinkState link = LinkState::kNone;
   std::string master_host;
   int64_t master_port = 0;
-  std::string master_id;         // of the node that it follows; empty: there is no cluster
+  std::string master_id;         // the master's node id; empty: there is no cluster
   bool awaits_bus = false;       // the server at that address has not told its node id
   int64_t read_offset = 0;       // received, and perhaps not applied yet
   int64_t silent_s = -1;         // since the master has sent something; -1: it is not connected
   int64_t down_s = -1;           // since the link broke; -1: there was none yet
-  int64_t sync_bytes = 0;        // of all keys as they arrive; 0: not known
-  int64_t sync_read_bytes = 0;   // of these, received
-  int64_t sync_silent_s = -1;    // since some of them came
+  int64_t sync_bytes = 0;        // the size of the arriving snapshot; 0: not known
+  int64_t sync_read_bytes = 0;   // how much of it has arrived
+  int64_t sync_silent_s = -1;    // since a part of it came
   uint64_t link_errors = 0;      // attempts that failed, and links that broke
-  uint64_t failed_commands = 0;  // of the master, which could not be repeated here
+  uint64_t failed_commands = 0;  // commands of the master that failed here
 };
 
 // For INFO stats. The replication thread adds, and CONFIG RESETSTAT clears.
@@ -166,7 +167,7 @@ struct ReplicationState {
   std::atomic<bool> is_read_only{false};  // a replica that clients may not write to
   std::atomic<bool> lacks_replicas{false};  // min-replicas-to-write
   std::atomic<bool> lacks_backups{false};   // they have not answered for too long
-  std::atomic<bool> has_replicas{false};    // that want messages for subscribers
+  std::atomic<bool> has_replicas{false};    // so PUBLISH is replicated
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
   ReplicationCounts counts;

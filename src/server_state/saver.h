@@ -31,7 +31,7 @@ class Saver {
   virtual bool cancel() = 0;  // BGSAVE CANCEL. False: there is none
   // DEBUG RELOAD: reads all keys from the file. An error may leave some or none of them.
   struct Reload {
-    bool flush = true;   // before
+    bool flush = true;   // drops all keys first
     bool merge = false;  // keys of the file replace those that are there
   };
   virtual Status reload(const Reload& how) = 0;
@@ -44,7 +44,7 @@ class Saver {
 // Any thread. It has a cache line of its own, because every writer adds to it.
 struct alignas(64) SaveBuffers {
   std::atomic<uint64_t> values{0};  // old ones, which are put aside until they are written
-  std::atomic<uint64_t> names{0};   // of keys that have changed before the walk came to them
+  std::atomic<uint64_t> names{0};   // the keys that changed before the walk came to them
 };
 
 // What INFO and LASTSAVE tell of it. Any thread.
@@ -56,9 +56,9 @@ struct SaveState {
   std::function<std::vector<std::string>()> libraries;
 
   std::atomic<uint64_t> loading_bytes{0}, loaded_bytes{0};
-  std::atomic<uint64_t> loading_used_memory{0};  // of the server that wrote dump.rdb; 0: unknown
-  std::atomic<int64_t> loading_began_s{0};       // Unix time, as the others
-  std::atomic<uint64_t> keys_loaded{0}, keys_expired{0};  // of the last dump that was loaded
+  std::atomic<uint64_t> loading_used_memory{0};           // as dump.rdb reports it; 0: unknown
+  std::atomic<int64_t> loading_began_s{0};                // Unix time, as the others
+  std::atomic<uint64_t> keys_loaded{0}, keys_expired{0};  // in the last dump that was loaded
 
   std::atomic<bool> running{false};        // BGSAVE
   std::atomic<bool> snapshot_runs{false};  // all keys are written for replicas

@@ -1,6 +1,6 @@
-// Moves of whole slots between masters: CLUSTER MIGRATESLOTS. cluster/slot_migration/ implements
-// it, and Cluster::slot_migrator() has the object. Any thread may call every function, also while
-// it holds shards. None of them waits for a shard, the disk or the network.
+// Atomic migrations of whole slots between masters: CLUSTER MIGRATESLOTS. cluster/slot_migration/
+// implements it, and Cluster::slot_migrator() has the object. Any thread may call every function,
+// also while it holds shards. None of them waits for a shard, the disk or the network.
 #pragma once
 
 #include <cstddef>
@@ -54,7 +54,7 @@ class SlotMigrations {
   // Ends the migrations from this node that have not given their slots away. False: none is active.
   virtual bool cancel() = 0;
 
-  virtual size_t active() const = 0;  // moves from and to this node
+  virtual size_t active() const = 0;  // migrations from and to this node
   // The migration from this node that has ended last.
   virtual std::optional<MigrationStats> last_export() const = 0;
   virtual std::vector<MigrationStats> migrations()

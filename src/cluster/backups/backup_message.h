@@ -35,9 +35,9 @@ struct BackupMessage {
 
   Kind kind = Kind::kStatus;
   NodeId group;
-  uint64_t epoch = 0;          // of the candidacy. In a status: that of a master's rosters; 0: none
-  uint64_t promise = 0;        // of the sender, as a copy or as a witness
-  DataVersion data_version;    // of the sender; to and from witnesses only the roster counts
+  uint64_t epoch = 0;          // the candidate's. In a status, that of a master's rosters; 0: none
+  uint64_t promise = 0;        // the sender's, as a copy or as a witness
+  DataVersion data_version;    // the sender's; for witnesses only the roster counts
   Role role = Role::kReplica;  // in a status
   bool is_granted = false;     // in the three replies; in a master's status: it lets the replica go
   bool is_heard = false;       // in a master's status: most masters answer it

@@ -44,7 +44,7 @@ class Campaign {
   int64_t attempts_ = 0;
   NodeIds waits_for_;
 
-  // -- of this attempt
+  // -- the current attempt
   uint64_t epoch_ = 0;
   std::optional<Candidacy> candidacy_;
   int64_t asked_first_ms_ = kNever, asked_ms_ = kNever, retry_ms_ = kForever;

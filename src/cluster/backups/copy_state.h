@@ -35,15 +35,14 @@ struct CopyState {
     BackupMessage message;
     int64_t heard_ms;
   };
-  std::map<NodeId, Status> statuses;  // of the other nodes in the group
+  std::map<NodeId, Status> statuses;  // from the other nodes in the group
 
   Gate gate;                 // the last one that replication was given
   uint64_t needed_gate = 0;  // what this node has promised holds from this gate on
-  // Notes of this node to itself, each with the gate after which it may be read. So it hears of its
-  // own promises no sooner than others would.
+  // Messages of this node to itself, each with the gate after which it may be read. So it hears of
+  // its own promises no sooner than others would.
   std::deque<std::pair<uint64_t, BackupMessage>> own_messages;
-  int64_t fast_ticks_since_ms =
-      kNever;  // something has begun then, so ticks come often for a while
+  int64_t fast_ticks_since_ms = kNever;  // ticks come often for a while after this time
 };
 
 struct WitnessedGroup {

@@ -37,7 +37,7 @@ struct PeerInfo {
 
 struct CopyInfo {
   std::shared_ptr<const Roster> roster;     // the newest in the data; nullptr: there is none
-  std::optional<uint64_t> offset;           // of the data; nothing: it is not known
+  std::optional<uint64_t> offset;           // the replication offset; nothing: it is not known
   std::string tokens;                       // those that the stream has brought
   std::shared_ptr<const SlotRecord> slots;  // nullptr: the data have none
   uint64_t loads = 0;                       // how often a file or a snapshot has replaced the data
@@ -48,7 +48,7 @@ struct CopyInfo {
   Trust offered = Trust::kNone;  // what the AOF can keep through a crash
   Trust secured = Trust::kNone;  // what the disk has of all that was acknowledged
 
-  // -- of a master that has written `roster`
+  // -- on a master that has written `roster`
   StreamPosition roster_position = 0;
   Acknowledgements acks;
   std::vector<PeerInfo> peers;  // also without a roster

@@ -106,7 +106,7 @@ struct Witness {
   Promise promise;
   RosterVersion known;
 
-  bool store(RosterVersion roster);                  // of a master; false: it refuses
+  bool store(RosterVersion roster);                  // a master's roster; false: it refuses
   bool allow(uint64_t epoch, RosterVersion roster);  // a candidate; false: it refuses
 };
 

@@ -35,7 +35,7 @@ struct KeyMigration {
   std::vector<std::string> keys;
   bool copies = false;  // the keys also stay here
   IfExists if_exists = IfExists::kFails;
-  uint64_t role_epoch = 0;  // ReplicationState::role_epoch when it was ordered
+  uint64_t role_epoch = 0;  // ReplicationState::role_epoch when it was requested
 };
 
 struct KeyMigrationResult {

@@ -24,7 +24,7 @@ std::vector<std::string> login_of_node(const Options& options);
 
 class KeyMigrator {
  public:
-  explicit KeyMigrator(Server& server);  // enters itself there
+  explicit KeyMigrator(Server& server);  // registers itself with the server
   ~KeyMigrator() { end(); }
   KeyMigrator(const KeyMigrator&) = delete;
   KeyMigrator& operator=(const KeyMigrator&) = delete;
@@ -34,15 +34,17 @@ class KeyMigrator {
   void submit(KeyMigration migration, Done done);
 
   // Strays are keys that were left in a migrating slot when another master took it. They are sent
-  // to the owner of the slot, again and again until it has them (I25). For a loop (I21).
+  // to the owner of the slot, again and again until it has them (I25). Only a loop may call it
+  // (I21).
   void send_strays(uint16_t slot);
   bool has_strays();
 
   // Commands look for closed slots while MIGRATE or a migration of whole slots has closed some.
   void count_closed(bool closes);
 
-  size_t links() const { return link_count_.load(); }  // that are kept for the next migration
-  // What runs or waits fails. REQUIRES: the loops still run, and nobody keeps a shard for ever.
+  size_t links() const { return link_count_.load(); }  // connections that stay open for reuse
+  // Running and queued migrations fail. REQUIRES: the loops still run, and nobody keeps a shard for
+  // ever.
   void end();
 
  private:

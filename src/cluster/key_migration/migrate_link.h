@@ -18,7 +18,7 @@ namespace cobnut {
 
 class MigrateLink {
  public:
-  // `gives_up` is asked during each wait, and ends it.
+  // A wait ends when `gives_up` returns true.
   explicit MigrateLink(std::function<bool()> gives_up) : gives_up_(std::move(gives_up)) {}
   ~MigrateLink() { close(); }
   MigrateLink(const MigrateLink&) = delete;
@@ -38,7 +38,7 @@ class MigrateLink {
   void add(std::span<const Bytes> argv);
   bool is_open() const { return fd_ >= 0; }
 
-  int64_t db = 0;       // that is selected
+  int64_t db = 0;       // the selected database
   int64_t used_ms = 0;  // monotonic
 
  private:

@@ -1,4 +1,4 @@
-// How the cluster tells the loops which slots they serve, and for how long.
+// These functions tell the loops which slots they serve, and for how long.
 #pragma once
 
 #include <cstddef>

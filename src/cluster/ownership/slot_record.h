@@ -21,10 +21,10 @@ using SlotsByPeer = std::map<NodeId, SlotSet>;  // no set is empty
 
 struct SlotRecord {
   static constexpr Bytes kRecordName = "slots";
-  static constexpr size_t kPeersMax = 1024;  // of one map, when the text is read
+  static constexpr size_t kPeersMax = 1024;  // the parser's limit for each SlotsByPeer
 
   NodeId group;
-  uint64_t term = 0;      // of the rosters of the master that has written it; 0: there are none
+  uint64_t term = 0;      // the roster epoch of the master that wrote it; 0: it had no roster
   int64_t gained_ms = 0;  // Unix time at which the group last got a slot
 
   // The last change of each slot. A slot is in at most one of these three.

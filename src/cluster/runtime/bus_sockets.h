@@ -80,7 +80,8 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   // handshakes or strangers. They make room for newer links.
   std::set<LinkId> silent_;
   std::map<LinkId, Lookup> lookups_;
-  // Messages that came during a transaction. Their links rest, so it is one read of each at most.
+  // Messages that came during a transaction. Their links are paused, so it is one read of each at
+  // most.
   std::deque<std::pair<LinkId, std::string>> postponed_;
   bool listeners_rest_ = false;
   bool links_rest_ = false;

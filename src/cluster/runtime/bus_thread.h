@@ -101,7 +101,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   std::atomic<bool> refuses_replicas_{false}, may_be_replaced_{false};
   std::atomic<bool> is_nudged_{false};
   std::atomic<bool> may_stop_{false}, is_last_copy_{false};
-  std::atomic<size_t> jobs_{0};  // that were posted and have not ended
+  std::atomic<size_t> jobs_{0};  // posted, and not finished yet
 
   // -- the bus thread
   std::unique_ptr<NodesFile> file_;

@@ -85,7 +85,7 @@ class LocalCopy final : public replication::BackupHooks {
     std::shared_ptr<const Roster> roster;
     StreamPosition roster_position = 0, first_position = 0;
     Acknowledgements acks;
-    Lag lag;  // of the replies
+    Lag lag;  // how long replies have waited
   };
   // A part of the stream that a replica has applied.
   struct Mark {
@@ -137,7 +137,7 @@ class LocalCopy final : public replication::BackupHooks {
   StreamPosition slots_position_ GUARDED_BY(mutex_) = 0;  // it is acknowledged with this position
 
   // -- a replica
-  std::deque<Mark> marks_ GUARDED_BY(mutex_);  // that it has not acknowledged
+  std::deque<Mark> marks_ GUARDED_BY(mutex_);  // applied, and not acknowledged yet
   RosterVersion marked_roster_ GUARDED_BY(mutex_);
   StreamPosition roster_position_ GUARDED_BY(mutex_) = 0;
   int64_t kept_ GUARDED_BY(mutex_) = -1;

@@ -5,12 +5,12 @@
 // stays away. An expired one is stale, until the source removes it or sends all of it. So are both
 // keys of a rename that is left out.
 //
-// With a tier it demotes values before each slice, and rests while the disk is behind.
+// With a tier it demotes values before each slice, and waits while the disk is behind.
 //
 // The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
 //
-// Owner: the slot migrator's thread, or a job for which it waits. Holders of shards say what has
-// gone.
+// Owner: the slot migrator's thread, or a job for which it waits. Threads that hold shards report
+// the keys that expire or are evicted.
 #pragma once
 
 #include <set>
@@ -55,11 +55,11 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   const SlotSet slots_;
   Replay replay_;
   bool is_in_transaction_ = false, is_in_other_database_ = false;
-  bool gives_map_ttl_ = false;  // the next request does
-  std::vector<Key> keys_;       // of the request that runs
+  bool gives_map_ttl_ = false;  // the next request sets the TTL of a map
+  std::vector<Key> keys_;       // the keys of the running request
   std::set<std::string, std::less<>> stale_;
-  std::string maps_digest_;  // of the time when the first followed key came; empty: none has
-  // While the keys take far more than maxmemory: the least that they have taken, and when.
+  std::string maps_digest_;  // as of the first followed key; empty: none has come
+  // The lowest memory use since it went far above maxmemory, and the time of that.
   size_t least_used_ = SIZE_MAX;
   int64_t shrank_ms_ = 0;
 

@@ -1,6 +1,6 @@
-// Looks after the records of migrations that no longer run on this master. It claims the slots that
-// were taken, drops the keys that were left behind, and then the record. Owner: the slot migrator's
-// thread.
+// Cleans up after the records of migrations that no longer run on this master. It claims the slots
+// that were taken, drops the keys that were left behind, and then the record. Owner: the slot
+// migrator's thread.
 #pragma once
 
 #include <map>

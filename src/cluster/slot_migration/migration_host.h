@@ -25,9 +25,9 @@ class KeySender {
   virtual ~KeySender() = default;
 
   virtual bool is_walked() const = 0;
-  virtual void walk() = 0;            // over some more keys. REQUIRES: !is_walked()
-  virtual void send() = 0;            // what has come together since the last call
-  virtual void send_libraries() = 0;  // those of functions that it has not sent yet
+  virtual void walk() = 0;            // visits some more keys. REQUIRES: !is_walked()
+  virtual void send() = 0;            // sends what was buffered since the last call
+  virtual void send_libraries() = 0;  // sends the function libraries that the target lacks
   virtual std::string problem() = 0;  // why the target can never have all; empty: it can
 
   // -- write_pace.h
@@ -36,7 +36,7 @@ class KeySender {
   virtual void pace_writers(int64_t now_ms) = 0;  // after each step
 
   // -- REQUIRES: a job
-  virtual void add_key(Bytes name) = 0;  // as it is now, or its removal
+  virtual void add_key(Bytes name) = 0;  // adds its present value, or a DEL
   // Whether the stores have all writes to these keys, and no batch of a predecessor can still land.
   // From the first call on, further writes wait.
   virtual bool drain() = 0;
@@ -46,7 +46,7 @@ class KeySender {
 // At the target: stores what a KeySender sends.
 class KeyReceiver {
  public:
-  static constexpr size_t kGoneMax = 1'000'000;  // keys that it misses, at about 40 bytes each
+  static constexpr size_t kGoneMax = 1'000'000;  // expired or evicted keys, at about 40 bytes each
 
   virtual ~KeyReceiver() = default;
 
@@ -89,7 +89,7 @@ class MigrationHost {
   // The same for a job that only stores the next requests of `link`. It may hold just their shards.
   struct Slice {
     size_t bytes_max = SIZE_MAX;  // the job reads no request that begins later
-    size_t shards = 1;            // that it holds
+    size_t shards = 1;            // how many the job holds
   };
   using SliceJob = std::function<void(const Slice&)>;
   virtual bool write_slice(uint64_t role_epoch, const MigrationLink& /*link*/,
@@ -101,15 +101,15 @@ class MigrationHost {
   // Stores it as a record of this node's present group. False: the group has too many.
   virtual bool store(const MigrationRecord& record) = 0;
   virtual void erase(const MigrationRecord& record) = 0;
-  // The table, the shards and the SlotRecord have the change when it returns. Its place in the
-  // stream is before all else that the job writes.
+  // The table, the shards and the SlotRecord have the change when it returns. In the stream it
+  // precedes all else that the job writes.
   virtual void administer(const admin_request::MigrateSlots& request) = 0;
   virtual void set_state(const SlotSet& slots, SlotState state) = 0;
   // Drops keys of these slots for a short time. True: none is left, and no later one will be
   // dropped. REQUIRES: the slots are kElsewhere.
   virtual bool drop_keys(const SlotSet& slots) = 0;
 
-  // Commands for closed slots wait. Once with true in a job, then once with false.
+  // Commands for closed slots wait. Call it once with true inside a job, and later once with false.
   virtual void set_closed(const SlotSet& slots, bool closed) = 0;
 
   virtual std::unique_ptr<MigrationLink> connect(const NodeView& target) = 0;

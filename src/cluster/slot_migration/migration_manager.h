@@ -18,7 +18,7 @@ class MigrationManager {
   // -- any thread
   MigrationStatus& status() { return context_.status; }
   const MigrationStatus& status() const { return context_.status; }
-  // Puts all of these migrations on the board, or none. `names` has one for each. Pass the result
+  // Adds all of these migrations to the status, or none. `names` has one for each. Pass the result
   // on to begin_exports().
   Result<std::vector<MigrationRecord>> admit_exports(const std::vector<ExportRequest>& requests,
                                                      const std::vector<std::string>& names);

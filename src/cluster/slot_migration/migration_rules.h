@@ -9,8 +9,8 @@
 //   4. A target that does not have all keys records that. It refuses when the record is answered.
 //   5. The source takes the slots back only after a refusal, never after a time.
 //
-// The functions have no state, socket or clock. SlotExport and SlotImport gather the facts and take
-// the steps.
+// The functions have no state, socket or clock. SlotExport and SlotImport gather the inputs and
+// take the steps.
 #pragma once
 
 #include <cstdint>

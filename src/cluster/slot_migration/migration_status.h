@@ -1,5 +1,5 @@
-// What other threads see of the migrations of this node: their facts. The slot migrator's thread
-// writes it, except that any thread may add a migration. Any thread reads.
+// The status of this node's slot migrations, for other threads. The slot migrator's thread writes
+// it, except that any thread may add a migration. Any thread reads.
 #pragma once
 
 #include <deque>
@@ -14,12 +14,12 @@ namespace cobnut::cluster {
 class MigrationStatus {
  public:
   static constexpr size_t kActiveMax = 256;
-  static constexpr size_t kEndedMax = 1000;  // that are remembered
+  static constexpr size_t kEndedMax = 1000;  // older ones are forgotten
 
   struct Entry {
     MigrationStats stats;
     SlotSet slots;
-    bool is_cancelled = false;  // that was asked for
+    bool is_cancelled = false;  // the migration has yet to act on it
   };
   // Adds all or none: no slot may be in two active migrations of one direction.
   Status add(const std::vector<Entry>& entries);

@@ -74,10 +74,10 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   replication::Converter converter_;
   std::set<std::string> sent_libraries_;
   std::vector<Walk> walks_;  // by shard
-  size_t shard_ = 0;         // that is being walked
-  uint64_t cursor_ = 0;      // in it
+  size_t shard_ = 0;         // the shard that is being walked
+  uint64_t cursor_ = 0;      // the scan cursor in that shard
   ReadAhead ahead_;
-  size_t steps_ahead_ = 0;  // of the walk, that ahead_ covers
+  size_t steps_ahead_ = 0;  // how many steps of the walk ahead_ covers
   bool hears_ = true;
 
   WritePace pace_;

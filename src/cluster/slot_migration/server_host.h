@@ -12,7 +12,7 @@ namespace cobnut::cluster {
 
 class ServerHost final : public MigrationHost {
  public:
-  // Carries an order out at once. It is called while all shards are held.
+  // Executes a request at once. It is called while all shards are held.
   using AdminHandler = std::function<void(AdminRequest, Effects*)>;
 
   // `loop` and `port` are those of the slot migrator's thread.
@@ -32,7 +32,7 @@ class ServerHost final : public MigrationHost {
   // -- the slot migrator's thread
   void set_source_address(std::string address) { source_address_ = std::move(address); }
   Server& server() const { return server_; }
-  Effects* effects() const { return effects_; }  // of the job that runs; nullptr: nobody listens
+  Effects* effects() const { return effects_; }  // the running job's; nullptr: nobody listens
   std::span<Shard* const> held() const { return held_; }     // by the job that runs
   void set_throttled(const SlotSet& slots, bool throttled);  // with true and false in turn
   // Runs a job whose caller holds all shards. The start may call it too, before that thread runs.
@@ -79,7 +79,7 @@ class ServerHost final : public MigrationHost {
   std::atomic<int> closings_{0};
 
   // -- the slot migrator's thread
-  std::string source_address_;  // of its connections
+  std::string source_address_;  // outgoing connections bind to it
   Effects* effects_ = nullptr;
   std::span<Shard* const> held_;
   int throttles_ = 0;

@@ -25,7 +25,7 @@ class SlotExport final : public SlotMigration {
     kConnecting,
     kSnapshot,   // the walk goes on
     kStreaming,  // only changes are sent
-    kClosed,     // the last of them too
+    kClosed,     // the slots are closed, and the last change is sent
     kGiven,      // the target may take the slots
     kLeft,       // it has confirmed that, and will be told when the group cannot grant again
   };
@@ -68,7 +68,7 @@ class SlotExport final : public SlotMigration {
   Phase phase_ = Phase::kConnecting;
   int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
-  bool has_warned_ = false;           // that the target group is gone
+  bool has_warned_ = false;
   bool is_disowned_ = false;          // this master has told the bus that the slots are given
   bool is_closed_ = false;            // commands wait for the slots
   std::optional<uint64_t> position_;  // after the newest record that this master has written
@@ -76,14 +76,14 @@ class SlotExport final : public SlotMigration {
   std::unique_ptr<MigrationLink> link_;
   std::string linked_to_, linked_group_;  // the ids of a node and of its group
   int replies_due_ = 0;
-  std::string refusal_;  // the link is of no use: the target's error
+  std::string refusal_;  // the target's error, which makes the link useless
   int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never
 
   // -- what the target has said
   bool is_cobnut_;
   bool wants_pause_ = false, wants_slots_ = false, refuses_ = false;
   std::vector<std::string> wanted_keys_;
-  bool wants_keys_ = false;  // the list is complete
+  bool wants_keys_ = false;  // wanted_keys_ is complete
 
   std::unique_ptr<KeySender> keys_;
 };

@@ -66,10 +66,10 @@ class SlotImport final : public SlotMigration {
   bool is_acknowledged_ = false;  // Valkey reads nothing but the reply before its first ACK
   bool owes_pause_request_ = false;
   std::optional<uint64_t> counts_from_;  // the byte of the link at which it has asked for STORED
-  bool is_granted_ = false;              // and that is not answered yet
+  bool is_granted_ = false;              // a grant has come, and is not answered yet
   bool is_released_ = false;
 
-  ImportVerdict verdict_ = ImportVerdict::kNone;  // that this master has written
+  ImportVerdict verdict_ = ImportVerdict::kNone;  // as this master has recorded it
   uint64_t position_ = 0;                         // after its record
   bool has_claimed_ = false;
 };

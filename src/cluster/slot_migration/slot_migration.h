@@ -1,5 +1,5 @@
-// What all migrations of a node share, and what a migration is to migration_manager.h. Owner: the
-// slot migrator's thread.
+// The base class of SlotExport and SlotImport, and the context that they share. Owner: the slot
+// migrator's thread.
 #pragma once
 
 #include <string>
@@ -17,8 +17,8 @@ constexpr Bytes kProgressCapability = "progress";
 
 struct MigrationSettings {
   std::vector<std::string> login;  // the arguments after AUTH; empty: there is no password
-  int64_t silence_ms = 0;          // after which the other side counts as gone
-  int64_t closed_ms = 0;           // for which commands wait for closed slots
+  int64_t silence_ms = 0;          // after this silence the other side counts as gone
+  int64_t closed_ms = 0;           // how long commands may wait for closed slots
 };
 
 struct MigrationContext {
@@ -27,7 +27,7 @@ struct MigrationContext {
   MigrationStatus status;
 };
 
-// The slots of the set that the view gives to this node.
+// The slots of the set that the view gives to the node `id`.
 SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id);
 // The node that leads the other group of a migration now. nullptr: the view knows none.
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record);

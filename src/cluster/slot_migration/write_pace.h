@@ -1,4 +1,5 @@
-// When the writers of migrating slots wait, so that the migration ends at any speed of its target.
+// Decides when the writers of migrating slots wait, so that the migration ends at any speed of its
+// target.
 //
 // While the target lags, clients may add half as many bytes as it stores. The other half serves the
 // walk, and then shrinks the lag. A target that reports no progress makes nobody wait.
@@ -15,7 +16,7 @@ namespace cobnut::cluster {
 class WritePace {
  public:
   static constexpr int64_t kNearBytes = 64 << 10;    // the lag at which the slots may close
-  static constexpr int64_t kBurstBytes = 1 << 20;    // that writers can save up
+  static constexpr int64_t kBurstBytes = 1 << 20;    // the most credit that writers can save up
   static constexpr int64_t kDebtBytesMax = 8 << 20;  // bounds their wait after large writes
   static constexpr int64_t kStallMs = 1000;
 

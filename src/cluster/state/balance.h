@@ -24,7 +24,7 @@ class Balance {
   const Node* emptying_master(const BusContext& bus);
   void review_migration(BusContext& bus);
 
-  int64_t began_ms_ = kNever;  // of the migration that this rule has begun; kNever: it is over
+  int64_t began_ms_ = kNever;  // when this rule began a migration; kNever: it is over
   uint16_t slots_before_ = 0;
   int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after migrations that have failed
   int64_t whole_ms_ = kNever;                   // when no group last had to be dissolved

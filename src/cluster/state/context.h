@@ -23,7 +23,7 @@ namespace cobnut::cluster {
 
 struct LinkEnds {
   Node* node = nullptr;         // nullptr: a stranger has opened the link
-  std::string peer_ip, own_ip;  // of inbound links
+  std::string peer_ip, own_ip;  // only for inbound links
 };
 
 struct BusContext {
@@ -39,7 +39,7 @@ struct BusContext {
   std::map<NodeId, WitnessedGroup> witnessed;  // by the ids of groups; at most kNodesMax
   BusMessageCounts sent{}, received{};
 
-  input::Tick replication;     // the newest facts
+  input::Tick replication;     // from the last tick
   int64_t synced_ms = kNever;  // when this replica last had a link to its master, at any address
   // The same for the master that a failover has replaced. It counts until the new link is up.
   int64_t synced_before_failover_ms = kNever;
@@ -51,15 +51,15 @@ struct BusContext {
   int64_t unknown_owner_ms = kNever;  // when an UPDATE has last named a node that is not known
   int64_t moved_ms = kNever;          // when a slot migration of this group may last have run
   bool wants_to_lead = false;         // a manual failover of this replica runs
-  // Of this replica, until its next role: it has all that its paused master has written; it has won
-  // an election by the rule of backups.
+  // Whether this replica has all that its paused master has written, and whether it has won an
+  // election by the rule of backups. The next change of role resets both.
   bool has_caught_up = false, has_won_with_backups = false;
   bool is_down = true;
   bool can_save = true;
   bool has_learned_ip = false;  // since the start
   int64_t next_tick_ms = 0;
 
-  // -- of this step
+  // -- the current step
   int64_t now_ms = 0, unix_ms = 0;
   Actions* actions = nullptr;
   bool has_changed = false;

@@ -59,7 +59,8 @@ struct Node {
   int64_t added_ms = kNever, failed_ms = kNever;
   uint64_t config_epoch = 0;
   uint64_t offset = 0;
-  // That of head() counts. Redis 7.0 tells none, so its groups go by their first master's id.
+  // Only the group of head() counts. Redis 7.0 tells none, so its groups go by their first master's
+  // id.
   NodeId group = id;
   std::string hostname, name;
 

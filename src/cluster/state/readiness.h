@@ -1,5 +1,5 @@
-// Decides whether this node has its place in the cluster. A rolling restart waits for that before
-// it stops the next node. The bus thread.
+// Decides whether this node is ready. A rolling restart waits for that before it stops the next
+// node. The bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

@@ -27,21 +27,21 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   ~AofManager() override;
 
   // -- main thread
-  // With appendonly: reads the log, or else what `saver` finds, and writes on from there. While the
-  // loops answer -LOADING.
+  // Loads the log, or else what `saver` finds. With appendonly it then starts the writer. The loops
+  // answer -LOADING meanwhile.
   Status load_at_start(DumpSaver& saver);
   // Where the replication of these data had stopped, as the log or dump.rdb says. Fixed when
-  // load_at_start() has returned. If there is one, expiry is held until replication has started.
+  // load_at_start() has returned. If there is one, expiry is paused until replication has started.
   const std::optional<ReplicationCheckpoint>& checkpoint() const { return checkpoint_; }
   bool is_snapshot() const { return is_snapshot_; }  // load_at_start() has read a log snapshot
   // The last step of a start. The next start takes the log for this server's own.
   void unmark_snapshot();
   void tick();  // ten times a second
-  // Before a stop: the log holds all keys. An error: the disk does not take them.
+  // Waits until the log has all keys, before a shutdown. An error: the disk does not take them.
   Status finish_first_compaction();
   // Brings all changes to disk. REQUIRES: all shards are held, so that no more come.
   Status settle() override;
-  void begin_stop();  // while the loops still run, and no command any more
+  void begin_stop();  // after the last command, while the loops still run
   void end();         // after the loops have ended
 
   // -- AppendOnlyLog
@@ -81,7 +81,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void judge_outbox(const std::string& directory, bool ends_cleanly);
   void forget_unlogged_keys(const MapTable& maps);
   void end_refill();
-  static std::string warn_of_unread(const Options& options);  // its directory, or nothing
+  static std::string warn_of_unread(const Options& options);  // returns the path, if any
   void warn_of(const std::string& newer) const;
   Status turn_on(const Options& options);
   Status change_directory(const Options& options);
@@ -99,16 +99,18 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   ChangeFeed& feed_;
   LogWriter writer_;
   Compactor compactor_;
-  // For the mark of a log that is off since the start: fingerprint_of() the dump.rdb of then if the
-  // log was newer, else nothing, and then any dump.rdb is newer. Fixed before clients are served.
+  // The off mark needs this if the log has been off since startup. It is the fingerprint of
+  // dump.rdb at startup if the log was newer. Otherwise it is empty, and any dump.rdb counts as
+  // newer. It is fixed before clients are served.
   std::string dump_at_start_;
   std::optional<ReplicationCheckpoint> checkpoint_;
   bool is_snapshot_ = false;
-  DirectoryId directory_id_;  // of the directory in use. Owner: who runs begin_log() or follow()
+  DirectoryId directory_id_;  // the caller of begin_log() or follow() owns it
   mutable Mutex mutex_;
-  std::string path_ GUARDED_BY(mutex_);  // of the directory; empty: there was none yet
+  std::string path_ GUARDED_BY(mutex_);  // empty: no directory was opened yet
   std::atomic<bool> always_{false};
-  std::atomic<uint64_t> refill_{0};  // the compactor's request that ends it; 0: there is none
+  // The compaction request that ends the refill of maps; 0: there is none.
+  std::atomic<uint64_t> refill_{0};
 };
 
 }  // namespace cobnut::aof

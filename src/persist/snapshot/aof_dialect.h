@@ -1,5 +1,5 @@
-// What Redis 8.4 and later write into append-only files, and this server says in other words. Such
-// a command took effect there, so it has to take effect here, without its condition.
+// Translates commands that Redis 8.4 and later write into append-only files. Such a command took
+// effect there, so it has to take effect here, without its condition.
 #pragma once
 
 #include <optional>

@@ -16,7 +16,8 @@ struct AofImportOptions {
   bool cuts_torn_end = true;  // else that is an error (option aof-load-truncated)
 };
 
-// False: there are no such files in `directory`. The main thread, while the loops answer -LOADING.
+// False: there are no such files in `directory`. The main thread calls it while the loops answer
+// -LOADING.
 Result<bool> import_aof(Server& server, const std::string& directory,
                         const AofImportOptions& how = {});
 

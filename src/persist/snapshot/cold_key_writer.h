@@ -19,13 +19,13 @@ namespace cobnut {
 
 class ColdKeyWriter {
  public:
-  // Is asked about a value that cannot be read. Ok: the key is left out.
+  // The writer calls it for a value that cannot be read. Ok: the key is left out.
   using OnFault = std::function<Status(const ColdKey&, tier::Fault)>;
 
   ColdKeyWriter(rdb::FileWriter& file, const rdb::FileForm& form, OnFault on_fault)
       : file_(file), records_(form), on_fault_(std::move(on_fault)) {}
 
-  Status take_some(ColdKeys& keys);  // at most one batch, from the front
+  Status take_some(ColdKeys& keys);  // takes at most one batch from the front
   Status flush();                    // the file then has all keys that were taken
 
  private:

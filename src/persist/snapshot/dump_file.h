@@ -1,5 +1,4 @@
-// Reading a dump.rdb into the shards, and writing all that they hold. Both work on shards that the
-// caller holds.
+// Loads a dump.rdb into the shards, and writes one from them. The caller holds all shards.
 #pragma once
 
 #include <string>
@@ -12,7 +11,7 @@
 
 namespace cobnut {
 
-// How the options ask for the file.
+// The file format that the options select.
 rdb::FileForm dump_form(const Options& options);
 
 // The file that the options name; empty: `dbfilename` names none. It is absolute, because CONFIG
@@ -25,33 +24,35 @@ std::vector<std::string> libraries_now(const Server& server);
 // Drops all keys and side data. REQUIRES: all shards are held.
 void drop_everything(Server& server);
 
-// Where replication can go on from the keys as they are now; not whole: nowhere. A file with an
-// origin also holds what is due, since other servers have that until the master removes it.
+// The replication id and offset of the present keys. If the result is incomplete, no partial resync
+// is possible. A file with an origin also has the expired keys, since replicas keep them until the
+// master removes them.
 // REQUIRES: all shards are held.
 rdb::Origin origin_now(const Server& server);
-void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);  // if it is whole; before keys
+// Call it before the keys. It skips an incomplete origin.
+void write_origin(rdb::FileWriter& file, const rdb::Origin& origin);
 
 // REQUIRES: all shards are held.
 Status write_dump(Server& server, const std::string& path);
 
 struct DumpLoadOptions {
-  bool replaces = false;  // a key that is there already, instead of failing
-  // Is called every few thousand keys, and may unlock all shards and enter them again.
+  bool replaces = false;  // a duplicate key replaces the old one, and is no error
+  // The load calls it every few thousand keys. It may unlock all shards and lock them again.
   std::function<void(size_t bytes)> progress;
-  // False: no further key is wanted, which is an error.
+  // The load fails when this returns false.
   std::function<bool()> goes_on;
-  // Gets the origin of the file, for a caller that goes on from there. Keys that follow it
-  // stay though they are due, and their shards hold expiry until the caller ends that.
+  // Receives the origin of the file, for a partial resync. The keys after it are loaded even if
+  // they have expired, and expiry stays paused until the caller resumes it.
   rdb::Origin* origin = nullptr;
 };
-// A master leaves out the keys that are due at the time of their shards. Returns how many keys were
-// read.
+// A master leaves out the keys that have expired by the clock of their shards. Returns how many
+// keys were read.
 // REQUIRES: all shards are held.
 Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLoadOptions& how);
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how);
-// Reads all of a file without storing anything: whether load_dump() would take it.
+// Reads all of a file without storing anything, to check that load_dump() would accept it.
 Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on);
-// The same for the beginning of a file that goes on with other data, at FileInfo::bytes.
+// Loads the RDB preamble of a longer file. The other data begin at FileInfo::bytes.
 Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file);
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
-// Keeps all keys in dump.rdb: SAVE, BGSAVE, save points, at the end of the process, and back from
-// it at the start. Writes them for replicas too.
+// Writes dump.rdb for SAVE, BGSAVE, save points and shutdown, and loads it at startup. It also
+// writes the snapshots of full syncs.
 //
 // BGSAVE has a thread of its own (snapshot_writer.h), and so has a snapshot for replicas. Only one
 // of them can run at a time, so each waits for the other.
@@ -31,20 +31,21 @@ class DumpSaver final : public Saver {
   DumpSaver(const DumpSaver&) = delete;
   DumpSaver& operator=(const DumpSaver&) = delete;
 
-  // The main thread, while the loops answer -LOADING. No file is fine. `checkpoint` gets the place
-  // from which replication can go on, if the file names one. Expiry may be held afterwards.
+  // The main thread calls it while the loops answer -LOADING. A missing file is no error.
+  // `checkpoint` receives the replication id and offset, if the file has them. Expiry may be paused
+  // afterwards.
   Status load_at_start(std::optional<ReplicationCheckpoint>* checkpoint);
   // Ends BGSAVE, whose file is dropped. The loops still run, since its thread locks shards.
   void end();
   void end_loading();  // clients are served from now on
-  // The main thread, ten times a second: joins the thread of BGSAVE, and looks whether a save point
-  // is reached.
+  // Joins the thread of a finished BGSAVE, and checks the save points. The main thread calls it ten
+  // times a second.
   void tick();
 
   // Whether a snapshot for replicas can begin now. If BGSAVE runs, the next one waits until the
   // snapshot had its chance. After a failed snapshot there is a pause. Any thread.
   bool has_turn_for_snapshot();
-  // All keys as they are now, for replicas. nullptr: it is not their turn, or there is no thread.
+  // Starts a snapshot for replicas. nullptr: it is not their turn, or no thread could be started.
   // REQUIRES: all shards are held.
   std::shared_ptr<SyncSnapshot> begin_snapshot(const SyncSnapshot::Request& order);
   // The dump has all keys as they are now, and becomes dump.rdb. REQUIRES: all shards are held.
@@ -84,20 +85,20 @@ class DumpSaver final : public Saver {
   Thread thread_;
   std::atomic<bool> cancelled_{false};  // BGSAVE is to end
   std::atomic<bool> ends_{false};       // the process is about to end
-  std::atomic<bool> again_{false};      // and a new moment is to be noted after it
+  std::atomic<bool> again_{false};      // another BGSAVE follows the one that runs
   std::atomic<bool> finished_{false};   // the thread is to be joined
   std::atomic<bool> beginning_{false};  // begin() is about to be called
-  uint64_t changes_before_ = 0;         // at the moment, as the next four
+  uint64_t changes_before_ = 0;         // when the snapshot began, like the next four
   std::string path_;
   rdb::FileForm form_;
   rdb::Origin origin_;
   DiskReserve reserve_;
   std::atomic<bool> has_met_reserve_{false};  // that is why the last BGSAVE has failed
-  int64_t snapshot_pause_ms_ = 0;             // after the last one; 0: it has not failed
+  int64_t snapshot_pause_ms_ = 0;             // after a failed snapshot; else 0
   // Monotonic times.
   std::atomic<int64_t> save_retry_ms_{0}, snapshot_retry_ms_{0};
   std::atomic<int64_t> snapshot_refused_ms_{0};  // because of a BGSAVE
-  // Held while BGSAVE gives its file the name that counts. So a thread that has cancelled the save
+  // BGSAVE holds it while it renames its file to dump.rdb. So a thread that has cancelled the save
   // knows that dump.rdb stays as it is.
   Mutex replacing_;
 };

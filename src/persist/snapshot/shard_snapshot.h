@@ -1,12 +1,12 @@
-// All keys as they were at one moment, though clients go on writing. This is how BGSAVE works
+// A point-in-time snapshot of one shard, while clients keep writing. This is how BGSAVE works
 // without fork().
 //
-// begin() notes the moment while all shards are held. From then on a thread walks over each shard
-// in slices. Meanwhile the moment listens to the keyspace. If a key is about to change and the
-// walk has not come to it yet, its value is put aside. So each key is saved once, as it was at the
-// moment: either by the walk, or right before its first change. A flush needs nothing: the keyspace
-// keeps the tables of the moment until end(). A key that expires or is evicted may be left out,
-// since to keep its value would defeat the eviction.
+// begin() runs while all shards are held. From then on a thread walks over each shard in slices.
+// Meanwhile the snapshot listens to the keyspace. If a key is about to change and the walk has not
+// come to it yet, its value is put aside. So each key is saved once, as it was at begin(): either
+// by the walk, or right before its first change. A flush needs nothing: the keyspace pins the
+// snapshot's tables until end(). A key that expires or is evicted may be left out, since to keep
+// its value would defeat the eviction.
 //
 // A large hash, set or sorted set is not copied at that point. It is put aside as a SlicedRecord,
 // which does the same for each of its members (rdb/sliced_record.h).
@@ -18,7 +18,7 @@
 // before the walk came to them, and what was flushed. SaveBuffers counts the first two. A name goes
 // with its key, so there are never more names than keys.
 //
-// Owner of a part: the thread that holds its shard.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <atomic>
@@ -50,8 +50,7 @@ class ShardSnapshot final : private MutationListener {
   // Gives some of the values that were put aside, all of one database. False: there are none.
   // After records that are is_cut(), this and walk() give the next slice of that key.
   bool take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* records);
-  // Walks on, for about so many microseconds, and gives what is to be written of one database.
-  // False: all of the shard was given.
+  // Walks for about `budget_us`, and returns records of one database. False: the shard is done.
   bool walk(int64_t budget_us, int* db, rdb::KeyRecords* records);
   // The cold keys that were put aside, or that walk() has met, since the last call.
   ColdKeys take_cold();
@@ -70,9 +69,9 @@ class ShardSnapshot final : private MutationListener {
     // them at once would take many ms.
     std::map<uint32_t, Names> settled;
     std::vector<rdb::KeyRecords> put_aside;  // in pieces, so that no large buffer is copied
-    std::vector<std::unique_ptr<rdb::SlicedRecord>> sliced;  // of which no slice was given yet
+    std::vector<std::unique_ptr<rdb::SlicedRecord>> sliced;  // none of these has begun
   };
-  // Forgets everything. What it returns is to be freed when the shard is not held any more.
+  // Ends the snapshot. The caller frees the result after it has unlocked the shard.
   // REQUIRES: the cold keys are taken.
   std::vector<Database> end();
 
@@ -94,12 +93,12 @@ class ShardSnapshot final : private MutationListener {
   SaveBuffers* buffers_ = nullptr;
   std::function<void()> on_put_aside_;
   rdb::FileForm form_;
-  int64_t now_ms_ = 0;                        // the moment
+  int64_t now_ms_ = 0;                        // when the snapshot began
   std::vector<Database> databases_;           // as numbered then, up to the last with keys
   std::unique_ptr<rdb::SlicedRecord> begun_;  // the record whose slices are being given
   int begun_db_ = 0;
   ColdKeys cold_;
-  std::atomic<uint64_t> cold_bytes_{0};  // that are charged for these
+  std::atomic<uint64_t> cold_bytes_{0};  // what SaveBuffers counts for cold_
 };
 
 }  // namespace cobnut

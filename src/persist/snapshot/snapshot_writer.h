@@ -1,12 +1,12 @@
-// Writes all keys as they were at one moment, while clients go on. A thread walks over the shards
-// in slices (shard_snapshot.h), and writes to the file while it holds none.
+// Writes a point-in-time snapshot of all shards, while clients keep writing. A thread walks over
+// the shards in slices (shard_snapshot.h), and writes to the file while it holds none.
 //
 // Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
 // for the disk, writers wait too (PauseReason::kSaverBehind). The slices of a large value follow
 // each other in the file, so all else waits for the last of them. The thread never waits for a
 // writer.
 //
-// The keyspace can hold one moment at a time.
+// The keyspace supports one snapshot at a time.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@ class SnapshotWriter {
  public:
   explicit SnapshotWriter(Server& server) : server_(server), snapshots_(server.shards.size()) {}
 
-  // Notes the moment. REQUIRES: all shards are held, and the walk before it has ended.
+  // Fixes the snapshot's content. REQUIRES: all shards are held, and the previous one has ended.
   void begin(const rdb::FileForm& form);
 
   // rdb-key-save-delay, which also applies to a walk that runs. Any thread.

@@ -1,6 +1,5 @@
-// All keys as they were at one moment, in the form of a dump.rdb, for replicas. The file has no
-// name, and is gone when nobody needs it any more. It is read while it grows. A slow reader holds
-// up nobody.
+// The RDB file that a full sync sends to replicas. The file has no name, and is gone when nobody
+// needs it any more. It is read while it grows. A slow reader delays nobody.
 //
 // DumpSaver writes it (dump_saver.h). If nobody else has the snapshot any more, it stops.
 #pragma once
@@ -23,10 +22,10 @@ class SyncSnapshot {
   struct Request {
     rdb::Deadlines deadlines = rdb::Deadlines::kAll;
     Bytes header;  // as FileForm has it. REQUIRES: it lives as long as the process
-    // What it holds; a tool may want less than a replica.
+    // What the file contains. A tool may want less than a replica.
     bool with_keys = true, with_functions = true;
-    // Names and texts at the end of the file, which servers read past if they do not know them. The
-    // writing thread asks when it has written all keys, and may wait here.
+    // Returns the auxiliary fields that end the file. The writing thread calls it after the last
+    // key, and it may block.
     std::function<std::vector<std::pair<std::string, std::string>>()> trailing_fields;
     // The file has grown, is whole, or has failed. The writing thread calls this often.
     std::function<void()> on_change;
@@ -40,13 +39,13 @@ class SyncSnapshot {
 
   // -- any thread
   State state() const { return state_.load(); }
-  uint64_t bytes() const { return bytes_.load(); }  // that can be read. Ask for the state before
+  uint64_t bytes() const { return bytes_.load(); }  // how many can be read. Call state() first
   const std::string& problem() const { return problem_; }  // REQUIRES: kFailed
   // Reads some bytes, and returns how many. REQUIRES: at < bytes()
   Result<size_t> read(uint64_t at, char* to, size_t size) const;
 
   // -- the writing thread
-  Status grow(int file, uint64_t bytes);  // which has so many now. It keeps a copy of `file`
+  Status grow(int file, uint64_t bytes);  // `bytes` is the new size. It duplicates `file`
   void end(const Status& written);
 
  private:

@@ -28,13 +28,13 @@ class AckWatch {
   bool try_read();
 
   // -- the replication thread
-  void begin_if_due();  // before it lends its turn. REQUIRES: the replicas are level
+  void begin_if_due();  // before it lends its turn. REQUIRES: the replicas have caught up
   void end();           // first, when it has its turn back
 
  private:
   Replicas& replicas_;
-  SocketWatch* sender_ = nullptr;   // of the thread that has sent last, if it has one
-  int sends_ = 0;                   // of that thread in a row, up to kSendsLeast
+  SocketWatch* sender_ = nullptr;   // the last sending thread's, if it has one
+  int sends_ = 0;                   // how often in a row it has sent, up to kSendsLeast
   SocketWatch* watcher_ = nullptr;  // nullptr: the replication thread reads
 };
 

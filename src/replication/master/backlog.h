@@ -70,8 +70,8 @@ class Backlog final : public ByteSink {
   // not needed for it.
   void spare_disk(uint64_t least);
 
-  // Who has lost its link can go on from here to end(). What is kept for a slow replica serves the
-  // others too.
+  // A replica that reconnects can continue from here to end(). What is kept for a slow replica
+  // serves the others too.
   uint64_t begin() const;
   uint64_t end() const { return end_; }
   bool has(uint64_t offset) const { return begin() <= offset && offset <= end_; }
@@ -80,7 +80,7 @@ class Backlog final : public ByteSink {
   uint64_t room() const { return start_ + blocks_.size() * kBlockBytes - end_; }
   const BlockFile& file() const { return file_; }
 
-  // A place in the backlog. All bytes after it are kept, unless it is lost.
+  // A cursor in the backlog. All bytes after it are kept, unless it is lost.
   class Reader {
    public:
     // REQUIRES: backlog.has(at), or another reader is there.
@@ -117,7 +117,7 @@ class Backlog final : public ByteSink {
  private:
   struct Block {
     std::unique_ptr<char[]> bytes;  // nullptr: it is in the file
-    uint32_t file_block = 0;        // there
+    uint32_t file_block = 0;        // its index in the file
   };
 
   uint64_t block_of(uint64_t offset) const { return (offset - start_) / kBlockBytes; }
@@ -133,7 +133,7 @@ class Backlog final : public ByteSink {
   const bool has_file_;
   bool file_failed_ = false;
   std::deque<Block> blocks_;
-  size_t on_file_ = 0;  // the first of them
+  size_t on_file_ = 0;  // this many blocks at the front are in the file
   uint64_t start_;      // the offset of the first block
   uint64_t end_;
   uint64_t shown_ = UINT64_MAX;

@@ -66,7 +66,7 @@ class ChangeSender final : private Replicas::Host {
   bool has_ended() const { return replicas_.is_empty() && !syncing_; }
 
   // -- a master
-  void read_changes();  // of clients: in each turn
+  void read_changes();  // call it in each turn
   // Whether the thread may lend its turn while it sleeps (inline_sender.h).
   bool may_lend() const;
   // For a borrower: whether the changes that wait are worth no wake-up. Under load the thread takes
@@ -77,10 +77,11 @@ class ChangeSender final : private Replicas::Host {
   AckWatch& acks() { return acks_; }
   // A command without a record, as PUBLISH, after all changes that were made before.
   void send(std::span<const Bytes> argv);
-  void ask_for_acks() { asks_ = true; }  // WAIT: one question for all who wait
+  void ask_for_acks() { asks_ = true; }  // one GETACK serves all clients in WAIT
   // Whether offset() stands for all changes since the history began.
   bool counts() const { return counts_; }
-  void keep_on();  // the stream, while this is a master. Any thread. REQUIRES: all shards are held
+  // Keeps the stream on while this is a master. Any thread. REQUIRES: all shards are held.
+  void keep_on();
   // From here on changes are those of a master, and follow offset(). Any thread. REQUIRES: all
   // shards are held.
   void begin_leading();
@@ -96,10 +97,10 @@ class ChangeSender final : private Replicas::Host {
   void pass_on(Bytes bytes, int64_t end);
 
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
-  uint64_t position() const { return position_; }  // of a master: that of offset()
-  ReplicationCheckpoint checkpoint() const;        // of a master, at offset()
+  uint64_t position() const { return position_; }  // on a master, it matches offset()
+  ReplicationCheckpoint checkpoint() const;        // on a master, at offset()
   void tell(ReplicationStats& stats) const;
-  void tell(std::vector<LinkedCopy>& copies) const;  // they hold until the loop polls again
+  void tell(std::vector<LinkedCopy>& copies) const;  // valid until the loop polls again
   void publish_counts();                             // for INFO stats
 
  private:
@@ -111,8 +112,8 @@ class ChangeSender final : private Replicas::Host {
   struct StartedSnapshot {
     std::shared_ptr<SyncSnapshot> snapshot;  // nullptr: there is none now
     uint64_t position = 0;
-    uint64_t role_epoch = 0;  // of the role
-    int db = 0;               // that the master of a replica has selected there
+    uint64_t role_epoch = 0;
+    int db = 0;  // on a replica, the master's selected database
   };
   struct TrailingFields;
 
@@ -146,7 +147,7 @@ class ChangeSender final : private Replicas::Host {
   std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed_;
   Replicas::Counts published_;
 
-  bool converts_ = true;  // a master
+  bool converts_ = true;  // this server is a master
   bool counts_ = false;
   uint64_t position_ = 0;  // up to which the stream is converted
   std::deque<Mark> marks_;

@@ -76,7 +76,7 @@ class Converter {
   // Somebody begins to read here, who does not know what was selected before. So the next command
   // gets a SELECT.
   void forget_database() { db_ = kNone; }
-  int database() const { return db_ == kNone ? 0 : db_; }  // that readers have selected
+  int database() const { return db_ == kNone ? 0 : db_; }  // as readers have selected it
 
   // For the target of a slot migration, which must fail rather than lose field TTLs or a part of a
   // stream. So their commands are not hidden.
@@ -118,7 +118,7 @@ class Converter {
   const std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);
   char* end_ = buffer_.get();
   Parsed parsed_[2];
-  int db_ = kNone;  // that is selected
+  int db_ = kNone;  // the selected database
   bool in_transaction_ = false;
   bool migrates_ = false;
 };

@@ -1,5 +1,5 @@
-// The port through which the change feed wakes the replication thread. While that thread sleeps, it
-// may lend its turn: then the thread that has made a change sends it to the replicas by itself,
+// The mailbox through which the change feed wakes the replication thread. While that thread sleeps,
+// it may lend its turn: then the thread that has made a change sends it to the replicas by itself,
 // once it has unlocked its shards. That saves a wake-up, which takes longer than the sending.
 //
 // The replication thread and a borrower never work at the same time, and each sees all that the

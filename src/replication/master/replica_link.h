@@ -34,7 +34,7 @@ class ReplicaLink final : private Stream::Owner {
   class Owner {
    public:
     virtual ~Owner() = default;
-    virtual void on_event() = 0;  // of the socket, before the link changes for it
+    virtual void on_event() = 0;  // the socket has an event, and the link has not handled it yet
     virtual void on_sent(uint64_t bytes) = 0;
     virtual void on_acknowledged(ReplicaLink& link) = 0;
     virtual void on_closed(ReplicaLink& link) = 0;  // it may be destroyed now
@@ -65,10 +65,10 @@ class ReplicaLink final : private Stream::Owner {
   // Whether it has got the whole backlog, and the next bytes can go to its socket as they are.
   bool is_caught_up() const;
   // Like send(), but it leaves the loop alone, so another thread may call it. False: send() has to
-  // do the rest. REQUIRES: it was level, and only the backlog has changed since.
+  // do the rest. REQUIRES: it had caught up, and only the backlog has changed since.
   bool try_send();
   // Between these two calls another thread polls the descriptor that is returned, and calls
-  // try_read(). False: resume_polling() has to do the rest. REQUIRES: it was level.
+  // try_read(). False: resume_polling() has to do the rest. REQUIRES: it had caught up.
   int stop_polling();
   void resume_polling();
   bool try_read();

@@ -31,16 +31,16 @@ struct ReplicaPeer {
 
   int port = 0;                  // listening-port; 0: unknown
   std::string address;           // ip-address; empty: that of its socket
-  std::string user = "default";  // that it has logged in as
+  std::string user = "default";  // the user that it has logged in as
   std::string node_id;           // only Valkey 9 in a cluster tells it
   Kind kind = Kind::kOlder;
   bool says_version = false;
   bool knows_modules = false;
   bool knows_stream_mark = false;
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
-  bool knows_continue = false;   // that its master may have got a new id
+  bool knows_continue = false;   // it accepts a new id in +CONTINUE
   bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
-  // Of the data, only what is named: redis-cli --replica wants nothing at all.
+  // With a filter it gets only the named kinds of data. redis-cli --replica wants nothing at all.
   bool filters = false, wants_functions = true;
   // The master sets these three.
   Bytes make_of_stream = kRedisMake;

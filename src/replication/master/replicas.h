@@ -30,7 +30,7 @@ class Replicas final : private ReplicaLink::Owner {
    public:
     virtual ~Host() = default;
     // Somebody waits for a snapshot in this form. Each call is answered once, by begin_sync(). The
-    // order has no trailing_fields and no on_change yet.
+    // request has no trailing_fields and no on_change yet.
     virtual void request_snapshot(const SyncSnapshot::Request& order) = 0;
     // A replica's socket has something to read. Nothing has changed for it yet.
     virtual void on_event() = 0;
@@ -77,7 +77,7 @@ class Replicas final : private ReplicaLink::Owner {
   // Ten times a second: repl-timeout, and the room that the disk has to keep for others.
   void tick(int64_t timeout_ms, uint64_t free_disk_least = 0);
   void close_all(const char* why);  // they come back, and ask anew
-  // Gone or going; close_all() needs some turns of the loop for that.
+  // After close_all(), it takes some turns of the loop until this is true.
   bool is_empty() const { return links_.empty(); }
 
   const std::vector<std::unique_ptr<ReplicaLink>>& links() const { return links_; }

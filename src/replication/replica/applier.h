@@ -9,9 +9,9 @@
 // Each command is applied, or is known to change no data, or counts as a failure. A command
 // whose cold value cannot be read is none of these: the replica stops before it (tier_waits.h).
 //
-// Nothing is due for these commands: a replica deletes a key only when its master says so. Their
-// changes go to the AOF, to notifications and to client tracking, as those of clients do.
-// INFO counts them with the commands of clients.
+// These commands ignore expiry: a replica deletes a key only when its master says so. Their changes
+// go to the AOF, to notifications and to client tracking, as those of clients do. INFO counts
+// them with the commands of clients.
 //
 // Owner: the replication thread. It and the loops hand the part to each other.
 #pragma once
@@ -47,19 +47,19 @@ class Applier final : private MultiShardJob {
   Status start();  // before the first part
 
   bool is_idle() const { return idle_; }
-  // Nothing of it is applied once the role of this server is not that of `role_epoch` any more.
+  // It stops as soon as the server's role epoch differs from `role_epoch`.
   // REQUIRES: is_idle().
   void apply(StreamPart part, uint64_t role_epoch);
   // The offset after the last request that was applied. Exact while all shards are held.
   int64_t offset() const { return offset_.load(); }
-  int database() const { return db_; }  // that is selected there. REQUIRES: the same
+  int database() const { return db_; }  // selected at that offset. REQUIRES: the same
   // The next part begins at this offset, in this database. REQUIRES: all shards are held, or
   // is_idle().
   void begin(int64_t offset, int db);
   // The same for a server that was a master. Its successor begins with a SELECT. REQUIRES:
   // is_idle().
   void set_offset(int64_t offset) { offset_.store(offset); }
-  // Whose offsets these are. The AOF notes how far the server is in it. REQUIRES: is_idle().
+  // Sets the replication id that the checkpoints in the AOF name. REQUIRES: is_idle().
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
@@ -80,13 +80,13 @@ class Applier final : private MultiShardJob {
   bool speaks_valkey() const { return speaks_valkey_.load(); }
 
  private:
-  // Requests of a slice. The shards of a short one stay in the cache until they are left. A job has
-  // had to wait, so it takes more.
+  // Requests of a slice. The shards of a short one stay in the cache until they are unlocked. A job
+  // has had to wait, so it takes more.
   static constexpr size_t kSliceRequests = 64, kJobRequests = 1024;
-  // After this time clients get their turn. A slice with many shards has longer, since entering
-  // them takes time too.
+  // After this time clients get their turn. A slice with many shards has longer, since locking them
+  // takes time too.
   static constexpr int64_t kSliceUs = 200, kSliceUsPerShard = 1;
-  static constexpr size_t kToldMax = 10;  // failures that the log names, of one part
+  static constexpr size_t kToldMax = 10;  // how many failures of one part are logged
 
   // Bytes of a part that needs no job: about 38 SETs of 64 bytes.
   static constexpr size_t kShortBytesMax = 4096;
@@ -139,14 +139,14 @@ class Applier final : private MultiShardJob {
   std::atomic<bool> speaks_valkey_{false};
   StreamPart part_;
   SlicePlan plan_;
-  size_t next_ = 0;  // request of part_
-  int db_ = 0;       // that the master has selected
+  size_t next_ = 0;  // an index into part_.requests
+  int db_ = 0;       // the master's selected database
   bool in_transaction_ = false;
-  bool gives_map_ttl_ = false;      // the next request does
-  std::optional<SlotPurge> purge_;  // of the request next_, which has begun
+  bool gives_map_ttl_ = false;      // the next request sets the TTL of a map
+  std::optional<SlotPurge> purge_;  // request next_ is a purge that has begun
   uint64_t role_epoch_ = 0;
-  uint64_t errors_ = 0;     // that no loop has counted yet
-  std::string error_code_;  // of the request that has just run; empty: it has not failed
+  uint64_t errors_ = 0;
+  std::string error_code_;  // empty: the last request has not failed
   std::vector<std::string> told_;
   std::optional<Problem> problem_;
   bool is_torn_ = false;  // a transaction or a script has stopped halfway, for lack of a value

@@ -24,9 +24,9 @@ struct StreamPart {
     size_t first_arg, argc;
     int64_t end;  // the offset after it
   };
-  // Of the stream. The arguments are views of them, so they stay in their place.
+  // The arguments point into these bytes, so the bytes must not move.
   std::unique_ptr<const std::string> bytes;
-  std::vector<Bytes> argv;  // of all requests
+  std::vector<Bytes> argv;  // all requests, one after another
   std::vector<Request> requests;
   int64_t end = 0;  // the offset after the part
   // The last request asks how far this replica is: the offset before it. -1: it does not.
@@ -68,7 +68,7 @@ class IncomingStream {
   bool note(std::span<const Bytes> argv);
 
   int64_t begin_ = 0;  // the offset of the first byte
-  std::string bytes_;  // that nobody has taken yet
+  std::string bytes_;  // received, and not taken yet
   RequestParser parser_;
   Arena arena_;
   std::vector<ArgRange> argv_;

@@ -28,8 +28,8 @@ class LocalExpiry final : private ChangeListener {
 
   void begin();  // clients may write to this replica from now on. Any thread
   void end();    // this server is a master, whose keys all expire. REQUIRES: all shards are held
-  // Removes keys that are due, for at most kWorkUs. It passes over shards that are busy. REQUIRES:
-  // the thread may read the options, and holds no shard.
+  // Removes expired keys for at most kWorkUs. It skips busy shards. REQUIRES: the thread may read
+  // the options, and holds no shard.
   void expire();
 
  private:
@@ -54,7 +54,7 @@ class LocalExpiry final : private ChangeListener {
 
   Server& server_;
   std::vector<Databases> shards_;
-  std::vector<std::atomic<bool>> may_have_keys_;  // by shard. expire() enters no others
+  std::vector<std::atomic<bool>> may_have_keys_;  // by shard. expire() locks no others
   std::atomic<bool> listens_{false};
 };
 

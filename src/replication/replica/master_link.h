@@ -39,7 +39,7 @@ class MasterLink final : private PeerSocket::Owner {
   struct Master {
     std::string host;
     int64_t port;
-    uint64_t role_epoch = 0;  // of the role that this link belongs to
+    uint64_t role_epoch = 0;
     bool takes_over = false;  // it is a replica, and becomes the master when it is asked
     std::string id;           // in a cluster: the node that alone may send data
   };
@@ -70,7 +70,7 @@ class MasterLink final : private PeerSocket::Owner {
     virtual void handed_over(bool done) = 0;
   };
 
-  // `broke_ms`: what the link before this one says of itself; 0: there was none.
+  // `broke_ms` is that of the previous link; 0: there was none.
   MasterLink(Home& home, Master master, int64_t broke_ms);
   ~MasterLink() override;
 
@@ -78,8 +78,8 @@ class MasterLink final : private PeerSocket::Owner {
   void applied();             // the applier is idle again
   void loaded(SnapshotLoader::Outcome outcome, const std::string& why);
 
-  // Ends the link or begins it as the keeper says, and sends its report if that is new. True:
-  // nothing is being applied or loaded. REQUIRES: there is a keeper.
+  // Ends the link or begins it as the gate says, and sends its report if that is new. True: nothing
+  // is being applied or loaded. REQUIRES: the server has BackupHooks.
   bool obey_gate();
   void master_answered(const MasterAnswer& answer);  // on the cluster bus
 
@@ -87,7 +87,7 @@ class MasterLink final : private PeerSocket::Owner {
   LinkState state() const;
   // Since when this server has been without a master, if the link ends now; 0: it never had one.
   int64_t broke_ms(int64_t now_ms) const { return stage_ == Stage::kStream ? now_ms : broke_ms_; }
-  // Everything but ids and offset().
+  // Fills in the stats, except for the ids and the offset.
   void tell(ReplicationStats& stats, int64_t now_ms) const;
 
  private:
@@ -168,13 +168,13 @@ class MasterLink final : private PeerSocket::Owner {
   std::deque<LogMark> log_marks_;
   int64_t on_disk_ = 0;  // an offset; 0: not known
   CopyReport reported_;
-  bool is_gated_ = false;        // the keeper allows no link
+  bool is_gated_ = false;        // the gate allows no link
   bool waits_for_disk_ = false;  // the server's log has said so
 
   // monotonic ms
   int64_t retry_ms_ = 0;
   int64_t heard_ms_ = 0;       // when the master has sent something
-  int64_t heard_sync_ms_ = 0;  // and when some of its keys
+  int64_t heard_sync_ms_ = 0;  // when it has sent a part of its snapshot
   int64_t refused_ms_ = 0;     // when it has refused to tell its node id
   int64_t told_ms_ = 0;        // when it was told that this replica lives
   int64_t broke_ms_ = 0;       // when the link was last up; 0: never

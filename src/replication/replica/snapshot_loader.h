@@ -3,7 +3,7 @@
 //   1. The file is read without storing anything. If it is damaged, or holds what this server does
 //      not have, the old keys stay, and clients notice nothing.
 //   2. All shards are held. From here on clients get -LOADING.
-//   3. The old keys are dropped, and the new ones loaded. Keys that are due stay: only the master
+//   3. The old keys are dropped, and the new ones loaded. Expired keys stay: only the master
 //      deletes them.
 //   4. The AOF begins anew, and the server takes the history of these keys. So no command
 //      sees the new keys with the old id. With save points the file becomes dump.rdb.
@@ -49,8 +49,8 @@ class SnapshotLoader {
   ~SnapshotLoader() { end(); }
 
   bool runs() const { return thread_.joinable(); }
-  // Takes over the file, which has the keys of history `id` at `offset`. `role_epoch`: of the role
-  // that the server has. REQUIRES: !runs().
+  // Takes over the file, which has the keys of history `id` at `offset`. The load stops if the role
+  // epoch changes. REQUIRES: !runs().
   Status begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch);
   // Any thread: it ends as soon as it can, in kAbandoned or kHalf.
   void stop() { stops_.store(true); }
@@ -74,7 +74,7 @@ class SnapshotLoader {
   Mailbox& home_;
   const Replaced replaced_;
   const Done done_;
-  ReplicationCheckpoint checkpoint_;  // of the file; the thread adds the database
+  ReplicationCheckpoint checkpoint_;  // the file's id and offset; the thread adds the database
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

@@ -29,8 +29,8 @@ class TierWaits {
   Status start();
 
   struct Cursor {
-    size_t request;  // of the part
-    int db;          // that is selected there
+    size_t request;  // an index into the part
+    int db;          // the database that is selected there
   };
   // -- REQUIRES: the shards of a slice are held, and the thread reads options
   // Gets the values of the transaction that begins here. It may run unless there is a fault, or a
@@ -43,7 +43,8 @@ class TierWaits {
   void end_part();
 
  private:
-  static constexpr size_t kRequestsAheadMax = 1024;  // that one look passes, with the shards held
+  // One read-ahead scans so many, with the shards held.
+  static constexpr size_t kRequestsAheadMax = 1024;
 
   using Visit = std::function<void(const Keyspace& home, const Entry& stub)>;
   void read_ahead(Cursor from, size_t slice_end);
@@ -59,7 +60,7 @@ class TierWaits {
 
   ReadAhead ahead_;
   size_t ahead_until_ = 0;                  // the first request that ahead_ does not cover
-  std::vector<tier::LoadPointer> current_;  // of the transaction that runs
+  std::vector<tier::LoadPointer> current_;  // the values of the running transaction
   bool needs_loads_ = false;
   bool is_behind_ = false;  // values have to go down, and no write buffer is free
 

@@ -15,8 +15,9 @@ namespace cobnut::aof {
 
 class ColdDocuments {
  public:
-  void begin_walk(uint64_t cold_bytes);  // that the values of all types take in the tier
-  // The bytes of its text, by the samples so far. REQUIRES: the shard is held.
+  void begin_walk(uint64_t cold_bytes);  // the size of all values in the tier
+  // Estimates the length of the document's text from the samples so far. REQUIRES: the shard is
+  // held.
   uint64_t estimate(const Keyspace& home, const Entry& stub);
   // Reads the new samples, which are all of `home`, and corrects a sum that includes all estimates
   // of this walk. REQUIRES: no shard is held.

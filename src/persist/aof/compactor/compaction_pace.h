@@ -16,7 +16,7 @@ namespace cobnut::aof {
 struct CompactionSizes {  // in bytes
   uint64_t before = 0;    // the log when the compaction began
   uint64_t alive = 0;     // all keys
-  uint64_t copied = 0;    // by the compaction
+  uint64_t copied = 0;    // what it has copied so far
   uint64_t others = 0;    // what others have written since it began
 };
 

@@ -1,4 +1,4 @@
-// The walk of the compactor over all keys, shard by shard. For each key it sees to it that a start
+// The walk of the compactor over all keys, shard by shard. For each key it ensures that a start
 // finds the value without the files that the compaction deletes.
 //
 //   the key's whole record is                     the walk
@@ -12,13 +12,13 @@
 //       among the changes of its key. Only a value that was the same at `from` may go elsewhere.
 //   K2  A mark names the database that the key's table had at `from`, since a start repeats each
 //       SWAPDB from there on. The walk follows tables in the same way.
-//   K3  Keys that are due are kept too, as long as they are in memory. They are there again if the
+//   K3  Expired keys are kept too, as long as they are in memory. They are there again if the
 //       system's clock is set back. Keys of a map without persistence are not kept.
 //   K4  A key that RENAME or MOVE has made without a whole record has no location, since a start
 //       may lack its source. The walk comes back to it before the compaction ends.
 //   K5  A large value goes into the stream in parts (value_parts.h). The key has the location of
-//       the last one so far, and the walk remembers the others. So a walk that is broken off within
-//       a shard must be followed by a full one.
+//       the last one so far, and the walk remembers the others. So a walk that is aborted within a
+//       shard must be followed by a full one.
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
 //
@@ -66,7 +66,7 @@ class CompactionWalk {
   CompactionWalk(Server& server, LogStream& stream) : server_(server), stream_(stream) {}
 
   // -- REQUIRES: all shards are held
-  // At the beginning of a file. The walk before began at `from`.
+  // Call it where a new file begins. The previous walk began at `from`.
   void begin(Kind kind);
   // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
   // False: a cold value cannot be read, so its key is still left.
@@ -74,11 +74,11 @@ class CompactionWalk {
   void swap_databases(int a, int b);
 
   // -- REQUIRES: this shard is held
-  // What slice() goes through next: all keys of the shard, or those of K4.
+  // These two choose what slice() visits next: all keys of the shard, or those of K4.
   void begin_shard(size_t index, const Plan& plan);
   bool begin_moved_keys(size_t index);              // false: there are none
   bool slice();                                     // false: it has reached the end
-  void append_others(size_t index, Bytes records);  // copies of what is no key
+  void append_others(size_t index, Bytes records);  // copies of side data
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
 
@@ -94,8 +94,8 @@ class CompactionWalk {
  private:
   using Area = LogLocation::Area;
   using Name = std::pair<int, std::string>;  // database and key
-  struct Parts {                             // of a value
-    std::vector<uint64_t> numbers;           // of their records
+  struct Parts {                             // the records of one large value
+    std::vector<uint64_t> numbers;
     uint64_t bytes = 0;
     bool is_seen = true;  // by this walk
   };
@@ -105,7 +105,7 @@ class CompactionWalk {
     LogLocation location;  // of the last part
     Parts parts;
   };
-  enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };  // of cold values
+  enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };
   struct ShardState {
     std::set<Name> moved;              // K4. Each has a large value, or had one
     std::map<uint64_t, Parts> parted;  // by the number of the last part
@@ -134,16 +134,17 @@ class CompactionWalk {
   std::vector<ShardState> shards_;
   // By today's database: the one that its table had when this walk began, and at `from`.
   std::vector<uint16_t> at_begin_, at_from_;
-  uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;  // of all that were ever copied
+  // Their ratio estimates the size of a collection's record. They sum up all copies.
+  uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;
 
-  // of this walk
+  // -- the current walk
   Kind kind_ = Kind::kFull;
   bool follows_moves_ = false;
   Plan plan_;
   Counts counts_;
   ColdDocuments cold_documents_;
 
-  // of this shard
+  // -- the current shard
   size_t shard_ = 0;
   bool is_at_moved_keys_ = false;
   std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
@@ -154,7 +155,7 @@ class CompactionWalk {
   ReadAhead gathered_, read_;
   int64_t gathers_since_ms_ = 0;  // monotonic
 
-  // of this slice
+  // -- the current slice
   int64_t now_ms_ = 0;  // Unix
   const MapTable* maps_ = nullptr;
   bool trusts_locations_ = false;

@@ -1,20 +1,20 @@
-// The compactor of the AOF, on a thread of its own. A compaction sees to it that a start needs only
+// The compactor of the AOF, on a thread of its own. A compaction ensures that a start needs only
 // the stream from some file on, and the marked records of older files. The log's thread then
 // deletes the rest. src/persist/aof/compactor/README.md describes it as a whole.
 //
 //   G1  Each walk (compaction_walk.h) begins a new file, while all shards are held.
 //   G2  A full compaction copies all keys, and `from` is its own beginning. It is asked for, or
-//       follows whatever makes the locations of keys worthless (W7, K5).
+//       follows whatever invalidates the locations of keys (W7, K5).
 //   G3  In a generational compaction, `from` is the beginning of the walk before, which has also
 //       counted what lives in the files to choose from. If there was none, or it is too long ago, a
 //       survey comes first. So `from` rises with each compaction, which tells a start which one is
 //       the newest.
 //   G4  Each compaction copies all side data (server_state/side_data.h).
 //   G5  What a compaction appends to the stream waits for the disk as all else does, and for the
-//       thread that sends changes to replicas, which passes it over. It rests while 8 MiB are
+//       thread that sends changes to replicas, which passes it over. It sleeps while 8 MiB are
 //       waiting, and copies six times as much as others write, but at least 16 MiB a second. If the
 //       log grows too much meanwhile, it goes first: then commands that write pause at 8 MiB, and
-//       it rests at 32 (compaction_pace.h).
+//       it sleeps at 32 (compaction_pace.h).
 //   G6  A compaction whose kept files fail ends without effect. The next one copies into the
 //       stream.
 //   G7  A compaction waits at a cold value that it cannot read (K6), and counts as failed
@@ -40,7 +40,7 @@
 
 namespace cobnut::aof {
 
-// Of all keys with their values. A compressed or cold value counts with its plain size.
+// The size of all keys and values. A compressed or cold value counts with its plain size.
 uint64_t entry_bytes(const Server& server);
 
 class Compactor {
@@ -55,7 +55,8 @@ class Compactor {
   ~Compactor() { end(); }
 
   Status start();  // the thread, which then waits. REQUIRES: one caller at a time
-  // At the start: the log has so many bytes, and the keys may have their locations in it.
+  // Takes over the log that the start has loaded. `has_locations`: the keys know their records in
+  // it.
   void resume_after(uint64_t bytes, bool has_locations);
 
   // -- any thread
@@ -63,16 +64,17 @@ class Compactor {
   bool is_due() const;  // the log has grown enough for a compaction
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
   std::string obstacle();                   // why the compaction waits (G7); empty: it does not
-  CompactionWalk& walk() { return walk_; }  // for who holds shards
+  CompactionWalk& walk() { return walk_; }  // the caller must hold a shard
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
-  // A compaction soon, or another one after the one that runs. Returns the number of this request.
+  // Requests a compaction. If one is running, another follows it. Returns the number of this
+  // request.
   uint64_t begin(Kind kind = Kind::kFull);
   // Whether a compaction has ended that began after the request.
   bool has_served(uint64_t request) const { return served_.load() >= request; }
   void cancel();  // the log is turned off
   void end();     // for good. REQUIRES: the loops still run, unless there was no compaction
-  // Somebody waits for the end of the next compaction: it does not rest as G5 says.
+  // Somebody waits for the end of the next compaction: it is not throttled as G5 says.
   void hurry() { hurries_.store(true); }
 
  private:
@@ -81,7 +83,7 @@ class Compactor {
   class Pace;
   // What a walk leaves for the next compaction (G3).
   struct Survey {
-    uint32_t serial;  // of the file that it began
+    uint32_t serial;  // names the file that the walk began
     LiveRecords live_records;
     uint64_t living;
     std::set<FileName> fresh;  // the kept files that it has made
@@ -121,25 +123,24 @@ class Compactor {
   CompactionWalk walk_{server_, stream_};
 
   // the compactor's thread
-  uint64_t incarnation_ = 0;  // of the writer, when the walk began
+  uint64_t incarnation_ = 0;  // the writer's, when the walk began
   std::optional<Survey> seen_;
   std::set<FileName> far_behind_;              // as LogLocations names them
-  std::map<uint32_t, uint32_t> kept_serials_;  // by kept file: that of its youngest record
+  std::map<uint32_t, uint32_t> kept_serials_;  // the youngest record's, by kept file
   uint32_t next_kept_ = 1;
   bool may_keep_ = true;             // G6
-  int64_t compaction_began_ms_ = 0;  // the one before this: monotonic
+  int64_t compaction_began_ms_ = 0;  // monotonic
 
   // any thread
   std::atomic<uint64_t> least_bytes_{0}, percent_{0};
-  std::atomic<uint64_t> trusted_incarnation_{
-      kNoIncarnation};                     // of the writer, in which the locations are right
+  // The locations of keys are valid while the writer has this incarnation.
+  std::atomic<uint64_t> trusted_incarnation_{kNoIncarnation};
   std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};
   std::atomic<uint64_t> served_{0};
   Mutex mutex_;
-  bool wanted_ GUARDED_BY(mutex_) =
-      false;  // a compaction; AppendOnlyLogState::compaction_scheduled shows it
+  bool wanted_ GUARDED_BY(mutex_) = false;  // a compaction is scheduled
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
   std::string obstacle_ GUARDED_BY(mutex_);

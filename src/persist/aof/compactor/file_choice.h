@@ -16,7 +16,7 @@ struct OlderFile {
   uint64_t bytes = 0;
   uint64_t living = 0;  // bytes of its records that count
   uint64_t cost = 0;    // bytes to copy. A value in parts is copied whole, so it may be more
-  uint32_t age = 0;     // of its youngest record: files that the stream has begun since
+  uint32_t age = 0;     // how many files the stream has begun since its youngest record
 };
 
 // Chooses files until they have `excess` bytes of garbage. A file with less than 5 % garbage is not

@@ -40,7 +40,7 @@ class KeptFiles {
     std::string records;
   };
   Open& open(Area area);
-  // Writes what has gathered, and ends files that are full. REQUIRES: no shard is held.
+  // Writes the buffered records, and closes files that are full. REQUIRES: no shard is held.
   void flush();
   bool has_failed() const { return error_ != 0; }
 

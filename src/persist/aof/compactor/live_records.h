@@ -26,7 +26,7 @@ class LiveRecords {
   enum class Fate : uint8_t {
     kInStream,  // a start reads all of it
     kStays,     // a start reads its marked records
-    kFresh,     // the same. The compaction before has written it, so it has the values of `from`
+    kFresh,     // the same, and it is new, so it has the values as of `from`
     kChosen,    // it goes, so its living values are copied
   };
   // The marks of one shard in one file.
@@ -46,11 +46,11 @@ class LiveRecords {
   struct File {
     Fate fate = Fate::kInStream;
     uint64_t living = 0, cost = 0;  // as in OlderFile
-    Marks marks;                    // of the shard that is being walked
-    // The marks of the shards before it. Records take far less memory than Marks do.
+    Marks marks;                    // for the shard that is being walked
+    // The marks of earlier shards, encoded. Records take far less memory than Marks do.
     std::string mark_records;
   };
-  // A whole record.
+  // Identifies a whole record by its file and its index there.
   struct RecordRef {
     File* file = nullptr;  // nullptr: the log has no such file
     Marks* marks = nullptr;
@@ -65,7 +65,7 @@ class LiveRecords {
   void begin_shard(uint16_t shard, const LogLocations& locations);
   RecordRef find(Area area, uint64_t number);
   RecordRef add_to_kept(uint32_t file);  // a copy that this compaction has made
-  void end_shard();                      // it need not be held
+  void end_shard();                      // needs no lock
 
   // -- after the walk
   const std::map<FileName, File>& files() const { return files_; }
@@ -81,11 +81,11 @@ class LiveRecords {
   };
   File* file_of(Area area, uint32_t file);
 
-  uint32_t from_number_;  // of the file where a start will begin
+  uint32_t from_number_;  // the file where a replay will begin
   uint8_t shards_log2_;
   std::map<FileName, File> files_;
-  std::map<uint32_t, uint32_t> numbers_;  // of the stream's files, by their serials
-  File newer_;                            // stands for all that was written since the walk began
+  std::map<uint32_t, uint32_t> numbers_;
+  File newer_;  // stands for all that was written since the walk began
   uint16_t shard_ = 0;
   // By area. The first run begins at 0 and the last has no end, so each number is in one.
   std::array<std::vector<Run>, LogLocation::kAreas> runs_;

@@ -1,5 +1,5 @@
-// Maps without persistence, as the log sees them. The log holds none of their changes, so it must
-// not keep an older value either: that would come back when persistence is turned on again.
+// Maps without persistence, as the log sees them. The log has none of their changes, so it must not
+// keep an older value either: that would come back when persistence is turned on again.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ bool leaves_out_more(const MapTable& before, const MapTable& after);
 
 // One record "clear" for each map without persistence.
 std::string clear_records(const MapTable& maps);
-// Repeats such a record, and returns how many keys have gone. REQUIRES: the shards are held.
+// Replays such a record, and returns how many keys have gone. REQUIRES: the shards are held.
 uint64_t apply_clear(std::span<Shard* const> shards, uint16_t db, const ClearContent& content);
 
 // At the start: removes the keys that the log has from a time when their map had persistence. True:

@@ -1,5 +1,5 @@
 // BACKUP: a copy of the AOF that takes no room and no time, by hard links to its files. It is
-// a log as it stands: a server whose directory `log` is a copy of it starts with what the log held.
+// a complete log: a server whose directory `log` is a copy of it starts with what the log held.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // The directory of the AOF, and the file in it that is being written (log_format.h).
 //
-// Functions that can fail on the disk return 0 or errno, since the writer does another thing for
-// each reason. Owner: the log's thread; before it runs, who opens the directory. Of a kept file:
-// the compactor's thread.
+// Functions that can fail on the disk return 0 or errno, since the writer handles each error
+// differently. Owner: the log's thread. Before that runs, it is the thread that opens the
+// directory. The compactor's thread owns the kept files.
 #pragma once
 
 #include <cerrno>
@@ -23,8 +23,8 @@ inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
 // Brings to disk what was written to a file.
 int sync_file(const std::string& path);
-// For a directory that may be new. A parent that may not be read cannot be synced, which is no
-// error.
+// Syncs the parent of a directory that may be new. A parent that may not be read cannot be synced,
+// which is no error.
 int sync_parent(const std::string& path);
 
 // Gives a small file new content, all or nothing. The disk has it when the directory is synced.
@@ -57,13 +57,14 @@ class LogDirectory {
   int descriptor() const { return directory_; }
   // Bytes of the files, by their numbers.
   Result<std::map<uint32_t, uint64_t>> sizes(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
-  // For a new log: after all files that are there, or that the directory names (log_newest.h).
+  // The first file number of a new log. It is above all files that exist, or that the directory
+  // names (log_newest.h).
   Result<uint32_t> next_number() const;
-  // Which files there are.
+  // Makes the creation and deletion of files durable.
   int sync() const { return sync_directory(directory_); }
   bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
-  uint64_t free_bytes() const;  // of its disk; UINT64_MAX: unknown
+  uint64_t free_bytes() const;  // on its disk; UINT64_MAX: unknown
 
  private:
   LogDirectory(std::string path, int directory) : path_(std::move(path)), directory_(directory) {}
@@ -89,7 +90,7 @@ class StreamFile {
   // Appends a frame. After an error the file is as before.
   int write_frame(Bytes records, uint32_t flags);
   int sync();              // all that was written
-  int cut(uint64_t size);  // drops what follows
+  int cut(uint64_t size);  // truncates the file
   const FileHeader& header() const { return header_; }
   uint64_t size() const { return size_; }
   uint64_t synced() const { return synced_; }

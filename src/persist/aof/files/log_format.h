@@ -75,7 +75,7 @@ struct FileHeader {
   uint64_t salt = 0;
   uint64_t hash_seed = 0;
   int64_t made_ms = 0;
-  uint64_t before_bytes = 0;  // of the file before it; 0: unknown
+  uint64_t before_bytes = 0;  // 0: unknown
 };
 
 std::string encode(const FileHeader& header);
@@ -88,11 +88,11 @@ struct FrameHeader {
   enum Flag : uint32_t {
     kCompactor = 1,  // copies of what is there: nothing has changed
     kCleanEnd = 2,   // the server has stopped after it
-    // What a replica has got from its master: its records are repeated as if nothing were due,
-    // since only the master removes what is. From format 2 on.
+    // A replica has got these records from its master. A replay ignores expiry for them, since only
+    // the master removes expired keys. From format 2 on.
     kBeforeAllExpiry = 4,
   };
-  uint64_t bytes = 0;  // of the records
+  uint64_t bytes = 0;  // without this header
   uint32_t records_sum = 0;
   int64_t now_ms = 0;
   uint32_t durable = 0;  // in units
@@ -101,8 +101,8 @@ struct FrameHeader {
 
 uint32_t sum_of(Bytes bytes);
 std::string encode(const FrameHeader& header, uint64_t salt, uint64_t offset);
-// Completes a header in memory, of which `bytes`, `now_ms` and `flags` are there. It writes only
-// the sums and `durable`, since other threads may read the rest.
+// Completes a header in memory that already has `bytes`, `now_ms` and `flags`. It writes only the
+// sums and `durable`, since other threads may read the rest.
 void complete(char* address, const FrameHeader& header, uint64_t salt, uint64_t offset);
 // False: no frame begins there, or a damaged one.
 bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeader* header);

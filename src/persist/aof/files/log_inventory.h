@@ -27,7 +27,7 @@ class Inventory {
 
   void add(FileName name, const File& file);
   void erase(FileName name);
-  void set_bytes(uint32_t number, uint64_t bytes);  // of a file of the stream
+  void set_bytes(uint32_t number, uint64_t bytes);  // only for N.log
 
   const std::map<FileName, File>& all() const { return files_; }  // the stream first, in its order
   uint64_t bytes() const { return bytes_; }
@@ -35,11 +35,11 @@ class Inventory {
   size_t kept_files() const;
   // The highest number of this kind; 0: there is none.
   uint32_t newest(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
-  // The file from which on the stream has this serial or a higher one; 0: it is not made yet.
+  // The first file with this serial or a higher one; 0: it is not made yet.
   uint32_t number_of(uint32_t serial) const;
 
   std::string directory;  // its path
-  uint64_t log_id = 0;    // of the newest file
+  uint64_t log_id = 0;    // as the newest file's header says
 
  private:
   std::map<FileName, File> files_;

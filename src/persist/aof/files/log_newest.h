@@ -8,7 +8,7 @@
 //       same without its bytes, and the disk has that.
 //   N3  It speaks of the log that a start reads. So a log that began beside data is named when it
 //       holds everything.
-//   N4  A log without it, of an earlier version, is read as it stands. That version passes over it.
+//   N4  A log of an earlier version lacks it, and is read as it is. Such a version ignores it.
 #pragma once
 
 #include <cstdint>
@@ -28,10 +28,9 @@ struct NewestFile {
   uint32_t skipped_before = 0;
 };
 
-// What cannot be understood counts as nothing. An error: the file is there, and cannot be read.
+// A malformed file counts as a missing one. An error: the file is there, and cannot be read.
 Result<NewestFile> read_newest(const std::string& directory);
-// 0 or errno. The disk has the new content, or still that from before, until the directory is
-// synced.
+// Returns 0 or errno. Until the directory is synced, the disk may still have the old content.
 int write_newest(int directory, const NewestFile& newest);
 int write_newest(const std::string& directory, const NewestFile& newest);
 

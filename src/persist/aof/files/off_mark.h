@@ -24,12 +24,12 @@ struct OffMark {
   std::string dump;   // fingerprint_of() the dump.rdb of that moment
 };
 
-// Differs for two files, unless they were saved in the same second and hold the same. Empty: there
-// is no such file.
+// Two files differ in it, unless they have the same content and were saved in the same second.
+// Empty: there is no such file.
 std::string fingerprint_of(const std::string& dump);
 
-OffMark read_off_mark(const std::string& directory);  // of the AOF
-// They return 0 or errno, when the disk has the change.
+OffMark read_off_mark(const std::string& directory);
+// Both wait until the change is on disk, and return 0 or errno.
 int write_off_mark(const LogDirectory& directory, const OffMark& mark);
 int remove_off_mark(const LogDirectory& directory);
 

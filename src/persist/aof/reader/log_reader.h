@@ -66,7 +66,8 @@ class FrameReader {
   Bytes problem_;
 };
 
-// What the frame says if it ends a compaction, as in FileHeader; else `from` is 0.
+// The record that ends a compaction. Its fields are those of FileHeader. `from` is 0 if the frame
+// has no such record.
 struct CompactionEnd {
   uint32_t from = 0;
   uint32_t marks = 0;
@@ -94,28 +95,28 @@ struct StoredFile {
 
 // Which whole records of one shard in an older file count.
 struct ShardMarks {
-  MarksContent marks;   // whose bits the LogReader keeps
-  uint16_t db = 0;      // into which they are loaded
+  MarksContent marks;   // the LogReader owns its bits
+  uint16_t db = 0;      // the records are loaded into this database
   int64_t used_ms = 0;  // the last use of the keys that were used since the compaction before
 };
 
-// A file whose frames are all read and right.
+// A file whose frames have all been read and verified.
 struct CheckedFile {
   uint32_t number = 0;
   FileHeader::Kind kind = FileHeader::Kind::kLog;
   std::string path;
   uint64_t hash_seed = 0;
-  std::unique_ptr<FileBytes> bytes;  // that the frames are views of
+  std::unique_ptr<FileBytes> bytes;  // the frames point into it
   std::vector<FileFrame> frames;
   bool after_gap = false;  // something before the end of this file was skipped
   // An older file, of which only the marked records count. nullptr: a file of the stream.
   const std::vector<ShardMarks>* marks = nullptr;
-  std::vector<size_t> gaps;  // of an older file: frames before which something was skipped
+  std::vector<size_t> gaps;  // in an older file, the frames that follow a skipped part
 };
 
 class LogReader {
  public:
-  // Looks which files there are and which of them count. No directory is a log without files.
+  // Lists the files, and chooses those that count. A missing directory is an empty log.
   static Result<std::unique_ptr<LogReader>> open(const std::string& directory,
                                                  const ReadOptions& how);
 
@@ -124,12 +125,12 @@ class LogReader {
 
   // The files of the stream that count; none: no log does.
   const std::vector<StoredFile>& files() const { return files_; }
-  size_t older_files() const { return older_.size(); }  // that marks name
-  uint64_t marked_records() const;                      // in these
-  uint64_t older_bytes() const;                         // of these
+  size_t older_files() const { return older_.size(); }  // how many files the marks name
+  uint64_t marked_records() const;
+  uint64_t older_bytes() const;
   uint64_t log_id() const { return log_id_; }
-  uint32_t from() const { return from_; }    // of the newest finished compaction; 0: there is none
-  uint32_t marks() const { return marks_; }  // of this compaction, as in FileHeader
+  uint32_t from() const { return from_; }    // as in FileHeader, for the newest compaction
+  uint32_t marks() const { return marks_; }  // the same
   std::string path_of(uint32_t number) const { return directory_ + "/" + file_name(number); }
 
   // -- after the last file
@@ -189,7 +190,7 @@ class LogReader {
   const ReadOptions how_;
   const NewestFile newest_;
   std::vector<StoredFile> files_;
-  size_t next_ = 0;  // of files_
+  size_t next_ = 0;  // an index into files_
   uint64_t log_id_ = 0;
   uint32_t from_ = 0;
   uint32_t marks_ = 0;
@@ -204,14 +205,13 @@ class LogReader {
   std::deque<std::string> mark_bits_;
   std::optional<ReplicationCheckpoint> checkpoint_;
   bool ends_cleanly_ = false;
-  bool torn_ = false;      // the end of some file
-  bool has_lost_ = false;  // a part of the stream, before its end
+  bool torn_ = false;      // some file has a torn end
+  bool has_lost_ = false;  // a part before the end of the stream is missing
   uint64_t end_offset_ = 0;
   uint32_t next_number_ = 1;
-  bool has_compaction_ =
-      false;              // the stream has come to the end of the newest compaction, so it is whole
-  bool cut_ = false;      // at damage: nothing counts any more
-  bool skipped_ = false;  // some damage
+  bool has_compaction_ = false;  // the reader has passed the end of the newest compaction
+  bool cut_ = false;             // all that follows some damage is left out
+  bool skipped_ = false;         // some damage was skipped
   std::vector<uint32_t> needless_;
   std::vector<uint32_t> left_out_;
   std::vector<std::string> notes_;

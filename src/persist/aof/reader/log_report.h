@@ -7,12 +7,12 @@
 
 namespace cobnut::aof {
 
-// What a start would find in this directory, or in the directory `log` below it, and what the
-// values of log-corrupt would leave out. False: it would not start.
+// Reports what a start would find in this directory, or in the directory `log` below it, and what
+// the values of log-corrupt would leave out. False: it would not start.
 bool check_log(const std::string& directory, FILE* out);
 
-// Every frame of a file, and its records, one a line. Arguments are in quotes, and shown up to
-// kShownBytes. False: some of it is damaged.
+// Prints every frame of a file, and its records, one a line. Arguments are in quotes, and shown up
+// to kShownBytes. False: some of it is damaged.
 bool dump_log(const std::string& path, FILE* out);
 constexpr size_t kShownBytes = 256;
 

@@ -29,7 +29,8 @@ class MarkedRecords {
     }
   }
 
-  // The next whole record. The marks that name it, or nullptr; `used`: as these say.
+  // Counts the next whole record. Returns the marks that name it, or nullptr. Sets `used` from
+  // them.
   const ShardMarks* next(Position position, bool* used) {
     Shard& shard = shard_of(position);
     const uint32_t i = shard.next++;
@@ -55,7 +56,7 @@ class MarkedRecords {
     }
   }
 
-  // Whether the marks are of this file. After its end they have named all that it has.
+  // Whether the marks fit this file. At its end, they must have counted all its whole records.
   bool are_right() const { return are_right_; }
   bool are_all_seen() const {
     return std::ranges::all_of(shards_, [](const Shard& shard) {

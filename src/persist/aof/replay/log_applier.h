@@ -1,6 +1,6 @@
 // Applies files of the AOF to shards that the calling thread holds, each record at the time at
-// which it was written. Nothing expires by itself between begin() and end(): a key that is due by
-// now may have a later record that prolongs its life.
+// which it was written. Nothing expires by itself between begin() and end(): a key that has expired
+// by now may have a later record that prolongs its life.
 //
 // At a start it also counts the whole records of each shard, and gives the keys their locations
 // (A1).
@@ -24,9 +24,9 @@ class Rendezvous;
 
 class LogApplier {
  public:
-  // For `count` shards of the server from `first` on; records of other keys are passed over.
+  // It serves `count` shards from `first` on, and skips the records of other keys.
   // `skips`: records that cannot be applied are counted, instead of being an error.
-  // `rendezvous`: with the appliers of the other shards; nullptr: this one has all shards.
+  // `rendezvous` is shared with the appliers of the other shards; nullptr: this one has all shards.
   LogApplier(Server& server, const LogReader& reader, bool skips, size_t first, size_t count,
              Rendezvous* rendezvous = nullptr);
 
@@ -35,9 +35,9 @@ class LogApplier {
   // -- REQUIRES: the shards are held
   void begin();
   Status apply(const SortedFile& sorted);
-  void end();  // it is now for the shards, and what is due goes
+  void end();  // sets the shards' clocks to the present, so keys can expire
 
-  uint64_t failures() const { return failures_; }  // that were passed over
+  uint64_t failures() const { return failures_; }  // records that were skipped
   // Records that delete the keys which end() has dropped, because the log has only some of their
   // parts. The log needs them before any other change, or the next start would find those parts.
   const std::string& removals() const { return removals_; }
@@ -52,7 +52,7 @@ class LogApplier {
     Key key{Bytes(), 0};
     Keyspace* home = nullptr;  // nullptr: the record concerns whole databases
     int64_t used_ms = 0;       // the last use of the key; 0: the record says it
-    LogLocation location;      // of a whole record
+    LogLocation location;      // only for a whole record
   };
 
   Status apply_keyed(const CheckedFile& file, std::span<const SortedFile::Keyed> records);
@@ -83,7 +83,7 @@ class LogApplier {
   const size_t first_;          // the number of its first shard
   const bool gives_locations_;  // not for DEBUG LOADAOF: its files are counted already
   bool has_store_ = false;      // it has seen a record of a store
-  bool whole_;                  // all keys that the log holds are there
+  bool whole_;                  // the shards have all keys of the log
   bool expires_ = true;         // what DEBUG SET-ACTIVE-EXPIRE said before
   int64_t began_ms_ = 0;  // Unix time of begin(), at which the clocks of the shards stand still
   uint64_t failures_ = 0;

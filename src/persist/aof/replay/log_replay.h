@@ -1,8 +1,7 @@
 // Applies the files of the AOF to the shards. Each thread has some shards, which it holds from
-// the first record to the last: else loops would remove keys that are due by now, and whose later
-// records prolong their lives. The owner sorts the records of each file by shard (sorted_file.h),
-// and each thread applies those of its shards. Two threads meet at a rename between their shards
-// (rendezvous.h).
+// the first record to the last. Otherwise loops would remove expired keys whose TTL a later record
+// extends. The owner sorts the records of each file by shard (sorted_file.h), and each thread
+// applies those of its shards. Two threads meet at a rename between their shards (rendezvous.h).
 //
 // Memory: at most kFilesAtOnce files. Owner: the thread that reads the log.
 #pragma once
@@ -39,10 +38,10 @@ class LogReplay {
   // Waits while too many files are not applied yet.
   void add(std::shared_ptr<const CheckedFile> file);
   bool has_failed() const { return failed_.load(); }
-  // Waits until all files are applied. Until the end of this object the shards stay held, and it is
-  // now for them.
+  // Waits until all files are applied. The shards then have the present time, and stay locked until
+  // this object is destroyed.
   Status finish();
-  uint64_t failures() const;     // that were passed over. REQUIRES: finish() has returned
+  uint64_t failures() const;     // skipped records. REQUIRES: finish() has returned
   std::string removals() const;  // LogApplier::removals(). REQUIRES: the same
 
  private:
@@ -69,9 +68,9 @@ class LogReplay {
   std::condition_variable_any changed_;
   // Those that all parts have applied are empty.
   std::vector<std::shared_ptr<const File>> files_ GUARDED_BY(mutex_);
-  size_t released_ GUARDED_BY(mutex_) = 0;  // of these
+  size_t released_ GUARDED_BY(mutex_) = 0;  // how many are empty
   bool ended_ GUARDED_BY(mutex_) = false;   // no more files come
-  bool leaves_ GUARDED_BY(mutex_) = false;  // the shards may go
+  bool leaves_ GUARDED_BY(mutex_) = false;  // the threads may unlock their shards
   std::string error_ GUARDED_BY(mutex_);    // the first one
 };
 

@@ -1,4 +1,4 @@
-// The start with an AOF: brings back what it holds, before clients are served.
+// Loads the AOF at startup, before clients are served.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,14 @@
 
 namespace cobnut::aof {
 
-// Where the writer goes on.
+// What the load has found, and where the writer continues.
 struct LoadedLog {
-  uint32_t next_number = 1;  // of the file that it makes
+  uint32_t next_number = 1;  // the writer's first file
   uint64_t log_id = 0;       // 0: no log counted, so a new one begins
   uint32_t from = 0;   // the stream from this file on is everything; 0: no compaction has finished
-  uint32_t marks = 0;  // and older files have values too, as FileHeader says
-  uint64_t live_bytes = 0;  // of the files that count, headers included
-  bool has_damage = false;  // in these files: a start that may leave out nothing would stop
+  uint32_t marks = 0;  // as in FileHeader
+  uint64_t live_bytes = 0;  // the size of the files that count, with headers
+  bool has_damage = false;  // with log-corrupt stop, the next start would fail
   std::optional<ReplicationCheckpoint>
       checkpoint;             // where the replication of these data has stopped
   bool ends_cleanly = false;  // LogReader::ends_cleanly()
@@ -30,8 +30,8 @@ struct LoadedLog {
 
 struct LogLoadOptions {
   ReadOptions read;
-  // Is called at the end, while all shards are held still. A listener that begins here misses no
-  // change. The first changes are those of keys that expired while the server was away.
+  // load_log() calls it last, while all shards are still held. A listener that begins here misses
+  // no change. The first changes are those of keys that expired while the server was away.
   std::function<Status(const LoadedLog&)> then;
 };
 
@@ -40,8 +40,9 @@ struct LogLoadOptions {
 std::optional<uint64_t> seed_of_log(const std::string& directory);
 
 // Reads the log in `directory` (DIR/log; it need not exist), applies all of it to the shards, and
-// cuts a torn end. Files that do not count are gone afterwards. The main thread, while the loops
-// answer -LOADING. REQUIRES: the caller has locked the directory, and nobody listens for effects.
+// cuts a torn end. Files that do not count are gone afterwards. The main thread calls it while the
+// loops answer -LOADING. REQUIRES: the caller has locked the directory, and nobody listens for
+// effects.
 Result<LoadedLog> load_log(Server& server, const std::string& directory,
                            const LogLoadOptions& how = {});
 

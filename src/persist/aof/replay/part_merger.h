@@ -33,12 +33,12 @@ class PartMerger {
   PartMerger();
   ~PartMerger();
 
-  // `hash_seed`: of the file that has the record. Nothing is due for `home` when it returns.
+  // `hash_seed` is from the header of the record's file. Afterwards `home` ignores expiry.
   // REQUIRES: the value of the key is not cold.
   Status apply(const Record& record, const Key& key, Keyspace& home, uint64_t hash_seed,
                const Options& options);
 
-  // Each other record of the log, before it is applied.
+  // Call it for every other record of the log, before that is applied.
   void note(const Record& record) {
     if (!unfinished_.empty()) follow(record);
   }
@@ -52,7 +52,7 @@ class PartMerger {
                rdb::Loaded* members);
 
   Names unfinished_;
-  // The members of one part are read into a key of this one.
+  // The members of one part are read into a key of this scratch keyspace.
   PagePool pages_;
   std::unique_ptr<Keyspace> members_;
   std::unique_ptr<Options> members_options_;

@@ -1,5 +1,5 @@
-// Files with keys that a start does not read, though they are newer than what it reads. They may be
-// what the user wants, so somebody has to tell.
+// Finds files that a start does not read, although they are newer than what it reads. The user may
+// want them, so the server warns.
 #pragma once
 
 #include <string>

@@ -23,18 +23,18 @@ constexpr std::chrono::milliseconds kHelpInterval{1};
 
 class Rendezvous {
  public:
-  // Two threads call it with the same `record`: the address of the record, whose file they share.
-  // The second one runs `work` and gets its result. The first one gets Ok, after the work.
-  // It calls `help` while it waits, but never during the work.
+  // Two threads call it with the address of the same record, since they share its file. The second
+  // one runs `work` and gets its result. The first one gets Ok, after the work. It calls `help`
+  // while it waits, but never during the work.
   Status meet(const void* record, const std::function<Status()>& work,
               const std::function<void()>& help = {});
-  // For good: from now on no thread waits, and no work runs.
+  // From now on no thread waits, and no work runs.
   void cancel();
 
  private:
   Mutex mutex_;
   std::condition_variable_any changed_;
-  std::set<const void*> waiting_ GUARDED_BY(mutex_);  // at most one place for each thread
+  std::set<const void*> waiting_ GUARDED_BY(mutex_);  // at most one record for each thread
   bool is_cancelled_ GUARDED_BY(mutex_) = false;
 };
 

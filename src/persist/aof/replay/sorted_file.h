@@ -4,8 +4,8 @@
 // A record without a key, such as FLUSHDB or a rename, concerns several shards. So it ends a
 // section, and no record moves out of its section.
 //
-// Of an older file only the whole records count that its marks name. They are numbered as the
-// server that made the marks has numbered them (marked_records.h).
+// In an older file, only the marked records count. They are numbered as the server that made the
+// marks has numbered them (marked_records.h).
 //
 // Memory: 32 bytes for each record. Any thread may read it.
 #pragma once
@@ -28,7 +28,7 @@ class SortedFile {
   struct Keyed {
     Position position;
     const char* begin;
-    const ShardMarks* marks;  // that name it; nullptr: none do, or the file is of the stream
+    const ShardMarks* marks;  // nullptr: it is unmarked, or the whole file counts
     uint32_t frame;           // in CheckedFile::frames
     uint16_t bytes;           // or UINT16_MAX, if it has more
     bool is_used;             // as its marks say

@@ -74,7 +74,7 @@ class StreamReader {
   // Bytes that wait for a reader, above which commands that write are to pause.
   static constexpr uint64_t kWaitingMax = 64 << 20;
 
-  // `mailbox`: of the thread that reads, which is woken when something was appended.
+  // The mailbox belongs to the reading thread, and wakes it when frames are appended.
   StreamReader(LogStream& stream, Mailbox& mailbox, PauseReason pause_reason)
       : stream_(stream), mailbox_(mailbox), pause_reason_(pause_reason) {}
   StreamReader(const StreamReader&) = delete;
@@ -88,7 +88,7 @@ class StreamReader {
   void release(uint64_t position);
 
   // -- any thread
-  void nudge() {  // look at the stream
+  void nudge() {  // makes the reader's thread check the stream
     if (!nudge_.posted.load() && !nudge_.posted.exchange(true)) mailbox_.post(&nudge_);
   }
   uint64_t waiting() const;  // bytes that were appended and not released
@@ -122,18 +122,18 @@ class LogStream {
   static constexpr size_t kBlockBytes = 1 << 20;
   static constexpr uint64_t kFileBytes = 8 << 20;
 
-  // What stands in front of the records: a FrameHeader, of which the log's thread knows the rest.
+  // It precedes the records, and has the layout of a FrameHeader. The log's thread completes it.
   struct Frame {
     uint64_t sums;
-    uint64_t bytes;  // of the records
+    uint64_t bytes;  // without this header
     int64_t now_ms;  // when its changes happened: Unix time
     uint32_t note;   // Note; the log's thread puts FrameHeader::durable in its place
     uint32_t flags;  // FrameHeader::Flag
   };
   // For the log's thread.
   enum Note : uint32_t {
-    // Only keys and members have expired. A start comes to the same by the clock, so it does not
-    // need the frame.
+    // Only keys and members have expired. A start gets the same result from the clock, so it does
+    // not need the frame.
     kExpiry = 1,
     kHasUnlogged = 2,  // some of its records are for replicas alone (Record::is_unlogged)
   };
@@ -155,7 +155,7 @@ class LogStream {
   uint32_t begin_file();
   void set_file_bytes(uint64_t bytes) { file_bytes_max_.store(bytes); }
   uint64_t file_bytes() const { return file_bytes_max_.load(std::memory_order_relaxed); }
-  // Before the first record that only this format of the log knows. A file with it begins.
+  // Call it before the first record that needs this format. A new file then begins.
   void need_format(uint16_t format);
   uint16_t format() const { return format_.load(); }
 

@@ -9,15 +9,14 @@
 //       in front of it are deleted.
 //   W4  On a full disk nothing is lost: frames stay in memory and are written when there is room.
 //   W5  After a failed write or sync nobody knows what the old file holds, and it is not
-//       synced again. A new file begins, which says so. Until a compaction has copied all keys
-//       behind its beginning, commands that write are refused. If that fails too, the next attempt
-//       comes later each time, and first deletes the files that have nothing but copies of the last
-//       one.
+//       synced again. A new file begins, which says so. Until a compaction has copied all keys into
+//       the new files, commands that write are refused. If that fails too, the next attempt comes
+//       later each time, and first deletes the files that have nothing but copies of the last one.
 //   W6  The record that ends a compaction does not go through the stream: this thread writes it,
 //       syncs it and deletes the old files in one go. So it stands after all that the compaction
 //       has copied, and in no other log.
 //   W7  Only a failure or another log begins a file where the stream does not say so. Both raise
-//       the epoch, after which the locations of keys mean nothing until a full compaction has
+//       the incarnation, after which the locations of keys mean nothing until a full compaction has
 //       ended.
 #pragma once
 
@@ -59,9 +58,9 @@ class LogWriter final : public Mailbox {
   // has ended, so that each start until then brings back the same keys.
   Status begin(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
                bool has_damage = false);
-  // Another log begins, while the thread runs, in `directory` or else in the same. What is appended
-  // after the return belongs to it. Waits for the disk. After an error the log before goes on. A
-  // compaction that ran is worthless in both cases.
+  // Starts another log while the thread runs. Without `directory` it uses the same directory. What
+  // is appended after the return belongs to it. Waits for the disk. After an error the previous log
+  // continues. A running compaction is invalidated in both cases.
   Status begin_anew(std::unique_ptr<LogDirectory> directory, const FileHeader& first);
   // The log ends with what was appended before, and the disk gets it. Then the directory gets the
   // mark (off_mark.h) that dump.rdb was `dump` at this moment. Waits for the disk, but not for
@@ -71,7 +70,7 @@ class LogWriter final : public Mailbox {
   // Writes and syncs all that waits, and ends the thread.
   void end();
   bool runs() const { return thread_.joinable(); }
-  // What it reads the stream with. The stream has it while the log is on.
+  // The writer's reader. It is attached to the stream while the log is on.
   StreamReader& reader() { return reader_; }
 
   // -- any thread
@@ -93,9 +92,8 @@ class LogWriter final : public Mailbox {
 
   // -- for the compactor, any thread
   struct Compaction {
-    uint32_t serial = 0;  // of the file that it begins; 0: no compaction can begin now
-    uint64_t incarnation =
-        0;  // rises when a failure (W5) or another log makes compactions worthless
+    uint32_t serial = 0;       // names the file that it begins; 0: none can begin now
+    uint64_t incarnation = 0;  // rises after a failure (W5), and with each new log
   };
   bool may_begin_compaction() const;
   Compaction begin_compaction();
@@ -109,8 +107,8 @@ class LogWriter final : public Mailbox {
     std::map<uint32_t, uint64_t> kept;  // the kept files that it has made, and their bytes
   };
   // The compaction has appended all its copies and marks. When the disk has them, the files that
-  // are not needed are deleted. If it is worthless, a later compaction or a start deletes its kept
-  // files.
+  // are not needed are deleted. If it was invalidated, a later compaction or a start deletes its
+  // kept files.
   void end_compaction(const Compaction& compaction, CompactionResult result);
   enum class Ended : uint8_t { kNotYet, kYes, kInvalidated };
   Ended has_ended(const Compaction& compaction) const;
@@ -192,7 +190,7 @@ class LogWriter final : public Mailbox {
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
   Inventory published_ GUARDED_BY(mutex_);
   uint64_t incarnation_ GUARDED_BY(mutex_) = 0;
-  std::string reason_ GUARDED_BY(mutex_);  // of the last failure
+  std::string reason_ GUARDED_BY(mutex_);
   std::optional<EndingCompaction> ending_ GUARDED_BY(mutex_);
   std::vector<std::function<void()>> requests_ GUARDED_BY(mutex_);  // at most one for each client
   WakeEvent wake_event_;  // A Worker would not sleep between the retries during a stop.
@@ -202,23 +200,23 @@ class LogWriter final : public Mailbox {
   std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
   FileHeader next_;                   // what the next file says, except salt and time
   Inventory files_;
-  uint32_t serial_ = 0;  // of the newest file
+  uint32_t serial_ = 0;
   std::deque<Chunk> pending_;
   bool sealed_ = false;          // the first pending chunk has the headers of its frames
-  bool has_changes_ = false;     // that chunk, and not only copies and expiry
+  bool has_changes_ = false;     // that chunk has more than copies and expiry
   uint32_t skipped_before_ = 0;  // for the name of the newest file
   uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a compaction
-  uint64_t chunk_begin_ = 0;     // where it begins in the file
+  uint64_t chunk_begin_ = 0;     // the file offset of the first pending chunk
   uint64_t written_ = 0;         // position
-  uint64_t marked_ = 0;          // bytes of the file whose sync a frame has told
+  uint64_t marked_ = 0;          // the file's size after its last empty frame
   bool is_off_ = false;          // since turn_off()
-  OffMark mark_;                 // that the directory has to get
+  OffMark mark_;
   bool disk_full_ = false;
   int64_t synced_ms_ = 0;
   int64_t worked_ms_ = 0;
   int64_t space_checked_ms_ = 0;
   int64_t failed_ms_ = 0;
-  int64_t retry_after_ms_ = kRetryLeastMs;  // failed_ms_
+  int64_t retry_after_ms_ = kRetryLeastMs;  // counted from failed_ms_
 };
 
 }  // namespace cobnut::aof
