@@ -36,9 +36,10 @@ std::string directory_of(const std::string& path) {
 
 Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
                                                        const FileForm& form,
-                                                       const std::string& who) {
+                                                       const std::string& temporary_tag) {
   if (path.empty()) return Error{"there is no file to save to: `dbfilename` is empty"};
-  std::string temporary = directory_of(path) + "temp-" + who + std::to_string(getpid()) + ".rdb";
+  std::string temporary =
+      directory_of(path) + "temp-" + temporary_tag + std::to_string(getpid()) + ".rdb";
   if (path.find('/') == std::string::npos) temporary.erase(0, 1);  // "." of the working directory
   const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
   if (file < 0) return Error{"cannot create " + temporary + ": " + strerror(errno)};

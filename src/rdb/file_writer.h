@@ -21,7 +21,7 @@ class FileWriter {
  public:
   // `temporary_tag` goes into the temporary name, since two files may be written at a time.
   static Result<std::unique_ptr<FileWriter>> create(const std::string& path, const FileForm& form,
-                                                    const std::string& who = "");
+                                                    const std::string& temporary_tag = "");
   // A file without a name in this directory: it is gone when nobody has it open any more. Empty: in
   // memory. Whoever reads it meanwhile takes file() and written().
   static Result<std::unique_ptr<FileWriter>> create_unnamed(const std::string& directory,

@@ -354,7 +354,7 @@ class LaterLog {
                   .used = bits});
   }
   void begin_last() {
-    log_.before_bytes = log_.size();
+    log_.previous_file_bytes = log_.size();
     log_.marks = 2;
     log_.begin(3, 2);
   }

@@ -7,7 +7,7 @@ namespace cobnut::cluster {
 namespace {
 
 // Replication and the disk report with the ticks. The pauses grow with the time that a step takes.
-constexpr int64_t kStirredTickMsMin = 2, kTicksWhileStirred = 4;
+constexpr int64_t kFastTickMsMin = 2, kFastTicks = 4;
 
 // A node that has left a group has none of its data. The roster of a candidate may still name it.
 void answer_former_group(BusContext& bus, const NodeId& candidate, const BackupMessage& request) {
@@ -90,8 +90,8 @@ void Backups::advance(BusContext& bus, Election& election, const ManualFailover&
   bus.show(scaling_flag::kBacked, has_all_backups(bus));
   own_.tell(bus, leader_);
   report(bus);
-  const int64_t pause_ms = bus.since(bus.copy.fast_ticks_since_ms) / kTicksWhileStirred;
-  if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kStirredTickMsMin));
+  const int64_t pause_ms = bus.since(bus.copy.fast_ticks_since_ms) / kFastTicks;
+  if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kFastTickMsMin));
 }
 
 // A winner writes its first roster in the step in which it takes its role.

@@ -6,8 +6,8 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kOwnNotesMax = 64;  // requests are sent again, so one that is lost does no harm
-constexpr int64_t kWishMs = 2500;    // a wish to leave the group lapses unless it is repeated
+constexpr size_t kOwnMessagesMax = 64;  // requests are sent again, so one that is lost does no harm
+constexpr int64_t kWishMs = 2500;       // a wish to leave the group lapses unless it is repeated
 
 }  // namespace
 
@@ -149,7 +149,7 @@ bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
 
 void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message) {
   if (to == bus.myself().id) {
-    if (bus.copy.own_messages.size() < kOwnNotesMax)
+    if (bus.copy.own_messages.size() < kOwnMessagesMax)
       bus.copy.own_messages.emplace_back(need_gate(bus), message);
     return;
   }

@@ -77,7 +77,7 @@ void BusSockets::close_oldest_silent() {
 
 void BusSockets::on_accept_error(int error) {
   if (may_warn()) log::warning("cluster", "the bus cannot accept a link: %s", strerror(error));
-  listeners_rest_ = true;
+  are_listeners_paused_ = true;
   for (const auto& listener : listeners_) listener->pause();
 }
 
@@ -174,7 +174,7 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
 
 void BusSockets::rest(BusLink& link) {
   link.pause_reading(true);
-  links_rest_ = true;
+  are_links_paused_ = true;
 }
 
 // All messages are queued first, so that a link needs one system call for many of them.
@@ -211,14 +211,14 @@ void BusSockets::begin_turn() {
 
 void BusSockets::tick() {
   stats_changed_ = true;  // the lengths of the queues
-  if (!std::exchange(listeners_rest_, false)) return;
+  if (!std::exchange(are_listeners_paused_, false)) return;
   for (const auto& listener : listeners_) listener->resume();
 }
 
 void BusSockets::end_turn() {
   std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
-  if (links_rest_ && postponed_.empty() && !channels_.is_full()) {
-    links_rest_ = false;
+  if (are_links_paused_ && postponed_.empty() && !channels_.is_full()) {
+    are_links_paused_ = false;
     for (const auto& [id, link] : links_) link->pause_reading(false);
   }
   if (!std::exchange(stats_changed_, false)) return;

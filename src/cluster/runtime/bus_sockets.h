@@ -83,8 +83,8 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   // Messages that came during a transaction. Their links are paused, so it is one read of each at
   // most.
   std::deque<std::pair<LinkId, std::string>> postponed_;
-  bool listeners_rest_ = false;
-  bool links_rest_ = false;
+  bool are_listeners_paused_ = false;
+  bool are_links_paused_ = false;
   bool stats_changed_ = false;
   uint64_t overflows_ = 0;
   int64_t next_warning_ms_ = 0;

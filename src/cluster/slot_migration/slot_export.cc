@@ -65,7 +65,7 @@ void SlotExport::connect(const NodeView& target, int64_t now_ms) {
   refusal_.clear();
   std::vector<std::string> argv = context_.settings.login;
   argv.insert(argv.begin(), "AUTH");
-  replies_due_ = argv.size() > 1 ? 2 : 1;
+  replies_awaited_ = argv.size() > 1 ? 2 : 1;
   argv.size() > 1 ? link_->send(argv) : introduce();
 }
 
@@ -86,12 +86,12 @@ void SlotExport::introduce() {
 }
 
 void SlotExport::read(int64_t now_ms) {
-  while (replies_due_ > 0) {
+  while (replies_awaited_ > 0) {
     const std::optional<std::string> line = refusal_.empty() ? link_->read_line() : std::nullopt;
     if (!line) return;
     if (!line->starts_with('+')) {
       refusal_ = "The target has replied " + printable(*line, kReplyShown);
-    } else if (--replies_due_ == 1) {
+    } else if (--replies_awaited_ == 1) {
       introduce();
     } else {
       acknowledged_ms_ = 0;
@@ -163,7 +163,7 @@ int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
   std::string problem = link_problem(now_ms);
   if (problem.empty() && keys_ != nullptr) problem = keys_->problem();
   if (!problem.empty()) return end(End::kFailed, problem);
-  if (replies_due_ > 0) return kLater;
+  if (replies_awaited_ > 0) return kLater;
   if (phase_ == Phase::kConnecting) {
     link_->say("CAPA", "cobnut");
     keys_ = host_.send_keys(record_.slots, *link_);
@@ -284,7 +284,7 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
     withhold_slots();
   // CLUSTER FORGET and CANCELSLOTMIGRATIONS together say that the target is gone for good.
   const NodeView* const target = peer_master(view, record_);
-  if (target == nullptr && !std::exchange(has_warned_, true))
+  if (target == nullptr && !std::exchange(has_warned_of_lost_target_, true))
     log::warning("cluster",
                  "The target group of slot migration %s has no node. If it is gone for good, take "
                  "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
@@ -315,7 +315,7 @@ void SlotExport::grant(const NodeView& target, int64_t now_ms) {
     if (now_ms - connected_ms_ < kRepeatMs) return;
     keys_.reset();
     connect(target, now_ms);
-  } else if (replies_due_ == 0 && link_->unsent() == 0 && now_ms - granted_ms_ >= kRepeatMs) {
+  } else if (replies_awaited_ == 0 && link_->unsent() == 0 && now_ms - granted_ms_ >= kRepeatMs) {
     link_->say("FAILOVER-GRANTED");
     granted_ms_ = now_ms;
   }
@@ -359,7 +359,7 @@ int64_t SlotExport::leave(const ClusterView& view, int64_t now_ms) {
 }
 
 int64_t SlotExport::release(int64_t now_ms) {
-  if (!is_cobnut_ || link_ == nullptr || replies_due_ > 0 || !host_.leads(role_epoch_))
+  if (!is_cobnut_ || link_ == nullptr || replies_awaited_ > 0 || !host_.leads(role_epoch_))
     return kOver;
   if (!host_.is_answered(*position_))
     return now_ms - left_ms_ > context_.settings.closed_ms ? kOver : kSoon;

@@ -68,14 +68,14 @@ class SlotExport final : public SlotMigration {
   Phase phase_ = Phase::kConnecting;
   int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
-  bool has_warned_ = false;
+  bool has_warned_of_lost_target_ = false;
   bool is_disowned_ = false;          // this master has told the bus that the slots are given
   bool is_closed_ = false;            // commands wait for the slots
   std::optional<uint64_t> position_;  // after the newest record that this master has written
 
   std::unique_ptr<MigrationLink> link_;
   std::string linked_to_, linked_group_;  // the ids of a node and of its group
-  int replies_due_ = 0;
+  int replies_awaited_ = 0;
   std::string refusal_;  // the target's error, which makes the link useless
   int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never
 

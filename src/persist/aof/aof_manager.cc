@@ -29,7 +29,7 @@ constexpr std::chrono::milliseconds kPoll{1};
 
 std::string directory_of(const Options& options) { return options.dir + "/log"; }
 
-FsyncPolicy rule_of(AppendFsync policy) {
+FsyncPolicy fsync_policy_of(AppendFsync policy) {
   return policy == AppendFsync::kAlways ? FsyncPolicy::kAlways
          : policy == AppendFsync::kNo   ? FsyncPolicy::kNever
                                         : FsyncPolicy::kEverySecond;
@@ -63,7 +63,7 @@ Options AofManager::options_now() const {
 }
 
 void AofManager::copy_options(const Options& options) {
-  writer_.set_rule(rule_of(options.appendfsync));
+  writer_.set_fsync_policy(fsync_policy_of(options.appendfsync));
   writer_.set_free_least(options.min_free_disk);
   always_.store(options.appendfsync == AppendFsync::kAlways);
   compactor_.set_limits({.least_bytes = options.auto_aof_rewrite_min_size,

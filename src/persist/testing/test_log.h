@@ -62,7 +62,7 @@ class TestLog {
                                .log_id = log_id,
                                .salt = salt_,
                                .hash_seed = hash_seed(),
-                               .before_bytes = before_bytes});
+                               .previous_file_bytes = previous_file_bytes});
     write_file(path(number, kind), bytes_);
   }
   // `durable`: so many bytes of the file were on disk.
@@ -84,7 +84,7 @@ class TestLog {
 
   std::string directory;
   // For the next header.
-  uint64_t before_bytes = 0;
+  uint64_t previous_file_bytes = 0;
   uint16_t format = kFirstFormat;
   FileHeader::Kind kind = FileHeader::Kind::kLog;
   uint32_t marks = 0;

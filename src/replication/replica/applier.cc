@@ -83,10 +83,10 @@ bool Applier::is_short() {
   return plan_.scope() == ShardScope::kPlain;
 }
 
-void Applier::run_here() {
+void Applier::run_inline() {
   if (!try_slice_here()) return server_.loops[0]->post(this);
   while (!discarded_blocks().empty()) discarded_blocks().step();  // of long replies
-  if (const uint64_t errors = std::exchange(errors_, 0); errors > 0)
+  if (const uint64_t errors = std::exchange(uncounted_errors_, 0); errors > 0)
     server_.loops[0]->post_call(
         [&counters = server_.counters[0], errors] { counters.errors.add(errors); });
   if (is_over() && !is_torn_) return end_part();
@@ -158,11 +158,11 @@ void Applier::execute(Mailbox& me) {
   // The master never had these data, so no partial resync and no election may build on them.
   if (std::exchange(is_torn_, false) && role_epoch_ == server_.replication.role_epoch.load())
     server_.replication.replication->forget_history();
-  if (errors_ == 0) return;
+  if (uncounted_errors_ == 0) return;
   const auto loop =
       static_cast<size_t>(std::ranges::find(server_.loops, &me) - server_.loops.begin());
   ASSERT_OP(loop, <, server_.loops.size());
-  server_.counters[loop].errors.add(std::exchange(errors_, 0));
+  server_.counters[loop].errors.add(std::exchange(uncounted_errors_, 0));
 }
 
 // ---- the shards are held
@@ -301,7 +301,7 @@ void Applier::count(std::span<const Bytes> argv, uint64_t ns) {
   if (error_code_.empty()) return;
   if (spec != nullptr) stats.command(spec->number).failed.add();
   stats.errors.add(std::exchange(error_code_, {}));
-  errors_++;
+  uncounted_errors_++;
 }
 
 void Applier::finished(Mailbox& me) {

@@ -94,7 +94,7 @@ class Applier final : private MultiShardJob {
   // In the run queue of the replication thread, so that apply() never calls `done` itself.
   struct InlineRun final : Runnable {
     explicit InlineRun(Applier& owner) : applier(owner) {}
-    void run(Mailbox&) override { applier.run_here(); }
+    void run(Mailbox&) override { applier.run_inline(); }
     Applier& applier;
   };
 
@@ -105,7 +105,7 @@ class Applier final : private MultiShardJob {
   };
 
   bool is_short();
-  void run_here();
+  void run_inline();
   bool try_slice_here();
   void deliver() override;
   void discard() override {}
@@ -145,7 +145,7 @@ class Applier final : private MultiShardJob {
   bool gives_map_ttl_ = false;      // the next request sets the TTL of a map
   std::optional<SlotPurge> purge_;  // request next_ is a purge that has begun
   uint64_t role_epoch_ = 0;
-  uint64_t errors_ = 0;
+  uint64_t uncounted_errors_ = 0;
   std::string error_code_;  // empty: the last request has not failed
   std::vector<std::string> told_;
   std::optional<Problem> problem_;

@@ -41,7 +41,7 @@ void CompactionWalk::begin(Kind kind) {
   follows_moves_ = kind != Kind::kSurvey;
   counts_ = {};
   cold_documents_.begin_walk(cold_value_bytes(server_));
-  batch_ = Batch::kGathers;
+  cold_batch_ = ColdBatch::kGathers;
   cold_.clear();
   shards_.resize(server_.shards.size());
   for (ShardState& shard : shards_) shard.moved.clear();
@@ -143,7 +143,7 @@ bool CompactionWalk::slice() {
                           LogLocation::kNumbers - kWalkSliceBytes;  // its own copies count too
   const IgnoreExpiry still(home());                                 // K3
   bool more = step();
-  while (more && has_room() && batch_ != Batch::kAwaitsRead && obstacle_.empty() &&
+  while (more && has_room() && cold_batch_ != ColdBatch::kAwaitsRead && obstacle_.empty() &&
          monotonic_clock_us() < deadline_us)
     more = step();
   flush();
@@ -155,11 +155,11 @@ bool CompactionWalk::slice() {
 // False: nothing was left.
 bool CompactionWalk::step() {
   if (partial_copy_) return copy_part(), true;
-  if (batch_ == Batch::kIsRead) return visit_cold(), true;
+  if (cold_batch_ == ColdBatch::kIsRead) return visit_cold(), true;
   if (!waiting_.empty()) return visit(waiting_.extract(waiting_.begin()).value()), true;
   const auto next = std::ranges::find_if(cursors_, &std::optional<Position>::has_value);
   if (next != cursors_.end()) return visit_segment(static_cast<int>(next - cursors_.begin())), true;
-  if (!cold_.empty()) batch_ = Batch::kAwaitsRead;
+  if (!cold_.empty()) cold_batch_ = ColdBatch::kAwaitsRead;
   return !cold_.empty();
 }
 
@@ -188,11 +188,11 @@ void CompactionWalk::visit(const Name& name) {
   const Found found = home().peek(name.first, Key(Bytes(name.second)));
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
-  if (found->is_cold() && batch_ == Batch::kGathers) {
+  if (found->is_cold() && cold_batch_ == ColdBatch::kGathers) {
     if (cold_.empty()) gathers_since_ms_ = monotonic_clock_ms();
     cold_.insert(name);
     gathered_.add(home(), *found.entry);
-    if (gathered_.is_full()) batch_ = Batch::kAwaitsRead;
+    if (gathered_.is_full()) cold_batch_ = ColdBatch::kAwaitsRead;
     return;
   }
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
@@ -205,13 +205,14 @@ void CompactionWalk::visit(const Name& name) {
 // A batch does not wait long to fill up, since a value that moves meanwhile is read in place.
 void CompactionWalk::read_ahead() {
   constexpr int64_t kGatherMsMax = 100;
-  if (batch_ == Batch::kIsRead) return;
+  if (cold_batch_ == ColdBatch::kIsRead) return;
   read_.clear();
   if (cold_.empty()) return;
-  if (batch_ == Batch::kGathers && monotonic_clock_ms() < gathers_since_ms_ + kGatherMsMax) return;
+  if (cold_batch_ == ColdBatch::kGathers && monotonic_clock_ms() < gathers_since_ms_ + kGatherMsMax)
+    return;
   read_ = std::exchange(gathered_, {});
   read_.load();
-  batch_ = Batch::kIsRead;
+  cold_batch_ = ColdBatch::kIsRead;
 }
 
 void CompactionWalk::drop_loads() {
@@ -222,7 +223,7 @@ void CompactionWalk::drop_loads() {
 void CompactionWalk::visit_cold() {
   visit(*cold_.begin());
   if (obstacle_.empty()) cold_.erase(cold_.begin());
-  if (cold_.empty()) batch_ = Batch::kGathers;
+  if (cold_.empty()) cold_batch_ = ColdBatch::kGathers;
 }
 
 void CompactionWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {

@@ -105,7 +105,7 @@ class CompactionWalk {
     LogLocation location;  // of the last part
     Parts parts;
   };
-  enum class Batch : uint8_t { kGathers, kAwaitsRead, kIsRead };
+  enum class ColdBatch : uint8_t { kGathers, kAwaitsRead, kIsRead };
   struct ShardState {
     std::set<Name> moved;              // K4. Each has a large value, or had one
     std::map<uint64_t, Parts> parted;  // by the number of the last part
@@ -150,7 +150,7 @@ class CompactionWalk {
   std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
   std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
   std::optional<PartialCopy> partial_copy_;
-  Batch batch_ = Batch::kGathers;
+  ColdBatch cold_batch_ = ColdBatch::kGathers;
   std::set<Name> cold_;  // the keys of that batch
   ReadAhead gathered_, read_;
   int64_t gathers_since_ms_ = 0;  // monotonic

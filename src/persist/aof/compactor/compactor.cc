@@ -100,7 +100,7 @@ void Compactor::run() {
     aof.copied_before.store(aof.copied.load());
     const Outcome outcome =
         is_full || !trusts_locations() ? full_compaction() : generational_compaction();
-    compaction_began_ms_ = began_ms;
+    previous_began_ms_ = began_ms;
     note_outcome(outcome, request, monotonic_clock_ms() - began_ms);
     aof.compaction_runs.store(false);
   }

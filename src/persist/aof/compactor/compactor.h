@@ -128,8 +128,8 @@ class Compactor {
   std::set<FileName> far_behind_;              // as LogLocations names them
   std::map<uint32_t, uint32_t> kept_serials_;  // the youngest record's, by kept file
   uint32_t next_kept_ = 1;
-  bool may_keep_ = true;             // G6
-  int64_t compaction_began_ms_ = 0;  // monotonic
+  bool may_keep_ = true;           // G6
+  int64_t previous_began_ms_ = 0;  // monotonic
 
   // any thread
   std::atomic<uint64_t> least_bytes_{0}, percent_{0};

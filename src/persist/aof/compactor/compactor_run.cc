@@ -132,7 +132,7 @@ Compactor::Outcome Compactor::generational_compaction() {
   const std::set<FileName> chosen = choose(seen, *files, compaction->serial);
   LiveRecords live_records(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
   KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.aof);
-  if (!walk_keys({&live_records, may_keep_ ? &kept : nullptr, compaction_began_ms_}, pace) ||
+  if (!walk_keys({&live_records, may_keep_ ? &kept : nullptr, previous_began_ms_}, pace) ||
       !copy_the_rest(pace))
     return Outcome::kAborted;
   auto made = kept.finish();

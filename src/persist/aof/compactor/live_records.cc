@@ -31,7 +31,7 @@ LiveRecords::LiveRecords(const Inventory& files, uint32_t from, size_t shards,
       shards_log2_(static_cast<uint8_t>(std::countr_zero(shards))) {
   for (const auto& [name, file] : files.all()) {
     const bool is_of_stream = name.kind == FileHeader::Kind::kLog;
-    if (is_of_stream) numbers_[file.serial] = name.number;
+    if (is_of_stream) file_by_serial_[file.serial] = name.number;
     files_[name].fate = is_of_stream && file.serial >= from ? Fate::kInStream
                         : chosen.contains(name)             ? Fate::kChosen
                         : fresh.contains(name)              ? Fate::kFresh
@@ -44,9 +44,9 @@ LiveRecords::File* LiveRecords::file_of(Area area, uint32_t file) {
     const auto kept = files_.find({FileHeader::Kind::kKept, file});
     return kept == files_.end() ? nullptr : &kept->second;
   }
-  if (numbers_.empty() || file > numbers_.rbegin()->first) return &newer_;
-  const auto number = numbers_.find(file);
-  return number == numbers_.end() ? nullptr : &files_[{.number = number->second}];
+  if (file_by_serial_.empty() || file > file_by_serial_.rbegin()->first) return &newer_;
+  const auto number = file_by_serial_.find(file);
+  return number == file_by_serial_.end() ? nullptr : &files_[{.number = number->second}];
 }
 
 void LiveRecords::begin_shard(uint16_t shard, const LogLocations& locations) {

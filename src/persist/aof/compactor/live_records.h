@@ -84,7 +84,7 @@ class LiveRecords {
   uint32_t from_number_;  // the file where a replay will begin
   uint8_t shards_log2_;
   std::map<FileName, File> files_;
-  std::map<uint32_t, uint32_t> numbers_;
+  std::map<uint32_t, uint32_t> file_by_serial_;
   File newer_;  // stands for all that was written since the walk began
   uint16_t shard_ = 0;
   // By area. The first run begins at 0 and the last has no end, so each number is in one.

@@ -54,7 +54,7 @@ std::string encode(const FileHeader& header) {
   append(bytes, header.salt);
   append(bytes, header.hash_seed);
   append(bytes, header.made_ms);
-  append(bytes, header.before_bytes);
+  append(bytes, header.previous_file_bytes);
   bytes.resize(kFileSumAt);
   append(bytes, sum_of(bytes));
   return bytes;
@@ -84,7 +84,7 @@ Result<FileHeader> decode_file_header(Bytes bytes) {
   header.salt = number_at<uint64_t>(bytes, 40);
   header.hash_seed = number_at<uint64_t>(bytes, 48);
   header.made_ms = number_at<int64_t>(bytes, 56);
-  header.before_bytes = number_at<uint64_t>(bytes, 64);
+  header.previous_file_bytes = number_at<uint64_t>(bytes, 64);
   return header;
 }
 

@@ -75,7 +75,7 @@ struct FileHeader {
   uint64_t salt = 0;
   uint64_t hash_seed = 0;
   int64_t made_ms = 0;
-  uint64_t before_bytes = 0;  // 0: unknown
+  uint64_t previous_file_bytes = 0;  // 0: unknown
 };
 
 std::string encode(const FileHeader& header);

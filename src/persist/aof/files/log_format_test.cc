@@ -16,7 +16,7 @@ TEST_CASE("a file header comes back as it was written, and no damage passes") {
                           .salt = 2,
                           .hash_seed = 3,
                           .made_ms = 4,
-                          .before_bytes = 5};
+                          .previous_file_bytes = 5};
   const std::string bytes = encode(header);
   REQUIRE(bytes.size() == FileHeader::kBytes);
   Result<FileHeader> read = decode_file_header(bytes);
@@ -31,7 +31,7 @@ TEST_CASE("a file header comes back as it was written, and no damage passes") {
   CHECK(read.value().salt == 2);
   CHECK(read.value().hash_seed == 3);
   CHECK(read.value().made_ms == 4);
-  CHECK(read.value().before_bytes == 5);
+  CHECK(read.value().previous_file_bytes == 5);
   for (size_t i = 0; i < bytes.size(); i++) {
     std::string damaged = bytes;
     damaged[i] = static_cast<char>(damaged[i] ^ 1);

@@ -54,7 +54,7 @@ TEST_CASE("log marks: a bookmark counts if no change follows it") {
   log.frame(change() + checkpoint_at(30) + change());
   CHECK(offset_of(log) == -1);
   log.frame(change() + checkpoint_at(40));
-  log.before_bytes = log.size();
+  log.previous_file_bytes = log.size();
   log.begin(2);
   CHECK(offset_of(log) == 40);
   log.copy(change());
@@ -135,7 +135,7 @@ TEST_CASE("log marks: the older files that they name come first") {
   };
   check();
   log.marks = 7;  // the next header knows them
-  log.before_bytes = log.size();
+  log.previous_file_bytes = log.size();
   log.begin(8, 7);
   log.frame(change());
   check();

@@ -380,7 +380,7 @@ Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedF
 uint64_t LogReader::known_bytes(const StoredFile& file) const {
   if (next_ == files_.size()) return file.number == newest_.number ? newest_.bytes : 0;
   const FileHeader& next = files_[next_].header;
-  return next.number == file.number + 1 ? next.before_bytes : 0;
+  return next.number == file.number + 1 ? next.previous_file_bytes : 0;
 }
 
 // What follows this file does not count.

@@ -178,7 +178,7 @@ TEST_CASE_FIXTURE(ThreeFiles, "log reader: damage in a file before the last one"
     CHECK(torn.left_out == std::vector<uint32_t>{3, 2});
   }
   SUBCASE("a file that ends too early, between two frames") {
-    log.before_bytes = whole.size();
+    log.previous_file_bytes = whole.size();
     log.begin(2);
     log.frame(set("d"));
     CHECK(read(log.directory).keys == "abcde");

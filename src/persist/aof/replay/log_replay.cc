@@ -56,7 +56,7 @@ LogReplay::~LogReplay() {
   rendezvous_.cancel();
   {
     const MutexLock lock(mutex_);
-    ended_ = leaves_ = true;
+    ended_ = may_unlock_ = true;
   }
   changed_.notify_all();
   for (const std::unique_ptr<Part>& part : parts_) {
@@ -65,7 +65,7 @@ LogReplay::~LogReplay() {
 }
 
 void LogReplay::run(Part& part) {
-  enter(part.applier.shards());
+  lock_own_shards(part.applier.shards());
   advance_clocks(part.applier.shards());
   part.applier.begin();
   while (const std::shared_ptr<const File> file = next_for(part)) {
@@ -77,7 +77,7 @@ void LogReplay::run(Part& part) {
   MutexLock lock(mutex_);
   part.finished = true;
   changed_.notify_all();
-  while (!leaves_) changed_.wait(lock);
+  while (!may_unlock_) changed_.wait(lock);
   lock.unlock();
   publish_all_memory(part.applier.shards());
   unlock_shards(server_, part.applier.shards());
@@ -85,7 +85,7 @@ void LogReplay::run(Part& part) {
 
 // All threads get their shards in the same round, or all leave theirs and try again. If one of them
 // kept its shards while another one waits, a command over several shards could hold up both.
-void LogReplay::enter(std::span<Shard* const> shards) {
+void LogReplay::lock_own_shards(std::span<Shard* const> shards) {
   for (uint64_t round = 1;; round++) {
     const bool locked = try_lock_shards(server_, shards);
     if (!locked) busy_round_.store(round);

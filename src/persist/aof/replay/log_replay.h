@@ -50,7 +50,7 @@ class LogReplay {
 
   static size_t thread_count(const Server& server);
   void run(Part& part);
-  void enter(std::span<Shard* const> shards);
+  void lock_own_shards(std::span<Shard* const> shards);
   std::shared_ptr<const File> next_for(Part& part);
   void await_others(Part& part);
   void await_change(MutexLock& lock) NEEDS(mutex_);
@@ -61,17 +61,17 @@ class LogReplay {
   Rendezvous rendezvous_;
   std::vector<std::unique_ptr<Part>> parts_;
   std::atomic<bool> failed_{false};
-  std::barrier<> all_tried_;             // in each round of enter()
+  std::barrier<> all_tried_;             // in each round of lock_own_shards()
   std::atomic<uint64_t> busy_round_{0};  // the last one in which a thread found a busy shard
 
   Mutex mutex_;  // also guards the progress of each Part
   std::condition_variable_any changed_;
   // Those that all parts have applied are empty.
   std::vector<std::shared_ptr<const File>> files_ GUARDED_BY(mutex_);
-  size_t released_ GUARDED_BY(mutex_) = 0;  // how many are empty
-  bool ended_ GUARDED_BY(mutex_) = false;   // no more files come
-  bool leaves_ GUARDED_BY(mutex_) = false;  // the threads may unlock their shards
-  std::string error_ GUARDED_BY(mutex_);    // the first one
+  size_t released_ GUARDED_BY(mutex_) = 0;      // how many are empty
+  bool ended_ GUARDED_BY(mutex_) = false;       // no more files come
+  bool may_unlock_ GUARDED_BY(mutex_) = false;  // the threads may unlock their shards
+  std::string error_ GUARDED_BY(mutex_);        // the first one
 };
 
 }  // namespace cobnut::aof

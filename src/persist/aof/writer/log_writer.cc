@@ -52,7 +52,7 @@ Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeade
   auto files = Inventory::of(*directory);
   if (!files.ok()) return Error{files.error()};
   files_ = std::move(*files);
-  serial_ = stream_.end_file(first.number);
+  newest_serial_ = stream_.end_file(first.number);
   directory_ = std::move(directory);
   next_ = first;
   skipped_before_ = has_damage ? first.number : 0;
@@ -116,7 +116,7 @@ void LogWriter::run() {
     run_requests();
     if (is_off_) {
       drop_waiting();
-      leave_mark();
+      write_pending_off_mark();
       if (stops) return;
       idle(false);
       continue;
@@ -125,7 +125,7 @@ void LogWriter::run() {
     finish_compaction();
     sync_if_due(sync_wanted);
     check_free_space();
-    end_behind();
+    resume_writes();
     if (stops) {
       if (server_.aof.durable.load() == stream_.appended()) break;
       if (stop_by_ms == INT64_MAX) stop_by_ms = monotonic_clock_ms() + kGiveUpMs;
@@ -139,7 +139,7 @@ void LogWriter::run() {
     mark_silence();
     idle(worked);
   }
-  if (file_ != nullptr && write_mark(FrameHeader::kCleanEnd) && file_->sync() == 0)
+  if (file_ != nullptr && write_empty_frame(FrameHeader::kCleanEnd) && file_->sync() == 0)
     name_newest(file_->header().number, file_->size());
 }
 
@@ -189,9 +189,9 @@ void LogWriter::drop_waiting() {
 
 bool LogWriter::write_chunk(const Chunk& chunk) {
   if (!sealed_) {
-    if (chunk.serial > serial_ && chunk.size > 0) {
-      const uint32_t before = std::exchange(serial_, chunk.serial);
-      if (!next_file(0)) return serial_ = before, false;
+    if (chunk.serial > newest_serial_ && chunk.size > 0) {
+      const uint32_t before = std::exchange(newest_serial_, chunk.serial);
+      if (!next_file(0)) return newest_serial_ = before, false;
     }
     seal(chunk);
     sealed_ = true;
@@ -243,7 +243,7 @@ int LogWriter::make_file(uint8_t flags) {
   header.made_ms = wall_clock_ms();
   // After a failed sync nobody knows what the file before has.
   if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
-  header.before_bytes =
+  header.previous_file_bytes =
       flags & FileHeader::kAfterFailedSync ? 0 : files_.bytes_of({.number = header.number - 1});
   std::unique_ptr<StreamFile> made;
   if (const int error = StreamFile::create(directory_->descriptor(), header, &made); error != 0)
@@ -254,7 +254,7 @@ int LogWriter::make_file(uint8_t flags) {
     return error;
   }
   file_ = std::move(made);
-  files_.add({.number = header.number}, {file_->size(), serial_});
+  files_.add({.number = header.number}, {file_->size(), newest_serial_});
   files_.log_id = header.log_id;
   marked_ = 0;
   next_.number++;
@@ -272,7 +272,7 @@ int LogWriter::name_newest(uint32_t number, uint64_t bytes) {
 
 // An empty frame. Its header tells how much of the file was synced before. REQUIRES: no chunk is
 // written in part.
-bool LogWriter::write_mark(uint32_t flags) {
+bool LogWriter::write_empty_frame(uint32_t flags) {
   ASSERT(!sealed_);  // W1
   if (file_->write_frame({}, flags) != 0) return false;
   marked_ = file_->size();
@@ -283,14 +283,15 @@ bool LogWriter::write_mark(uint32_t flags) {
 void LogWriter::mark_silence() {
   if (file_ == nullptr || !pending_.empty() || disk_full_) return;
   const bool silent = monotonic_clock_ms() - worked_ms_ >= kSyncEveryMs;
-  if (silent && written_ == server_.aof.durable.load() && file_->synced() > marked_) write_mark(0);
+  if (silent && written_ == server_.aof.durable.load() && file_->synced() > marked_)
+    write_empty_frame(0);
 }
 
 // ---- syncing
 
 void LogWriter::sync_if_due(bool wanted) {
   if (file_ == nullptr || written_ == server_.aof.durable.load()) return;
-  const FsyncPolicy rule = rule_.load();
+  const FsyncPolicy rule = fsync_policy_.load();
   const bool second_is_over = monotonic_clock_ms() - synced_ms_ >= kSyncEveryMs;
   if (wanted || rule == FsyncPolicy::kAlways ||
       (rule == FsyncPolicy::kEverySecond && second_is_over))
@@ -337,7 +338,7 @@ void LogWriter::publish_files() {
 }
 
 // Commands that write go on, if only to be refused.
-void LogWriter::end_behind() {
+void LogWriter::resume_writes() {
   const bool refuses = server_.write_guards.has(WriteGuard::kLog);
   if (!server_.pauses.has(reader_.pause_reason())) return;
   if (!reader_.has_caught_up() && !refuses) return;
@@ -351,10 +352,10 @@ void LogWriter::idle(bool worked) {
   if (disk_full_ || server_.aof.failed.load()) return sleep(kRetryMs);
   if (stops_.load()) return;
   const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
-  if (rule_.load() != FsyncPolicy::kAlways && (worked || !quiet)) return sleep(kNapMs);
+  if (fsync_policy_.load() != FsyncPolicy::kAlways && (worked || !quiet)) return sleep(kNapMs);
   if (!prepare_sleep()) return;
   const bool will_sync =
-      rule_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();
+      fsync_policy_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();
   const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
   sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, kSleepMs) : kSleepMs);
   awake();

@@ -81,7 +81,7 @@ class LogWriter final : public Mailbox {
   }
   void sync_soon();   // whatever the rule says
   void retry_soon();  // after a failure (W5)
-  void set_rule(FsyncPolicy rule) { rule_.store(rule); }
+  void set_fsync_policy(FsyncPolicy rule) { fsync_policy_.store(rule); }
   void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
   std::string refusal(uint64_t flags) const;          // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
@@ -133,12 +133,12 @@ class LogWriter final : public Mailbox {
   int make_file(uint8_t flags);
   int name_newest(uint32_t number, uint64_t bytes);
   bool next_file(uint8_t flags);
-  bool write_mark(uint32_t flags);
+  bool write_empty_frame(uint32_t flags);
   void mark_silence();
   void sync_if_due(bool wanted);
   bool sync();
   void publish_durable();
-  void end_behind();
+  void resume_writes();
   void publish_sizes();
   void publish_files();
   void idle(bool worked);
@@ -156,7 +156,7 @@ class LogWriter final : public Mailbox {
   void run_requests();
   int begin_log(Beginning& beginning);
   void end_log(const std::string& dump);
-  int leave_mark();
+  int write_pending_off_mark();
   Status settle();
   Status link_all(const std::string& name);
 
@@ -183,14 +183,14 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> sync_wanted_{false};
   std::atomic<bool> retry_wanted_{false};
   std::atomic<bool> is_whole_{true};
-  std::atomic<FsyncPolicy> rule_{FsyncPolicy::kEverySecond};
+  std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
   std::atomic<uint64_t> free_least_{0};
   std::atomic<Space> space_{Space::kEnough};
   mutable Mutex mutex_;
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
   Inventory published_ GUARDED_BY(mutex_);
   uint64_t incarnation_ GUARDED_BY(mutex_) = 0;
-  std::string reason_ GUARDED_BY(mutex_);
+  std::string failure_reason_ GUARDED_BY(mutex_);
   std::optional<EndingCompaction> ending_ GUARDED_BY(mutex_);
   std::vector<std::function<void()>> requests_ GUARDED_BY(mutex_);  // at most one for each client
   WakeEvent wake_event_;  // A Worker would not sleep between the retries during a stop.
@@ -200,7 +200,7 @@ class LogWriter final : public Mailbox {
   std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
   FileHeader next_;                   // what the next file says, except salt and time
   Inventory files_;
-  uint32_t serial_ = 0;
+  uint32_t newest_serial_ = 0;
   std::deque<Chunk> pending_;
   bool sealed_ = false;          // the first pending chunk has the headers of its frames
   bool has_changes_ = false;     // that chunk has more than copies and expiry
@@ -210,7 +210,7 @@ class LogWriter final : public Mailbox {
   uint64_t written_ = 0;         // position
   uint64_t marked_ = 0;          // the file's size after its last empty frame
   bool is_off_ = false;          // since turn_off()
-  OffMark mark_;
+  OffMark pending_off_mark_;
   bool disk_full_ = false;
   int64_t synced_ms_ = 0;
   int64_t worked_ms_ = 0;

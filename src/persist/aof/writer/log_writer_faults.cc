@@ -60,7 +60,7 @@ void LogWriter::check_free_space() {
 std::string LogWriter::refusal(uint64_t flags) const {
   if (server_.aof.failed.load()) {
     const MutexLock guard(mutex_);
-    return "MISCONF Errors writing to the data log: " + reason_ +
+    return "MISCONF Errors writing to the data log: " + failure_reason_ +
            ". Commands that write are refused until all keys are on disk again.";
   }
   const Space space = space_.load();
@@ -80,7 +80,7 @@ void LogWriter::disk_failed(const char* what, int error) {
                what, strerror(error), directory_->path().c_str());
   {
     const MutexLock guard(mutex_);
-    reason_ = strerror(error);
+    failure_reason_ = strerror(error);
   }
   server_.aof.failed.store(true);
   server_.aof.write_ok.store(false);

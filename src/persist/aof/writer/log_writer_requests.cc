@@ -79,7 +79,7 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (beginning.over.load()) return ETIMEDOUT;
   if (is_off_) {
     drop_waiting();
-    leave_mark();
+    write_pending_off_mark();
   } else {
     write_waiting();  // the rest of the log before
   }
@@ -105,7 +105,7 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (error == 0) {
     is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
     is_off_ = false;
-    mark_ = {};
+    pending_off_mark_ = {};
     last_needed_ = file_->header().number;
     retry_after_ms_ = kRetryLeastMs;
     server_.aof.write_ok.store(!disk_full_);  // the file was made, whatever happened before
@@ -143,8 +143,8 @@ void LogWriter::end_log(const std::string& dump) {
   server_.write_guards.set(WriteGuard::kLog, false);
   // A log that never held everything does not count. So a mark that is there speaks of the log
   // before it, and stays.
-  if (is_whole()) mark_ = {.last = next_.number - 1, .dump = dump};
-  if (const int error = leave_mark(); error != 0) {
+  if (is_whole()) pending_off_mark_ = {.last = next_.number - 1, .dump = dump};
+  if (const int error = write_pending_off_mark(); error != 0) {
     log::warning("log",
                  "cannot write into %s: %s; until that succeeds, a start with appendonly yes reads "
                  "this log, even if dump.rdb is newer",
@@ -153,11 +153,11 @@ void LogWriter::end_log(const std::string& dump) {
 }
 
 // Is tried again each second, and before another log begins.
-int LogWriter::leave_mark() {
-  if (mark_.last == 0) return 0;
-  const int error = write_off_mark(*directory_, mark_);
+int LogWriter::write_pending_off_mark() {
+  if (pending_off_mark_.last == 0) return 0;
+  const int error = write_off_mark(*directory_, pending_off_mark_);
   if (error != 0 && error != ENOENT) return error;  // ENOENT: somebody has deleted the directory
-  mark_ = {};
+  pending_off_mark_ = {};
   return 0;
 }
 

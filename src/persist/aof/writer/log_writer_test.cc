@@ -64,7 +64,7 @@ TEST_CASE("log writer: frames are on disk in order, over many files") {
   for (const FsyncPolicy rule :
        {FsyncPolicy::kAlways, FsyncPolicy::kEverySecond, FsyncPolicy::kNever}) {
     Setup log;
-    log.writer.set_rule(rule);
+    log.writer.set_fsync_policy(rule);
     REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
     for (int i = 0; i < 60; i++) log.append(i % 7 == 0 ? 2'000'000 : 8 * i, 'a' + i % 26);
     log.wait_until_durable();
