@@ -1,5 +1,5 @@
-// No sequence of messages, orders and broken links ends a node, or makes it write what cannot be
-// read.
+// No sequence of messages, admin requests and broken links ends a node, or makes it write what
+// cannot be read.
 #include <vector>
 
 #include "cluster/testing/test_fuzzing.h"

@@ -110,7 +110,7 @@ TEST_CASE("change feed: commands that write pause for the reader that is behind"
 const ReplicationCheckpoint kCheckpoint{
     .id = std::string(ReplicationCheckpoint::kIdDigits, 'a'), .offset = 5, .db = 1};
 
-TEST_CASE("change feed: a bookmark is appended only if nothing has changed since") {
+TEST_CASE("change feed: a checkpoint is appended only if nothing has changed since") {
   Setup s;
   CHECK_FALSE(s.feed.checkpoint(kCheckpoint, 0));  // nobody reads
   s.feed.add_reader(s.log);
@@ -125,7 +125,7 @@ TEST_CASE("change feed: a bookmark is appended only if nothing has changed since
   CHECK(records_for(s.log) == 1);
 }
 
-TEST_CASE("change feed: a replica's bookmark stands in the frame of its changes") {
+TEST_CASE("change feed: a replica's checkpoint stands in the frame of its changes") {
   Setup s;
   Server& server = s.harness.server;
   s.feed.add_reader(s.log);

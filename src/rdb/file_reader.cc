@@ -177,7 +177,7 @@ class FileParser {
     return Ok{};
   }
 
-  // A move of slots to the server that wrote the file: its name, and its ranges.
+  // A slot migration to the server that wrote the file: its name, and its ranges.
   Status slot_import() {
     in_.text(&name_);
     for (uint64_t ranges = in_.length(); ranges > 0 && !in_.failed(); ranges--) {

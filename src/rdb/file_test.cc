@@ -184,7 +184,7 @@ TEST_CASE("file: damage, and what could not be kept, is told") {
         std::string::npos);
 }
 
-TEST_CASE("file: a move of slots that Valkey 9 has noted is passed over") {
+TEST_CASE("file: a migration of slots that Valkey 9 has noted is passed over") {
   const std::string move = "\xf3\x04name\x02\x01\x02\x07\x09", end = "\xff" + std::string(8, 0);
   CHECK(read_keys("VALKEY080" + move + end) == read_keys("VALKEY080" + end));
   CHECK(!read_keys("VALKEY080" + end).starts_with("error"));

@@ -1,6 +1,6 @@
 // Hashes: a listpack as it stands, others field by field. Fields with deadlines are written as
-// Redis 7.4 does, in a type that 7.0 refuses, or as the reader wants them. Those that are due are
-// left out.
+// Redis 7.4 does, in a type that 7.0 refuses, or as the reader wants them. Those that have expired
+// are left out.
 #include <algorithm>
 
 #include "rdb/codec.h"

@@ -14,14 +14,14 @@ Origin read_with(Bytes other_name, Bytes other_value) {
   return origin;
 }
 
-TEST_CASE("origin: its facts are read back, and later ones change nothing") {
+TEST_CASE("origin: its fields are read back, and later ones change nothing") {
   Origin origin = read_with("", "");
   origin.read("repl-offset", "1");
   CHECK(origin.is_whole());
   CHECK(origin.aux_fields() == kWritten.aux_fields());
 }
 
-TEST_CASE("origin: a fact that can't be right leaves it unknown") {
+TEST_CASE("origin: a field that can't be right leaves it unknown") {
   CHECK(!read_with("repl-id", "abc").is_whole());
   CHECK(!read_with("repl-id", std::string(40, 'x')).is_whole());
   CHECK(!read_with("repl-offset", "9223372036854775807").is_whole());

@@ -45,7 +45,7 @@ bool check_load(Shard& shard, Bytes body) {
   Loaded loaded(shard.keyspace);
   if (!load(body, options, loaded)) return false;
   const std::string payload = store(shard, "first", loaded);
-  if (!payload.empty()) {  // else all of its members are due
+  if (!payload.empty()) {  // else all of its members have expired
     const std::optional<Bytes> again_body = checked_payload(payload);
     ASSERT(again_body);
     Loaded again(shard.keyspace);

@@ -24,7 +24,7 @@ SetLimits limits_of(const Options& options) {
 bool set_has_deadlines(const SetView& set) {
   const MemberTable* table = set.content().table;
   if (table == nullptr || table->elements_with_deadline() == 0) return false;
-  bool has = false;  // or all of those are due
+  bool has = false;  // or all of those have expired
   set.visit_while([&](const SetMember& member) {
     has = member.deadline_ms != kNoDeadline;
     return !has;

@@ -294,7 +294,7 @@ bool load_group(Reader& in, ValueType type, StreamValue& stream) {
   return !in.failed() && group->pending().size() == pending.size();
 }
 
-// Takes the name of the fact, if it follows the value. Its text comes next.
+// Takes the name of the auxiliary field, if it follows the value. Its text comes next.
 bool take_aux_field(Reader& in, Bytes name) {
   Reader ahead = in;
   std::string scratch;

@@ -25,7 +25,7 @@ const SortedSet* large_of(const Entry& entry) {
   return static_cast<const SortedSet*>(entry.collection());
 }
 
-// visit(member, score, deadline_ms), from the highest on, for those that are not due.
+// visit(member, score, deadline_ms), from the highest on, for those that have not expired.
 template <typename Visit>
 void visit_members(const Entry& entry, int64_t now_ms, const Visit& visit) {
   if (const SortedSet* large = large_of(entry)) {

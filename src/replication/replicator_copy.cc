@@ -14,7 +14,7 @@ uint64_t Replicator::write_group_record(Bytes name, Bytes value) {
   return feed_.write_group_record(name, value);
 }
 
-// Each turn looks, so the message only has to wake the thread.
+// Each turn calls update_copy(), so the message only has to wake the thread.
 void Replicator::update_soon() {
   if (!updates_soon_.exchange(true)) post_call([this] { updates_soon_.exchange(false); });
 }
@@ -72,7 +72,7 @@ void Replicator::update_copy() {
     std::exchange(with_final_offset_, nullptr)(sender_.offset());
 }
 
-// Ends the look of a master.
+// Ends the update of a master.
 void Replicator::report_copies(uint64_t gate) {
   pass_reports();
   backup_hooks_->end_update(gate, sender_.counts() ? std::optional(sender_.offset()) : std::nullopt,
@@ -84,7 +84,7 @@ void Replicator::pass_reports() {
   backup_hooks_->take_reports(copies_);
 }
 
-// This needs no look: a copy can only acknowledge an offset that an earlier look has reported.
+// This needs no update: a copy can only acknowledge an offset that an earlier update has reported.
 void Replicator::read_acks() {
   const auto read = [this] {
     if (server_.replication.is_replica.load() || !sender_.acks().try_read()) return false;

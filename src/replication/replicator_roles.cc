@@ -70,7 +70,7 @@ void Replicator::show_link_down() {
 }
 
 // For the next link: since when this replica has been without a master; 0: it never had one. The
-// old link may be from before a promotion that this thread has skipped, so the facts decide.
+// old link may be from before a promotion that this thread has skipped, so stats_ decides.
 int64_t Replicator::link_broke_ms(int64_t now_ms) const {
   const MutexLock lock(mutex_);
   return link_ == nullptr || stats_.down_s < 0 ? 0 : link_->broke_ms(now_ms);

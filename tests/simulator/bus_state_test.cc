@@ -317,7 +317,7 @@ TEST_CASE("bus: a node that was reset stays out") {
   CHECK(cluster.administer(2, BumpEpoch{}) == "STILL 1");
 }
 
-TEST_CASE("bus: a refused order has the words of Redis, and changes nothing") {
+TEST_CASE("bus: a refused request has the words of Redis, and changes nothing") {
   SimulatedCluster cluster(3, 2);
   const std::string &own = cluster[0].id, &other = cluster[1].id, &replica = cluster[2].id;
   const std::pair<AdminRequest, std::string> refusals[] = {

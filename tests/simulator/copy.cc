@@ -80,7 +80,7 @@ void SimulatedCopy::look() {
 
 // ---- the disk
 
-// The first cycle of a new log takes longer than a sync.
+// The first compaction of a new log takes longer than a sync.
 void SimulatedCopy::sync_soon() {
   constexpr int64_t kCycleMs = 300;
   if (durability_ == Durability::kNoLog || run_.loads || std::exchange(run_.syncs, true)) return;

@@ -42,7 +42,7 @@ class SimulatedCopy {
   bool is_snapshot() const { return is_snapshot_; }
   void unmark_snapshot();
 
-  // -- a master, for clients and moves
+  // -- a master, for clients and migrations
   uint64_t role_epoch() const { return role_epoch_; }
   void set_key(size_t key, Value value);
   void drop_keys(const SlotSet& slots);

@@ -1,5 +1,5 @@
 // The data of a simulated machine as a log of changes, and the judge of what clients were told. A
-// place in the stream is a number of changes.
+// position in the stream is a number of changes.
 #pragma once
 
 #include <array>
@@ -72,16 +72,16 @@ class Ledger {
   uint64_t answers() const { return answers_; }
   uint64_t losses() const { return losses_; }
 
-  // A master with this log has answered the write at `place`. That may be late: its successor may
+  // A master with this log has answered the write at `position`. That may be late: its successor may
   // have answered more by now.
-  void take_answer(const Changes& log, StreamPosition place) {
+  void take_answer(const Changes& log, StreamPosition position) {
     answers_++;
-    const size_t common = std::min<size_t>(place, line_.size());
+    const size_t common = std::min<size_t>(position, line_.size());
     if (common > 0 && line_[common - 1] != log[common - 1].number) {
       losses_++;
       line_.clear();
     }
-    while (line_.size() < place) line_.push_back(log[line_.size()].number);
+    while (line_.size() < position) line_.push_back(log[line_.size()].number);
   }
   bool is_in(const Changes& log) const {
     return line_.empty() ||

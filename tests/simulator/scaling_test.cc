@@ -249,7 +249,7 @@ TEST_CASE("joining: after CLUSTER MEET the operator picks the role") {
   CHECK(cluster.with_role(true) == Counts{0});
 }
 
-TEST_CASE("balance: no move begins while a node is failing, nor soon after one has failed") {
+TEST_CASE("balance: no migration begins while a node is failing, nor soon after one has failed") {
   SeededCluster cluster(4, 0);
   cluster.begin(3);
   REQUIRE(cluster.comes_to_rest({1, 1, 1}));

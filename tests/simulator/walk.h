@@ -142,7 +142,7 @@ class Walk {
   }
   bool one_in(size_t times) { return below(times) == 0; }
   bool is(Flaw flaw) const { return flaw_ == flaw; }
-  // The place of the newest roster up to `end`; 0: there is none.
+  // The position of the newest roster up to `end`; 0: there is none.
   StreamPosition roster_position(const Log& log, StreamPosition end) const {
     while (end > 0 && entries_[log[end - 1]] == nullptr) end--;
     return end;

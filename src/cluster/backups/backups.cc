@@ -111,10 +111,10 @@ void Backups::follow_role(BusContext& bus) {
 }
 
 void Backups::take_own_messages(BusContext& bus) {
-  auto& notes = bus.copy.own_messages;
-  while (!notes.empty() && notes.front().first <= bus.replication.copy.gate) {
-    const BackupMessage message = notes.front().second;
-    notes.pop_front();
+  auto& messages = bus.copy.own_messages;
+  while (!messages.empty() && messages.front().first <= bus.replication.copy.gate) {
+    const BackupMessage message = messages.front().second;
+    messages.pop_front();
     take(bus, bus.myself().id, message);
   }
 }

@@ -15,8 +15,8 @@ bool has_backup_option(const BusContext& bus) {
   return bus.copy.is_ruled || bus.settings.backup_count > 0;
 }
 
-// A master may have lost the end of its log, and then have removed keys that were due. So its
-// offset says nothing. If it is whole, it has all that any copy has of its own stream.
+// A master may have lost the end of its log, and then have removed expired keys. So its offset says
+// nothing. If it is whole, it has all that any copy has of its own stream.
 DataVersion own_data_version(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (copy.roster == nullptr) return {};

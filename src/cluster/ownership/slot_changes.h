@@ -8,7 +8,7 @@ namespace cobnut::cluster {
 
 // An operator has given these slots to this master.
 void record_gain(BusContext& bus, const SlotSet& slots);
-// This group has lost these slots, by an operator's order or to a claim.
+// This group has lost these slots, by an operator's request or to a claim.
 void record_loss(BusContext& bus, const SlotSet& slots);
 // An operator has taken all slots away, and the group begins without a past.
 void forget_slots(BusContext& bus);

@@ -155,7 +155,7 @@ void BusSockets::on_message(BusLink& link, Bytes raw) {
   silent_.erase(link.id());
   if (postponed_.empty() && take(link, raw)) return;
   postponed_.emplace_back(link.id(), raw);
-  rest(link);
+  pause_reading(link);
 }
 
 // False: the state takes no message now.
@@ -168,11 +168,12 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
   if (error != ReadError::kNone) return true;
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
-  if (publishes && channels_.is_full()) rest(link);  // it waits like a client that publishes (C3)
+  if (publishes && channels_.is_full())
+    pause_reading(link);  // it waits like a client that publishes (C3)
   return state_.receive({link.id(), &message});
 }
 
-void BusSockets::rest(BusLink& link) {
+void BusSockets::pause_reading(BusLink& link) {
   link.pause_reading(true);
   are_links_paused_ = true;
 }

@@ -64,7 +64,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void add(LinkId id, const ConnectedSocket& socket, bool is_outgoing);
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
-  void rest(BusLink& link);
+  void pause_reading(BusLink& link);
   void check_queue(BusLink& link);
   bool may_warn();
 

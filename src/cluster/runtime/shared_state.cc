@@ -62,7 +62,7 @@ void SharedState::tick(input::Tick tick) {
   const MutexLock lock(mutex_);
   if (in_transaction_) return;
   const bool gets_master = actions_.role ? !actions_.role->is_master : changes_role_ && !is_master_;
-  if (gets_master) {  // the facts are still those of the old stream
+  if (gets_master) {  // the tick still describes the old stream
     tick.offset = 0;
     tick.link_down_ms = kForever;
   }

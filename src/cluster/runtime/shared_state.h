@@ -1,6 +1,6 @@
 // BusState behind a mutex, with the actions that nobody has performed yet. The bus thread steps it
-// for messages and ticks. Loops step it for orders, PUBLISH and CONFIG SET, so that the next
-// command of a client sees the result.
+// for messages and ticks. Loops step it for admin requests, PUBLISH and CONFIG SET, so that the
+// next command of a client sees the result.
 //
 // This class keeps the order of the stages of Actions. While the shards of a master have not
 // followed a change, nothing is saved or sent, and the view stays the old one (I22).
@@ -44,7 +44,7 @@ class SharedState {
  public:
   SharedState(const BusSettings& settings, const ClusterView* saved);
 
-  // Inputs count only between these two. stop() answers all orders that wait.
+  // Inputs count only between these two. stop() answers all requests that wait.
   void start(input::Start start);
   void stop();
 
@@ -62,7 +62,7 @@ class SharedState {
   // -- for the thread that holds all shards, which applies the change between the two calls
   LocalChange begin_change();
   void end_change();
-  // Neither a message nor a tick comes between the orders of one transaction. Else the old owner
+  // Neither a message nor a tick comes between the requests of one transaction. Else the old owner
   // could claim a slot back between DELSLOTS and ADDSLOTS. False: it has begun already.
   bool begin_transaction();
   void end_transaction();

@@ -5,7 +5,7 @@
 namespace cobnut::cluster {
 namespace {
 
-TEST_CASE("the record of a move is a line, and only such a line is read") {
+TEST_CASE("the record of a migration is a line, and only such a line is read") {
   const std::string name(40, 'a'), peer(40, 'b'), group(40, 'c'), ids = peer + " " + group;
   const SlotRange ranges[] = {{16383, 16383}, {0, 9}, {10, 99}};
   const MigrationRecord record{name, MigrationRecord::Kind::kGiven, peer, group, slots_in(ranges)};

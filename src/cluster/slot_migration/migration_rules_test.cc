@@ -134,7 +134,7 @@ WalkEnds walk_migrations(Weaker weaker) {
   return ends;
 }
 
-TEST_CASE("moves: no answered write is lost, and one side serves the slots in the end") {
+TEST_CASE("slot migration: no answered write is lost, and one side serves the slots in the end") {
   const WalkEnds ends = walk_migrations(Weaker::kNo);
   CHECK(ends.lost == 0);
   CHECK(ends.stuck == 0);
@@ -142,7 +142,7 @@ TEST_CASE("moves: no answered write is lost, and one side serves the slots in th
   CHECK(ends.stayed > 100);
 }
 
-TEST_CASE("moves: each weaker rule loses a write") {
+TEST_CASE("slot migration: each weaker rule loses a write") {
   CHECK(walk_migrations(Weaker::kGrantEarly).lost > 0);
   CHECK(walk_migrations(Weaker::kRefuseEarly).lost > 0);
   CHECK(walk_migrations(Weaker::kTakeBack).lost > 0);

@@ -15,7 +15,7 @@ namespace {
 using End = MigrationStats::End;
 using SlotStep = admin_request::MigrateSlots::Step;
 
-constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk rests
+constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk waits
 constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
 constexpr size_t kReplyShown = 200;  // bytes
 

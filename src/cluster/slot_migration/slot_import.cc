@@ -12,7 +12,7 @@ namespace {
 
 using ImportStep = admin_request::MigrateSlots::Step;
 
-// How long a slice holds its shards. It has longer for many, since entering them takes time too.
+// How long a slice holds its shards. It has longer for many, since locking them takes time too.
 constexpr int64_t kStoreUs = 300, kStoreUsPerShard = 1;
 // A slice stores this much however long it takes. On a busy machine, its time alone may suffice for
 // fewer changes than arrive until the next slice. Then the source's writers would wait.

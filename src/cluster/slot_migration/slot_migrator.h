@@ -1,5 +1,5 @@
-// The thread that moves whole slots from and to this node. It has a loop for the connections of the
-// moves. Unlike the bus thread, it waits for shards.
+// The thread that migrates whole slots from and to this node. It has a loop for the connections of
+// the migrations. Unlike the bus thread, it waits for shards.
 #pragma once
 
 #include <vector>

@@ -21,7 +21,7 @@ constexpr size_t kEchoedBytesMax = 128;
 Outcome done() { return std::string("OK"); }
 std::string echoed(Bytes text) { return printable(text, kEchoedBytesMax); }
 Error unknown_node(Bytes id) { return {"Unknown node " + echoed(id)}; }
-// Its successor would know nothing of the order.
+// Its successor would know nothing of the request.
 Error awaits_election() { return {"This master may lack keys, and waits for an election"}; }
 Error still_moving(uint16_t slot) {
   return {"The atomic migration of hash slot " + to_text(slot) + " has not ended yet"};

@@ -23,7 +23,7 @@ class Election {
   // Each tick, and after each change. `is_forced`: CLUSTER FAILOVER wants the votes now.
   void advance(BusContext& bus, bool is_forced);
   void take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced);
-  // An operator's order does not wait for the pause after earlier attempts.
+  // An operator's request does not wait for the pause after earlier attempts.
   void restart(BusContext& bus);
 
   // -- in place of advance(), for a group with backups, whose campaign says when to ask

@@ -13,8 +13,8 @@ namespace cobnut::cluster {
 
 class Scaling {
  public:
-  // For each input, after the other rules have had it. Returns an order that this node gives
-  // itself.
+  // For each input, after the other rules have had it. Returns an admin request that this node
+  // sends to itself.
   std::optional<AdminRequest> take(BusContext& bus, const Input& input);
   NodeReadiness readiness(const BusContext& bus) const;
 

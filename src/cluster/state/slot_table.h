@@ -20,7 +20,7 @@ class SlotTable {
   Node* owner(uint16_t slot) const { return owners_[slot]; }
   void assign(uint16_t slot, Node* node);  // nullptr: to nobody
   std::vector<uint16_t> slots_of(const Node& node) const;
-  // Gives away all slots of a node, and its part in moves. nullptr: to nobody.
+  // Gives away all slots of a node, and its part in open slots. nullptr: to nobody.
   void hand_over(const Node& from, Node* to);
 
   // An owner that has stopped claiming a slot keeps it here until any other node claims it. So the

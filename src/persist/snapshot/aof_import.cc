@@ -304,7 +304,7 @@ class Importer {
   std::string first_failure_;
 };
 
-// All shards at a time at which nothing is due: a later command may prolong the life of a key.
+// Holds all shards and ignores expiry, since a later command may prolong the life of a key.
 class ShardsAtImport {
  public:
   explicit ShardsAtImport(Server& server) : server_(server), reads_(server.options) {

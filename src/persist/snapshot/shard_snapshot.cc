@@ -55,7 +55,7 @@ KeyReader ShardSnapshot::reader(int db) const {
   return now_ms_ == kBeforeAllExpiry ? pinned.with_expired() : pinned;
 }
 
-// The number that the database had at the moment, if databases_ has it.
+// The number that the database had when the snapshot began, if databases_ has it.
 std::optional<int> ShardSnapshot::number_then(int db) const {
   const std::optional<int> then = keyspace_->pinned_as(db);
   if (!then || static_cast<size_t>(*then) >= databases_.size()) return std::nullopt;

@@ -290,7 +290,7 @@ size_t cuts_of_random_snapshot(uint32_t seed) {
   return fixture.cuts;
 }
 
-TEST_CASE("moment: the slices of large values give what there was when it began") {
+TEST_CASE("shard snapshot: the slices of large values give what there was when it began") {
   constexpr uint32_t kSeeds = 24;
   if (const char* const one = std::getenv("COBNUT_SEED")) {
     cuts_of_random_snapshot(static_cast<uint32_t>(std::strtoul(one, nullptr, 10)));

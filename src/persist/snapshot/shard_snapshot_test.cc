@@ -56,7 +56,7 @@ void read_into(Content& content, int db, const rdb::KeyRecords& records, Keyspac
 }
 
 // Each key once, as it was, whatever happens to it while the walk goes on.
-TEST_CASE("moment: the walk gives what there was when it began") {
+TEST_CASE("shard snapshot: the walk gives what there was when it began") {
   for (uint32_t seed = 0; seed < 12; seed++) {
     CAPTURE(seed);
     std::mt19937 random(seed);
@@ -109,7 +109,7 @@ TEST_CASE("moment: the walk gives what there was when it began") {
   }
 }
 
-TEST_CASE("moment: old values are counted until they are given in pieces, or dropped") {
+TEST_CASE("shard snapshot: old values are counted until they are given in pieces, or dropped") {
   constexpr size_t kValueBytes = 100 << 10;
   KeyspaceInTest t;
   const auto name = [](int i) { return "key:" + std::to_string(i); };
@@ -133,7 +133,7 @@ TEST_CASE("moment: old values are counted until they are given in pieces, or dro
   CHECK(buffers.values + buffers.names == 0);
 }
 
-TEST_CASE("moment: a key that is evicted frees its memory, and is not put aside") {
+TEST_CASE("shard snapshot: a key that is evicted frees its memory, and is not put aside") {
   KeyspaceInTest t;
   t.set(0, "key", "value");
   t.keyspace.evictor().set({.order = EvictionOrder::kLru});
@@ -145,7 +145,7 @@ TEST_CASE("moment: a key that is evicted frees its memory, and is not put aside"
   snapshot.end();
 }
 
-TEST_CASE("moment: what was flushed is freed when it ends") {
+TEST_CASE("shard snapshot: what was flushed is freed when it ends") {
   KeyspaceInTest t;
   const size_t before = t.keyspace.committed_bytes();
   for (int i = 0; i < 100; i++) t.set(0, "key:" + std::to_string(i), std::string(100 << 10, 'x'));

@@ -34,8 +34,8 @@ void SnapshotWriter::begin(const rdb::FileForm& form) {
   form_ = form;
   side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
   set_delay(server_.options.current().rdb_key_save_delay);
-  // Nothing is due on a replica or during an import: a command that prolongs a deadline may be on
-  // its way.
+  // Expiry is ignored on a replica or during an import: a command that prolongs a deadline may be
+  // on its way.
   const bool keeps_expired =
       server_.replication.is_replica.load() || server_.options.current().import_mode;
   const int64_t now_ms =

@@ -55,7 +55,7 @@ Status BlockFile::load(uint32_t file_block, char* to) const {
   return move_block(pread, file_, to, offset_of(file_block)) ? Status(Ok{}) : failed("read");
 }
 
-// Where the file system can't free a part of a file, the place is used again.
+// Where the file system can't free a part of a file, the block is used again.
 void BlockFile::drop(uint32_t file_block) {
   free_.push_back(file_block);
   if (free_.size() < file_blocks_) {

@@ -22,7 +22,8 @@ struct CountedSender {
   InlineSender way{[this] { return turns++, succeeds; }, [this] { wakes++; }};
 };
 
-TEST_CASE("short way: a lent turn is borrowed again and again, until the thread takes it back") {
+TEST_CASE(
+    "inline sender: a lent turn is borrowed again and again, until the thread takes it back") {
   CountedSender port;
   REQUIRE(port.way.sleep(true));
   port.change();
@@ -39,7 +40,8 @@ TEST_CASE("short way: a lent turn is borrowed again and again, until the thread 
   CHECK(port.delivered == 3);
 }
 
-TEST_CASE("short way: the thread is woken if it does not lend, or if the borrower leaves work") {
+TEST_CASE(
+    "inline sender: the thread is woken if it does not lend, or if the borrower leaves work") {
   CountedSender port;
   REQUIRE(port.way.sleep(false));
   port.change();
@@ -56,7 +58,7 @@ TEST_CASE("short way: the thread is woken if it does not lend, or if the borrowe
   CHECK(port.delivered == 3);
 }
 
-TEST_CASE("short way: a borrower begins when it has left its shards") {
+TEST_CASE("inline sender: a borrower begins when it has unlocked its shards") {
   CountedSender port;
   ShardLock shard(0);
   REQUIRE(port.way.sleep(true));
@@ -68,7 +70,7 @@ TEST_CASE("short way: a borrower begins when it has left its shards") {
 }
 
 // The thread has no timer, so a lost wake-up hangs the test.
-TEST_CASE("short way: no change is missed, and no two turns overlap") {
+TEST_CASE("inline sender: no change is missed, and no two turns overlap") {
   constexpr int kWriters = 3, kChanges = 500;
   std::atomic<int> made{0}, sent{0};
   int turns = 0;  // no atomic, so that ThreadSanitizer sees two turns at once

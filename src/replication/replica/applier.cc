@@ -73,7 +73,7 @@ void Applier::apply(StreamPart part, uint64_t role_epoch) {
   is_short() ? home_.enqueue(&inline_run_) : server_.loops[0]->post(this);
 }
 
-// ---- the short way, on the replication thread
+// ---- inline, on the replication thread
 
 // Scripts and commands over many keys stay on the loops. They may take long, and this thread must
 // answer its peers meanwhile.

@@ -37,7 +37,7 @@ TEST_CASE("one of unknown size ends with its mark, however it is cut") {
   }
 }
 
-TEST_CASE("where the folder can't be written, the keys are kept in memory up to a limit") {
+TEST_CASE("where the directory can't be written, the keys are kept in memory up to a limit") {
   IncomingSnapshot snapshot;
   REQUIRE(snapshot.begin("$1", "/proc/no/such/folder", 1).ok());
   CHECK(*snapshot.add("x") == 1);

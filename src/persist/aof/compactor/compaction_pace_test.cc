@@ -5,7 +5,7 @@
 namespace cobnut::aof {
 namespace {
 
-TEST_CASE("cycle pace: the log stays within its bound while others write without pause") {
+TEST_CASE("compaction pace: the log stays within its bound while others write without pause") {
   constexpr uint64_t kAlive = 10'000;
   for (const uint64_t before : {0, 5'000, 20'000, 60'000}) {
     CAPTURE(before);
@@ -23,7 +23,7 @@ TEST_CASE("cycle pace: the log stays within its bound while others write without
   }
 }
 
-TEST_CASE("cycle pace: a cycle is not late while the log has nothing but new keys") {
+TEST_CASE("compaction pace: a compaction is not late while the log has nothing but new keys") {
   for (uint64_t written = 0; written < 100'000; written += 1000)
     CHECK_FALSE(is_late({.before = 1000, .alive = 1000 + written, .others = written}));
 }

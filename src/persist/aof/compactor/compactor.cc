@@ -111,7 +111,7 @@ std::string Compactor::obstacle() {
   return obstacle_;
 }
 
-// After each slice. At an obstacle it rests until the next attempt (G7).
+// After each slice. At an obstacle it sleeps until the next attempt (G7).
 void Compactor::note_obstacle(const std::string& obstacle) {
   constexpr std::chrono::milliseconds kRetryAfter{500};
   if (obstacle != this->obstacle()) {

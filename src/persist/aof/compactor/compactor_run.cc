@@ -14,7 +14,7 @@
 namespace cobnut::aof {
 namespace {
 
-constexpr uint64_t kWaitingMost = 8 << 20;  // bytes that wait to be written: then it rests
+constexpr uint64_t kWaitingMost = 8 << 20;  // it sleeps while more bytes wait to be written
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
 constexpr std::chrono::milliseconds kPollInterval{1};
@@ -42,7 +42,7 @@ void note_far_behind(const LogLocations& locations, std::set<FileName>& files) {
 
 }  // namespace
 
-// Says when the compaction rests (G5).
+// Throttles the compaction (G5).
 class Compactor::Pace {
  public:
   explicit Pace(const Compactor& compactor)
@@ -175,7 +175,7 @@ bool Compactor::survey() {
 
 // ---- the beginning
 
-// Nothing: the compactor stops, or the locations have become worthless.
+// Nothing: the compactor stops, or the locations have become invalid.
 std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
@@ -308,7 +308,7 @@ bool Compactor::copy_moved_keys(Pace& pace) {
   return true;
 }
 
-// The shard gives the copies their location among the changes (D1).
+// The lock of the shard orders the copies among the changes (D1).
 bool Compactor::copy_side_data(const SideData& kind, Pace& pace) {
   for (size_t i = 0; i < (kind.traits.has_keys ? server_.shards.size() : 1); i++) {
     for (SideData::Next from = ""; from; pace.keep()) {

@@ -32,7 +32,7 @@ struct CountedLog {
   LogLocations locations;
 };
 
-TEST_CASE_FIXTURE(CountedLog, "census: a number leads to a record of a file, or to none") {
+TEST_CASE_FIXTURE(CountedLog, "live records: a number leads to a record of a file, or to none") {
   LiveRecords live_records(files, 30, 8, {{.number = 2}}, {{kKept, 7}});
   live_records.begin_shard(3, locations);
   for (const uint64_t gone : {0, 9, 20, 29})
@@ -48,7 +48,8 @@ TEST_CASE_FIXTURE(CountedLog, "census: a number leads to a record of a file, or 
   }
 }
 
-TEST_CASE_FIXTURE(CountedLog, "census: the marks name all records of a shard, for each database") {
+TEST_CASE_FIXTURE(CountedLog,
+                  "live records: the marks name all records of a shard, for each database") {
   LiveRecords live_records(files, 30, 8, {}, {});
   live_records.begin_shard(3, locations);
   const auto mark = [](const LiveRecords::RecordRef& spot, uint16_t db, bool is_used) {

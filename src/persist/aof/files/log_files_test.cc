@@ -320,14 +320,14 @@ TEST_CASE("log files: the same where syncs fail again and again") {
 TEST_CASE("log files: what the system refuses is called by its name") {
   const TestLog data;
   const std::string directory = data.directory + "/log";
-  SUBCASE("the folder above is synced, whoever has made the log's") {
+  SUBCASE("the directory above is synced, whoever has made the log's") {
     for (int turn = 0; turn < 2; turn++) {
       const Watch watch(directory);
       CHECK(LogDirectory::open(directory).ok());
       CHECK(watch.synced_directories.contains(directory_id(data.directory).number));
     }
   }
-  SUBCASE("folders that cannot be synced") {
+  SUBCASE("directories that cannot be synced") {
     directory_sync_error = EINVAL;
     Log log(directory);
     log.begin({.number = 1, .log_id = 7});
@@ -336,7 +336,7 @@ TEST_CASE("log files: what the system refuses is called by its name") {
     CHECK_FALSE(log.back_up("b"));
     directory_sync_error = 0;
   }
-  SUBCASE("folders that cannot be read") {
+  SUBCASE("directories that cannot be read") {
     auto opened = LogDirectory::open(directory);
     REQUIRE(opened.ok());
     listing_error = EIO;

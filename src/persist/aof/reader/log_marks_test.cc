@@ -37,7 +37,7 @@ int64_t offset_of(const TestLog& log, const ReadOptions& how = {}) {
   return checkpoint->offset;
 }
 
-TEST_CASE("log marks: a bookmark counts if no change follows it") {
+TEST_CASE("log marks: a checkpoint counts if no change follows it") {
   TestLog log;
   log.format = kFormat;
   log.begin(1);
@@ -63,7 +63,7 @@ TEST_CASE("log marks: a bookmark counts if no change follows it") {
   CHECK(offset_of(log) == -1);
 }
 
-TEST_CASE("log marks: without a part of the stream no bookmark counts, except without its end") {
+TEST_CASE("log marks: without a part of the stream no checkpoint counts, except without its end") {
   TestLog log;
   log.format = kFormat;
   log.begin(1);

@@ -52,7 +52,7 @@ Read read(const std::string& directory, const ReadOptions& how = {}) {
 const ReadOptions kCut{.on_corruption = OnCorruption::kCut};
 const ReadOptions kSkip{.on_corruption = OnCorruption::kSkip};
 
-TEST_CASE("log reader: no folder, no file and a file that was never begun are no log") {
+TEST_CASE("log reader: no directory, no file and a file that was never begun are no log") {
   TestLog log;
   CHECK(read(log.directory + "/none").next_number == 1);
   CHECK(read(log.directory).next_number == 1);
@@ -288,7 +288,7 @@ TEST_CASE_FIXTURE(ThreeFiles, "log reader: what an earlier start has skipped is 
   CHECK(read(log.directory).error.find("3.log is damaged") != std::string::npos);
 }
 
-TEST_CASE("log reader: a finished cycle tells where the stream begins") {
+TEST_CASE("log reader: a finished compaction tells where the stream begins") {
   TestLog log;
   log.begin(3);
   log.frame(set("a"));
@@ -321,7 +321,7 @@ TEST_CASE("log reader: a finished cycle tells where the stream begins") {
   }
 }
 
-TEST_CASE("log reader: a log that began beside data counts after its first cycle") {
+TEST_CASE("log reader: a log that began beside data counts after its first compaction") {
   TestLog log;
   log.begin(1, 0, FileHeader::kBesideData);
   log.frame(set("a"));
@@ -371,14 +371,14 @@ TEST_CASE("log reader: the log before one that never held everything counts") {
     CHECK(read(log.directory).keys == "ab");
     CHECK(read(log.directory).next_number == 3);
   }
-  SUBCASE("from its own newest cycle on") {
+  SUBCASE("from its own newest compaction on") {
     log.begin(2);
     log.frame(set("b"));
     log.frame(compaction_record(2));
     CHECK(read(log.directory).keys == "b");
     CHECK(read(log.directory).needless == std::vector<uint32_t>{1});
   }
-  SUBCASE("unless the newer one has finished a cycle") {
+  SUBCASE("unless the newer one has finished a compaction") {
     log.frame(compaction_record(4));
     CHECK(read(log.directory).keys == "d");
   }

@@ -151,7 +151,7 @@ Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, u
                          const Options& options) {
   const std::optional<PartContent> part = part_in(record);
   if (!part) return Error{"a part of a value is malformed"};
-  const IgnoreExpiry still(home);  // what is due is there until it is removed
+  const IgnoreExpiry still(home);  // an expired key is there until it is removed
   const Found found = home.edit(record.db, key);
   const bool merges = found && is_mergeable(found->type());
   if (merges && members_ == nullptr) {

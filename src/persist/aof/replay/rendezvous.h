@@ -3,7 +3,7 @@
 // an exception to I1.
 //
 // All threads read the same records in the same order, and a thread waits at one record at a time.
-// So the partner of the earliest meeting waits nowhere, and comes. A thread that stops reading
+// So the partner of the earliest rendezvous waits nowhere, and comes. A thread that stops reading
 // records breaks this, so it has to call cancel().
 #pragma once
 

@@ -9,7 +9,7 @@
 namespace cobnut::aof {
 namespace {
 
-TEST_CASE("meetings: each work runs once, while both of its threads stand at its place") {
+TEST_CASE("rendezvous: each work runs once, while both of its threads stand at its place") {
   constexpr size_t kThreads = 4, kPlaces = 300;
   const auto goes_to = [](size_t thread, size_t record) {
     return thread == record % kThreads || thread == (record + 1 + record % 3) % kThreads;
@@ -38,7 +38,7 @@ TEST_CASE("meetings: each work runs once, while both of its threads stand at its
   CHECK(elsewhere == 0);
 }
 
-TEST_CASE("meetings: after cancel() no thread waits, and no work runs") {
+TEST_CASE("rendezvous: after cancel() no thread waits, and no work runs") {
   Rendezvous rendezvous;
   int runs = 0;
   const auto meet = [&] {

@@ -4,7 +4,7 @@
 //   2  writes the frames that wait in the stream, and begins a new file where that says so
 //   3  ends a compaction of the compactor whose copies are on disk, and deletes older files
 //   4  syncs, if the rule or somebody asks for it, and tells the loops what is durable now
-//   5  rests: for a millisecond while changes come, then until it is woken
+//   5  sleeps: for a millisecond while changes come, then until it is woken
 //
 // Step 1 is in log_writer_requests.cc, step 3 in log_writer_compactions.cc. What happens on a full
 // or broken disk is in log_writer_faults.cc.
@@ -346,7 +346,7 @@ void LogWriter::resume_writes() {
   server_.resume_clients();
 }
 
-// ---- resting
+// ---- sleeping
 
 void LogWriter::idle(bool worked) {
   if (disk_full_ || server_.aof.failed.load()) return sleep(kRetryMs);

@@ -92,7 +92,7 @@ void LogWriter::finish_compaction() {
   ending_.reset();
 }
 
-// Somebody may have deleted files. Then the compaction is worthless, and those before it are still
+// Somebody may have deleted files. Then the compaction is invalid, and those before it are still
 // needed.
 bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) const {
   while (from <= file_->header().number && directory_->has(from)) from++;
@@ -122,7 +122,7 @@ bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
   return true;
 }
 
-// The directory may also have kept files of a worthless compaction. What cannot be deleted costs
+// The directory may also have kept files of an invalidated compaction. What cannot be deleted costs
 // room alone, and the next start tries again.
 void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
   ASSERT_EQ(next_.from, from);  // W3

@@ -79,7 +79,7 @@ TEST_CASE("log writer: frames are on disk in order, over many files") {
   }
 }
 
-TEST_CASE("log writer: the end of a cycle deletes the files before its beginning") {
+TEST_CASE("log writer: the end of a compaction deletes the files before its beginning") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   for (int i = 0; i < 7; i++) log.append(2'000'000, 'x');
@@ -125,7 +125,7 @@ TEST_CASE(
   CHECK(log.read().starts_with("|xxxxxxxx"));
 }
 
-TEST_CASE("log writer: another log makes an unfinished cycle worthless") {
+TEST_CASE("log writer: another log makes an unfinished compaction invalid") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   const LogWriter::Compaction compaction = log.writer.begin_compaction();
@@ -136,7 +136,7 @@ TEST_CASE("log writer: another log makes an unfinished cycle worthless") {
   CHECK_FALSE(log.writer.is_whole());
 }
 
-TEST_CASE("log writer: a cycle that began before another log is worthless, however late") {
+TEST_CASE("log writer: a compaction that began before another log is invalid, however late") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   std::atomic<bool> begun{false};
@@ -230,7 +230,7 @@ TEST_CASE("log writer: a frame lies in the file whose serial the stream has told
   CHECK(serials.empty());
 }
 
-TEST_CASE("log folder: it is for one server, and must be a folder that can be written") {
+TEST_CASE("log directory: it is for one server, and must be a directory that can be written") {
   const Directory directory;
   {
     const auto first = LogDirectory::open(directory.path);
