@@ -161,4 +161,19 @@ std::string write_forgotten(const Forgotten& forgotten);
 bool is_node_id(Bytes id);  // 40 of 0-9 and a-f. Redis 7.0 aborts on any other id.
 inline Bytes before_zero(Bytes padded) { return padded.substr(0, padded.find('\0')); }
 
+// The numbers in the MODULE messages that Cobnut nodes send each other. They are big endian.
+constexpr size_t kModuleHeadBytes = 13;  // u64 module, u32 bytes after the kind, u8 kind
+
+inline void put_number(std::string& to, uint64_t number, size_t bytes) {
+  while (bytes-- > 0) to += static_cast<char>(number >> (8 * bytes));
+}
+
+// REQUIRES: `from` has that many bytes.
+inline uint64_t take_number(Bytes& from, size_t bytes) {
+  uint64_t number = 0;
+  for (const char byte : from.substr(0, bytes)) number = number << 8 | static_cast<uint8_t>(byte);
+  from.remove_prefix(bytes);
+  return number;
+}
+
 }  // namespace cobnut::cluster

@@ -16,8 +16,8 @@
 #include "config/seeds.h"
 #include "replication/replica/master_identity.h"
 #include "server_state/backup_state.h"
+#include "server_state/cluster_state.h"
 #include "server_state/cluster_view.h"
-#include "server_state/node_readiness.h"
 #include "server_state/slot_migrations.h"
 #include "shard/slot_states.h"
 

@@ -1,9 +1,14 @@
 #include "rdb/key_records.h"
 
 #include "rdb/codec.h"
-#include "rdb/key_use.h"
 
 namespace cobnut::rdb {
+
+AccessHistory use_of(const Keyspace& keyspace, const Entry& entry) {
+  if (!keyspace.counts_uses(entry))
+    return {.idle_seconds = entry.idle_seconds(keyspace.clock_ms())};
+  return {.frequency = static_cast<int>(keyspace.frequency(entry))};
+}
 
 void KeyRecords::add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms) {
   add(key, entry, uses_ ? use_of(home, entry) : AccessHistory(), now_ms);

@@ -10,10 +10,14 @@
 
 namespace cobnut::rdb {
 
+// How a key is used, as files keep it over a restart. Keyspace::set_access_history() takes it back.
+// How often if the policy is *-lfu, else how long ago. REQUIRES: the key's shard is held.
+AccessHistory use_of(const Keyspace& keyspace, const Entry& entry);
+
 struct FileForm {
   bool compressed = true;
   bool summed = true;
-  bool uses = false;  // how each key is used (key_use.h)
+  bool uses = false;  // the file has use_of() for each key
   Deadlines deadlines = Deadlines::kAll;
   // What the file begins with, of kFileHeaderBytes. Empty: "REDIS" and the version that its reader
   // needs, which is known only at the end.

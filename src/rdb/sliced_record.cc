@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "keyspace/values/collection.h"
-#include "rdb/key_use.h"
+#include "rdb/key_records.h"
 #include "rdb/member_range.h"
 
 namespace cobnut::rdb {

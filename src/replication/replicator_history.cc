@@ -1,4 +1,4 @@
-// The history of a Replicator (replication_ids.h): its ids, and the checkpoints from which a start
+// The history of a Replicator (ReplicationIds): its ids, and the checkpoints from which a start
 // goes on.
 #include <algorithm>
 #include <future>

@@ -6,13 +6,21 @@
 #include <cstdint>
 #include <vector>
 
-#include "server_state/node_readiness.h"
 #include "shard/slot_states.h"
 
 namespace cobnut {
 
 class Cluster;
 class KeyMigrator;
+
+// Whether a node is ready, as /health/ready tells it. cluster/state/scaling.cc decides that.
+enum class NodeReadiness : uint8_t {
+  kReady,     // it serves, or counts as a copy, or waits to be given its first role
+  kJoining,   // it has seeds, and has neither slots nor a master yet
+  kSyncing,   // it does not count as a copy yet, or it must be elected again
+  kStranded,  // one of the two above, and it waits for nodes that are failing
+  kLeft,      // CLUSTER LEAVE has ended
+};
 
 // What the commands of one slot have used (CLUSTER SLOT-STATS).
 struct SlotUse {

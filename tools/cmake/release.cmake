@@ -15,7 +15,7 @@ set(COLD
     "config/(.*_(rows|checks|lines)|config_(file|loader)|flags|lookalikes|manual|map_|re|seeds|toml)"
     "http/"
     "net/(metadata_watch|tls_reloader)"
-    "persist/aof/(files/log_(backup|inventory|newest)|reader/log_report|replay/(log_reload|log_start|redis_files))"
+    "persist/aof/(files/log_(backup|inventory|newest)|reader/log_report|replay/(log_start|redis_files))"
     "server_state/(lifecycle|user_sources)"
     "script/(library_data|script_replay)"
     "search/(info|schema/c)"
@@ -35,7 +35,7 @@ set(WARM
     "persist/aof/compactor/(compactor|file_choice|kept_files|log_verify|unlogged_maps)"
     "persist/aof/(files/(log_files|off_mark)|aof_manager|writer/log_writer_)"
     "server_state/(cluster_cursor|compression|group_records|maps|side_data|slot_migrations|stores|users)"
-    "replication/(failover_state|listed_peer|master/(block_file|replica)|replicator)"
+    "replication/(failover_state|listed_peer|master/replica|replicator)"
     "replication/replica/(incoming_snapshot|master_link|snapshot_loader)"
     "store/")
 

@@ -1,6 +1,6 @@
 #include "cluster/backups/backup_message.h"
 
-#include "cluster/module_data.h"
+#include "cluster/bus_message.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -1,7 +1,6 @@
 #include "cluster/ownership/inquiry.h"
 
 #include "cluster/bus_message.h"
-#include "cluster/module_data.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "rdb/codec.h"
-#include "rdb/key_use.h"
+#include "rdb/key_records.h"
 
 namespace cobnut {
 

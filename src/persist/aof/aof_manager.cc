@@ -16,7 +16,6 @@
 #include "persist/aof/compactor/unlogged_maps.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/files/off_mark.h"
-#include "persist/aof/replay/log_reload.h"
 #include "persist/aof/replay/log_start.h"
 #include "persist/aof/replay/redis_files.h"
 #include "persist/snapshot/aof_import.h"

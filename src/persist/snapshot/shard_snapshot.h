@@ -34,7 +34,7 @@
 #include "base/hash.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/table/scan_progress.h"
-#include "persist/snapshot/cold_key.h"
+#include "persist/snapshot/cold_key_writer.h"
 #include "rdb/key_records.h"
 #include "rdb/sliced_record.h"
 #include "server_state/saver.h"

@@ -1,4 +1,4 @@
-// Loads the AOF at startup, before clients are served.
+// Loads the AOF at startup, before clients are served, and for DEBUG LOADAOF.
 #pragma once
 
 #include <cstdint>
@@ -45,5 +45,10 @@ std::optional<uint64_t> seed_of_log(const std::string& directory);
 // effects.
 Result<LoadedLog> load_log(Server& server, const std::string& directory,
                            const LogLoadOptions& how = {});
+
+// Drops all keys and side data, and applies the log in `directory`, whose files it does not change.
+// It reads all of them before it drops anything, so a damaged log costs no key. REQUIRES: the
+// caller holds all shards, nobody records what changes, and no file of the log changes meanwhile.
+Status reload_log(Server& server, const std::string& directory, const ReadOptions& how);
 
 }  // namespace cobnut::aof
