@@ -72,8 +72,8 @@ class Ledger {
   uint64_t answers() const { return answers_; }
   uint64_t losses() const { return losses_; }
 
-  // A master with this log has answered the write at `position`. That may be late: its successor may
-  // have answered more by now.
+  // A master with this log has answered the write at `position`. That may be late: its successor
+  // may have answered more by now.
   void take_answer(const Changes& log, StreamPosition position) {
     answers_++;
     const size_t common = std::min<size_t>(position, line_.size());

@@ -115,8 +115,8 @@ class LocalCopy final : public replication::BackupHooks {
   uint64_t first_gate_ GUARDED_BY(mutex_) = 0;  // earlier ones were meant for another role
   uint64_t still_gate_ GUARDED_BY(mutex_) = 0;  // under which the data stand still
   Trust secured_ GUARDED_BY(mutex_) = Trust::kNone;
-  StreamPosition secured_at_ GUARDED_BY(mutex_) =
-      0;  // from there on the disk has what gate_.wanted says
+  // From this position on the disk has what gate_.wanted says.
+  StreamPosition secured_at_ GUARDED_BY(mutex_) = 0;
   std::optional<uint64_t> offset_ GUARDED_BY(mutex_);
   int64_t reported_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;

@@ -23,8 +23,8 @@ struct LoadedLog {
   std::optional<ReplicationCheckpoint>
       checkpoint;             // where the replication of these data has stopped
   bool ends_cleanly = false;  // LogReader::ends_cleanly()
-  bool has_locations =
-      false;             // the keys know their records, and a compaction may leave these there
+  // The keys know their records, and a compaction may leave these there.
+  bool has_locations = false;
   std::string removals;  // LogApplier::removals()
 };
 
