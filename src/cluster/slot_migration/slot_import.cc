@@ -243,7 +243,8 @@ ImportVerdict SlotImport::recorded_verdict() const {
 
 // Valkey never grants again, so nobody needs to remember that its slots were taken.
 int64_t SlotImport::record(ImportVerdict verdict) {
-  ASSERT(phase_ >= Phase::kComplete && verdict_ == ImportVerdict::kNone);  // rules 3, 4
+  ASSERT(phase_ >= Phase::kComplete);        // rule 3 of migration_rules.h
+  ASSERT(verdict_ == ImportVerdict::kNone);  // rule 4: a verdict is final
   bool is_stored = false;
   host_.write(role_epoch_, [&] {
     if (keys_ != nullptr && !keys_->problem().empty()) verdict = ImportVerdict::kRefused;
