@@ -76,7 +76,7 @@ class SessionState {
     state_ = State::kIdle;
   }
 
-  // For commands too: a message to this loop will call HomeLoop::complete().
+  // For the executor. A command makes a DeferredReply (executor/deferred/deferred_reply.h).
   void defer_reply() { change(State::kIdle, State::kDeferred); }
   void resume() { change(State::kDeferred, State::kIdle); }
 
