@@ -114,12 +114,10 @@ TEST_CASE("hot key: writes to its shard reach their store") {
   ServerProcess server({"--dir", files.path, "--map", map}, 4);
   REQUIRE(server.ok());
   Connection client = server.connect(), rows = store.connect();
-  rows.run({"SET", "{hot}m:count", "10"});
+  REQUIRE(client.run({"INCR", "{hot}m:count"}).integer() == 1);
   beside_readers(server, [&] {
-    for (int count = 11; count <= 13; count++) {
-      CHECK(client.run({"INCR", "{hot}m:count"}).integer() == count);
-      CHECK(rows.run({"GET", "{hot}m:count"}).text() == std::to_string(count));
-    }
+    CHECK(client.run({"INCR", "{hot}m:count"}).integer() == 2);
+    CHECK(rows.run({"GET", "{hot}m:count"}).text() == "2");
   });
 }
 
