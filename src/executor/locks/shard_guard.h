@@ -57,8 +57,7 @@ class ShardGuard {
   ShardGuard(const ShardGuard&) = delete;
   ShardGuard& operator=(const ShardGuard&) = delete;
 
-  int64_t now_ms() const { return shards_.front()->keyspace.now_ms(); }  // Unix time
-  Effects* effects() { return effects_.if_begun(); }                     // nullptr: nobody listens
+  Effects* effects() { return effects_.if_begun(); }  // nullptr: nobody listens
   // Does duties 3 to 5 in place of the destructor. Returns what a reply must wait for if it shows
   // something of these shards.
   AwaitedPositions finish();
