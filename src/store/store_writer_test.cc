@@ -394,7 +394,7 @@ TEST_CASE_FIXTURE(Started, "O7: no load comes before the fence") {
   loader.wake();
   while (!load->has_fired()) std::this_thread::yield();
   context.stops.store(true);
-  loader.wake_all();
+  context.loader_threads.request_stop();
   thread.join();
   CHECK(database.take_log() == "CLAIM; MGET");
   CHECK(load->row.texts == std::vector<std::string>{"row"});
