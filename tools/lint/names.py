@@ -48,7 +48,7 @@ USUAL_TERMS = {
     r"\w*Scene|Play|Dial": "fixture, case or fault switch",
 }
 SYNONYM = re.compile("|".join(USUAL_TERMS))
-TYPE = re.compile(r"^(?:class|struct|enum class) (?:alignas\(\w+\) )?(\w+)(?: final)? [:{]", re.MULTILINE)
+TYPE = re.compile(r"^(?:class|struct|enum class) (?:alignas\(\w+\) )?(\w+)(?: final)? (?::[^;{]*)?{", re.MULTILINE)
 
 
 def check_terms(path: str, code: str) -> Iterator[str]:
