@@ -226,7 +226,7 @@ std::vector<uint64_t> Tracking::take_out(Table& table, const std::string& name) 
   return ids;
 }
 
-void Tracking::tend(size_t shard) {
+void Tracking::tick(size_t shard) {
   Table& table = tables_[shard];
   if (on()) return make_room(table, {}, 1000);
   const MutexLock guard(table.mutex);

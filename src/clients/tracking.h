@@ -81,7 +81,7 @@ class Tracking final : public ChangeListener {
 
   // Keys above a lowered limit go, and all of them when no client is left. REQUIRES: this shard is
   // held.
-  void tend(size_t shard);
+  void tick(size_t shard);
 
   // -- any thread
   void invalidate_all();  // tells each client that all keys may have changed

@@ -104,7 +104,7 @@ enum CommandFlag : uint64_t {
   kMovesElement = 1ull << 32,    // it moves an element of the source key to another key
   kCopiesKey = 1ull << 33,       // it copies the source key
   kTakesPayload = 1ull << 34,    // argument 3 is a value as DUMP writes it
-  kReachesFurther = 1ull << 35,  // it may use another database, or keys that it does not name
+  kUsesOtherKeys = 1ull << 35,   // it may use another database, or keys that it does not name
   kBypassesStores = 1ull << 36,  // it concerns only what is in this server's memory
   kMigrates = 1ull << 37,        // it sends keys to another server, also while their slot moves
   kEditsBits = 1ull << 38,       // it treats a string as a collection: bitmaps, HyperLogLog
@@ -117,8 +117,8 @@ enum CommandFlag : uint64_t {
   kBeginsQueue = 1ull << 45,     // later requests are queued for EXEC
   kKeepsModes = 1ull << 46,      // ASKING and CLIENT CACHING still apply to the next request
   kSubscribes = 1ull << 47,      // it subscribes to each of its arguments
-  kOfPatterns = 1ull << 48,      // with kSubscribes: they are patterns
-  kOrdersCluster = 1ull << 49,   // it may lock all shards by itself
+  kTakesPatterns = 1ull << 48,   // with kSubscribes: they are patterns
+  kClusterAdmin = 1ull << 49,    // it may lock all shards by itself
   // It only reads, by Keys::read() and look(). So it may run beside other readers of its shards.
   kShares = 1ull << 50,
   // It locks shards by itself, and replies later. In EXEC or a script it needs all shards.

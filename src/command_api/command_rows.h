@@ -91,7 +91,7 @@ constexpr bool redis_writes_in(std::string_view group) {
 // A reader runs in a batch, changes nothing, and uses only the keys that it names.
 constexpr bool may_share(const CommandSpec& spec) {
   constexpr uint64_t kNeedsMore =
-      kSolo | kBlocking | kAtHome | kMayYield | kMayReplicate | kReachesFurther;
+      kSolo | kBlocking | kAtHome | kMayYield | kMayReplicate | kUsesOtherKeys;
   return spec.route == Route::kKeys && (spec.flags & kReadonly) && !(spec.flags & kNeedsMore);
 }
 

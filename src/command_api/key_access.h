@@ -22,9 +22,9 @@ struct KeyAccess {
   // fails.
   int db;
   size_t arg_index;
-  KeyFlags of_row;
-  mutable KeyFlags of_request{};  // cached by flags()
-  mutable bool knows_of_request = false;
+  KeyFlags row_flags;
+  mutable KeyFlags request_flags{};  // cached by flags()
+  mutable bool has_request_flags = false;
 
   Bytes name() const { return args[arg_index]; }
   // It hashes the name, unless the executor has done so.
@@ -35,20 +35,20 @@ struct KeyAccess {
   // Returns the row's flags, adjusted for the options of this request. kAccess says that it reads
   // the value, and kDeletes that it may delete the key.
   KeyFlags flags() const {
-    if (spec.key_flags_of == nullptr) return of_row;
-    if (!std::exchange(knows_of_request, true)) of_request = spec.key_flags_of(args);
-    return of_request.bits | (of_request.has(KeyFlags::kAnyNamed) ? 0 : of_row.bits);
+    if (spec.key_flags_of == nullptr) return row_flags;
+    if (!std::exchange(has_request_flags, true)) request_flags = spec.key_flags_of(args);
+    return request_flags.bits | (request_flags.has(KeyFlags::kAnyNamed) ? 0 : row_flags.bits);
   }
 
   bool writes() const {
-    return !of_row.has(KeyFlags::kRo) && !(spec.flags & (kReadonly | kPubsub)) &&
+    return !row_flags.has(KeyFlags::kRo) && !(spec.flags & (kReadonly | kPubsub)) &&
            (flags_of(spec, args.argv()) & (kWrite | kMayReplicate));
   }
   // The key may take more memory afterwards. For a script, each command that it calls is asked.
   bool grows() const {
     const bool is_target =
-        spec.key_uses.empty() || of_row.has(KeyFlags::kInsert | KeyFlags::kUpdate);
-    return ((spec.flags & kDenyOom) && is_target) || of_row.has(KeyFlags::kGrows);
+        spec.key_uses.empty() || row_flags.has(KeyFlags::kInsert | KeyFlags::kUpdate);
+    return ((spec.flags & kDenyOom) && is_target) || row_flags.has(KeyFlags::kGrows);
   }
   // The outcome depends on the value, or on whether the key exists. Only the count that DEL
   // replies is an exception.

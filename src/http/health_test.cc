@@ -27,11 +27,11 @@ TEST_CASE("health: the time of loading and of SAVE does not count") {
   const std::vector<LoopCounters> loops(1);
   Lifecycle lifecycle;
   LoopWatchdog watch;
-  lifecycle.enter(Phase::kLoading);
+  lifecycle.set_phase(Phase::kLoading);
   watch.look(loops, lifecycle, 0);
   watch.look(loops, lifecycle, 2 * kStall);
   CHECK(!watch.stalled_loop());
-  lifecycle.enter(Phase::kServing);
+  lifecycle.set_phase(Phase::kServing);
   {
     const Lifecycle::LongStep step(lifecycle);
     watch.look(loops, lifecycle, 4 * kStall);

@@ -317,13 +317,13 @@ class ServerCron {
       log::info("server", "the system's clock was set by %+.3f s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
     }
-    server_.pages.tend();
+    server_.pages.tick();
     memory_.tick();
     maps_.tick();
-    server_.compression.tend();
-    server_.search->tend();
+    server_.compression.tick();
+    server_.search->tick();
     server_.hot_keys.tracker->stop_if_due();
-    server_.stores.tend();
+    server_.stores.tick();
     server_.stores.save_tenure();
   }
 
@@ -444,7 +444,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
   }
   server.stores.save_tenure();
   server.search->start();
-  server.lifecycle.enter(Phase::kServing);
+  server.lifecycle.set_phase(Phase::kServing);
 }
 
 NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {
@@ -522,7 +522,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   set_command_table(&commands);
   set_min_block_bytes(options.memory_min_block_size);
   Server server(options, threads);
-  server.lifecycle.enter(Phase::kLoading);  // before the threads of stores begin
+  server.lifecycle.set_phase(Phase::kLoading);  // before the threads of stores begin
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
   server.supervised = daemon.supervised();
@@ -554,7 +554,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   Status loaded = load_at_start(signals, daemon, options, services);
   if (loaded.ok()) loaded = start_with_data(services);
   if (!loaded.ok()) {
-    server.lifecycle.enter(Phase::kLoadFailed);
+    server.lifecycle.set_phase(Phase::kLoadFailed);
   } else {
     begin_serving(server, services.saver);
     if (!accepts_early) acceptor.begin_accepting();

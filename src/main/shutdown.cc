@@ -289,7 +289,7 @@ void Shutdown::await_replicas() {
 // kGoesOn: it was aborted.
 Shutdown::Outcome Shutdown::await_shards() {
   Lifecycle& life = server_.lifecycle;
-  life.enter(Phase::kStopping);
+  life.set_phase(Phase::kStopping);
   all_shards_ = new AllShardsLock(server_);
   server_.loops[0]->post(all_shards_);
   const int64_t began_ms = monotonic_clock_ms();
@@ -313,7 +313,7 @@ Shutdown::Outcome Shutdown::await_shards() {
   }
   const MutexLock lock(mutex_);  // abort() looks at the state under it
   if (life.is_aborted()) return Outcome::kGoesOn;
-  life.enter(Phase::kLastSave);
+  life.set_phase(Phase::kLastSave);
   log::info("server", "the last save begins: commands that need a key wait");
   return Outcome::kEnds;
 }
@@ -347,7 +347,7 @@ Status Shutdown::save() {
 }
 
 void Shutdown::release() {
-  server_.lifecycle.enter(Phase::kServing);
+  server_.lifecycle.set_phase(Phase::kServing);
   if (all_shards_ != nullptr) std::exchange(all_shards_, nullptr)->unlock();
 }
 

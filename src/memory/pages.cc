@@ -40,7 +40,7 @@ struct PagePool::Page {
 
 namespace {
 
-constexpr int64_t kTickUs = 100'000;  // of tend()
+constexpr int64_t kTickUs = 100'000;  // of tick()
 constexpr uint64_t kTicksBeforeMove = 100;
 constexpr int64_t kMovesShare = 100;         // moves take 1/100 of a core's time at most
 constexpr uint64_t kTicksBetweenLooks = 10;  // at a page with dirty spans
@@ -228,7 +228,7 @@ void PagePool::trim() {
   }
 }
 
-void PagePool::tend() {
+void PagePool::tick() {
   const int64_t deadline_us = monotonic_clock_us() + kTendUs;
   for (Sheets& each : sheets_) each.purge(deadline_us);
   MutexLock lock(mutex_);

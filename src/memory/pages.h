@@ -10,7 +10,7 @@
 // Any thread; one mutex guards it. No shard is locked (I17) and no memory is mapped while it is
 // held. Cost: about 50 ns a call. Nothing in a page is touched here, so memory becomes resident
 // only when its owner writes to it. For the same reason a page gets no transparent huge pages
-// before it is full: the first write to a span would make 2 MiB resident. tend() moves full pages
+// before it is full: the first write to a span would make 2 MiB resident. tick() moves full pages
 // onto them.
 #pragma once
 
@@ -57,7 +57,7 @@ class PagePool {
   // The kernel needs 1.5 to 9 ms to move a page, and writes to the page wait for that time. 100,000
   // lookups gain that much back. So only pages that stay are moved, one at a time, for at most 1 %
   // of a core, and none while the system's setting is `never`.
-  void tend();
+  void tick();
   uint64_t pages_moved() const;  // onto huge pages
   // Too much memory is dirty. A loop that sees this calls relieve(), while it holds no shard.
   // That gives back the surplus, for at most 500 us.
@@ -132,7 +132,7 @@ class PagePool {
   Page* dirty_last_ GUARDED_BY(mutex_) = nullptr;
   size_t spans_dirty_ GUARDED_BY(mutex_) = 0;
   Page* candidates_ GUARDED_BY(mutex_) = nullptr;  // for huge pages: those that became full since
-  uint64_t ticks_ GUARDED_BY(mutex_) = 0;          // calls of tend()
+  uint64_t ticks_ GUARDED_BY(mutex_) = 0;          // calls of tick()
   int64_t backoff_ticks_ GUARDED_BY(mutex_) = 0;   // in which no page is moved
   uint64_t pages_moved_ GUARDED_BY(mutex_) = 0;
   size_t pages_ GUARDED_BY(mutex_) = 0;

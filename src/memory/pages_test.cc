@@ -63,12 +63,12 @@ TEST_CASE("full pages are moved onto huge pages with what they hold") {
     pieces.push_back(take(pages, 1, static_cast<char>('a' + i % 26)));
   give(pages, pieces.back());  // that page is no candidate any more
   pieces.pop_back();
-  for (size_t tick = 0; tick < 2000; tick++) pages.tend();
+  for (size_t tick = 0; tick < 2000; tick++) pages.tick();
   for (const Piece& piece : pieces) give(pages, piece);
   for (size_t i = 0; i < kSpansPerPage; i++) pieces[i] = take(pages, 1, 'z');  // a candidate, freed
   for (size_t i = 0; i < kSpansPerPage; i++) give(pages, pieces[i]);
   pages.trim();
-  for (size_t tick = 0; tick < 2000; tick++) pages.tend();
+  for (size_t tick = 0; tick < 2000; tick++) pages.tick();
   CHECK(pages.mapped_bytes() == kPageBytes);
 }
 
@@ -84,10 +84,10 @@ TEST_CASE("no page is moved onto huge pages while the system's setting is never"
   std::vector<Piece> pieces;
   for (size_t i = 0; i < kSpansPerPage; i++) pieces.push_back(take(pages, 1, 'a'));
   set("always madvise [never]\n");
-  for (size_t tick = 0; tick < 1000; tick++) pages.tend();
+  for (size_t tick = 0; tick < 1000; tick++) pages.tick();
   CHECK(pages.pages_moved() == 0);
   set("always [madvise] never\n");
-  for (size_t tick = 0; tick < 1000; tick++) pages.tend();
+  for (size_t tick = 0; tick < 1000; tick++) pages.tick();
   CHECK(pages.pages_moved() == (system_page_bytes() == 4096 ? 1 : 0));  // else they are too large
   for (const Piece& piece : pieces) give(pages, piece);
   close(file);
@@ -116,13 +116,13 @@ TEST_CASE("released memory is dirty, and then is purged; what is in use stays") 
   }
   for (size_t i = 0; i < 10; i++) give(pages, pieces[i]);
   CHECK(pages.dirty_bytes() == 10 * kSpanBytes);
-  for (int tick = 0; tick < 10; tick++) pages.tend();
+  for (int tick = 0; tick < 10; tick++) pages.tick();
   CHECK(pages.dirty_bytes() == 10 * kSpanBytes);
   for (size_t i = 0; i < 3; i++) pieces[i] = take(pages, 1, 'A');  // three are taken again ...
   for (size_t i = 0; i < 3; i++) give(pages, pieces[i]);           // ... and are dirty again
-  for (int tick = 0; tick < 10; tick++) pages.tend();
+  for (int tick = 0; tick < 10; tick++) pages.tick();
   CHECK(pages.dirty_bytes() == 3 * kSpanBytes);
-  for (int tick = 0; tick < 10; tick++) pages.tend();
+  for (int tick = 0; tick < 10; tick++) pages.tick();
   CHECK(pages.dirty_bytes() == 0);
   CHECK(pages.free_bytes() == 10 * kSpanBytes);
   for (size_t i = 0; i < kSpansPerPage; i++)
@@ -140,13 +140,13 @@ TEST_CASE("much released memory goes back at once, that of huge pages too") {
     pieces.push_back(take(pages, 1, 'a'));
     fill(pieces.back());
   }
-  for (int tick = 0; tick < 500; tick++) pages.tend();  // some are moved onto huge pages
+  for (int tick = 0; tick < 500; tick++) pages.tick();  // some are moved onto huge pages
   for (const Piece& piece : pieces) give(pages, piece);
   // A call may end on its time limit: it has gone on by then.
   for (size_t before = SIZE_MAX; pages.dirty_bytes() > PagePool::kDirtyBytesMax;) {
     REQUIRE(pages.dirty_bytes() < before);
     before = pages.dirty_bytes();
-    pages.tend();
+    pages.tick();
   }
   size_t resident = 0;
   for (const Piece& piece : pieces) resident += resident_bytes(piece);
@@ -248,7 +248,7 @@ TEST_CASE("threads share it") {
           pieces.pop_back();
         }
         if (i % 100 == 0) pages.trim();
-        if (seed == 0) pages.tend();
+        if (seed == 0) pages.tick();
       }
       for (const Piece& piece : pieces) give(pages, piece);
     });

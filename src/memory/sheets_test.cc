@@ -23,7 +23,7 @@ TEST_CASE("free sheets are given back without harm to their neighbours, and are 
     CHECK(sheets.dirty_bytes() <= 512 << 10);
     const std::string content(bytes, 'x');
     for (size_t i = 1; i < all.size(); i += 2) REQUIRE(memcmp(all[i], content.data(), bytes) == 0);
-    for (int tick = 0; tick < 200; tick++) pages.tend();
+    for (int tick = 0; tick < 200; tick++) pages.tick();
     CHECK(pages.pages_moved() == 0);  // huge pages would make them resident again
     for (size_t i = 0; i < all.size(); i += 2) all[i] = sheets.allocate();
     CHECK(pages.mapped_bytes() == kPageBytes);

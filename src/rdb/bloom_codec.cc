@@ -62,8 +62,8 @@ void save_for_valkey(ModuleWriter out, const bloom::Filter& filter) {
 
 bool save_bloom(Writer& out, const Entry& entry, int64_t) {
   const bloom::Filter filter(entry.bytes());
-  filter.head().kind == bloom::Kind::kRedis ? save_for_redis({out, kRedisBloomId}, filter)
-                                            : save_for_valkey({out, kValkeyBloomId}, filter);
+  filter.head().kind == bloom::Flavor::kRedis ? save_for_redis({out, kRedisBloomId}, filter)
+                                              : save_for_valkey({out, kValkeyBloomId}, filter);
   return true;
 }
 
@@ -102,7 +102,8 @@ bool load_from_valkey(ModuleReader& in, std::string& blob) {
   if (in.number() > 1 || expansion > UINT32_MAX || !is_fraction(seeding.error_rate) ||
       !is_fraction(seeding.tightening))
     return false;
-  const bloom::Head head{bloom::Kind::kValkey, expansion > 0, 0, static_cast<uint32_t>(expansion)};
+  const bloom::Head head{bloom::Flavor::kValkey, expansion > 0, 0,
+                         static_cast<uint32_t>(expansion)};
   bloom::LayerCheck check(head);
   std::string scratch;
   for (uint64_t i = 0; i < layers; i++) {

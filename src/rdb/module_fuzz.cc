@@ -55,7 +55,7 @@ void use_filter(const bloom::Filter& filter, Bytes input) {
   const std::optional<bloom::Layer> next =
       filter.head().scales ? filter.next_layer() : std::nullopt;
   if (next) ASSERT(next->bits > 0 && next->hashes > 0 && next->capacity > 0);
-  if (filter.head().kind != bloom::Kind::kRedis) return;
+  if (filter.head().kind != bloom::Flavor::kRedis) return;
   std::string header = header_of(filter);
   ASSERT(bloom::read_header(header));
   if (input.size() > 1) header[static_cast<uint8_t>(input[0]) % header.size()] = input[1];

@@ -36,7 +36,7 @@ bool save_set(Writer& out, const Entry& entry, int64_t now_ms) {
   const SetView set(entry, now_ms);
   if (set.content().form == SetContent::Form::kIntset) {
     out.type(ValueType::kSetIntset);
-    out.text(intset::View(set.content().pack).all());
+    out.text(intset::IntsetView(set.content().pack).all());
     return true;
   }
   const size_t members = set.living();
@@ -150,7 +150,7 @@ bool take_set_pack(Reader& in, ValueType type, const SetLimits& limits, Loaded& 
   if (ahead.failed()) return false;
   if (type == ValueType::kSetIntset) {
     if (!intset::valid(pack)) return false;
-    const size_t integers = intset::View(pack).count();
+    const size_t integers = intset::IntsetView(pack).count();
     if (integers == 0 || integers > limits.intset_entries) return false;
     loaded.value = {.type = Type::kSet, .encoding = Encoding::kIntset, .bytes = pack};
     in = ahead;

@@ -35,7 +35,7 @@ struct StoredKey {
   int64_t now_ms;
 };
 
-class KeyReader {
+class KeySource {
  public:
   enum class Purpose : uint8_t {
     kPeek,  // to rank or sort the key
@@ -45,7 +45,7 @@ class KeyReader {
   // `may_differ`: the key may have changed since the query's snapshot.
   using Visit = std::function<void(size_t index, const StoredKey& key, bool may_differ)>;
 
-  virtual ~KeyReader() = default;
+  virtual ~KeySource() = default;
   // Visits those of `ids` that exist, in any order. It may yield between two visits, and fail the
   // query's Budget. `visit` runs with a shard locked, and only copies. A step() in it does not
   // yield.

@@ -72,7 +72,7 @@ void Cursors::close_all(Bytes index) {
     at = at->second.owner.index == index ? erase(at) : std::next(at);
 }
 
-void Cursors::tend(int64_t now_ms) {
+void Cursors::tick(int64_t now_ms) {
   std::vector<search::ResultTable> closed;  // before the lock, so that they are freed outside of it
   const MutexLock lock(mutex_);
   for (auto at = cursors_.begin(); at != cursors_.end();)

@@ -55,7 +55,7 @@ class Cursors {
   std::optional<Page> read(const Owner& owner, int64_t id, size_t count, int64_t now_ms);
   bool close(const Owner& owner, int64_t id);
   void close_all(Bytes index);
-  void tend(int64_t now_ms);  // closes idle cursors, and frees the rows of closed ones
+  void tick(int64_t now_ms);  // closes idle cursors, and frees the rows of closed ones
 
   size_t room_for_rows() const;  // in bytes
   size_t count() const;

@@ -18,7 +18,7 @@ enum class RowAccess : uint8_t {
   kRetest,  // As kPeek, by LocalFinder::retest().
 };
 
-class IndexView final : private search::KeyReader {
+class IndexView final : private search::KeySource {
  public:
   // It waits for the stores of the covered maps, for the backfill, and for the queue.
   IndexView(SearchTask& task, IndexPointer index);

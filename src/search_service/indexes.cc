@@ -275,14 +275,14 @@ void Indexes::follow_options() {
   workers.is_limit_hard.store(!is_soft);
 }
 
-void Indexes::tend() {
-  cursors.tend(monotonic_clock_ms());
+void Indexes::tick() {
+  cursors.tick(monotonic_clock_ms());
   const std::shared_ptr<const IndexSet> now = index_set();
   if (now->by_name.empty()) return;
   {
     const OptionsReadGuard reads(server_.options);
     follow_options();
-    refiner_.tend(*workers.indexes(), workers.is_over_hard_limit());
+    refiner_.tick(*workers.indexes(), workers.is_over_hard_limit());
   }
   workers.wake();               // a thread may have failed to start
   IndexCatalog::Names altered;  // and no longer in need of their previous indexes

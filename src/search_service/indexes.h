@@ -60,7 +60,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   std::vector<SearchIndexStats> stats() const override;
   std::optional<std::vector<Position>> candidates(const Equality& equality) const override;
   void start() override;
-  void tend() override;
+  void tick() override;
   void stop() override {
     workers.stop();
     links.stop();

@@ -13,7 +13,7 @@
 namespace cobnut::search_service {
 
 // Backfills go first. Otherwise an index that has fitted before a restart might not fit after it.
-void VectorRefiner::tend(std::span<const IndexPointer> indexes, bool is_out_of_memory) {
+void VectorRefiner::tick(std::span<const IndexPointer> indexes, bool is_out_of_memory) {
   const bool may_begin = std::ranges::none_of(indexes, &LiveIndex::is_backfilling);
   for (const IndexPointer& index : indexes) {
     for (search::VectorStore* store : index->index.vector_stores()) {

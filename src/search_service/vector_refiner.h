@@ -14,7 +14,7 @@ class VectorRefiner {
   explicit VectorRefiner(Server& server) : server_(server) {}
 
   // REQUIRES: the thread may read the options.
-  void tend(std::span<const IndexPointer> indexes, bool is_out_of_memory);
+  void tick(std::span<const IndexPointer> indexes, bool is_out_of_memory);
 
  private:
   void begin(std::span<const IndexPointer> indexes, const LiveIndex& index,

@@ -43,7 +43,7 @@ Compression::~Compression() {
 
 // ---- the main thread
 
-void Compression::tend() {
+void Compression::tick() {
   constexpr int64_t kRestFactor = 4;  // so training takes at most a fifth of a core
   publish_overhead();
   if (monotonic_clock_ms() < next_training_ms_.load()) return;

@@ -25,7 +25,7 @@ class Compression {
 
   // The main thread calls it ten times a second. It starts a thread for the samples that are full,
   // and counts dictionaries, contexts and samples towards maxmemory.
-  void tend();
+  void tick();
 
   // Runs one slice of this shard's Repacker. True: more is due. REQUIRES: the shard is held.
   bool repack_slice(Shard& shard);
@@ -39,7 +39,7 @@ class Compression {
   // -- any thread
   // Without a map, it sums over all keys.
   CompressionStats stats(std::optional<MapNumber> map = std::nullopt) const;
-  uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tend()
+  uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tick()
 
  private:
   void publish_overhead();

@@ -38,31 +38,31 @@ struct ShutdownFlags {
 class Lifecycle {
  public:
   Phase phase() const { return phase_.load(); }
-  void enter(Phase phase) { phase_.store(phase); }
+  void set_phase(Phase phase) { phase_.store(phase); }
   bool has_data() const { return phase() >= Phase::kServing && !is_replacing(); }
 
   // A replica is loading a full sync. Clients get -LOADING, as at the start.
   bool is_replacing() const { return replacing_.load(); }
   void set_replacing(bool replacing) { replacing_.store(replacing); }
 
-  enum class Fate : uint8_t {
+  enum class Decision : uint8_t {
     kRuns,
     kRefused,  // -LOADING
     kWaits,    // for its shards
   };
   // What becomes of a command that comes now.
-  Fate fate_of(const CommandSpec& spec) const {
+  Decision decide(const CommandSpec& spec) const {
     switch (phase()) {
       case Phase::kLoading:
       case Phase::kLoadFailed:
-        return (spec.flags & kLoading) != 0 ? Fate::kRuns : Fate::kRefused;
+        return (spec.flags & kLoading) != 0 ? Decision::kRuns : Decision::kRefused;
       case Phase::kServing:
-        return is_replacing() && !(spec.flags & kLoading) ? Fate::kRefused : Fate::kRuns;
+        return is_replacing() && !(spec.flags & kLoading) ? Decision::kRefused : Decision::kRuns;
       case Phase::kStopping:
       case Phase::kLastSave:
-        return spec.route == Route::kLoop ? Fate::kRuns : Fate::kWaits;
+        return spec.route == Route::kLoop ? Decision::kRuns : Decision::kWaits;
     }
-    return Fate::kRuns;
+    return Decision::kRuns;
   }
 
   // After SHUTDOWN NOSAVE or a second Ctrl-C, the shutdown waits for nothing.

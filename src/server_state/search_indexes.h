@@ -37,7 +37,7 @@ class SearchIndexes {
 
   // -- the main thread
   virtual void start() {}  // the data are loaded
-  virtual void tend() {}
+  virtual void tick() {}
   virtual void stop() {}  // REQUIRES: the loops still run
 };
 

@@ -258,7 +258,7 @@ bool Stores::drains(uint32_t slot) const {
 // ---- the main thread
 
 // A retired store is destroyed here, when its threads have ended and nobody has it from find().
-void Stores::tend() {
+void Stores::tick() {
   wake_all();
   std::vector<StorePointer> closed;  // it outlives the lock
   const MutexLock lock(mutex_);

@@ -142,7 +142,7 @@ class Stores {
   // Opens the stores that these options add. An error: one cannot be opened, or a store with
   // entries in the outbox would change. Then nothing has changed.
   Status prepare(const Options& options, const MapTable& after);
-  // Puts them into force, after the maps. Stores that have gone are closed by tend().
+  // Puts them into force, after the maps. Stores that have gone are closed by tick().
   void follow(const Options& options);
   // Call it before a replica becomes a master, if it has more than an asynchronous copy (O9).
   void note_promotion(Succession succession);
@@ -187,7 +187,7 @@ class Stores {
   bool drains(uint32_t slot) const;
 
   // -- the main thread
-  void tend();
+  void tick();
   void stop();
   void await_stop();  // REQUIRES: the loops still run, and the shards are free
 

@@ -216,7 +216,7 @@ void StoreLink::begin_write(std::span<const RowWrite> writes, const WriteLimits&
   ask(std::max(usual_timeout_ms(), limits.timeout_ms));
 }
 
-MaybeStoreFailure StoreLink::end_write(std::vector<WriteResult>* results) {
+MaybeStoreFailure StoreLink::end_write(std::vector<RowWriteResult>* results) {
   if (MaybeStoreFailure failed = end_transfer()) return failed;
   program_.note_answer();
   if (MaybeStoreFailure failed =

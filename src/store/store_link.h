@@ -21,7 +21,7 @@ struct RowWrite {
   const RowChange* change;
 };
 
-struct WriteResult {
+struct RowWriteResult {
   MaybeStoreFailure failed;
   bool has_defaults = false;  // the row has got cells that the write did not name
 };
@@ -45,8 +45,8 @@ class StoreLink {
   MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
   void begin_write(std::span<const RowWrite> writes, const WriteLimits& limits);
   bool await_answer(int64_t wait_ms);  // true: it has come, or the connection has ended
-  MaybeStoreFailure end_write(std::vector<WriteResult>* results);  // REQUIRES: await_answer()
-  MaybeStoreFailure fence(Bytes name, Bytes owner);                // a store without FENCE passes
+  MaybeStoreFailure end_write(std::vector<RowWriteResult>* results);  // REQUIRES: await_answer()
+  MaybeStoreFailure fence(Bytes name, Bytes owner);  // a store without FENCE passes
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };
   bool knows_claims() const { return source_.is_sql(); }

@@ -360,7 +360,7 @@ void StoreWriter::finish(Batch& batch, uint64_t role_epoch) {
 // unless it has only one.
 MaybeStoreFailure StoreWriter::receive(Batch& batch) {
   const size_t keys = batch.unsent.size();
-  std::vector<WriteResult> results;
+  std::vector<RowWriteResult> results;
   MaybeStoreFailure failed = session_.link().end_write(&results);
   const int64_t took_us = monotonic_clock_us() - batch.began_us;
   context_.health.note_duration(StoreHealth::kWrites, took_us);

@@ -47,7 +47,7 @@ class StoreWriter {
     uint64_t next_number = 0;                 // no later change of the key is before this one
     uint64_t delete_number = 0;               // delete_number_of() its entry
     bool has_dropped_fields = false;
-    WriteResult result;
+    RowWriteResult result;
     bool is_judged = false;  // it has passed, or has failed by itself
   };
   struct Batch {

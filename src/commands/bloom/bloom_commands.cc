@@ -61,7 +61,7 @@ class FilterEdit {
     bloom::Seeding& seeding = plan.seeding;
     bloom::Head head{.scales = plan.may_scale && plan.expansion > 0};
     head.expansion = head.scales ? static_cast<uint32_t>(plan.expansion) : 0;
-    if (plan.is_of_valkey) head.kind = bloom::Kind::kValkey;
+    if (plan.is_of_valkey) head.kind = bloom::Flavor::kValkey;
     if (!plan.has_seed) seeding.error_rate = std::min(seeding.error_rate, kRedisErrorRateMax);
     if (plan.is_of_valkey && !plan.has_seed) std::ranges::generate(seeding.seed, fast_random);
     const auto layer = first_layer(head, static_cast<uint64_t>(plan.capacity), seeding.error_rate);
@@ -265,7 +265,8 @@ void cmd_bf_loadchunk(Context& cx, Args args) {
     if (edit.create(blob_without_layers(outline->head), outline->layers)) cx.reply.ok();
     return;
   }
-  if (edit.filter().head().kind == bloom::Kind::kValkey) return cx.reply.error(err::kBloomOfValkey);
+  if (edit.filter().head().kind == bloom::Flavor::kValkey)
+    return cx.reply.error(err::kBloomOfValkey);
   if (*cursor <= std::ssize(chunk)) return cx.reply.error(kBadData);
   const Bytes bits = bits_from(edit.filter(), static_cast<uint64_t>(*cursor) - 1 - chunk.size());
   if (bits.empty()) return cx.reply.error("ERR invalid offset - no link found");

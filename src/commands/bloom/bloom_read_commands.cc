@@ -80,7 +80,7 @@ void cmd_bf_debug(Context& cx, Args args) {
   cx.reply.bulk("size:" + std::to_string(filter->sum(&bloom::Layer::items)));
   int number = 0;
   filter->each_layer([&](const bloom::Layer& layer, Bytes bits) {
-    const bool is_of_redis = filter->head().kind == bloom::Kind::kRedis;
+    const bool is_of_redis = filter->head().kind == bloom::Flavor::kRedis;
     char line[256];
     snprintf(line, sizeof line,
              "bytes:%zu bits:%" PRIu64 " hashes:%" PRIu64 " hashwidth:64 capacity:%" PRIu64
@@ -95,7 +95,7 @@ void cmd_bf_scandump(Context& cx, Args args) {
   constexpr size_t kChunkBytesMax = 16 << 20;
   const std::optional<bloom::Filter> filter = existing_filter(cx, args.key());
   if (!filter) return;
-  if (filter->head().kind == bloom::Kind::kValkey) return cx.reply.error(err::kBloomOfValkey);
+  if (filter->head().kind == bloom::Flavor::kValkey) return cx.reply.error(err::kBloomOfValkey);
   const std::optional<int64_t> cursor =
       integer_argument(cx, args[2], "Second argument must be numeric");
   if (!cursor) return;

@@ -220,7 +220,7 @@ std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
   if (!arity_matches(*spec, argv.size())) return refuse(err::kInvalidKeyArity);
   std::vector<UsedKey> keys;
   for_each_access(*spec, argv, 0, [&](const KeyAccess& access) {
-    if (access.of_row.has(KeyFlags::kAnyNamed)) keys.push_back({access.name(), access.flags()});
+    if (access.row_flags.has(KeyFlags::kAnyNamed)) keys.push_back({access.name(), access.flags()});
   });
   const auto has_bad_count = [&](const KeyUse& use) {
     return use.keys.count_at > 0 && key_range_by_rule(use.keys, argv).count == 0;

@@ -122,7 +122,7 @@ TEST_CASE("nothing that loads keys is changed while keys are loaded") {
                 return Ok{};
               })
               .ok());
-  s.server.lifecycle.enter(Phase::kLoading);
+  s.server.lifecycle.set_phase(Phase::kLoading);
   CHECK(
       s.run("config set appendonly yes").find("'appendonly') - the keys are still being loaded") !=
       std::string::npos);

@@ -44,8 +44,9 @@ std::optional<Denial> denied_channel(const acl::Selector& rights, const CommandS
   const bool publishes = (spec.flags & kMayReplicate) != 0;
   const size_t end = publishes ? 2 : spec.flags & kSubscribes ? argv.size() : 0;
   for (size_t arg_index = 1; arg_index < end; arg_index++) {
-    const bool allowed = spec.flags & kOfPatterns ? rights.allows_channel_pattern(argv[arg_index])
-                                                  : rights.allows_channel(argv[arg_index]);
+    const bool allowed = spec.flags & kTakesPatterns
+                             ? rights.allows_channel_pattern(argv[arg_index])
+                             : rights.allows_channel(argv[arg_index]);
     if (!allowed) return Denial{Reason::kChannel, arg_index};
   }
   return std::nullopt;

@@ -90,7 +90,7 @@ Bytes script_keeps_to_its_key(const AdmissionRequest& attempt) {
   bool is_kept = uses_only_named_keys(*attempt.request.spec) &&
                  (args.key_count() == 0 || attempt.client.db == db);
   for (size_t i = 0; i < args.key_count(); i++) is_kept &= args.key(i).bytes == its_key;
-  const bool leaves_database = (attempt.flags() & kMovesKey) && (attempt.flags() & kReachesFurther);
+  const bool leaves_database = (attempt.flags() & kMovesKey) && (attempt.flags() & kUsesOtherKeys);
   return is_kept && !leaves_database ? Bytes() : err::kOtherThanItsKey;
 }
 
@@ -249,7 +249,7 @@ Bytes script_gets_fresh_data(const AdmissionRequest& attempt) {
 Bytes data_are_loaded(const AdmissionRequest& attempt) {
   if (!attempt.request.session->may_be_refused()) return {};
   const bool waits =
-      attempt.server.lifecycle.fate_of(*attempt.request.spec) == Lifecycle::Fate::kRefused;
+      attempt.server.lifecycle.decide(*attempt.request.spec) == Lifecycle::Decision::kRefused;
   return waits ? err::kLoadingData : Bytes();
 }
 

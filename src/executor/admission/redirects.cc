@@ -44,7 +44,7 @@ Presence presence_of(const AdmissionRequest& attempt) {
   std::optional<Bytes> first;
   for_each_access(attempt, [&](const KeyAccess& access) {
     if (access.spec.flags & kPubsub) return;
-    if (access.of_row.has(KeyFlags::kNotKey)) {  // the cursor of CLUSTERSCAN
+    if (access.row_flags.has(KeyFlags::kNotKey)) {  // the cursor of CLUSTERSCAN
       const bool has_left = ClusterCursor::is_for_target(access.name(), attempt.server.run_id);
       (has_left ? presence.lacks_some : presence.has_some) = true;
       return;

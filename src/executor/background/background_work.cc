@@ -34,7 +34,7 @@ NextSlice repack(const ShardSlice& slice) {
 }
 
 NextSlice tidy_tables(const ShardSlice& slice) {
-  slice.server.tracking.tend(slice.shard.lock.id());
+  slice.server.tracking.tick(slice.shard.lock.id());
   slice.shard.fetches.sweep(slice.shard.keyspace.clock_ms());
   slice.shard.origins.sweep(slice.shard.keyspace, slice.shard.outbox);
   return later_if(!slice.shard.fetches.empty() || slice.shard.origins.bytes() > 0);

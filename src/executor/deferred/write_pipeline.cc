@@ -20,7 +20,7 @@ constexpr size_t kPipelinedWritesMax = 256;
 constexpr size_t kPipelinedBytesMax = 1 << 20;  // of their requests and replies
 
 bool is_write_of_one_key(const CommandSpec* spec, std::span<const Bytes> argv) {
-  constexpr uint64_t kRunsApart = kSolo | kAtHome | kBlocking | kMayYield | kReachesFurther;
+  constexpr uint64_t kRunsApart = kSolo | kAtHome | kBlocking | kMayYield | kUsesOtherKeys;
   return routable(spec, argv) && spec->route == Route::kKeys &&
          (spec->flags & (kWrite | kRunsApart)) == kWrite && speaks_for_client(*spec) &&
          spec->key_uses.empty() && key_range(*spec, argv).count == 1;

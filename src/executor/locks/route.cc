@@ -13,7 +13,7 @@ void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted
   for (const Transaction::Queued& queued : session.transaction->queued()) {
     mark_shards(server, {&session, queued.spec, queued.args}, wanted);
     // These take their shards by themselves, which they can't do inside EXEC.
-    if (queued.spec->flags & (kOrdersCluster | kSearches)) wanted.add_all();
+    if (queued.spec->flags & (kClusterAdmin | kSearches)) wanted.add_all();
   }
   for (const Transaction::Watched& watched : session.transaction->watched())
     wanted.add(watched.position);

@@ -18,7 +18,7 @@ template <typename F>
   for_each_access(*request.spec, request.args, request.session->client.db,
                   [&](const KeyAccess& access) {
                     if (std::exchange(arg_index, access.arg_index) != access.arg_index &&
-                        !access.of_row.has(KeyFlags::kNotKey))
+                        !access.row_flags.has(KeyFlags::kNotKey))
                       f(access.key(), access.db);
                   });
 }

@@ -45,7 +45,7 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
   for_each_access(cx.spec, args, 0, [&](const KeyAccess& access) {
     if (access.flags().has(KeyFlags::kReplacesRow))
       keys.try_emplace(access.name(), ChangedKey{access.key().position, true});
-    const bool replaces = access.of_row.has(KeyFlags::kOw) ||
+    const bool replaces = access.row_flags.has(KeyFlags::kOw) ||
                           (cx.spec.type == Type::kJson && !edits_document(access));
     const auto changed = replaces ? keys.find(access.name()) : keys.end();
     if (changed != keys.end()) changed->second.is_replaced = true;

@@ -33,7 +33,7 @@ std::optional<Bytes> key_part_of_field(const Store& store, Bytes key, Bytes fiel
 
 // The error for a write that would give a key column another value; else empty.
 std::string refusal_of_key_fields(const Store& store, const KeyAccess& access) {
-  const bool removes = access.of_row.has(KeyFlags::kDelete);
+  const bool removes = access.row_flags.has(KeyFlags::kDelete);
   if (removes && store.column_count() > 0) return {};  // then a row does not show its key
   const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
   const bool computes = access.spec.key_flags.has(KeyFlags::kAccess);  // as HINCRBY does
@@ -77,7 +77,7 @@ std::string refusal_by_store(const Stores& stores, const Store& store, const Key
   if (spec.flags & (kCopiesKey | kTakesPayload)) {
     fits = store.type == Type::kString && brings_string(stores, access, keys);
   } else if (spec.type == Type::kEnd) {
-    fits = !access.of_row.has(KeyFlags::kOw);  // SORT stores a list
+    fits = !access.row_flags.has(KeyFlags::kOw);  // SORT stores a list
   }
   if (!fits) return std::string("WRONGTYPE the store of this map holds only ") + values_of(store);
   if (!(spec.flags & kGivesMemberTtl)) return {};
@@ -132,7 +132,7 @@ std::string WriteChecks::check_fields(Store& store, const KeyAccess& access, int
   if (!attempt_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open)
     return {};
   if (!is_unknown(unknown)) return check_fields(store, access, now_ms);
-  if (access.of_row.has(KeyFlags::kDelete)) return {};
+  if (access.row_flags.has(KeyFlags::kDelete)) return {};
   return "ERR the table of this map has no column '" + printable(unknown, 64) + "'";
 }
 

@@ -29,7 +29,7 @@ bool runs_commands(const CommandSpec& spec) {
 
 // A request that will fail anyway may name databases that are none, or keys whose shards it lacks.
 bool is_reachable(const AdmissionRequest& attempt, const KeyAccess& access, const Key& key) {
-  return access.spec.route != Route::kLoop && !access.of_row.has(KeyFlags::kNotKey) &&
+  return access.spec.route != Route::kLoop && !access.row_flags.has(KeyFlags::kNotKey) &&
          database_or(access.db, 0, attempt.server) == access.db &&
          (attempt.keys->held() == nullptr ||
           attempt.keys->holds(attempt.keys->shard_index(key.position)));

@@ -19,7 +19,7 @@
 namespace cobnut::search {
 namespace {
 
-constexpr size_t kBatchKeys = 64;  // one call of KeyReader::read() gets this many
+constexpr size_t kBatchKeys = 64;  // one call of KeySource::read() gets this many
 constexpr size_t kStepsPerKey = 20;
 
 // A match whose key is being read.
@@ -199,7 +199,7 @@ class Finding {
 
   void rank_batch_by_keys(std::span<const Match> batch, Ranking& ranking) {
     std::vector<RowValue> values(batch.size());
-    read_keys(batch, std::identity(), KeyReader::Purpose::kPeek,
+    read_keys(batch, std::identity(), KeySource::Purpose::kPeek,
               [&](size_t i, const StoredKey& key, bool) {
                 KeyContent content(key);
                 values[i] = loader_.sort_value(content);
@@ -215,7 +215,7 @@ class Finding {
   void measure(const VectorQuery& query, std::span<Neighbour> candidates) {
     const size_t bytes_per_step = source_.definition.on == KeyType::kJson ? 4 : 64;
     read_keys(
-        candidates, &Neighbour::match, KeyReader::Purpose::kPeek,
+        candidates, &Neighbour::match, KeySource::Purpose::kPeek,
         [&](size_t i, const StoredKey& key, bool) {
           if (!was_read(candidates[i].match) && budget_.step(query.vector.size() / bytes_per_step))
             candidates[i].distance = source_.extractor.distance(query, key);
@@ -244,7 +244,7 @@ class Finding {
 
   // Visits the keys of the items, if they exist and have the index's type.
   template <typename Item, typename MatchOf, typename Visit>
-  void read_keys(std::span<Item> items, MatchOf match_of, KeyReader::Purpose purpose, Visit visit) {
+  void read_keys(std::span<Item> items, MatchOf match_of, KeySource::Purpose purpose, Visit visit) {
     std::array<KeyId, kBatchKeys> ids;
     for (size_t first = 0; first < items.size() && budget_.ok(); first += kBatchKeys) {
       const size_t count = std::min(kBatchKeys, items.size() - first);
@@ -267,7 +267,7 @@ class Finding {
       page = page.subspan(batch.size());
       std::vector<MatchRead> readings(batch.size());
       read_keys(batch, &Ranked::match,
-                loader_.needs_value() ? KeyReader::Purpose::kUse : KeyReader::Purpose::kName,
+                loader_.needs_value() ? KeySource::Purpose::kUse : KeySource::Purpose::kName,
                 [&](size_t i, const StoredKey& key, bool may_differ) {
                   read_row(batch[i], key, may_differ, readings[i]);
                 });
@@ -301,7 +301,7 @@ class Finding {
 
   void retest_batch(std::span<const KeyId> ids) {
     std::vector<MatchRead> readings(ids.size());
-    source_.keys.read(ids, KeyReader::Purpose::kUse, [&](size_t i, const StoredKey& key, bool) {
+    source_.keys.read(ids, KeySource::Purpose::kUse, [&](size_t i, const StoredKey& key, bool) {
       if (!budget_.ok() || !has_type(key, source_.definition.on)) return;
       Document document = source_.extractor.extract(key);
       budget_.step(document.bytes() / 16);

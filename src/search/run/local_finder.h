@@ -22,7 +22,7 @@ class LocalFinder final : public Finder {
  public:
   // `slots`: only keys of these match. With nullptr all do.
   LocalFinder(const Definition& definition, const Extractor& extractor, IndexSnapshot snapshot,
-              KeyReader& keys, int64_t now_ms, const Slots* slots)
+              KeySource& keys, int64_t now_ms, const Slots* slots)
       : source_{definition, extractor, std::move(snapshot), keys, now_ms, slots} {}
 
   ResultRows find(const Selection& selection, Budget& budget) override;
@@ -39,7 +39,7 @@ class LocalFinder final : public Finder {
     const Definition& definition;
     const Extractor& extractor;
     IndexSnapshot snapshot;
-    KeyReader& keys;
+    KeySource& keys;
     int64_t now_ms;
     const Slots* slots;
   };

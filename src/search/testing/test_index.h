@@ -18,7 +18,7 @@
 
 namespace cobnut::search {
 
-class TestIndex final : public KeyReader {
+class TestIndex final : public KeySource {
  public:
   static constexpr int64_t kNow = 1'700'000'000'000;
 

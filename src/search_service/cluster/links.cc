@@ -65,11 +65,11 @@ void Links::stop() {
   thread_.joinable() ? thread_.join() : loop_->run();
 }
 
-Status Links::send(std::shared_ptr<Exchange> exchange, std::vector<NodeAddress> routes) {
+Status Links::send(std::shared_ptr<Exchange> exchange, std::vector<NodeRoute> routes) {
   const MutexLock lock(start_mutex_);
   if (Status started = start(); !started.ok()) return started;
   post_call([this, exchange = std::move(exchange), routes = std::move(routes)] {
-    for (const NodeAddress& route : routes) peer_of(route).waiting.push_back(exchange);
+    for (const NodeRoute& route : routes) peer_of(route).waiting.push_back(exchange);
   });
   return Ok{};
 }
@@ -108,12 +108,12 @@ void Links::after_poll() {
 }
 
 // A new address, password or certificate makes a new peer. The links of the old one become idle.
-Links::Peer& Links::peer_of(const NodeAddress& route) {
+Links::Peer& Links::peer_of(const NodeRoute& route) {
   const auto found = std::ranges::find(peers_, route, &Peer::route);
   return found != peers_.end() ? *found : peers_.emplace_back(Peer{route});
 }
 
-Links::Link Links::connect(const NodeAddress& route) {
+Links::Link Links::connect(const NodeRoute& route) {
   constexpr int64_t kConnectMs = 5000;
   constexpr RespClient::Settings kSettings{
       .replies = {.line_bytes_max = 4096, .bulk_bytes_max = search::Budget::kBytesMax},

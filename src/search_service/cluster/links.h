@@ -24,14 +24,14 @@
 namespace cobnut::search_service {
 
 // Where a node listens, and how to log in there.
-struct NodeAddress {
+struct NodeRoute {
   std::string node;  // its id
   std::string host, source_ip;
   uint16_t port = 0;
   std::shared_ptr<const TlsContext> tls;  // nullptr: the link is plain
   std::vector<std::string> login;         // the arguments of AUTH; empty: none is sent
 
-  bool operator==(const NodeAddress&) const = default;
+  bool operator==(const NodeRoute&) const = default;
 };
 
 // The result of a request to one node.
@@ -88,7 +88,7 @@ class Links final : private Mailbox, private Loop::Hooks {
   ~Links() override;
 
   // Any thread that holds no shard. Each route gives the exchange one response.
-  Status send(std::shared_ptr<Exchange> exchange, std::vector<NodeAddress> routes);
+  Status send(std::shared_ptr<Exchange> exchange, std::vector<NodeRoute> routes);
   void stop();  // no exchange is answered afterwards
 
  private:
@@ -108,7 +108,7 @@ class Links final : private Mailbox, private Loop::Hooks {
     void send_request() const { client->send_shared({exchange, &exchange->request_}); }
   };
   struct Peer {
-    NodeAddress route;
+    NodeRoute route;
     std::vector<Link> links = {};
     std::deque<std::shared_ptr<Exchange>> waiting = {};
   };
@@ -121,8 +121,8 @@ class Links final : private Mailbox, private Loop::Hooks {
   void after_poll() override;
   void on_timer() override {}
   void on_alarm() override {}
-  Peer& peer_of(const NodeAddress& route);
-  Link connect(const NodeAddress& route);
+  Peer& peer_of(const NodeRoute& route);
+  Link connect(const NodeRoute& route);
   static void receive(Link& link, const std::string& node);
   void collect(Peer& peer);
   void dispatch(Peer& peer);

@@ -91,7 +91,7 @@ Status Masters::choose_nodes() {
 std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
   const Options& options = task_.server.options.current();
   const std::shared_ptr<const TlsContext> tls = task_.server.tls.get().cluster;
-  std::vector<NodeAddress> routes;
+  std::vector<NodeRoute> routes;
   for (const NodeView* node : asked_) {
     if (node == &view_->myself()) continue;
     routes.push_back({node->id, node->ip, options.bind_source_addr, node->port_for(tls != nullptr),

@@ -13,7 +13,7 @@ constexpr int kVersionWithPublishedSchemas = 15'00'00;
 
 // A view reads with the rights of its owner. Groups can decide which rows a policy, a view or the
 // user's SQL ($2) shows. The OIDs of PostgreSQL's own types are below 16384.
-constexpr char kFactSubjectsSql[] = R"(,
+constexpr char kPropertySubjectsSql[] = R"(,
 classes AS (
   SELECT oid, xmin, relname, relnamespace, reltype, relowner, relkind, relpersistence, relreplident,
       relispartition, relhassubclass, relfilenode, reltoastrelid, reloptions,
@@ -43,7 +43,7 @@ facts(kind, id, part, meaning, version, harmless) AS ()";
 
 // GRANT and much else renew the row in pg_class, so its xmin counts only where row-level security
 // may have been off for a while. A new name or schema also renews the table's type.
-constexpr char kTableFactsSql[] = R"(
+constexpr char kTablePropertiesSql[] = R"(
 SELECT 'table', oid, 0::oid,
     ROW(CASE WHEN is_named THEN relname END, relnamespace, relpersistence, relreplident,
       relkind = 'r' AND relhassubclass, CASE WHEN has_policies THEN xmin END,
@@ -62,14 +62,14 @@ UNION ALL SELECT 'rule', ev_class, oid, xmin::text, '', '' FROM pg_rewrite
 // A rewrite gives a table a new file. Those of ALTER TABLE also give it a new TOAST table, unlike
 // VACUUM FULL. The stream shows neither TRUNCATE of a partition that is published as its root, nor
 // SET UNLOGGED. PostgreSQL refuses the latter for a table that the publication lists.
-constexpr char kFileFactsSql[] = R"(
+constexpr char kFilePropertiesSql[] = R"(
 UNION ALL SELECT 'file', oid, 0, CASE
     WHEN relispartition AND (SELECT pubviaroot FROM publication) THEN relfilenode
     WHEN oid NOT IN (SELECT prrelid FROM listed) THEN file END::text, '', file::text
   FROM classes, coalesce(nullif(reltoastrelid, 0), relfilenode) file)";
 
 // Composite types have columns too. Partitions and child tables cannot alter what they inherit.
-constexpr char kColumnFactsSql[] = R"(
+constexpr char kColumnPropertiesSql[] = R"(
 UNION ALL SELECT 'column', attrelid, attnum,
     ROW(attname, atttypid, attcollation, has_column_privilege(attrelid, attnum, 'select'),
       CASE WHEN attgenerated <> '' THEN expression END)::text, a.xmin::text,
@@ -82,7 +82,7 @@ UNION ALL SELECT 'column', attrelid, attnum,
 UNION ALL SELECT 'label', enumtypid, oid, xmin::text, '', '' FROM pg_enum
   WHERE enumtypid = ANY(ARRAY(TABLE types)))";
 
-constexpr char kRightFactsSql[] = R"(
+constexpr char kRightPropertiesSql[] = R"(
 UNION ALL SELECT 'policy', polrelid, oid, xmin::text, '', '' FROM pg_policy
   WHERE polrelid = ANY(ARRAY(TABLE named))
 UNION ALL SELECT 'role', id, 0,
@@ -92,22 +92,22 @@ UNION ALL SELECT 'role', id, 0,
 
 // A change of the publication does not lock writers out, and silences the stream before it is
 // visible. Its xmax shows that early.
-constexpr char kPublicationFactsSql[] = R"(
+constexpr char kPublicationPropertiesSql[] = R"(
 UNION ALL SELECT 'publication', oid, 0, ROW(xmin, xmax)::text, '', '' FROM publication
 UNION ALL SELECT 'listed table', oid, 0, xmax::text, '', '' FROM listed)";
-constexpr char kPublishedSchemaFactsSql[] = R"(
+constexpr char kPublishedSchemaPropertiesSql[] = R"(
 UNION ALL SELECT 'listed schema', oid, 0, xmax::text, '', '' FROM pg_publication_namespace
   WHERE pnpubid = (SELECT oid FROM publication)
     AND pnnspid = ANY(ARRAY(SELECT relnamespace FROM classes)))";
 
 constexpr char kFindCitusSql[] = "SELECT to_regclass('pg_catalog.pg_dist_partition')";
-constexpr char kCitusFactsSql[] = R"(
+constexpr char kCitusPropertiesSql[] = R"(
 UNION ALL SELECT 'distributed', logicalrelid::oid, 0, logicalrelid::text, '', ''
   FROM pg_catalog.pg_dist_partition WHERE logicalrelid = ANY(ARRAY(TABLE tree)))";
-constexpr char kNoCitusFactsSql[] = R"(
+constexpr char kNoCitusPropertiesSql[] = R"(
 UNION ALL SELECT 'citus', 0, 0, to_regclass('pg_catalog.pg_dist_partition')::text, '', '')";
 
-constexpr char kHashOfFactsSql[] =
+constexpr char kHashOfPropertiesSql[] =
     "SELECT sum(hashtextextended(concat_ws(':', kind, id, part, meaning, version, harmless), 0))";
 
 // Planning or compiling a look would take far longer than running it.
@@ -122,19 +122,20 @@ MaybeFailure Fingerprint::take(std::span<const std::string> names, bool has_own_
   const size_t citus = connection_.send_once(kFindCitusSql);
   if (auto failure = connection_.finish(deadline_ms)) return failure;
   const bool has_schemas = connection_.server_version() >= kVersionWithPublishedSchemas;
-  with_facts_sql_ = std::string(kWithTreeSql) + kFactSubjectsSql + kTableFactsSql + kFileFactsSql +
-                    kColumnFactsSql + kRightFactsSql + kPublicationFactsSql +
-                    (has_schemas ? kPublishedSchemaFactsSql : "") +
-                    (connection_.cell(citus) ? kCitusFactsSql : kNoCitusFactsSql) + ") ";
+  with_properties_sql_ =
+      std::string(kWithTreeSql) + kPropertySubjectsSql + kTablePropertiesSql + kFilePropertiesSql +
+      kColumnPropertiesSql + kRightPropertiesSql + kPublicationPropertiesSql +
+      (has_schemas ? kPublishedSchemaPropertiesSql : "") +
+      (connection_.cell(citus) ? kCitusPropertiesSql : kNoCitusPropertiesSql) + ") ";
   parameters_ = {text_array(names), has_own_sql ? "t" : "f"};
-  return read_facts(deadline_ms);
+  return read_properties(deadline_ms);
 }
 
 MaybeFailure Fingerprint::check_distribution() const {
-  for (const auto& [subject, fact] : facts_) {
+  for (const auto& [subject, property] : properties_) {
     if (subject.kind != "distributed") continue;
     return misconfigured(
-        "Citus keeps the rows of " + fact.meaning +
+        "Citus keeps the rows of " + property.meaning +
         " in shards, whose changes cannot be followed; give the map a ttl instead");
   }
   return {};
@@ -143,14 +144,14 @@ MaybeFailure Fingerprint::check_distribution() const {
 void Fingerprint::prepare_checks(PostgresConnection& connection) { connection.send(kPlanOnceSql); }
 
 size_t Fingerprint::send_check() {
-  return connection_.send(with_facts_sql_ + kHashOfFactsSql + " FROM facts", parameters_);
+  return connection_.send(with_properties_sql_ + kHashOfPropertiesSql + " FROM facts", parameters_);
 }
 
 MaybeFailure Fingerprint::renew(int64_t deadline_ms, std::set<uint32_t>& new_tables) {
-  const Facts old = std::exchange(facts_, {});
-  if (auto failure = read_facts(deadline_ms)) return failure;
+  const Properties old = std::exchange(properties_, {});
+  if (auto failure = read_properties(deadline_ms)) return failure;
   if (!keeps(old)) return altered_table();
-  for (const auto& [subject, fact] : facts_) {
+  for (const auto& [subject, property] : properties_) {
     if (old.contains(subject) || subject.kind == "label") continue;
     const bool is_of_table =
         subject.kind == "table" || subject.kind == "file" || subject.kind == "parent";
@@ -160,15 +161,15 @@ MaybeFailure Fingerprint::renew(int64_t deadline_ms, std::set<uint32_t>& new_tab
   return {};
 }
 
-MaybeFailure Fingerprint::read_facts(int64_t deadline_ms) {
+MaybeFailure Fingerprint::read_properties(int64_t deadline_ms) {
   prepare_checks(connection_);
-  const size_t reply =
-      connection_.send(with_facts_sql_ + kHashOfFactsSql + " OVER (), * FROM facts", parameters_);
+  const size_t reply = connection_.send(
+      with_properties_sql_ + kHashOfPropertiesSql + " OVER (), * FROM facts", parameters_);
   if (auto failure = connection_.finish(deadline_ms)) return failure;
   for (int row = 0; row < connection_.rows(reply); row++) {
     const auto cell = [&](int column) { return connection_.text(reply, row, column); };
     const uint32_t oid = parse_uint(cell(2)).value_or(0);
-    facts_[{cell(1), oid, cell(3)}] = {cell(4), cell(5), cell(6)};
+    properties_[{cell(1), oid, cell(3)}] = {cell(4), cell(5), cell(6)};
     hash_ = cell(0);
   }
   return {};
@@ -176,11 +177,11 @@ MaybeFailure Fingerprint::read_facts(int64_t deadline_ms) {
 
 // ALTER COLUMN TYPE may change each value and keep the type. It renews the column and the file, so
 // no new version passes beside a new file.
-bool Fingerprint::keeps(const Facts& old) const {
+bool Fingerprint::keeps(const Properties& old) const {
   bool has_new_version = false, has_new_file = false;
   for (const auto& [subject, before] : old) {
-    const auto now = facts_.find(subject);
-    if (now == facts_.end() || now->second.meaning != before.meaning) return false;
+    const auto now = properties_.find(subject);
+    if (now == properties_.end() || now->second.meaning != before.meaning) return false;
     const bool is_renewed = now->second.version != before.version;
     const bool is_explained = now->second.harmless != before.harmless;
     if (is_renewed && !is_explained) return false;

@@ -24,19 +24,20 @@ class Fingerprint {
   // Fails if Citus keeps the rows of a table in shards.
   MaybeFailure check_distribution() const;
 
-  // A check compares only a hash of the facts. prepare_checks() comes first in its transaction.
+  // A check compares only a hash of the properties. prepare_checks() comes first in its
+  // transaction.
   static void prepare_checks(PostgresConnection& connection);
   size_t send_check();
   bool has_changed(size_t reply) const { return connection_.text(reply) != hash_; }
 
-  // Reads the facts again, and fails unless each change is harmless. The caller must judge the
+  // Reads the properties again, and fails unless each change is harmless. The caller must judge the
   // partitions and child tables that are new.
   MaybeFailure renew(int64_t deadline_ms, std::set<uint32_t>& new_tables);
 
  private:
   // A catalog row gets a new xmin with each change. So a new version may hide a change of the
   // meaning that was undone. It passes only if a harmless property has changed with it.
-  struct Fact {
+  struct Property {
     std::string meaning, version, harmless;
   };
   struct Subject {
@@ -45,15 +46,15 @@ class Fingerprint {
     std::string part;
     auto operator<=>(const Subject&) const = default;
   };
-  using Facts = std::map<Subject, Fact>;
+  using Properties = std::map<Subject, Property>;
 
-  MaybeFailure read_facts(int64_t deadline_ms);
-  bool keeps(const Facts& old) const;
+  MaybeFailure read_properties(int64_t deadline_ms);
+  bool keeps(const Properties& old) const;
 
   PostgresConnection& connection_;
-  std::string with_facts_sql_;
+  std::string with_properties_sql_;
   PostgresConnection::Texts parameters_;
-  Facts facts_;
+  Properties properties_;
   std::string hash_;
 };
 

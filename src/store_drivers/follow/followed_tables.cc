@@ -57,7 +57,7 @@ std::optional<PublishedColumn::Spelling> spelling_of(Bytes output_function) {
 
 }  // namespace
 
-// The fingerprint is taken before the facts that it guards are read.
+// The fingerprint is taken before the properties that it guards are read.
 MaybeFailure FollowedTables::inspect(int64_t deadline_ms, std::vector<std::string>& missing_sql) {
   call_deadline_ms_ = deadline_ms;
   Result<std::vector<TableListItem>> items = parse_table_list(settings_.follow_tables);

@@ -22,13 +22,13 @@ class TableGraph {
  public:
   using Names = std::set<std::string>;
 
-  // A fact is one of these. A trigger or a rule has kAnyTable as its child.
+  // A property is one of these. A trigger or a rule has kAnyTable as its child.
   //   cascade  a delete in `table` deletes rows of `child`
   //   set      a delete updates them
   //   update   an update updates them
   //   part     `child` is a partition of `table`, or inherits from it
-  void add(const std::string& fact, const std::string& table, const std::string& child) {
-    children_[{fact, table}].push_back(child);
+  void add(const std::string& property, const std::string& table, const std::string& child) {
+    children_[{property, table}].push_back(child);
   }
 
   Names with_parts(const std::string& table) const { return closure({table}, {"part"}); }
@@ -36,8 +36,8 @@ class TableGraph {
   Names reached_by_delete(const std::string& table) const;
 
  private:
-  Names children(const Names& tables, const char* fact) const;
-  Names closure(Names tables, std::initializer_list<const char*> facts) const;
+  Names children(const Names& tables, const char* property) const;
+  Names closure(Names tables, std::initializer_list<const char*> properties) const;
 
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> children_;
 };
@@ -49,21 +49,21 @@ TableGraph::Names TableGraph::reached_by_delete(const std::string& table) const 
   return reached;
 }
 
-TableGraph::Names TableGraph::children(const Names& tables, const char* fact) const {
+TableGraph::Names TableGraph::children(const Names& tables, const char* property) const {
   Names all;
   for (const std::string& table : tables) {
-    const auto found = children_.find({fact, table});
+    const auto found = children_.find({property, table});
     if (found != children_.end()) all.insert(found->second.begin(), found->second.end());
   }
   return all;
 }
 
 TableGraph::Names TableGraph::closure(Names tables,
-                                      std::initializer_list<const char*> facts) const {
+                                      std::initializer_list<const char*> properties) const {
   for (Names last = tables; !last.empty();) {
     Names next;
-    for (const char* fact : facts) {
-      for (const std::string& child : children(last, fact)) {
+    for (const char* property : properties) {
+      for (const std::string& child : children(last, property)) {
         if (tables.insert(child).second) next.insert(child);
       }
     }
@@ -72,7 +72,8 @@ TableGraph::Names TableGraph::closure(Names tables,
   return tables;
 }
 
-// Each row of the queries for facts is a fact, a table and a child. Beside those of TableGraph:
+// Each row of the queries for properties is a property, a table and a child. Beside those of
+// TableGraph:
 //   self    this is the map's table, and it is no view
 //   check   a constraint or a trigger sees the writes to this table
 
@@ -84,7 +85,7 @@ constexpr char kPostgresIdentitySql[] =
 // It walks along indexes from the map's table, so other tables cost nothing. Only the triggers of
 // foreign keys have an index by the referenced table. Without relhassubclass, each partition might
 // scan pg_inherits.
-constexpr char kPostgresFactsSql[] = R"sql(
+constexpr char kPostgresPropertiesSql[] = R"sql(
 WITH RECURSIVE own(t) AS (
   SELECT $1::text::regclass::oid
   UNION SELECT unnest(ARRAY(SELECT inhrelid FROM pg_inherits WHERE inhparent = t)) FROM own
@@ -122,7 +123,7 @@ SELECT fact, (pg_identify_object('pg_class'::regclass, t, 0)).identity,
   (pg_identify_object('pg_class'::regclass, nullif(child, 0), 0)).identity FROM facts)sql";
 
 // SQLite has only the text of a trigger or a check. A word in another place errs on the safe side.
-constexpr char kSqliteFactsSql[] = R"(
+constexpr char kSqlitePropertiesSql[] = R"(
 WITH tables AS (
   SELECT lower(name) t, sql FROM sqlite_master WHERE type = 'table' AND rootpage > 0
 ), code AS (
@@ -178,33 +179,33 @@ WHERE constraint_schema = $1 AND CASE fact WHEN 'cascade' THEN delete_rule = 'CA
 constexpr char kMysqlIsLargeSql[] =
     "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = $1 HAVING COUNT(*) > 200";
 
-// The facts of large schemas, which one map reads for all. Any thread.
+// The properties of large schemas, which one map reads for all. Any thread.
 class LargeSchemas {
  public:
-  using Facts = std::shared_ptr<const std::vector<Cells>>;
+  using Properties = std::shared_ptr<const std::vector<Cells>>;
 
   // nullptr: the caller reads them. Meanwhile the others keep the old ones, for a limited time.
-  Facts find(const std::string& schema) {
+  Properties find(const std::string& schema) {
     const MutexLock lock(mutex_);
     const int64_t now_ms = monotonic_clock_ms();
     std::erase_if(readings_, [&](const auto& each) { return now_ms >= each.second.ends_ms; });
     const auto found = readings_.find(schema);
     if (found == readings_.end()) return nullptr;
-    if (now_ms < found->second.due_ms) return found->second.facts;
+    if (now_ms < found->second.due_ms) return found->second.properties;
     found->second.due_ms = INT64_MAX;
     return nullptr;
   }
 
-  void keep(const std::string& schema, Facts facts, int64_t took_ms) {
+  void keep(const std::string& schema, Properties properties, int64_t took_ms) {
     const MutexLock lock(mutex_);
     const int64_t due_ms = monotonic_clock_ms() + std::min(kPauseFactor * took_ms, kPauseMsMax);
-    readings_[schema] = {std::move(facts), due_ms, due_ms + 2 * took_ms};
+    readings_[schema] = {std::move(properties), due_ms, due_ms + 2 * took_ms};
   }
 
  private:
   static constexpr int64_t kPauseFactor = 30, kPauseMsMax = 9'000;
   struct Reading {
-    Facts facts;
+    Properties properties;
     int64_t due_ms, ends_ms;
   };
 
@@ -236,14 +237,16 @@ class CatalogQueries {
       for (const Cells& row : rows_of(kPostgresIdentitySql))
         catalog_.database = row[0].value_or("");
     }
-    if (!settings_.table.empty()) add_facts(rows_of(kPostgresFactsSql, {table_name(settings_)}));
+    if (!settings_.table.empty())
+      add_properties(rows_of(kPostgresPropertiesSql, {table_name(settings_)}));
   }
 
   void ask_sqlite() {
     struct stat file {};
     if (stat(settings_.address.c_str(), &file) == 0)
       catalog_.database = std::to_string(file.st_dev) + " " + std::to_string(file.st_ino);
-    if (!settings_.table.empty()) add_facts(rows_of(kSqliteFactsSql, {settings_.table.back()}));
+    if (!settings_.table.empty())
+      add_properties(rows_of(kSqlitePropertiesSql, {settings_.table.back()}));
   }
 
   void ask_mysql() {
@@ -253,21 +256,22 @@ class CatalogQueries {
     const std::vector<std::string>& names = settings_.table;
     const std::string schema = names.size() > 1 ? names.front() : server[0][1].value_or("");
     if (names.empty() || rows_of(kMysqlSeesAllSql, {schema}).empty()) return;
-    add_facts(rows_of(kMysqlSelfSql, {schema, names.back()}));
+    add_properties(rows_of(kMysqlSelfSql, {schema, names.back()}));
     if (self_.empty()) return;
-    add_facts(rows_of(kMysqlChecksSql, {schema, names.back()}));
-    add_facts(*facts_of_mysql_schema(schema));
+    add_properties(rows_of(kMysqlChecksSql, {schema, names.back()}));
+    add_properties(*properties_of_mysql_schema(schema));
   }
 
-  LargeSchemas::Facts facts_of_mysql_schema(const std::string& schema) {
+  LargeSchemas::Properties properties_of_mysql_schema(const std::string& schema) {
     static LargeSchemas large;  // a process serves one address
-    if (LargeSchemas::Facts known = large.find(schema)) return known;
+    if (LargeSchemas::Properties known = large.find(schema)) return known;
     const int64_t began_ms = monotonic_clock_ms();
-    auto facts = std::make_shared<std::vector<Cells>>(rows_of(kMysqlTriggersSql, {schema}));
-    for (Cells& row : rows_of(kMysqlForeignKeysSql, {schema})) facts->push_back(std::move(row));
+    auto properties = std::make_shared<std::vector<Cells>>(rows_of(kMysqlTriggersSql, {schema}));
+    for (Cells& row : rows_of(kMysqlForeignKeysSql, {schema}))
+      properties->push_back(std::move(row));
     if (!rows_of(kMysqlIsLargeSql, {schema}).empty())
-      large.keep(schema, facts, monotonic_clock_ms() - began_ms);
-    return facts;
+      large.keep(schema, properties, monotonic_clock_ms() - began_ms);
+    return properties;
   }
 
   void conclude() {
@@ -292,15 +296,15 @@ class CatalogQueries {
     return failure_ ? std::vector<Cells>() : std::move(call.rows);
   }
 
-  void add_facts(const std::vector<Cells>& rows) {
+  void add_properties(const std::vector<Cells>& rows) {
     for (const Cells& row : rows) {
-      const std::string fact = row[0].value_or(""), table = row[1].value_or("");
-      if (fact == "self") {
+      const std::string property = row[0].value_or(""), table = row[1].value_or("");
+      if (property == "self") {
         self_ = table;
-      } else if (fact == "check") {
+      } else if (property == "check") {
         checked_.insert(table);
       } else {
-        graph_.add(fact, table, row[2].value_or(kAnyTable));
+        graph_.add(property, table, row[2].value_or(kAnyTable));
       }
     }
   }

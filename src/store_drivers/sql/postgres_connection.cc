@@ -85,15 +85,15 @@ MaybeFailure PostgresConnection::open() {
 
 MaybeFailure PostgresConnection::begin_pipelines() {
   if (PQenterPipelineMode(get()) != 1) return broken();
-  const size_t facts = send_once(
+  const size_t properties = send_once(
       "SELECT pg_backend_pid(), pg_is_in_recovery(), current_setting('transaction_read_only'),"
       " date_part('epoch', pg_postmaster_start_time())");
   if (auto failure = finish(monotonic_clock_ms() + settings_.timeout_ms)) return failure;
-  is_direct_ = cell(facts) == to_text(PQbackendPID(get()));  // a pooler invents that number
+  is_direct_ = cell(properties) == to_text(PQbackendPID(get()));  // a pooler invents that number
   name_prefix_ = "cobnut_";
-  if (text(facts, 0, 1) != "t")
-    endpoint_.role = text(facts, 0, 2) == "on" ? HostRole::kReadOnly : HostRole::kWritable;
-  endpoint_.server = text(facts, 0, 3);
+  if (text(properties, 0, 1) != "t")
+    endpoint_.role = text(properties, 0, 2) == "on" ? HostRole::kReadOnly : HostRole::kWritable;
+  endpoint_.server = text(properties, 0, 3);
   return {};
 }
 

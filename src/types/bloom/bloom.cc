@@ -14,11 +14,11 @@ constexpr double kRedisTightening = 0.5;
 constexpr uint32_t kScalingOptions = 5, kFixedOptions = 13;
 
 // Each make rounds in its own way, and Redis has its own digits of ln 2.
-std::optional<Layer> layer_for(Kind kind, double capacity, double error_rate) {
+std::optional<Layer> layer_for(Flavor kind, double capacity, double error_rate) {
   using std::numbers::ln2;
   if (!(error_rate > 0 && error_rate < 1) || capacity > kCountMax) return std::nullopt;
   Layer layer{.capacity = static_cast<uint64_t>(capacity)};
-  if (kind == Kind::kRedis) {
+  if (kind == Flavor::kRedis) {
     layer.error_rate = error_rate;
     layer.bits_per_item = -std::log(error_rate) / 0.480453013918201;
     layer.bits =
@@ -34,11 +34,11 @@ std::optional<Layer> layer_for(Kind kind, double capacity, double error_rate) {
 
 // Calls `visit` with the byte and the mask of each bit of an item, until that returns false.
 template <typename Visit>
-bool each_bit(Kind kind, const Layer& layer, Hashes item, Visit visit) {
+bool each_bit(Flavor kind, const Layer& layer, Hashes item, Visit visit) {
   constexpr uint64_t kLargestPrime = 0 - uint64_t{59};
   for (uint64_t i = 0; i < layer.hashes; i++) {
     uint64_t value = item.a + i * item.b;
-    if (kind == Kind::kValkey && i > 0) value = i == 1 ? item.b : value % kLargestPrime;
+    if (kind == Flavor::kValkey && i > 0) value = i == 1 ? item.b : value % kLargestPrime;
     const uint64_t bit = value % layer.bits;
     if (!visit(bit / 8, 1 << bit % 8)) return false;
   }
@@ -48,7 +48,7 @@ bool each_bit(Kind kind, const Layer& layer, Hashes item, Visit visit) {
 }  // namespace
 
 std::optional<Layer> first_layer(const Head& head, uint64_t capacity, double error_rate) {
-  const bool tightens = head.kind == Kind::kRedis && head.scales;
+  const bool tightens = head.kind == Flavor::kRedis && head.scales;
   return layer_for(head.kind, static_cast<double>(capacity),
                    error_rate * (tightens ? kRedisTightening : 1));
 }
@@ -60,7 +60,7 @@ uint64_t Filter::sum(uint64_t Layer::*field) const {
 }
 
 Hashes Filter::hashes_of(Bytes item) const {
-  if (head().kind == Kind::kRedis) {
+  if (head().kind == Flavor::kRedis) {
     const uint64_t a = murmur64(item, 0xc6a4a7935bd1e995);
     return {a, murmur64(item, a)};
   }
@@ -97,8 +97,8 @@ bool Filter::add(Hashes item) const {
 std::optional<Layer> Filter::next_layer() const {
   const Head its = head();
   const auto last = load_as<Layer>(last_bits().begin() - sizeof(Layer));
-  const double error_rate = its.kind == Kind::kRedis ? last.error_rate * kRedisTightening
-                                                     : seeding().rate_of_layer(its.layers);
+  const double error_rate = its.kind == Flavor::kRedis ? last.error_rate * kRedisTightening
+                                                       : seeding().rate_of_layer(its.layers);
   const auto next =
       layer_for(its.kind, static_cast<double>(last.capacity) * its.expansion, error_rate);
   const bool fits =
@@ -109,7 +109,7 @@ std::optional<Layer> Filter::next_layer() const {
 std::string blob_without_layers(Head head, const Seeding& seeding) {
   head.layers = 0;
   std::string blob(reinterpret_cast<const char*>(&head), sizeof head);
-  if (head.kind == Kind::kValkey)
+  if (head.kind == Flavor::kValkey)
     blob.append(reinterpret_cast<const char*>(&seeding), sizeof seeding);
   return blob;
 }
@@ -125,7 +125,7 @@ size_t put_layer(char* blob, size_t end, const Layer& layer) {
 bool LayerCheck::add(const Layer& layer, uint64_t bytes) {
   const auto is_within = [](uint64_t count, uint64_t most) { return count > 0 && count <= most; };
   const bool has_rate =
-      head_.kind == Kind::kValkey || (layer.error_rate > 0 && layer.error_rate < 1);
+      head_.kind == Flavor::kValkey || (layer.error_rate > 0 && layer.error_rate < 1);
   if (!has_rate || !is_within(bytes, kCountMax) || layer.bits != 8 * bytes ||
       !is_within(layer.capacity, kCountMax) || layer.items > layer.capacity ||
       !is_within(layer.hashes, kHashesMax - hashes_))

@@ -1,7 +1,7 @@
 // A scalable Bloom filter (Almeida and others, 2007), as one blob. When its last layer is full,
 // another follows, with a larger capacity and a lower error rate.
 //
-//   Head   [Seeding, for Kind::kValkey]   then for each layer: Layer, and its bits
+//   Head   [Seeding, for Flavor::kValkey]   then for each layer: Layer, and its bits
 //
 // Bits cannot be hashed anew, so a filter keeps the sizes and hash functions of the server whose
 // kind it has. Bit 0 of a byte is its lowest. The blob exists only in memory, and is not aligned.
@@ -19,13 +19,13 @@
 
 namespace cobnut::bloom {
 
-enum class Kind : uint8_t { kRedis, kValkey };
+enum class Flavor : uint8_t { kRedis, kValkey };
 
 // Of all layers together. Rates that halve reach the smallest double with 600,000 hashes.
 constexpr uint64_t kLayersMax = UINT16_MAX, kHashesMax = 1 << 20;
 
 struct Head {
-  Kind kind = Kind::kRedis;
+  Flavor kind = Flavor::kRedis;
   bool scales = true;
   uint16_t layers = 0;
   uint32_t expansion = 0;
@@ -43,7 +43,7 @@ struct Seeding {
 struct Layer {
   uint64_t capacity = 0, items = 0;
   uint64_t bits = 0;
-  double error_rate = 0, bits_per_item = 0;  // only Kind::kRedis needs these two
+  double error_rate = 0, bits_per_item = 0;  // only Flavor::kRedis needs these two
   uint64_t hashes = 0;
 
   size_t bytes() const { return bits / 8; }
@@ -62,8 +62,8 @@ class Filter {
 
   Head head() const { return load_as<Head>(blob_.begin()); }
   Seeding seeding() const { return load_as<Seeding>(&blob_[sizeof(Head)]); }
-  static size_t head_bytes(Kind kind) {
-    return sizeof(Head) + (kind == Kind::kValkey ? sizeof(Seeding) : 0);
+  static size_t head_bytes(Flavor kind) {
+    return sizeof(Head) + (kind == Flavor::kValkey ? sizeof(Seeding) : 0);
   }
 
   // Calls visit(const Layer&, Bytes bits) for each, the oldest first.

@@ -8,7 +8,7 @@ namespace {
 using namespace std::string_literals;
 
 struct GrowingFilter {
-  GrowingFilter(Kind kind, double rate, uint64_t capacity) {
+  GrowingFilter(Flavor kind, double rate, uint64_t capacity) {
     const Head head{.kind = kind, .expansion = 2};
     Seeding seeding{rate};
     seeding.seed.back() = 1;  // the first key has only zeros, and the second must differ
@@ -30,20 +30,20 @@ struct GrowingFilter {
 };
 
 TEST_CASE("bloom: the bits of the example in Redis's manual") {
-  GrowingFilter made(Kind::kRedis, 0.1, 10);
+  GrowingFilter made(Flavor::kRedis, 0.1, 10);
   made.add("item1");
   CHECK(bits_from(made.filter(), 0) == "\x01\x08\x00\x80\x00\x04\x20\x00"s);
 }
 
 TEST_CASE("bloom: Valkey's hash is that of Rust") {
-  const GrowingFilter made(Kind::kValkey, 0.1, 10);
+  const GrowingFilter made(Flavor::kValkey, 0.1, 10);
   CHECK_EQ(made.filter().hashes_of("item1").a, 0x1144f62d27a844b3);
   CHECK_EQ(made.filter().hashes_of("an item of more than two words").a, 0x908ba10b08868538);
 }
 
 TEST_CASE("bloom: a filter that has grown has each item, and few others") {
   constexpr int kItems = 20'000;
-  for (const Kind kind : {Kind::kRedis, Kind::kValkey}) {
+  for (const Flavor kind : {Flavor::kRedis, Flavor::kValkey}) {
     GrowingFilter made(kind, 0.01, 1000);
     int found = 0, others = 0;
     for (int i = 0; i < kItems; i++) made.add(std::to_string(i));
@@ -52,12 +52,12 @@ TEST_CASE("bloom: a filter that has grown has each item, and few others") {
     CHECK_EQ(made.filter().head().layers, 5);
     CHECK_EQ(found, kItems);
     // The rates of Valkey's layers add up to twice the filter's.
-    CHECK(others < 1.2 * kItems * (kind == Kind::kRedis ? 0.01 : 0.02));
+    CHECK(others < 1.2 * kItems * (kind == Flavor::kRedis ? 0.01 : 0.02));
   }
 }
 
 TEST_CASE("bloom: a header whose numbers do not fit together is refused") {
-  GrowingFilter made(Kind::kRedis, 0.1, 10);
+  GrowingFilter made(Flavor::kRedis, 0.1, 10);
   for (int i = 0; i < 20; i++) made.add(std::to_string(i));
   const std::string header = header_of(made.filter());
   CHECK_EQ(read_header(header)->layers.size(), 2);

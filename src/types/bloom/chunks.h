@@ -1,4 +1,4 @@
-// A filter of Kind::kRedis in the pieces of BF.SCANDUMP and BF.LOADCHUNK. The first is a header,
+// A filter of Flavor::kRedis in the pieces of BF.SCANDUMP and BF.LOADCHUNK. The first is a header,
 // packed and little endian. The others are the bits of the layers.
 //
 //   u64 items   u32 layers, options, expansion

@@ -2,7 +2,7 @@
 
 namespace cobnut::intset {
 
-SearchResult View::find(int64_t integer) const {
+SearchResult IntsetView::find(int64_t integer) const {
   uint32_t from = 0, to = count();
   // Integers often arrive in ascending order.
   if (to > 0 && integer > at(to - 1)) return {to, false};
@@ -22,7 +22,7 @@ uint32_t width_of(int64_t integer) {
 
 bool valid(Bytes bytes) {
   if (bytes.size() < kHeaderBytes) return false;
-  const View view(bytes);
+  const IntsetView view(bytes);
   const uint32_t width = view.width();
   if (width != 2 && width != 4 && width != 8) return false;
   if (view.count() == 0 || view.bytes() != bytes.size()) return false;
@@ -44,7 +44,7 @@ void write(char* set, uint32_t width, uint32_t index, int64_t integer) {
 }
 
 void widen(char* set, uint32_t width, int64_t integer) {
-  const View before(set);
+  const IntsetView before(set);
   const uint32_t count = before.count();
   // What did not fit is less or greater than all the others.
   const uint32_t shift = integer < 0 ? 1 : 0;

@@ -24,10 +24,10 @@ struct SearchResult {
   bool found;
 };
 
-class View {
+class IntsetView {
  public:
-  explicit View(Bytes bytes) : data_(bytes.data()) {}
-  explicit View(const char* data) : data_(data) {}
+  explicit IntsetView(Bytes bytes) : data_(bytes.data()) {}
+  explicit IntsetView(const char* data) : data_(data) {}
 
   uint32_t width() const { return header(0); }  // bytes of one integer
   uint32_t count() const { return header(4); }
@@ -78,8 +78,8 @@ template <listpack::Storage S>
 template <listpack::Storage S>
 [[nodiscard]] bool insert(S& storage, SearchResult location, int64_t integer) {
   DEBUG_ASSERT(!location.found);
-  const uint32_t count = View(storage.data()).count();
-  const uint32_t old_width = View(storage.data()).width();
+  const uint32_t count = IntsetView(storage.data()).count();
+  const uint32_t old_width = IntsetView(storage.data()).width();
   const uint32_t width = width_of(integer) > old_width ? width_of(integer) : old_width;
   if (!storage.resize(kHeaderBytes + size_t{width} * (count + 1))) return false;
   char* const set = storage.data();
@@ -98,8 +98,8 @@ template <listpack::Storage S>
 template <listpack::Storage S>
 void erase(S& storage, uint32_t index) {
   char* const set = storage.data();
-  const uint32_t count = View(set).count();
-  const uint32_t width = View(set).width();
+  const uint32_t count = IntsetView(set).count();
+  const uint32_t width = IntsetView(set).width();
   DEBUG_ASSERT(index < count);
   char* const at = set + kHeaderBytes + size_t{width} * index;
   memmove(at, at + width, size_t{width} * (count - index - 1));

@@ -14,7 +14,7 @@ namespace {
 
 using listpack::StringStorage;
 
-std::set<int64_t> integers(intset::View view) {
+std::set<int64_t> integers(intset::IntsetView view) {
   std::set<int64_t> all;
   for (uint32_t i = 0; i < view.count(); i++) all.insert(view.at(i));
   return all;
@@ -35,7 +35,7 @@ TEST_CASE("random integers against a model, in every width") {
     std::set<int64_t> model;
     for (int step = 0; step < 3000; step++) {
       const int64_t integer = some_integer(random, bits);
-      const intset::View view(storage.data());
+      const intset::IntsetView view(storage.data());
       const intset::SearchResult location = view.find(integer);
       REQUIRE(location.found == model.contains(integer));
       if (location.found) {
@@ -50,8 +50,8 @@ TEST_CASE("random integers against a model, in every width") {
       }
       if (!model.empty()) REQUIRE(intset::valid(storage.bytes));
     }
-    CHECK(integers(intset::View(storage.data())) == model);
-    const uint32_t width = intset::View(storage.data()).width();
+    CHECK(integers(intset::IntsetView(storage.data())) == model);
+    const uint32_t width = intset::IntsetView(storage.data()).width();
     CHECK(width == (bits <= 16 ? 2 : bits <= 32 ? 4 : 8));
   }
 }
@@ -64,11 +64,11 @@ TEST_CASE("the ends of every width") {
        {int64_t{0}, int64_t{INT16_MAX}, int64_t{INT16_MIN}, int64_t{INT16_MAX} + 1,
         int64_t{INT16_MIN} - 1, int64_t{INT32_MAX}, int64_t{INT32_MIN}, int64_t{INT32_MAX} + 1,
         int64_t{INT32_MIN} - 1, INT64_MAX, INT64_MIN}) {
-    const intset::SearchResult location = intset::View(storage.data()).find(integer);
+    const intset::SearchResult location = intset::IntsetView(storage.data()).find(integer);
     REQUIRE(!location.found);
     REQUIRE(intset::insert(storage, location, integer));
     model.insert(integer);
-    CHECK(integers(intset::View(storage.data())) == model);
+    CHECK(integers(intset::IntsetView(storage.data())) == model);
     CHECK(intset::valid(storage.bytes));
   }
 }
@@ -77,10 +77,10 @@ TEST_CASE("the bytes are those of Redis's DUMP") {
   StringStorage storage;
   REQUIRE(intset::create(storage));
   for (const int64_t integer : {3, -1, 2}) {
-    REQUIRE(intset::insert(storage, intset::View(storage.data()).find(integer), integer));
+    REQUIRE(intset::insert(storage, intset::IntsetView(storage.data()).find(integer), integer));
   }
   CHECK(storage.bytes == std::string("\2\0\0\0\3\0\0\0\xff\xff\2\0\3\0", 14));
-  REQUIRE(intset::insert(storage, intset::View(storage.data()).find(70'000), 70'000));
+  REQUIRE(intset::insert(storage, intset::IntsetView(storage.data()).find(70'000), 70'000));
   CHECK(storage.bytes ==
         std::string("\4\0\0\0\4\0\0\0\xff\xff\xff\xff\2\0\0\0\3\0\0\0\x70\x11\1\0", 24));
 }

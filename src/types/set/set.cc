@@ -44,7 +44,7 @@ size_t entries_max(Form form, const SetLimits& limits) {
 }
 
 // The length of the longest integer as text. They are in order, so it is at one of the ends.
-size_t longest_text(const intset::View& integers) {
+size_t longest_text(const intset::IntsetView& integers) {
   if (integers.count() == 0) return 0;
   char digits[kIntTextMax];
   return std::max(format_int(integers.at(0), digits),
@@ -58,7 +58,7 @@ template <listpack::Storage S>
 Packed add_to_intset(S& storage, const SetText& text, const SetLimits& limits) {
   const SetText member = typed(text);
   if (!member.is_integer) return Packed::kFull;
-  const intset::View view(storage.data());
+  const intset::IntsetView view(storage.data());
   const intset::SearchResult location = view.find(member.integer);
   if (location.found) return Packed::kPresent;
   if (view.count() >= std::min(limits.intset_entries, kIntsetMax)) return Packed::kFull;
@@ -87,7 +87,7 @@ bool erase_from_pack(S& storage, Form form, const SetText& text) {
   if (form == Form::kIntset) {
     const SetText member = typed(text);
     if (!member.is_integer) return false;
-    const intset::SearchResult location = intset::View(storage.data()).find(member.integer);
+    const intset::SearchResult location = intset::IntsetView(storage.data()).find(member.integer);
     if (location.found) intset::erase(storage, location.index);
     return location.found;
   }
@@ -121,7 +121,7 @@ SetContent content_of(const Entry& entry) {
 }
 
 size_t pack_size(const SetContent& content) {
-  return content.form == Form::kIntset ? intset::View(content.pack).count()
+  return content.form == Form::kIntset ? intset::IntsetView(content.pack).count()
                                        : listpack::View(content.pack).count();
 }
 
@@ -144,7 +144,7 @@ bool SetView::contains(const SetText& member) const {
   switch (content_.form) {
     case Form::kIntset: {
       const SetText integer = typed(member);
-      return integer.is_integer && intset::View(content_.pack).find(integer.integer).found;
+      return integer.is_integer && intset::IntsetView(content_.pack).find(integer.integer).found;
     }
     case Form::kListpack: {
       const listpack::View view(content_.pack);
@@ -176,7 +176,7 @@ std::optional<SetMember> SetView::try_random() const {
   SetMember member;
   switch (content_.form) {
     case Form::kIntset: {
-      const intset::View view(content_.pack);
+      const intset::IntsetView view(content_.pack);
       member.is_integer = true;
       member.integer = view.at(static_cast<uint32_t>(fast_random() % view.count()));
       return member;
@@ -258,7 +258,7 @@ void SetBuilder::grow(const SetText& member) {
   // Integers that are too many for an intset are too many for a listpack, says Redis.
   const bool to_listpack =
       form_ == Form::kIntset && !typed(member).is_integer && size() < limits_.listpack_entries &&
-      longest_text(intset::View(buffer_.data())) <= limits_.listpack_text_bytes &&
+      longest_text(intset::IntsetView(buffer_.data())) <= limits_.listpack_text_bytes &&
       fits_listpack(member, limits_);
   if (!to_listpack) {
     make_table();
@@ -292,8 +292,8 @@ void SetBuilder::copy_pack(const SetContent& pack) {
   DEBUG_ASSERT(!started_ && pack.form != Form::kTable);
   started_ = true;
   form_ = pack.form;
-  const Bytes bytes =
-      form_ == Form::kIntset ? intset::View(pack.pack).all() : listpack::View(pack.pack).pack();
+  const Bytes bytes = form_ == Form::kIntset ? intset::IntsetView(pack.pack).all()
+                                             : listpack::View(pack.pack).pack();
   ASSERT(buffer_.resize(bytes.size()));
   memcpy(buffer_.data(), bytes.data(), bytes.size());
 }
@@ -312,7 +312,7 @@ Value SetBuilder::value() const {
   value.type = Type::kSet;
   value.encoding = encoding_of(form_);
   value.collection = table_;
-  if (form_ == Form::kIntset) value.bytes = intset::View(buffer_.data()).all();
+  if (form_ == Form::kIntset) value.bytes = intset::IntsetView(buffer_.data()).all();
   if (form_ == Form::kListpack) value.bytes = listpack::View(buffer_.data()).pack();
   return value;
 }
@@ -432,7 +432,7 @@ std::optional<SetEdit::Drawn> SetEdit::draw() const {
   drawn.at = fast_random() % count;
   if (content.form == Form::kIntset) {
     drawn.member.is_integer = true;
-    drawn.member.integer = intset::View(content.pack).at(static_cast<uint32_t>(drawn.at));
+    drawn.member.integer = intset::IntsetView(content.pack).at(static_cast<uint32_t>(drawn.at));
     return drawn;
   }
   const listpack::View view(content.pack);

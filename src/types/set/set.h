@@ -66,7 +66,7 @@ class SetView {
     SetMember member;
     switch (content_.form) {
       case SetContent::Form::kIntset: {
-        const intset::View view(content_.pack);
+        const intset::IntsetView view(content_.pack);
         member.is_integer = true;
         for (uint32_t i = 0; i < view.count(); i++) {
           member.integer = view.at(i);

@@ -26,12 +26,12 @@ namespace cobnut::zset {
 
 struct Inner;
 
-struct Node {
+struct TreeNode {
   Inner* parent;
   int64_t deadline_min_ms;  // of its elements, or INT64_MAX; may be too early, never too late
 };
 
-struct Leaf : Node {
+struct Leaf : TreeNode {
   uint32_t id;        // what the member index holds
   uint16_t capacity;  // bytes of the block
   uint16_t stored;    // bytes of all stored members

@@ -8,13 +8,13 @@ namespace cobnut {
 
 using zset::Inner;
 using zset::Leaf;
-using zset::Node;
 using zset::Stored;
 using zset::StoredBuffer;
+using zset::TreeNode;
 
 namespace {
 
-uint32_t child_index(const Inner& parent, const Node* child) {
+uint32_t child_index(const Inner& parent, const TreeNode* child) {
   uint32_t i = 0;
   while (parent.children[i] != child) {
     i++;
@@ -37,7 +37,7 @@ uint64_t sum_of(const uint64_t* elements, uint32_t count) {
 }
 
 // The score of a node's first element has changed, or the element: its ancestors hear of it.
-void note_first(Node* node, double score) {
+void note_first(TreeNode* node, double score) {
   for (Inner* parent = node->parent; parent != nullptr; node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node);
     parent->scores[i] = score;
@@ -160,7 +160,7 @@ SortedSet::Location SortedSet::find(uint64_t hash, Bytes member) const {
 
 size_t SortedSet::rank(Location location) const {
   size_t rank = location.index;
-  const Node* node = location.leaf;
+  const TreeNode* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     rank += sum_of(parent->elements, child_index(*parent, node));
@@ -170,7 +170,7 @@ size_t SortedSet::rank(Location location) const {
 
 SortedSet::Location SortedSet::at_rank(size_t rank) const {
   if (rank >= count_) return {};
-  Node* node = root_;
+  TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     const auto& inner = *static_cast<Inner*>(node);
     uint32_t i = 0;
@@ -182,7 +182,7 @@ SortedSet::Location SortedSet::at_rank(size_t rank) const {
 
 SortedSet::Location SortedSet::next(Location location) const {
   if (location.index + 1 < location.leaf->count) return {location.leaf, location.index + 1};
-  const Node* node = location.leaf;
+  const TreeNode* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node) + 1;
@@ -194,12 +194,12 @@ SortedSet::Location SortedSet::next(Location location) const {
 
 SortedSet::Location SortedSet::previous(Location location) const {
   if (location.index > 0) return {location.leaf, location.index - 1};
-  const Node* node = location.leaf;
+  const TreeNode* node = location.leaf;
   for (const Inner* parent = node->parent; parent != nullptr;
        node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node);
     if (i == 0) continue;
-    Node* last = parent->children[i - 1];
+    TreeNode* last = parent->children[i - 1];
     for (uint32_t level = parent->level - 1u; level > 0; level--) {
       auto* inner = static_cast<Inner*>(last);
       last = inner->children[inner->count - 1];
@@ -210,7 +210,7 @@ SortedSet::Location SortedSet::previous(Location location) const {
   return {};
 }
 
-const Leaf* SortedSet::first_leaf(const Node* node, uint32_t level) const {
+const Leaf* SortedSet::first_leaf(const TreeNode* node, uint32_t level) const {
   for (; level > 0; level--) node = static_cast<const Inner*>(node)->children[0];
   return static_cast<const Leaf*>(node);
 }
@@ -238,7 +238,7 @@ template <typename Precedes>
 size_t SortedSet::partition(Precedes precedes) const {
   if (root_ == nullptr) return 0;
   size_t rank = 0;
-  const Node* node = root_;
+  const TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     const auto& inner = *static_cast<const Inner*>(node);
     bool before_first;
@@ -275,7 +275,7 @@ Leaf* SortedSet::leaf_for_insert(double score, Bytes member) {
     return static_cast<Leaf*>(root_);
   }
   const auto precedes = precedes_element(score, member);
-  Node* node = root_;
+  TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     auto* inner = static_cast<Inner*>(node);
     bool before_first;
@@ -372,7 +372,7 @@ void SortedSet::move_entries(Leaf* to, const Leaf& from, uint32_t first, uint32_
   zset::append_range(*to, from, first, end);
 }
 
-void SortedSet::new_root(Node* old_root, double score) {
+void SortedSet::new_root(TreeNode* old_root, double score) {
   auto* root = reinterpret_cast<Inner*>(allocate(sizeof(Inner)));
   root->parent = nullptr;
   root->deadline_min_ms = old_root->deadline_min_ms;
@@ -384,7 +384,7 @@ void SortedSet::new_root(Node* old_root, double score) {
   root_ = root;
 }
 
-void SortedSet::insert_child(Inner* parent, uint32_t index, Node* child, double score,
+void SortedSet::insert_child(Inner* parent, uint32_t index, TreeNode* child, double score,
                              uint64_t elements) {
   shift_children(parent, index, 1);
   parent->scores[index] = score;
@@ -434,7 +434,7 @@ void SortedSet::insert(uint64_t hash, Bytes member, double score, int64_t deadli
 
 // Elements were erased from the leaf: counts, first elements, and a leaf that has become small.
 void SortedSet::fix_after_erase(Leaf* leaf, uint32_t erased, bool first_erased) {
-  Node* node = leaf;
+  TreeNode* node = leaf;
   for (Inner* parent = node->parent; parent != nullptr; node = parent, parent = parent->parent)
     parent->elements[child_index(*parent, node)] -= erased;
   if (leaf->count == 0) {
@@ -584,7 +584,7 @@ void SortedSet::set_score(uint64_t hash, Location location, double score) {
   if (leaf->id != old_id) index_.replace(hash, old_id, leaf->id);
 }
 
-void SortedSet::note_deadline(Node* node, int64_t deadline_ms) {
+void SortedSet::note_deadline(TreeNode* node, int64_t deadline_ms) {
   for (; node != nullptr && node->deadline_min_ms > deadline_ms; node = node->parent)
     node->deadline_min_ms = deadline_ms;
 }

@@ -33,12 +33,12 @@ namespace zset {
 
 constexpr uint32_t kInnerChildrenMax = 63;
 
-struct Inner : Node {
+struct Inner : TreeNode {
   uint16_t count;
   uint8_t level;  // 1: its children are leaves
   double scores[kInnerChildrenMax];
   uint64_t elements[kInnerChildrenMax];
-  Node* children[kInnerChildrenMax];
+  TreeNode* children[kInnerChildrenMax];
 };
 static_assert(sizeof(Inner) == 1536);  // a class of jemalloc's
 
@@ -109,7 +109,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
  private:
   using Leaf = zset::Leaf;
   using Inner = zset::Inner;
-  using Node = zset::Node;
+  using TreeNode = zset::TreeNode;
 
   char* allocate_block(size_t bytes) override { return allocate(bytes); }
   void release_block(char* block, size_t bytes) override { release(block, bytes); }
@@ -124,7 +124,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   void release_outside(const Leaf& leaf, uint32_t i);
 
   // -- the tree
-  const Leaf* first_leaf(const Node* node, uint32_t level) const;
+  const Leaf* first_leaf(const TreeNode* node, uint32_t level) const;
   template <typename Precedes>
   uint32_t child_of(const Inner& inner, Precedes precedes, bool* before_first) const;
   template <typename Precedes>
@@ -136,21 +136,22 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   Leaf* prepend_leaf(Leaf* first, double score, size_t bytes);
   void prepend(Leaf* leaf);
   void move_entries(Leaf* to, const Leaf& from, uint32_t first, uint32_t end);
-  void insert_child(Inner* parent, uint32_t index, Node* child, double score, uint64_t elements);
+  void insert_child(Inner* parent, uint32_t index, TreeNode* child, double score,
+                    uint64_t elements);
   void split_inner(Inner* inner, uint32_t index);
-  void new_root(Node* old_root, double score);
+  void new_root(TreeNode* old_root, double score);
   void remove_child(Inner* parent, uint32_t index);
   void merge_inner(Inner* inner);
   void collapse_root();
   void fix_after_erase(Leaf* leaf, uint32_t erased, bool first_erased);
   bool merge_leaf(Leaf* leaf);
   void erase_some(Leaf* leaf, uint32_t first, uint32_t end, int64_t expired_before_ms);
-  void note_deadline(Node* node, int64_t deadline_ms);
-  Node* copy_node(const Node* node, uint32_t level, Inner* parent, SortedSet* copied) const;
+  void note_deadline(TreeNode* node, int64_t deadline_ms);
+  TreeNode* copy_node(const TreeNode* node, uint32_t level, Inner* parent, SortedSet* copied) const;
 
   const Limits limits_;
   size_t count_ = 0;
-  Node* root_ = nullptr;
+  TreeNode* root_ = nullptr;
   uint32_t height_ = 0;      // levels of inner nodes
   uint32_t leaf_limit_ = 0;  // numbers at and above it were never used
   uint32_t leaf_capacity_ = 0;

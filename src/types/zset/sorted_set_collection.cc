@@ -8,9 +8,9 @@ namespace cobnut {
 
 using zset::Inner;
 using zset::Leaf;
-using zset::Node;
 using zset::Stored;
 using zset::StoredBuffer;
+using zset::TreeNode;
 
 uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   constexpr int kCursorShift = 16;  // a cursor is the top 48 bits of the hash
@@ -73,13 +73,13 @@ size_t SortedSet::expired_between(size_t begin, size_t end, int64_t now_ms) cons
 size_t SortedSet::reap(int64_t now_ms, size_t limit, const Reaped& reaped) {
   const size_t before = count_;
   while (root_ != nullptr && root_->deadline_min_ms < now_ms && before - count_ < limit) {
-    Node* node = root_;
+    TreeNode* node = root_;
     uint32_t level = height_;
     while (level > 0) {
       auto* inner = static_cast<Inner*>(node);
       int64_t least = INT64_MAX;
       for (uint32_t i = 0; i < inner->count; i++) {
-        Node* child = inner->children[i];
+        TreeNode* child = inner->children[i];
         if (child->deadline_min_ms < least) {
           least = child->deadline_min_ms;
           node = child;
@@ -134,8 +134,8 @@ bool SortedSet::free_some(size_t elements) {
   return true;
 }
 
-Node* SortedSet::copy_node(const Node* node, uint32_t level, Inner* parent,
-                           SortedSet* copied) const {
+TreeNode* SortedSet::copy_node(const TreeNode* node, uint32_t level, Inner* parent,
+                               SortedSet* copied) const {
   if (level > 0) {
     const auto* from = static_cast<const Inner*>(node);
     auto* inner = reinterpret_cast<Inner*>(copied->allocate(sizeof(Inner)));

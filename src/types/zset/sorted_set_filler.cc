@@ -109,7 +109,7 @@ void SortedSet::prepend(Leaf* leaf) {
     root_ = leaf;
     return;
   }
-  Node* node = root_;
+  TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) node = static_cast<Inner*>(node)->children[0];
   auto* const first = static_cast<Leaf*>(node);
   if (first->parent == nullptr) {

@@ -153,7 +153,7 @@ class Process {
  public:
   Process(const Options& options, acl::UserList users)
       : server_(options, static_cast<size_t>(options.threads)) {
-    server_.lifecycle.enter(Phase::kLoading);
+    server_.lifecycle.set_phase(Phase::kLoading);
     server_.users.replace(nullptr, std::move(users));
     checked(prepare_shards(server_, options, server_.counters.size()));
     for (size_t i = 0; i < server_.counters.size(); i++) {
@@ -165,7 +165,7 @@ class Process {
     for (const auto& loop : loops_) loop->start();
     checked(keeper_->load_at_start(*saver_));
     saver_->end_loading();
-    server_.lifecycle.enter(Phase::kServing);
+    server_.lifecycle.set_phase(Phase::kServing);
     script_store().add(checked(make_script(kScript)), true);
   }
   ~Process() {
