@@ -23,6 +23,7 @@ class Fiber {
   static bool reserve_stack();
   // Runs the body until it yields or ends. True: it has ended.
   bool resume();
+  bool has_begun() const { return stack_ != nullptr || ended_; }
 
   // -- for the body, and what it calls
   static bool is_current() { return current_ != nullptr; }

@@ -319,7 +319,7 @@ void MultiShardCommand::add_shards(std::span<const uint32_t> more) {
 // A client may have begun to wait since the shards were chosen, for whom one more is needed. Then
 // all are unlocked, and the command waits for more. As the set only grows, this ends.
 void MultiShardCommand::execute(Mailbox& me) {
-  missing_ = command_->missing(server_, shards_);
+  if (!fiber_ || !fiber_->has_begun()) missing_ = command_->missing(server_, shards_);
   if (!missing_.empty()) return;
   if (!fiber_) return run_with_shards();
   if (!has_script_lock) {

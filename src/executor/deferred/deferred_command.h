@@ -159,7 +159,7 @@ class MultiShardCommand final : public QueuedScript {
   std::vector<uint32_t> missing_;
   Client client_;
   DeferredCommand* command_;
-  std::optional<Fiber> fiber_;  // likewise
+  std::optional<Fiber> fiber_;  // only if the command may yield
 };
 
 }  // namespace cobnut
