@@ -170,7 +170,10 @@ void Applier::execute(Mailbox& me) {
 void Applier::apply_slice() {
   const std::span<Shard* const> shards = plan_.shards();
   if (is_over()) return;
-  if (awaits_tier()) return tier_->demote(shards);
+  if (awaits_tier()) {
+    advance_clocks(shards);
+    return tier_->demote(shards);
+  }
   if (plan_.scope() != ShardScope::kAll && std::ranges::any_of(shards, has_moving_waiter))
     return plan_.widen(next_);
   replay_.set_speaks_valkey(speaks_valkey());
