@@ -33,8 +33,11 @@ void DeferredReply::send(Output& output, Bytes error_code) {
 }
 
 void DeferredReply::post(Write write) {
-  home_->mailbox.post_call(
-      [self = shared_from_this(), write = std::move(write)] { self->send(write); });
+  home_->mailbox.post_call([self = shared_from_this(), write = std::move(write)] {
+    self->send(write);
+    // Only a loop frees large arguments, and the other thread may hold the last reference.
+    self->args_.reset();
+  });
 }
 
 }  // namespace cobnut

@@ -50,7 +50,7 @@ class DeferredReply : public std::enable_shared_from_this<DeferredReply> {
 
   Session& session() const { return session_; }
   HomeLoop& home() const { return *home_; }
-  Request request() const { return {&session_, &spec_, args_.args()}; }
+  Request request() const { return {&session_, &spec_, args_->args()}; }
 
   void add_work_us(int64_t us) { work_ns_ += static_cast<uint64_t>(us) * 1000; }  // for the stats
   void require_lease();  // The reply is dropped if this master loses its lease from now on.
@@ -65,7 +65,7 @@ class DeferredReply : public std::enable_shared_from_this<DeferredReply> {
   Session& session_;
   HomeLoop* const home_;  // nullptr only in tests without a loop
   const CommandSpec& spec_;
-  const OwnedArgs args_;
+  std::optional<OwnedArgs> args_;  // empty after a posted reply has been sent
   uint64_t work_ns_ = 0;
   std::optional<uint32_t> lease_losses_;
 };
