@@ -1,4 +1,4 @@
-// A script enters the shards that it uses, and keeps them to its end. Most tests stop one in its
+// A script locks the shards that it uses, and keeps them to its end. Most tests stop one in its
 // middle, let other clients act, and let it go on.
 #include <doctest/doctest.h>
 
@@ -152,7 +152,7 @@ TEST_CASE("script shards: tracking that begins meanwhile hears of a write to an 
   CHECK(ask(cache, 3, {"PING"}) == R"(>["invalidate", *[")" + kLow + R"("]])");
 }
 
-// The function holds its shard without the token, and began when nothing counted as slow.
+// The function holds its shard without the script lock, and began when nothing counted as slow.
 TEST_CASE("script shards: a script that waits for a shard gives BUSY, and can be killed") {
   ScriptFixture fixture({"--script-keys", "declared"});
   fixture.client.run({"FUNCTION", "LOAD",

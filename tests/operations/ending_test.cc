@@ -219,7 +219,7 @@ bool says(const ServerProcess& server, const std::string& text) {
   return eventually([&] { return contains(server.output(), text); });
 }
 
-// Moves 10 from A to B, and rests in the middle until somebody has subscribed to "go".
+// Moves 10 from A to B, and yields in the middle until somebody has subscribed to "go".
 class Move {
  public:
   Move(const ServerProcess& server, bool in_exec) : socket_(server.port()) {
