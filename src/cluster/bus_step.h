@@ -208,7 +208,7 @@ struct Actions {
 
   // -- 2. The shards know first.
   std::optional<action::SetRole> role;
-  std::vector<action::SetSlot> slots;             // of two entries for one slot, the later counts
+  std::vector<action::SetSlot> slots;             // the last entry for a slot counts
   std::optional<action::WriteSlots> slot_record;  // before the roster, and before keys are dropped
   std::optional<action::WriteRoster> roster;
 

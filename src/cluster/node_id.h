@@ -12,7 +12,7 @@ namespace cobnut::cluster {
 
 class NodeId {
  public:
-  NodeId() = default;  // of nobody
+  NodeId() = default;  // names no node
   explicit NodeId(Bytes id) { id.copy(digits_.data(), digits_.size()); }
   Bytes bytes() const { return {digits_.data(), digits_.size()}; }
   std::string text() const { return std::string(bytes()); }

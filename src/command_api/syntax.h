@@ -39,7 +39,7 @@ struct ArgumentDoc {
   Bytes since, deprecated_since;
   int key_spec = -1;
   bool optional = false, multiple = false, multiple_token = false;
-  std::vector<ArgumentDoc> arguments;  // of oneof and block
+  std::vector<ArgumentDoc> arguments;  // only oneof and block have some
 };
 
 // The views point into `text`. An error says what is wrong and where: a mistake in a row.

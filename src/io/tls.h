@@ -36,7 +36,7 @@ struct TlsSettings {
   bool prefers_own_ciphers = false;
   bool resumes = true;  // A client may resume its session, by a ticket or by the session id.
   int64_t sessions_max = 0, session_seconds = 0;
-  int64_t handshakes_per_turn = 1;  // of one loop
+  int64_t handshakes_per_turn = 1;  // applies to each loop
 };
 
 // Certificates, keys and rules, as they were read at one moment. Constant; any thread.

@@ -61,7 +61,7 @@ class Workers {
 
   mutable Mutex mutex_;
   List live_ GUARDED_BY(mutex_);
-  mutable std::shared_ptr<const List> copy_ GUARDED_BY(mutex_);  // of live_, or null
+  mutable std::shared_ptr<const List> copy_ GUARDED_BY(mutex_);  // caches live_, or is null
   List ended_ GUARDED_BY(mutex_);
   bool is_polled_ GUARDED_BY(mutex_) = false;
   bool has_warned_ GUARDED_BY(mutex_) = false;

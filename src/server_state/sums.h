@@ -34,7 +34,7 @@ class Sums {
     uint64_t keys = 0, expiring = 0;
   };
   struct Map {
-    uint64_t keys_to_reassign = 0;  // of all maps
+    uint64_t keys_to_reassign = 0;  // summed over all maps
     uint64_t keys = 0, bytes = 0;
     uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
     uint64_t cold_keys = 0, cold_bytes = 0, tierable_bytes = 0;

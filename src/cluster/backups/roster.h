@@ -48,7 +48,7 @@ struct Roster {
   std::vector<CopyList> lists;  // the newest is the last. The others stay until all agree to it
 
   bool has_backups() const;  // a list has a backup-count
-  NodeIds copies() const;    // of all lists
+  NodeIds copies() const;    // every node that is in one of the lists
   NodeIds witnesses() const;
 
   // The rosters that may follow this one.

@@ -16,7 +16,7 @@ class Ownership {
   void advance(BusContext& bus);
 
  private:
-  enum class Origin : uint8_t { kStart, kSnapshot, kPromotion };  // of a master's data
+  enum class Origin : uint8_t { kStart, kSnapshot, kPromotion };  // where a master got its data
 
   void read_record(BusContext& bus, Origin origin);
   void check_record(BusContext& bus);

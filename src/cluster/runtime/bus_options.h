@@ -13,7 +13,7 @@ struct LinkRules {
   uint64_t queued_bytes_max = 0;
   size_t message_bytes_max = 0;
   int64_t keepalive_s = 0;
-  std::string source_address;  // of outgoing links; empty: the system chooses
+  std::string source_address;  // outgoing links bind to it; empty: the system chooses
 };
 
 int64_t bus_port_of(const Options& options);

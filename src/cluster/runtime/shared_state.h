@@ -31,7 +31,7 @@ struct LocalChange {
 struct BusWork {
   Actions actions;
   std::shared_ptr<const ClusterView> to_save;  // if actions.saves
-  size_t published_bytes = 0;                  // of the publications in actions.sends
+  size_t published_bytes = 0;                  // counts the publications in actions.sends
   bool needs_shards = false;  // a job has to call begin_change(), with all shards held
 };
 

@@ -27,7 +27,7 @@ struct MigrationRecord {
   Kind kind = Kind::kArriving;
   std::string peer, peer_group;
   SlotSet slots;
-  std::string group = {};  // that has stored it; empty: that is not known
+  std::string group = {};  // the group that stored this record; empty if unknown
 
   bool operator==(const MigrationRecord&) const = default;
 };

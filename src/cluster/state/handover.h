@@ -24,7 +24,7 @@ class Handover {
   int64_t chosen_ms_ = kNever, asked_ms_ = kNever;
 
   // -- the replica
-  uint64_t accepted_epoch_ = 0;  // of the master that has asked
+  uint64_t accepted_epoch_ = 0;  // the master had this epoch when it asked
   int64_t accepted_ms_ = kNever;
 };
 

@@ -84,7 +84,7 @@ class ShardsOfRequest {
   const Keys* keys_;
   const ShardSet* several_;  // set for EXEC and scripts
   Server& server_;
-  const BatchLocks* batch_ = nullptr;  // of the request's loop
+  const BatchLocks* batch_ = nullptr;  // the batch that the request's loop is running
 };
 
 inline size_t arg_bytes(const Args& args) {

@@ -41,7 +41,7 @@ class TestLog {
   std::string path(uint32_t number, FileHeader::Kind of = FileHeader::Kind::kLog) const {
     return directory + "/" + file_name(number, of);
   }
-  std::vector<std::string> names() const {  // of all files
+  std::vector<std::string> names() const {  // lists all files
     std::vector<std::string> names;
     for (const auto& entry : std::filesystem::directory_iterator(directory))
       names.push_back(entry.path().filename());

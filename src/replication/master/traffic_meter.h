@@ -11,7 +11,7 @@ namespace cobnut::replication {
 class TrafficMeter {
  public:
   // Bytes are those of the change feed, where a SET of 64 bytes has about 140.
-  static constexpr uint64_t kBytesMax = 8192;  // of one light send
+  static constexpr uint64_t kBytesMax = 8192;  // a light send has at most so many
   static constexpr uint64_t kBytesPerUs = 16;  // of a pause: about 110,000 such SETs a second
   static constexpr int64_t kPauseUsLeast = 20;
   static constexpr int64_t kSavedUsMax = 1000;

@@ -18,7 +18,7 @@ class KeySamples {
   // More than the console shows, so that it can tell that a name is cut.
   static constexpr size_t kNameBytesMax = 264;
   struct Taken {
-    uint64_t samples = 0;  // of all keys
+    uint64_t samples = 0;  // summed over all keys
     std::vector<CountedKey> hottest;
   };
 

@@ -102,7 +102,7 @@ class CompactionWalk {
   struct PartialCopy {  // a value that is being copied in parts
     Name name;
     uint64_t next_hash = 0;
-    LogLocation location;  // of the last part
+    LogLocation location;  // where the last part was written
     Parts parts;
   };
   enum class ColdBatch : uint8_t { kGathers, kAwaitsRead, kIsRead };

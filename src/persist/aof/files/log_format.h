@@ -65,7 +65,7 @@ struct FileHeader {
     kBesideData = 2,       // the log began beside data that it does not hold
   };
   enum class Kind : uint8_t { kLog = 1, kKept = 2 };
-  uint16_t format = kFirstFormat;  // that wrote it, and the lowest that can read it
+  uint16_t format = kFirstFormat;  // a reader must know at least this format
   Kind kind = Kind::kLog;
   uint8_t flags = 0;
   uint32_t number = 0;

@@ -53,7 +53,7 @@ struct Chunk {
   char* bytes = nullptr;
   size_t size = 0;
   uint64_t end = 0;     // the position after it
-  uint32_t serial = 0;  // of its file
+  uint32_t serial = 0;  // names the file that gets it
 };
 // A frame as all readers may see it.
 struct StreamFrame {
@@ -184,7 +184,7 @@ class LogStream {
     size_t capacity = 0;
     uint64_t begin = 0;      // position
     uint64_t end = 0;        // position; set when the next block begins: see end_of()
-    uint32_t serial = 0;     // of the file that gets its frames
+    uint32_t serial = 0;     // names the file that gets its frames
     bool is_closed = false;  // the next frame goes into another block
     bool is_kept = false;    // by a removed reader, or by a batch: never used again
   };
