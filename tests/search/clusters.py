@@ -274,5 +274,5 @@ def test_redis_master(fixture: SearchFixture) -> None:
 
 @long
 def test_old_master(fixture: SearchFixture) -> None:
-    """the same beside --old-binary"""
+    """the same beside an --old-binary that has no search"""
     check_master_without_search(fixture, fixture.old_release())
