@@ -38,7 +38,7 @@ struct ParserLimits {
 class RequestParser {
  public:
   enum class Outcome : uint8_t {
-    kRequest,  // argv() and consumed() are set. Skip an empty argv (an empty line or "*0")
+    kRequest,     // argv() and consumed() are set. Skip it if argv() is empty
     kIncomplete,  // needs more bytes; wanted() tells how many at least, if that is known
     kError,       // error() is the text of the reply ("ERR Protocol error: ..."); close after it
   };
