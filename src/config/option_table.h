@@ -139,6 +139,6 @@ std::string option_allowed(const Option& option);  // "a whole number from 0 to 
 std::string nearest_option(Bytes written);
 
 std::vector<std::string> split_words(Bytes text);  // at blanks
-std::string join(std::span<const std::string> is_multi_arg, Bytes separator);
+std::string join(std::span<const std::string> words, Bytes separator);
 
 }  // namespace cobnut

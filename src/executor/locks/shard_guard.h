@@ -135,7 +135,7 @@ void with_shard(Server& server, size_t index, F f, const std::atomic<bool>* canc
 // `f` joins the queue of the shard, so its holder runs it. Any thread. With `options.loop`, it may
 // run inside this call.
 template <typename F>
-void post_with_shard(Server& server, size_t index, F f, const GuardOptions& options = {}) {
+void post_with_shard(Server& server, size_t index, const F& f, const GuardOptions& options = {}) {
   Mailbox& loop = options.loop ? *options.loop : *server.loops[index % server.loops.size()];
   const std::span<Shard* const> shard = server.shards.all().subspan(index, 1);
   const auto guarded = [&server, shard, f, options] { ShardGuard(server, shard, options).run(f); };
