@@ -12,6 +12,7 @@
 #include "commands/testing/test_server.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/testing/test_stores.h"
+#include "keyspace/eviction/duel.h"
 #include "keyspace/table/segment.h"
 #include "server_state/testing/test_fixed_cluster.h"
 #include "shard/mailbox.h"
@@ -221,18 +222,20 @@ TEST_CASE_FIXTURE(Shared, "reader: its hits and misses count, also for maps, unt
   CHECK_EQ(counts_of("next:*"), "0/0");
 }
 
-TEST_CASE_FIXTURE(Shared, "reader: misses count for the two shards that duel") {
-  uint64_t expected[2] = {};
-  for (int i = 0; i < 100; i++) {
-    const std::string key = "k" + std::to_string(i);
-    const size_t shard = server.shards.index_of(key_position(key));
-    expected[0] += shard == 0;
-    expected[1] += shard == server.shards.size() / 2;
-    reader.run("get " + key);
+TEST_CASE_FIXTURE(Shared, "reader: its hits and misses decide the duel of a map") {
+  set_up({"map.set m:* max-size 256 eviction lru"});
+  const Duel& duel = *server.maps.table()->policy_of(0, "m:").duel;
+  const auto key = [](int number) { return "m:" + std::to_string(number); };
+  int i = 1000;
+  for (; !duel.favours_probation(); i++) {  // a scan among popular keys
+    REQUIRE(i < 30'000);
+    const std::string name = key(i % 3 == 0 ? i % 101 : i);
+    if (reader.run("get " + name) != "\"v\"") node.run("set " + name + " v");
   }
-  for (const size_t side : {0u, 1u}) {
-    CHECK_GT(expected[side], 0);
-    CHECK_EQ(server.counters[0].readers.duel_misses[side].get(), expected[side]);
+  for (; duel.favours_probation(); i++) {  // sessions
+    REQUIRE(i < 60'000);
+    node.run("set " + key(i) + " v");
+    reader.run("get " + key(i - 100));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "keyspace/eviction/duel.h"
 #include "keyspace/keyspace_parts.h"
 #include "keyspace/values/collection.h"
 
@@ -120,36 +121,46 @@ void Keyspace::remove_expired(int db, const Key& key) {
 }
 
 // For eviction and for the statistics of maps, or not at all.
-[[gnu::noinline]] void Keyspace::count_use(Found found, bool write) {
+[[gnu::noinline]] void Keyspace::count_use(const Key& key, Found found, bool write) {
   const MapNumber map = found->map();
+  KeyEvent event = KeyEvent::kWritten;
   if (!write) {
     const std::unordered_set<Position>& loaded = parts_->maps.just_loaded;
-    const bool is_hit = loaded.empty() || !loaded.contains(Key(found->key()).position);
+    const bool is_hit = loaded.empty() || !loaded.contains(key.position);
+    event = is_hit ? KeyEvent::kRead : KeyEvent::kReadAfterLoad;
     (is_hit ? stats_.hits : stats_.misses).add(1);
     if (map != kNoMap) {
       MapCounters& stats = parts_->maps.own_stats(map);
       (is_hit ? stats.hits : stats.misses).add();
     }
   }
-  if (parts_->entries.touch(found.entry)) note_hit(found, write);
+  if (parts_->entries.touch(found.entry)) note_hit(found, key.position, event);
 }
 
-// Tells the hand that may evict the key. Readers call it too.
-void Keyspace::note_hit(Found found, bool write) const {
+// Tells the hand that may evict the key, and its duel. Readers call it too. The read for which a
+// key was loaded does not count for its probation.
+void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
   const MapNumber map = found->map();
+  const bool write = event == KeyEvent::kWritten;
+  Duel* duel = nullptr;
+  const auto counts = [&] { return event != KeyEvent::kReadAfterLoad || duel == nullptr; };
   if (map != kNoMap && (map_table().sets().own_hand & map_bit(map))) {
-    if (write || map_table()[map].order != EvictionOrder::kLrm)
+    duel = map_table()[map].duel.get();
+    if (counts() && (write || map_table()[map].order != EvictionOrder::kLrm))
       parts_->hands[map].note_use(Spot::of(found.slot));
   } else if (parts_->eviction.counts_hits()) {
-    parts_->eviction.hit(Spot::of(found.slot), write);
+    duel = parts_->eviction.duel();
+    if (counts()) parts_->eviction.hit(Spot::of(found.slot), write);
   }
+  if (duel != nullptr && duel->samples(position)) [[unlikely]]
+    parts_->groups.note_sampled_hit(*found.entry, position, event);
 }
 
-[[gnu::always_inline]] inline void Keyspace::note_use(Found found, bool write) {
+[[gnu::always_inline]] inline void Keyspace::note_use(const Key& key, Found found, bool write) {
   const EntryStore& entries = parts_->entries;
   if (entries.is_use_new(*found.entry)) {
     if (!entries.only_times()) [[unlikely]]
-      return count_use(found, write);
+      return count_use(key, found, write);
     entries.note_time(found.entry);
   }
   if (!write) stats_.hits.add(1);
@@ -193,7 +204,11 @@ void Keyspace::notify_outdated(int db, const Key& key) {
 }
 
 void Keyspace::notify_miss(int db, const Key& key) {
-  if (has_maps_) parts_->maps.own_stats(map_table().match(db, key.bytes)).misses.add();
+  if (has_maps_) {
+    const MapNumber map = map_table().match(db, key.bytes);
+    parts_->maps.own_stats(map).misses.add();
+    parts_->groups.note_miss(map, key.position);
+  }
   if (recorder_ == nullptr) return;
   recorder_->on_mutation(
       {Mutation::Kind::kNotice, Event::kKeymiss, static_cast<uint16_t>(db), key});
@@ -203,11 +218,12 @@ Found Keyspace::find(int db, const Key& key) {
   const Found found = live(db, key);
   if (!found) {
     stats_.misses.add(1);
+    if (!parts_->entries.only_times() && !has_maps_) parts_->groups.note_miss(kNoMap, key.position);
     if (is_observed_) [[unlikely]]
       notify_miss(db, key);
     return found;
   }
-  note_use(found, false);
+  note_use(key, found, false);
   return found;
 }
 
@@ -225,7 +241,7 @@ Found Keyspace::edit(int db, const Key& key) {
   if (!found) return found;
   if (found->may_hold_expired() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
     return {};
-  note_use(found, true);
+  note_use(key, found, true);
   return found;
 }
 
@@ -311,6 +327,7 @@ void Keyspace::publish_counts(int db) {
   t.charge();
   if (found->map() != kNoMap) [[unlikely]]
     count_removal(t, found, event);
+  if (!parts_->entries.only_times()) parts_->groups.note_removal(found->map(), key.position, event);
   t.erase(key.position, found);
   publish_counts(t.db());
   stats_.keys.add(0 - uint64_t{1});
@@ -353,6 +370,8 @@ WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
     *found = {};
     return WriteResult::kNoMemory;
   }
+  if (!parts_->entries.only_times())
+    parts_->groups.note_new_key(db, key.position, *found, key.bytes.size() + content.value_bytes);
   stats_.keys.add(1);
   if (stats_.keys.get() % kKeysPerLookAtSizes == 1)
     parts_->entries.look_at_sizes(stats_.keys.get());

@@ -50,6 +50,7 @@ class MapTable;
 class PagePool;
 class ShardMaps;
 class Upkeep;
+enum class KeyEvent : uint8_t;
 struct ColdCounts;
 struct EntryContent;
 struct KeyspaceParts;
@@ -348,6 +349,7 @@ class Keyspace {
  private:
   friend class TimeOverride;
   friend class Evictor;
+  friend class KeyGroups;
   friend class ModeScope;
   friend class ReadContext;
   friend class Upkeep;
@@ -380,10 +382,10 @@ class Keyspace {
                            MapNumber map);
   WriteResult overwrite(int db, const Key& key, Found found, const EntryContent& content,
                         Event event);
-  void note_use(Found found, bool write);
+  void note_use(const Key& key, Found found, bool write);
   [[gnu::cold, gnu::noinline]] void notify_miss(int db, const Key& key);
-  void count_use(Found found, bool write);
-  void note_hit(Found found, bool write) const;
+  void count_use(const Key& key, Found found, bool write);
+  void note_hit(Found found, Position position, KeyEvent event) const;
   void take_out(Table& table, const Key& key, const Found& found, Event event);
   void drop(Table& table, const Key& key, const Found& found, Event event);
   void publish_counts(int db);

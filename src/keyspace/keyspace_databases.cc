@@ -63,6 +63,7 @@ void Keyspace::drop_keys(int db) {
   stats_.dirty.add(t->keys());
   stats_.keys.add(0 - uint64_t{t->keys()});
   subtract_weights(*t);
+  parts_->groups.drop_needless();
   retire_table(db);
   publish_counts(db);
 }

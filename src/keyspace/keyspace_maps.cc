@@ -37,6 +37,8 @@ void Keyspace::follow_maps() {
   look_for_listeners();
   Eviction& eviction = parts_->eviction;
   eviction.pass_over(sets.own_hand);
+  eviction.set_duel(map_table()[kNoMap].duel.get());
+  parts_->groups.drop_needless();
   parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
   parts_->entries.count_uses(of_server | sets.by_frequency, has_maps_ || eviction.counts_hits(),
@@ -65,8 +67,6 @@ WriteResult Keyspace::insert_with_maps(int db, const Key& key, Found* found, Ent
   const WriteResult written = insert_entry(db, key, found, content, map);
   if (written != WriteResult::kOk || map == kNoMap) return written;
   if (gets_ttl) map_ttl_ = Mutation::MapTtl::kApplied;
-  if (map_table().sets().own_hand & map_bit(map))
-    parts_->hands[map].note_use(Spot::of(found->slot));
   table(db)->note_map(key.position, map);
   const MapWeight weight = weight_of(*found);
   add_weight(*table(db), map, weight);

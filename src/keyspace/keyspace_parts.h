@@ -29,10 +29,11 @@ struct KeyspaceParts {
   MapWeight weight_before;  // of the entry that a Reweigh watches
   Compressor compressor{entries};
   std::vector<Table*> table_by_id;     // of wheel items; nullptr: free or retired
-  alignas(64) size_t table_bytes = 0;  // the tables' own, without segments
+  alignas(64) size_t table_bytes = 0;  // the tables' own without segments, and the Probations
   RetiredTables retired{entries};
   Upkeep upkeep;
   Evictor evictor;
+  KeyGroups groups;
   ColdValues cold_values;
 
   KeyspaceParts(Keyspace& keyspace, PagePool& pages, LargeAllocator& large, int64_t origin_ms)
@@ -41,6 +42,7 @@ struct KeyspaceParts {
         wheel(origin_ms),
         upkeep(keyspace, *this),
         evictor(keyspace, *this),
+        groups(keyspace, *this),
         cold_values(keyspace, *this) {}
 };
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/hash.h"
+#include "keyspace/eviction/duel.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/keyspace_parts.h"
 #include "keyspace/table/table.h"
@@ -54,7 +55,7 @@ void ReadContext::visit_position(Keyspace& keyspace, int db, Position position,
     const bool seems_idle = has_idled_out(keyspace, db, entry);
     if (seems_idle && has_idled_out(keyspace, db, entry)) return;
     if (touches_ && keyspace.parts_->entries.is_use_new_at(entry, clock_s_))
-      note_use(keyspace, found);
+      note_use(keyspace, found, position);
     visit(entry);
   };
   if (const Table* const table = keyspace.table(db))
@@ -85,15 +86,16 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
   counters_.hits.add();
   if (found->map() != kNoMap) counters_.of_maps[found->map()].hits.add();
   if (touches_ && keyspace.parts_->entries.is_use_new_at(*found.entry, clock_s_))
-    note_use(keyspace, found);
+    note_use(keyspace, found, key.position);
   return found.entry;
 }
 
 [[gnu::noinline]] void ReadContext::count_miss(const Keyspace& keyspace, int db, const Key& key) {
   counters_.misses.add();
-  if (keyspace.first_slot() % (kSlots / 2) == 0)
-    counters_.duel_misses[keyspace.first_slot() / (kSlots / 2)].add();
-  if (keyspace.has_maps_) counters_.of_maps[keyspace.map_table().match(db, key.bytes)].misses.add();
+  if (keyspace.parts_->entries.only_times()) return;  // there is neither a map nor a duel
+  const MapNumber map = keyspace.has_maps_ ? keyspace.map_table().match(db, key.bytes) : kNoMap;
+  if (keyspace.has_maps_) counters_.of_maps[map].misses.add();
+  keyspace.parts_->groups.note_miss(map, key.position);
 }
 
 // The clock is read after the header, and raised before the header is written. So it is never
@@ -101,13 +103,14 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
 //
 // Only max-idle needs a time that never falls, and only a map has that. Other keys get a plain
 // store, which does not wait until the other cores have given up the cache line.
-[[gnu::noinline]] void ReadContext::note_use(Keyspace& keyspace, Found found) const {
+[[gnu::noinline]] void ReadContext::note_use(Keyspace& keyspace, Found found,
+                                             Position position) const {
   Entry before, after;
   do {
     after = before = found->header();
     keyspace.parts_->entries.touch_at(&after, keyspace.raise_reader_clock(clock_s_));
   } while (!found.entry->change_header(before, after, before.map() != kNoMap));
-  if (!keyspace.parts_->entries.only_times()) keyspace.note_hit(found, false);
+  if (!keyspace.parts_->entries.only_times()) keyspace.note_hit(found, position, KeyEvent::kRead);
 }
 
 }  // namespace cobnut

@@ -8,7 +8,7 @@
 // A reader writes only these things in a shard, each by an atomic operation and only on a change:
 //
 //   the header of an entry     when or how often the key was used. In a map, a time only rises
-//   the key's eviction byte    its age. One of two hits at the same time may be lost
+//   the key's eviction byte    its age and uses. One of two hits at the same time may be lost
 //   Keyspace::clock_ms()       rises to the reader's second, so that no use lies in its future
 //
 // Hits and misses go to the counters of the loop. Owner: the loop's thread.
@@ -78,7 +78,7 @@ class ReadContext {
   bool has_idled_out(const Keyspace& keyspace, int db, const Entry& entry) const;
   Found take(const Keyspace& keyspace, int db, const Key& key);
   void count_miss(const Keyspace& keyspace, int db, const Key& key);
-  void note_use(Keyspace& keyspace, Found found) const;
+  void note_use(Keyspace& keyspace, Found found, Position position) const;
 
   ReaderCounters& counters_;
   Timestamp now_{};

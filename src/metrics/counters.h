@@ -40,8 +40,6 @@ struct ReaderCounters {
   };
 
   Counter hits, misses;
-  // The misses in the first shard of each half of the slots (server_state/set_dueling.h).
-  std::array<Counter, 2> duel_misses;
   std::array<OfMap, kMaps> of_maps;  // by the number of the map
 };
 

@@ -10,6 +10,7 @@
 #include "compression/dictionary.h"
 #include "compression/trainer.h"
 #include "config/map_fields.h"
+#include "keyspace/eviction/duel.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "resp/request_encoder.h"
@@ -55,6 +56,29 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
       .is_tiered = map.tier,
       .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
                                     (map.backup_count == 0 ? 0 : kAwaitsBackups))};
+}
+
+// The tier goes by last uses under all policies that note them.
+bool needs_duel(const MapPolicy& map) {
+  if (map.is_tiered) return map.order != EvictionOrder::kLfu && map.order != EvictionOrder::kLrm;
+  return map.has_own_hand() && map.order == EvictionOrder::kLru;
+}
+
+// The duel for the keys of a map's hand, or with kNoMap for those of the server's hand.
+std::shared_ptr<Duel> duel_for(const Server& server, MapNumber map, bool is_tiered) {
+  const MapPolicy& before = server.maps.in_force()[map];
+  if (before.duel != nullptr && before.is_tiered == is_tiered) return before.duel;
+  const auto keys_in = [&server, map, is_tiered](const Keyspace& keyspace) {
+    if (map == kNoMap) return keyspace.evictor().candidates_of_server(server.maps.eviction());
+    const MapCounters& stats = keyspace.maps().stats(map);
+    const uint64_t keys = stats.keys.get();
+    return is_tiered ? keys - std::min(keys, stats.cold_keys.get()) : stats.candidates.get();
+  };
+  return std::make_shared<Duel>([&server, keys_in] {
+    uint64_t keys = 0;
+    for (const Shard* shard : server.shards) keys += keys_in(shard->keyspace);
+    return keys;
+  });
 }
 
 // The order of the definitions makes no difference.
@@ -104,6 +128,9 @@ MapPolicies Maps::policies_of(const Options& options) const {
     policies[map].trainer = trainer ? trainer : std::make_shared<compression::Trainer>(map);
   };
   if (options.compression) compress(kNoMap);
+  if (const EvictionSettings rule = eviction_settings(options);
+      rule.limited && rule.order == EvictionOrder::kLru)
+    policies[kNoMap].duel = duel_for(server_, kNoMap, false);
   MapSet free = free_numbers();
   for (const MapDefinition& map : options.maps) {
     MapNumber number = in_force().find(map.name);
@@ -113,6 +140,7 @@ MapPolicies Maps::policies_of(const Options& options) const {
       free &= ~map_bit(number);
     }
     policies[number] = policy_of(map, options);
+    if (needs_duel(policies[number])) policies[number].duel = duel_for(server_, number, map.tier);
     if (map.compression) compress(number);
   }
   return policies;

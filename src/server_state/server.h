@@ -45,7 +45,6 @@
 #include "server_state/replication.h"
 #include "server_state/saver.h"
 #include "server_state/search_indexes.h"
-#include "server_state/set_dueling.h"
 #include "server_state/side_data.h"
 #include "server_state/stores.h"
 #include "server_state/sums.h"
@@ -148,7 +147,6 @@ struct Server {
   PublishedOptions options;
   Clients clients;
   MemoryBudget budget;
-  SetDueling dueling;
   EvictionHints eviction_hints;
   Maps maps{*this};
   Compression compression{*this};

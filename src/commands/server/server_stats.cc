@@ -486,7 +486,6 @@ void reset_metrics(Server& server) {
     }
     loop.readers.hits.clear();
     loop.readers.misses.clear();
-    for (Counter& misses : loop.readers.duel_misses) misses.clear();
   }
   for (LoopStats& loop : server.stats) loop.clear();
   server.samples.memory_peak.store(server.budget.used(), std::memory_order_relaxed);

@@ -28,26 +28,13 @@ bool EvictionRound::look_at_clock() {
   return time_is_up_;
 }
 
-void EvictionRound::count_for_dueling(size_t index, uint64_t victims) {
-  const auto side = [&](size_t at) -> SetDueling::Side {
-    const Shard& shard = *server_.shards[at];
-    uint64_t misses = shard.keyspace.stats().misses.get();
-    for (const LoopCounters& loop : server_.counters)
-      misses += loop.readers.duel_misses[at == 0 ? 0 : 1].get();
-    return {candidates_of(shard), misses};
-  };
-  server_.dueling.count(index, victims, {side(0), side(server_.shards.size() / 2)});
-}
-
 void EvictionRound::evict_from(Shard& shard) {
   Keyspace& keyspace = shard.keyspace;
   if (keyspace.expiry_paused()) {  // CLIENT PAUSE: nothing changes
     may_free_more_ = true;
     return;
   }
-  const size_t index = shard.lock.id(), count = server_.shards.size();
-  if (keyspace.evictor().settings().order == EvictionOrder::kLru)
-    keyspace.evictor().set_favour(server_.dueling.favour_of(index, count));
+  const size_t count = server_.shards.size();
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
   if (shard.unpublished_bytes.get() > 0) shard.publish_all_memory();  // it adds to the excess
   int64_t target = used() - excess();
@@ -71,8 +58,6 @@ void EvictionRound::evict_from(Shard& shard) {
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.upkeep().free_piece();) pieces++;
   shard.publish_all_memory();
-  if (victims > 0 && !takes_limited_maps_ && SetDueling::takes_part(index, count))
-    count_for_dueling(index, victims);
 }
 
 void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {

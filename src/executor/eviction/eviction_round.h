@@ -85,7 +85,6 @@ class EvictionRound {
   void visit_once(const std::function<bool(Shard&)>& visit);
   void visit_samples(const std::function<bool(Shard&)>& visit);
   bool look_at_clock();
-  void count_for_dueling(size_t index, uint64_t victims);
 
   Server& server_;
   const std::span<const Position> spared_;

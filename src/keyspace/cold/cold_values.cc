@@ -32,9 +32,14 @@ DemoteResult ColdValues::demote_coldest(MapSet maps) {
   if (map == kNoMap) return DemoteResult::kNone;
 
   const uint64_t candidates = known.weight(map).tierable;
+  KeyGroups::Choice choice;
+  if (parts_.groups.follow_duel(map))
+    choice = parts_.groups.choose(map, {candidates, known.weight(map).tierable_bytes});
+  if (choice.victim) return demote(choice.table->db(), choice.victim);
   MapHand::Sample sample;
   const std::span<MapHand::Candidate> coldest_first = parts_.hands[map].search(
-      {parts_.segments, parts_.entries, map, known.table()[map], candidates, true}, sample);
+      {parts_.segments, parts_.entries, map, known.table()[map], candidates, choice.ranking, true},
+      sample);
   const size_t wanted = std::min<size_t>(candidates >= 256 ? 3 : 1, coldest_first.size());
   for (const MapHand::Candidate& candidate : coldest_first.first(wanted)) {
     const Table& table = *static_cast<Table*>(candidate.segment->owner);
@@ -146,7 +151,8 @@ void ColdValues::note_change(Found found, bool was_cold) {
     keyspace_.tier()->segments.add_tags(found->stub().address, sweep_tags_of(*found.entry));
   if (found->is_cold() == was_cold || !parts_.maps.table()[found->map()].is_tiered) return;
   const Spot spot = Spot::of(found.slot);
-  was_cold ? parts_.hands[found->map()].note_use(spot) : MapHand::mark_stub(spot);
+  // The stub was its ghost, so the use that follows settles the value.
+  was_cold ? parts_.hands[found->map()].begin_use(spot, Uses::kHitOnce) : MapHand::mark_stub(spot);
 }
 
 }  // namespace cobnut

@@ -30,7 +30,7 @@ class ColdValues {
   ColdValues(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
 
   // -- demotion
-  // A few of the values that have idled longest, from the one of these tiered maps that has most.
+  // A few of the coldest values, from the one of these tiered maps that has most.
   DemoteResult demote_coldest(MapSet maps);
   DemoteResult demote_anyway(int db, const Key& key);  // for DEBUG TIER
 

@@ -20,13 +20,17 @@ void Eviction::set(const EvictionSettings& settings) {
   const bool counted_hits = counts_hits_;
   counts_hits_ = settings.limited && (order == EvictionOrder::kLru ||
                                       order == EvictionOrder::kLfu || order == EvictionOrder::kLrm);
-  if (!counts_hits_ || order == EvictionOrder::kLfu) {  // which nobody has counted before
+  const bool by_recency = counts_hits_ && order != EvictionOrder::kLfu;
+  const Favour favour = by_recency ? Favour::kRecency : Favour::kFrequency;
+  if (!counts_hits_) {
     ageless_ = 0;
-  } else if (!counted_hits) {
+  } else if (!counted_hits || favour != ages_.favour()) {
     ageless_ = segments_.lines();
+    bar_ = static_cast<int32_t>(by_recency ? Ages::kIdleTicksMax : Ages::kOfNewKey) * kTick *
+           kBarSteps;
   }
   is_line_aged_ = many_are_sticky_ = false;
-  ages_.set_favour(order == EvictionOrder::kLrm ? Favour::kRecency : Favour::kFrequency);
+  ages_.set_favour(favour);
   fruitless_ = 0;
 }
 
@@ -34,16 +38,6 @@ void Eviction::end_idle_period() {
   if (idle_periods_ == kIdlePeriodsPerTick) return;
   idle_periods_++;
   ages_.tick();
-}
-
-// By frequency a new key is as old as one that recency has passed over for 32 ticks: without new
-// ages it would go first.
-void Eviction::change_favour(Favour favour) {
-  ages_.set_favour(favour);
-  if (favour != Favour::kFrequency || !counts_hits_ || settings_.order == EvictionOrder::kLfu)
-    return;
-  ageless_ = segments_.lines();
-  is_line_aged_ = false;
 }
 
 void Eviction::hit(Spot spot, bool write) const {
@@ -95,7 +89,9 @@ void Eviction::age_line(Line* line) {
   for_bits(line->present(), [&](uint32_t i) {
     const Entry& entry = *entries_.at(line->handles[i]);
     if (passed_over_ & map_bit(entry.map())) return;
-    line->eviction[i] = ages_.after_idling(entries_.idle_seconds(entry), line->eviction[i]);
+    uint8_t& byte = line->eviction[i];
+    byte = entries_.counts_uses(entry) ? ages_.of_frequency(entries_.frequency(entry), byte)
+                                       : ages_.after_idling(entries_.idle_seconds(entry), byte);
   });
 }
 
@@ -187,16 +183,16 @@ bool Eviction::choose(Segment* segment, Line* line, uint32_t among, Best* best) 
 // The hand stays at the line of a victim, which may have another one.
 bool Eviction::choose_by_age(Segment* segment, Line* line, uint32_t among, Best* best) {
   for_bits(among, [&](uint32_t i) {
-    const int64_t age = ages_.age(line->eviction[i]);
-    if (best->victim.segment != nullptr && age <= best->rank) return;
+    const int64_t coldness = (*scale_)[ages_.distance(line->eviction[i])];
+    if (best->victim.segment != nullptr && coldness <= best->rank) return;
     best->victim = {segment, {line, i}};
-    best->rank = age;
+    best->rank = coldness;
   });
   if (best->rank * kBarSteps >= bar_ || ++best->looks == kLinesWithKeysMax) {
-    bar_++;
+    bar_ += kTick;
     return true;
   }
-  bar_--;
+  bar_ -= kTick;
   return false;
 }
 

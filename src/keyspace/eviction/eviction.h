@@ -7,6 +7,7 @@
 // So two cache lines and 13 keys are looked at for a victim, and no entry but its own. Random draws
 // among 19 keys kept fewer hits.
 //
+//   *-lru        while probation wins, keys with few uses count as older (key_groups.h)
 //   volatile-*   only keys with a deadline are candidates
 //   *-lrm        only writes are hits
 //   *-random     a random candidate of the next line that has one
@@ -16,8 +17,7 @@
 // that the keys that came while there was room are older than those that come now.
 //
 // Ages are kept only while they matter, and those by recency say little to frequency. So after a
-// change of maxmemory, the policy or the favour, the hand's first round takes the age of each key
-// from the time of its last use.
+// change of maxmemory or the policy, the hand's first round takes each age from the entry.
 //
 // The hand passes over the keys of maps that have a hand of their own (map_hand.h).
 //
@@ -33,6 +33,8 @@
 #include "keyspace/values/entry_store.h"
 
 namespace cobnut {
+
+class Duel;
 
 // maxmemory-policy is split into this order and `only_expiring`.
 enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
@@ -54,9 +56,10 @@ class Eviction {
   const EvictionSettings& settings() const { return settings_; }
   void set(const EvictionSettings& settings);
   void pass_over(MapSet maps) { passed_over_ = maps; }
-  void set_favour(Favour favour) {
-    if (favour != ages_.favour()) change_favour(favour);
-  }
+  // That of the keys of this hand; nullptr: none. It is kept here, since each hit needs it.
+  Duel* duel() const { return duel_; }
+  void set_duel(Duel* duel) { duel_ = duel; }
+  void set_ranking(Ranking ranking) { scale_ = &ages_.scale(ranking); }
   void end_idle_period();  // there were no victims for a time, and now one is needed
   const Ages& ages() const { return ages_; }
   // Whether uses of keys are to be told by hit().
@@ -85,6 +88,7 @@ class Eviction {
   void begin_search() { fruitless_ = 0; }
 
  private:
+  static constexpr int32_t kTick = usage::kColdnessPerRound;
   static constexpr int32_t kBarSteps = 8;            // the bar moves by an eighth of a tick
   static constexpr uint32_t kLinesWithKeysMax = 8;   // The search for one victim reads no more.
   static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl compares so many keys.
@@ -96,11 +100,10 @@ class Eviction {
   // What a search has met so far.
   struct Best {
     Victim victim;
-    int64_t rank = 0;    // the age, or how early the key expires
+    int64_t rank = 0;    // the coldness, or how early the key expires
     uint32_t looks = 0;  // lines with candidates, or candidates (volatile-ttl)
   };
 
-  void change_favour(Favour favour);
   bool reads_entries() const {
     return many_are_sticky_ || passed_over_ != 0 || settings_.order == EvictionOrder::kTtl;
   }
@@ -122,6 +125,8 @@ class Eviction {
   Ages ages_;
   bool counts_hits_ = false;
   MapSet passed_over_ = 0;
+  Duel* duel_ = nullptr;
+  const Ages::Scale* scale_ = &ages_.scale(Ranking::kRecency);
 
   // The hand: the line to look at next.
   uint32_t class_ = 0;
@@ -134,7 +139,7 @@ class Eviction {
   bool many_are_sticky_ = false;  // read_entries() was called
   bool has_met_sticky_ = false;   // since the last victim, while entries are read
   bool is_line_aged_ = true;      // the one at the hand
-  int32_t bar_ = Ages::kOfNewKey * kBarSteps;  // a key of this age may go
+  int32_t bar_ = Ages::kOfNewKey * kTick * kBarSteps;  // a key of this coldness may go
 };
 
 }  // namespace cobnut

@@ -159,10 +159,9 @@ TEST_CASE("a key that returns soon is known, and older than those that are read 
 }
 
 TEST_CASE("a key that was just written stays while others are older") {
-  for (const Favour favour : {Favour::kRecency, Favour::kFrequency}) {
-    CAPTURE(static_cast<int>(favour));
-    Store store(EvictionOrder::kLru);
-    store.keyspace.evictor().set_favour(favour);
+  for (const EvictionOrder order : {EvictionOrder::kLru, EvictionOrder::kLfu}) {
+    CAPTURE(static_cast<int>(order));
+    Store store(order);
     constexpr int kKeys = 10'000;
     for (int i = 0; i < kKeys; i++) store.set(name(i));
     store.keyspace.set_now_ms(kNow + 100'000);

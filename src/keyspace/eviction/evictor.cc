@@ -16,8 +16,6 @@ void Evictor::set(const EvictionSettings& settings) {
   keyspace_.follow_maps();
 }
 
-void Evictor::set_favour(Favour favour) { parts_.eviction.set_favour(favour); }
-
 uint64_t Evictor::candidates_of_server(const EvictionSettings& settings) const {
   if (!settings.evicts() || none_to_evict_at_.get() == changes() + 1) return 0;
   const ShardMaps& maps = parts_.maps;
@@ -34,17 +32,23 @@ uint64_t Evictor::candidates(const EvictionSettings& of_server) const {
   return candidates_of_server(of_server) + parts_.maps.evicted_first.get();
 }
 
+uint64_t Evictor::bytes_of_server() const {
+  uint64_t rest = keyspace_.entry_bytes() + keyspace_.stats().keys.get() * kPlaceBytes;
+  if (!keyspace_.has_maps_) return rest;
+  for_maps(parts_.maps.table().sets().own_hand,
+           [&](MapNumber map) { rest -= std::min(rest, parts_.maps.weight(map).bytes); });
+  return rest;
+}
+
 // The keys under the server's policy are one group, and each map with an eviction of its own is
 // another. The largest group gives, so a flood evicts itself before it empties the others.
 EvictResult Evictor::evict(std::span<const Position> spared) {
   if (!keyspace_.has_maps_) return evict_by_server_policy(spared);
   const MapTable::Sets& sets = parts_.maps.table().sets();
-  uint64_t rest = keyspace_.entry_bytes() + keyspace_.stats().keys.get() * kPlaceBytes;
-  for_maps(sets.own_hand,
-           [&](MapNumber map) { rest -= std::min(rest, parts_.maps.weight(map).bytes); });
   const MapNumber largest = largest_evictable(sets.evicted_first);
   EvictResult evicted = EvictResult::kNone;
-  if (parts_.maps.weight(largest).bytes > rest) evicted = evict_from_map(largest, spared);
+  if (parts_.maps.weight(largest).bytes > bytes_of_server())
+    evicted = evict_from_map(largest, spared);
   if (evicted == EvictResult::kNone && candidates_of_server(settings()) > 0)
     evicted = evict_by_server_policy(spared);
   return evicted == EvictResult::kNone ? evict_from_maps(sets.evicted_first, spared) : evicted;
@@ -124,7 +128,8 @@ bool Evictor::is_large(MapNumber map) const {
          policy.max_bytes / kKeysOfMap * weight.keys > weight.bytes;
 }
 
-// Three victims share the cost of one search. A small map gives no more than it has to.
+// Three victims share the cost of one search, unless a ring saves most searches. A small map gives
+// no more than it has to.
 // After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
 // key may go, and the next call would not know of these.
 // A key that alone is above the limit goes first, since evicting the others could not save it.
@@ -147,12 +152,18 @@ EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spa
   }
   if (spares_stubs(map)) return evict_hot_key(map, spared);
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
-  const size_t wanted = is_large(map) ? 3 : 1;
+  KeyGroups::Choice choice;
+  if (!parts_.maps.table()[map].is_tiered && parts_.groups.follow_duel(map))
+    choice = parts_.groups.choose(map, {candidates, parts_.maps.weight(map).bytes}, spared);
+  if (choice.victim) return evict_chosen(choice);
+  const size_t wanted = choice.ranking != Ranking::kBesideRing && is_large(map) ? 3 : 1;
   MapHand::Sample sample;
   size_t victims = 0, named = 0, sorted = 0;
   do {
-    const std::span<MapHand::Candidate> coldest_first = parts_.hands[map].search(
-        {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates}, sample);
+    const std::span<MapHand::Candidate> coldest_first =
+        parts_.hands[map].search({parts_.segments, parts_.entries, map, parts_.maps.table()[map],
+                                  candidates, choice.ranking},
+                                 sample);
     for (const MapHand::Candidate& candidate : coldest_first) {
       if (victims == wanted) break;
       Table& t = *static_cast<Table*>(candidate.segment->owner);
@@ -176,9 +187,13 @@ EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spa
 
 std::optional<int64_t> Evictor::coldness_in_map(MapNumber map, std::span<const Position> spared) {
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
+  const Ranking ranking = parts_.maps.table()[map].is_tiered
+                              ? Ranking::kRecency
+                              : parts_.groups.ranking_across_shards(map);
   MapHand::Sample sample;
   for (const MapHand::Candidate& candidate : parts_.hands[map].search(
-           {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates}, sample)) {
+           {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates, ranking},
+           sample)) {
     const Found found = static_cast<Table*>(candidate.segment->owner)->found_at(candidate.spot);
     if (!std::ranges::binary_search(spared, parts_.entries.position_of(*found.slot)))
       return candidate.coldness;
@@ -195,6 +210,13 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
   constexpr int64_t kRestMs = 10'000;
   if (keyspace_.clock_ms() - std::exchange(evicted_ms_, keyspace_.clock_ms()) > kRestMs)
     eviction.end_idle_period();
+  const KeyGroups::Choice choice =
+      parts_.groups.follow_duel(kNoMap)
+          ? parts_.groups.choose(
+                kNoMap, {candidates_of_server(eviction.settings()), bytes_of_server()}, spared)
+          : KeyGroups::Choice();
+  if (choice.victim) return evict_chosen(choice);
+  eviction.set_ranking(choice.ranking);
   if (!eviction.is_searching()) search_began_at_ = changes();
   Spot except[kSparedMax];  // where `spared` were found
   size_t exceptions = 0, staying = 0;
@@ -230,6 +252,11 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
   }
   eviction.begin_search();  // this one has passed over keys that may go for others
   return EvictResult::kNotYet;
+}
+
+EvictResult Evictor::evict_chosen(const KeyGroups::Choice& choice) {
+  take_out(*choice.table, Key(choice.victim->key(), choice.position), choice.victim);
+  return EvictResult::kYes;
 }
 
 // A search has met all keys, and none may go. It may have missed one that has changed meanwhile: a

@@ -1,5 +1,6 @@
 // Removes keys of one shard under a limit of memory. It decides between the server's policy
 // (eviction.h) and the hands of the maps (map_hand.h), which each choose among their own keys.
+// A key that has failed its probation (key_groups.h) goes before a hand is asked.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -12,6 +13,7 @@
 
 #include "base/lazy.h"
 #include "keyspace/eviction/eviction.h"
+#include "keyspace/eviction/key_groups.h"
 #include "keyspace/keyspace.h"
 
 namespace cobnut {
@@ -25,7 +27,6 @@ class Evictor {
 
   const EvictionSettings& settings() const;
   void set(const EvictionSettings& settings);
-  void set_favour(Favour favour);
 
   // Removes the key that is worth least, but none of a map with a limit. `spared`: the positions of
   // keys that stay, sorted.
@@ -38,6 +39,7 @@ class Evictor {
   std::optional<int64_t> coldness_in_map(MapNumber map, std::span<const Position> spared);
   // At most so many keys may go by evict(). Any thread.
   uint64_t candidates(const EvictionSettings& of_server) const;
+  uint64_t candidates_of_server(const EvictionSettings& settings) const;  // those of its hand
 
   // Evicts this key, whose cold value is damaged or has to make room in the tier. False: its policy
   // keeps it, or expiry is paused, as on a replica. REQUIRES: changes are recorded (I19).
@@ -48,7 +50,7 @@ class Evictor {
   void note_new_policies() { none_to_evict_at_.clear(); }
 
  private:
-  uint64_t candidates_of_server(const EvictionSettings& settings) const;
+  uint64_t bytes_of_server() const;
   MapNumber largest_evictable(MapSet maps) const;
   bool is_large(MapNumber map) const;
   bool spares_stubs(MapNumber map) const;
@@ -56,6 +58,7 @@ class Evictor {
   EvictResult evict_from_map(MapNumber map, std::span<const Position> spared);
   EvictResult evict_by_server_policy(std::span<const Position> spared);
   EvictResult end_search();
+  EvictResult evict_chosen(const KeyGroups::Choice& choice);
   void take_out(Table& table, const Key& key, const Found& found);
   uint64_t changes() const { return keyspace_.stats().dirty.get(); }
 

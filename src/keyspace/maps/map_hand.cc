@@ -10,8 +10,8 @@ namespace {
 
 constexpr uint32_t kLinesAhead = 3;  // whose entries are on their way into the cache
 
-constexpr uint8_t kStubMark = Ages::kMost;  // all lower values are rounds
-constexpr uint8_t kRoundsPerCheck = 32;
+constexpr uint8_t kStubMark = Ages::kMost;
+constexpr uint32_t kHandRounds = usage::round(kStubMark);  // so no use looks like the mark
 
 uint32_t slots_to_read(const Line& line, bool skips_marked) {
   if (!skips_marked) return line.present();
@@ -42,9 +42,12 @@ bool is_candidate(const Entry& entry, const MapHand::Search& search) {
 
 }  // namespace
 
+void MapHand::begin_use(Spot spot, Uses uses) const {
+  spot.change_eviction([&](uint8_t byte) { return usage::byte_of(round_, uses, byte); });
+}
+
 void MapHand::note_use(Spot spot) const {
-  spot.change_eviction(
-      [this](uint8_t byte) { return static_cast<uint8_t>((byte & kTtlBit) | round_); });
+  spot.change_eviction([this](uint8_t byte) { return usage::after_hit(round_, byte); });
 }
 
 void MapHand::mark_stub(Spot spot) { spot.line->eviction[spot.index] |= kStubMark; }
@@ -57,16 +60,26 @@ Segment* MapHand::segment_at_hand(const Search& search) {
     if (segment_ < segments.count(segment_class)) return segments.at(segment_class, segment_);
     if (++class_ < kSegmentClasses) continue;
     class_ = 0;
-    round_ = static_cast<uint8_t>((round_ + 1) % kStubMark);
+    round_ = static_cast<uint8_t>((round_ + 1) % kHandRounds);
     if (search.spares_stubs && !finds_only_stubs()) fruitless_rounds_++;
   }
 }
 
-int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t byte) const {
-  constexpr int64_t kRounds = Ages::kMost + 1;
-  const int used_in = byte & Ages::kMost;
-  const int64_t rounds =
-      used_in == kStubMark ? kStubMark : (round_ + kStubMark - used_in) % kStubMark;
+// It keeps the oldest keys at their age, which would otherwise begin anew.
+uint32_t MapHand::idle_rounds(uint8_t& byte) const {
+  const uint32_t used_in = usage::round(byte);
+  if (used_in == kHandRounds) return kHandRounds;
+  const uint32_t rounds = round_ + (round_ < used_in ? kHandRounds : 0) - used_in;
+  if (rounds == kHandRounds - 1)
+    byte = usage::byte_of((used_in + 1) % kHandRounds, usage::uses(byte), byte);
+  return rounds;
+}
+
+int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t& byte) const {
+  constexpr int64_t kRounds = usage::kRounds;
+  const uint32_t rounds = idle_rounds(byte);
+  if (search.ranking != Ranking::kRecency)
+    return usage::coldness(search.ranking, rounds, usage::uses(byte));
   // Under LFU an entry knows its last use only to the minute.
   const bool goes_by_idling = search.demotes && search.policy.order != EvictionOrder::kLfu;
   switch (goes_by_idling ? EvictionOrder::kLru : search.policy.order) {
@@ -104,8 +117,7 @@ std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& samp
     Segment* const segment = segment_at_hand(search);
     if (may_hold(*segment, search)) {
       const bool sees_all = line_ == 0;
-      const bool skips_marked =
-          (search.demotes || search.spares_stubs) && round_ % kRoundsPerCheck != 0;
+      const bool skips_marked = (search.demotes || search.spares_stubs) && round_ != 0;
       MapSet seen = 0;
       for (uint32_t ahead = 0; ahead < kLinesAhead; ahead++)
         prefetch_entries(search.entries, segment, line_ + ahead, skips_marked);

@@ -6,11 +6,12 @@
 // passed a whole segment, it notes there which maps the segment lacks, and skips it from then on.
 //
 // An entry knows its last use in seconds. The eviction byte of its slot tells apart the keys of one
-// second: it holds the round of this hand in which the key was last used.
+// second: it holds the round of this hand in which the key was last used (usage.h). While
+// probation wins, only that byte counts.
 //
 // In a tiered map the hand also chooses the values that go down. Most keys are stubs then, so one
 // value of that byte marks them, and such a search skips them unread. The mark is only a hint: a
-// use removes it, and a key may bring it from the server's hand. Each 32nd round reads all entries.
+// use removes it, and a key may bring it from the server's hand. Each 31st round reads all entries.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -42,7 +43,8 @@ class MapHand {
     const EntryStore& entries;
     MapNumber map;
     const MapPolicy& policy;
-    uint64_t candidates;        // of the map in this shard
+    uint64_t candidates;  // of the map in this shard
+    Ranking ranking = Ranking::kRecency;
     bool demotes = false;       // the candidates are tierable values, under any policy
     bool spares_stubs = false;  // then `candidates` may be too high
   };
@@ -53,6 +55,7 @@ class MapHand {
   // Whether the searches that spare stubs have passed all keys since they last found a candidate.
   bool finds_only_stubs() const { return fruitless_rounds_ >= 2; }
 
+  void begin_use(Spot spot, Uses uses) const;
   void note_use(Spot spot) const;
   static void mark_stub(Spot spot);
 
@@ -60,10 +63,11 @@ class MapHand {
   static constexpr uint32_t kLinesPerSearch = 2048;  // about 100 us
 
   Segment* segment_at_hand(const Search& search);
-  int64_t coldness_of(const Search& search, const Entry& entry, uint8_t byte) const;
+  int64_t coldness_of(const Search& search, const Entry& entry, uint8_t& byte) const;
+  uint32_t idle_rounds(uint8_t& byte) const;
 
   uint32_t class_ = 0, segment_ = 0, line_ = 0;  // the line to look at next
-  uint8_t round_ = 0;                            // modulo 127
+  uint8_t round_ = 0;                            // modulo 31
   uint8_t fruitless_rounds_ = 0;                 // that have ended in those searches, up to 2
 };
 

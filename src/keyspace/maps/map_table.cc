@@ -25,7 +25,7 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
     note(sets_.unlogged, !policy.is_logged);
     note(sets_.weaker, policy.awaits != kAwaitsBoth);
     note(sets_.tiered, policy.is_tiered);
-    const bool has_hand = policy.is_limited() || policy.names_eviction || policy.is_tiered;
+    const bool has_hand = policy.has_own_hand();
     note(sets_.own_hand, has_hand);
     note(sets_.evicted_first, policy.evicts() && has_hand && !policy.is_limited());
     note(sets_.evicted_last, policy.evicts() && policy.is_limited());

@@ -37,8 +37,11 @@ struct MapPolicy {
   Awaits awaits = kAwaitsBoth;
   // It goes from one table to the next while the map is compressed. nullptr: the map is not.
   std::shared_ptr<compression::Trainer> trainer;
+  // It goes from one table to the next too. nullptr: the map has no hand that goes by last uses.
+  std::shared_ptr<Duel> duel;
 
   bool is_limited() const { return max_keys > 0 || max_bytes > 0; }
+  bool has_own_hand() const { return is_limited() || names_eviction || is_tiered; }
   bool evicts() const { return order != EvictionOrder::kNone; }
 };
 using MapPolicies = std::array<MapPolicy, kMapNumbers>;

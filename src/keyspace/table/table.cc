@@ -240,6 +240,25 @@ void Table::visit_position(Position position, const std::function<void(Found)>& 
   });
 }
 
+std::pair<Found, Position> Table::find_by_bits(Position bits, Position mask) const {
+  std::pair<Found, Position> result;
+  const SegmentRef ref = leaf(bits);
+  if (!ref) return result;
+  const auto look_at = [&](Line& line, uint32_t slots) {
+    for_bits(line.matches(tag_of(bits, ref.depth())) & slots, [&](uint32_t i) {
+      const Position position = parts_.entries.position_of(line.handles[i]);
+      if ((position & mask) == bits) result = {found_at({&line, i}), position};
+    });
+  };
+  Line* const home = ref.lines() + home_of(bits, ref.depth(), ref.homes());
+  look_at(home[0], home[0].own());
+  if (result.first) return result;
+  look_at(home[1], home[1].guests());
+  Line* const stash = ref.lines() + ref.homes();
+  for_bits(home->hints(), [&](uint32_t s) { look_at(stash[s], stash[s].present()); });
+  return result;
+}
+
 // Where a key that is there sits, by its handle.
 Found Table::locate(Position position, Handle handle) const {
   const SegmentRef ref = leaf(position);

@@ -24,6 +24,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include "base/inline_array.h"
 #include "keyspace/eviction/eviction.h"
@@ -74,6 +75,9 @@ class alignas(64) Table final : public SegmentOwner {
   Found peek(const Key& key) const;  // it writes nothing
   // Visits the keys with this position: nearly always one or none. It writes nothing either.
   void visit_position(Position position, const std::function<void(Found)>& visit) const;
+  // A key whose position has these bits under the mask, and its whole position. It may miss the key
+  // if the mask lacks bits that place it.
+  std::pair<Found, Position> find_by_bits(Position bits, Position mask) const;
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;

@@ -1,0 +1,135 @@
+#include "keyspace/eviction/key_groups.h"
+
+#include <algorithm>
+
+#include "keyspace/eviction/duel.h"
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+
+static_assert(kTablesMax <= 1u << Probation::kDatabaseBits);
+
+MapNumber KeyGroups::group_of(MapNumber map) const {
+  return map != kNoMap && (parts_.maps.table().sets().own_hand & map_bit(map)) ? map : kNoMap;
+}
+
+Duel* KeyGroups::duel_of(MapNumber group) const {
+  return group == kNoMap ? parts_.eviction.duel() : parts_.maps.table()[group].duel.get();
+}
+
+bool KeyGroups::favours_probation(MapNumber group) const {
+  const Duel* const duel = duel_of(group);
+  return duel != nullptr && duel->favours_probation();
+}
+
+uint64_t KeyGroups::keys_at_most(MapNumber group) const {
+  return group == kNoMap ? keyspace_.stats().keys.get() : parts_.maps.weight(group).keys;
+}
+
+// ---- for Keyspace
+
+void KeyGroups::note_new_key(int db, Position position, Found found, size_t bytes) {
+  const MapNumber group = group_of(found->map());
+  const Spot spot = Spot::of(found.slot);
+  if (group != kNoMap) parts_.hands[group].begin_use(spot, Uses::kNew);
+  if (Probation* const probation = probation_of(group)) {
+    probation->take_ghost(position) ? spot.change_eviction(usage::settled)
+                                    : probation->push(db, position, bytes);
+  }
+  if (Duel* const duel = duel_of(group)) duel->note(KeyEvent::kInserted, position);
+}
+
+// A deleted or expired key leaves a ghost too, so a popular key that is refreshed stays settled.
+void KeyGroups::note_removal(MapNumber map, Position position, Event event) {
+  const MapNumber group = group_of(map);
+  Probation* const probation = probation_of(group);
+  if (probation != nullptr) probation->add_ghost(position);
+  if (event == Event::kEvicted) return;
+  if (probation != nullptr && probation->is_too_large_for(keys_at_most(group)))
+    probations_[group].reset();
+  if (Duel* const duel = duel_of(group)) duel->note(KeyEvent::kDeleted, position);
+}
+
+void KeyGroups::note_miss(MapNumber map, Position position) const {
+  if (Duel* const duel = duel_of(group_of(map))) duel->note(KeyEvent::kMissed, position);
+}
+
+// Keys that cannot go are hits under both rules, so they stay out of the models.
+[[gnu::noinline]] void KeyGroups::note_sampled_hit(const Entry& entry, Position position,
+                                                   KeyEvent event) const {
+  const MapNumber group = group_of(entry.map());
+  if (parts_.maps.table()[group].is_tiered || may_go(group, entry))
+    duel_of(group)->note(event, position);
+}
+
+void KeyGroups::drop_needless() {
+  for (size_t i = 0; i < probations_.size(); i++) {
+    if (probations_[i] == nullptr) continue;
+    const auto group = static_cast<MapNumber>(i);
+    const uint64_t keys = keys_at_most(group);
+    if (!favours_probation(group) || keys == 0 || probations_[i]->is_too_large_for(keys))
+      probations_[i].reset();
+  }
+}
+
+// ---- for eviction and demotion
+
+bool KeyGroups::follow_duel(MapNumber group) {
+  Duel* const duel = duel_of(group);
+  if (duel == nullptr) return false;
+  duel->note_full();
+  if (duel->favours_probation()) return true;
+  if (probation_of(group) != nullptr) probations_[group].reset();
+  return false;
+}
+
+KeyGroups::Choice KeyGroups::choose(MapNumber group, GroupSize size,
+                                    std::span<const Position> spared) {
+  if (!fit_probation(group, size.keys).has_ring()) return {Ranking::kWithoutRing};
+  if (parts_.maps.is_reassigning()) return {Ranking::kBesideRing};  // the hands keep M1
+  return choose_in_ring(group, size, spared);
+}
+
+Ranking KeyGroups::ranking_across_shards(MapNumber group) const {
+  return favours_probation(group) ? Ranking::kWithoutRing : Ranking::kRecency;
+}
+
+Probation& KeyGroups::fit_probation(MapNumber group, uint64_t keys) {
+  if (group >= probations_.size()) probations_.resize(size_t{group} + 1);
+  std::unique_ptr<Probation>& probation = probations_[group];
+  if (!probation || probation->is_too_large_for(keys) || probation->is_too_small_for(keys))
+    probation = std::make_unique<Probation>(keys, parts_.table_bytes);
+  return *probation;
+}
+
+bool KeyGroups::may_go(MapNumber group, const Entry& entry) const {
+  const MapPolicy& policy = parts_.maps.table()[group];
+  if (policy.is_tiered) return parts_.entries.is_tierable(entry);
+  const bool only_expiring =
+      group == kNoMap ? parts_.eviction.settings().only_expiring : policy.only_expiring;
+  return !entry.is_sticky() && (!only_expiring || entry.has_expiry());
+}
+
+KeyGroups::Choice KeyGroups::choose_in_ring(MapNumber group, GroupSize size,
+                                            std::span<const Position> spared) {
+  constexpr int kItemsPerChoiceMax = 32;  // of two cache misses each
+  Probation& probation = *probations_[group];
+  for (int i = 0; i < kItemsPerChoiceMax && probation.is_due(size); i++) {
+    const Probation::Item due = probation.oldest();
+    probation.pop();
+    keyspace_.prefetch_line(probation.oldest().db, probation.oldest().position);
+    Table* const table = keyspace_.table(due.db);
+    if (table == nullptr) continue;
+    const auto [found, position] = table->find_by_bits(due.position, Probation::kKeptBits);
+    if (!found || group_of(found->map()) != group || !may_go(group, *found.entry)) continue;
+    const Spot spot = Spot::of(found.slot);
+    if (usage::uses(spot.line->eviction[spot.index]) >= Uses::kSettled) {
+      spot.change_eviction(usage::settled);  // a burst of hits at its start makes no key popular
+    } else if (!std::ranges::binary_search(spared, position)) {
+      return {Ranking::kBesideRing, found, table, position};
+    }
+  }
+  return {Ranking::kBesideRing};
+}
+
+}  // namespace cobnut
