@@ -209,7 +209,7 @@ asan-integration tsan-integration: %-integration:
 	@$(CONFIGURE_TESTS)
 	@$(call BUILD,build,integration_test)
 	@$(MAKE) --no-print-directory $*-build TARGETS=cobnut
-	@tools/run_tests build --server build-$*/cobnut -L integration -E docs_fresh $(TESTS)
+	@tools/run_tests build --server build-$*/cobnut -L integration -E 'docs_fresh|bench_traces' $(TESTS)
 
 fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in build-fuzz/
 	@tools/setup run check fuzz

@@ -5,7 +5,7 @@ The tier's is memcached.
 
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
-judges the targets beside the best of them.
+judges the targets beside the best of them. `--trace FILE` replays your own trace instead.
 
 The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
 a shared machine says more about the neighbours. The server is pinned to core 0 and the load
@@ -36,6 +36,8 @@ from .report.figures import Table
 from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
                    log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
+from .rows.eviction import own_trace, public_traces, rows as eviction_rows
+from .rows.eviction.setting import Setting as EvictionSetting
 from .rows.hosts import rows as host_rows
 from .rows.hosts.setting import Setting as HostSetting
 from .rows.search import rows as search_rows
@@ -85,7 +87,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
-            list(host_rows.ROWS))
+            list(host_rows.ROWS) + list(eviction_rows.ROWS))
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -112,6 +114,28 @@ def ours_of(options: argparse.Namespace) -> Kind:
 
 def placed_rows(options: argparse.Namespace) -> PlacedRows:
     return PlacedRows(functools.partial(is_wanted, options), options.write_docs, functools.partial(command_of, options))
+
+
+def run_of(options: argparse.Namespace, peers: Sequence[str]) -> Run:
+    return Run([ours_of(options), *map(Kind, peers)], options.rounds, keys_of(options),
+               functools.partial(amount_of, options), options.steady_writes)
+
+
+def eviction_setting(options: argparse.Namespace, run: Run) -> EvictionSetting:
+    earlier = cobnut(os.path.join(options.earlier, "cobnut")) if options.earlier else None
+    return EvictionSetting(run, options.caffeine, earlier, options.replay_seconds)
+
+
+def run_eviction_rows(options: argparse.Namespace, run: Run) -> None:
+    rows = eviction_rows.ROWS if options.caffeine else eviction_rows.WITHOUT_TRACES
+    placed_rows(options).run(eviction_rows.PAGE, rows, eviction_setting(options, run))
+
+
+def replay_own_trace(options: argparse.Namespace) -> None:
+    setting = eviction_setting(options, run_of(options, [options.peer] if options.peer else options.compare))
+    trace = own_trace.load(options.trace, options.requests)
+    print(own_trace.summary(trace), end="\n\n", flush=True)
+    print(pages.markdown(own_trace.measure(setting, trace, options.maxmemory_mb), ()))
 
 
 class Bench:
@@ -264,6 +288,7 @@ class Bench:
             placed.run(tier_rows.PAGE, tier_rows.ROWS,
                        TierSetting(self.alone, self.options.quick, self.options.tier_floor))
             placed.run(host_rows.PAGE, host_rows.ROWS, HostSetting(self.beside_peer, self.options.earlier))
+            run_eviction_rows(self.options, self.beside_peer)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         cores.print_rows(self.wanted, self.beside_peer)
@@ -280,6 +305,9 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
               for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
     words += ["--pgvector /path/to/bin"] if options.pgvector else []
     words += ["--tier-floor /path/to/floor"] if options.tier_floor else []
+    words += ["--caffeine /path/to/caffeine"] if options.caffeine else []
+    words += ["--earlier /path/to/earlier"] if options.earlier and row.startswith("eviction") else []
+    words += [f"--replay-seconds {options.replay_seconds}"] if options.replay_seconds is not None else []
     words += [f"--host-cores {options.host_cores}"] if options.host_cores else []
     words += [f"--scale {options.scale:g}"] if options.scale != 1 else []
     words += [f"--rounds {options.rounds}"] if options.rounds != ROUNDS else []
@@ -289,8 +317,10 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
 
 
 def compare(options: argparse.Namespace) -> None:
-    kinds = [ours_of(options), *map(Kind, options.compare)]
-    run = Run(kinds, options.rounds, keys_of(options), functools.partial(amount_of, options), options.steady_writes)
+    run = run_of(options, options.compare)
+    if has_only(options, "eviction"):
+        run_eviction_rows(options, run)
+        return
     if has_only(options, "hosts"):
         placed_rows(options).run(host_rows.PAGE, host_rows.ROWS, HostSetting(run, options.earlier))
         return
@@ -299,6 +329,33 @@ def compare(options: argparse.Namespace) -> None:
     print(f"{caption}\n\n{pages.for_terminal(result.tables, result.servers)}")
     if options.write_docs:
         print(f"\nwrote {', '.join(pages.write(result, Path(ROOT)))}")
+
+
+def add_trace_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group(f"traces ({eviction_rows.PAGE})")
+    group.add_argument("--trace", default="", metavar="FILE",
+                       help="in place of the rows: replays a key on each line, with an optional size;\n"
+                            "also CSV, and gzip, xz, zstd or bzip2")
+    group.add_argument("--maxmemory-mb", nargs="+", type=int, default=[], metavar="N",
+                       help="the limits for --trace (default: 1/16 to 1/2 of its data, at most 1024)")
+    group.add_argument("--replay-seconds", type=int, metavar="N",
+                       help="spreads each replay of --trace or of the rows eviction_peers over this time")
+    group.add_argument("--caffeine", default="", metavar="FOLDER",
+                       help="a clone of github.com/ben-manes/caffeine, whose traces most rows of eviction need")
+
+
+def check_trace_options(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    if options.trace and (options.rows or options.write_docs or options.quick or options.caffeine):
+        parser.error("--trace takes no --rows, --write-docs, --quick or --caffeine")
+    if options.maxmemory_mb and not (options.trace and min(options.maxmemory_mb) > 0):
+        parser.error("--maxmemory-mb needs --trace, and limits of at least 1")
+    if min(options.requests, options.replay_seconds or 0) < 0:
+        parser.error("--requests and --replay-seconds cannot be negative")
+    if options.caffeine and not Path(options.caffeine, public_traces.DIRECTORY).is_dir():
+        parser.error(f"--caffeine needs a clone of github.com/ben-manes/caffeine, with {public_traces.DIRECTORY}")
+    for row in eviction_rows.ROWS:
+        if options.rows and is_wanted(options, row) and not (options.caffeine or row in eviction_rows.WITHOUT_TRACES):
+            parser.error(f"the row {row} needs --caffeine with a clone of github.com/ben-manes/caffeine")
 
 
 def parse_options() -> argparse.Namespace:
@@ -315,7 +372,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
     parser.add_argument("--earlier", default="", metavar="FOLDER",
-                        help="has cobnut and cores of another version, to judge hosts_model and hosts_threads")
+                        help="has cobnut and cores of another version, to judge hosts_model and hosts_threads;\n"
+                             "the rows eviction and --trace need only its cobnut")
     parser.add_argument("--host-cores", type=int, default=0, metavar="N",
                         help="gives our one thread the default shards of N cores, in place of 16 shards")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
@@ -323,7 +381,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores` too: rewrite only the section on several cores;\n"
-                             "with `--rows follow`, `--rows json,bloom`, search, tier or hosts: rewrite their sections")
+                             "with `--rows json,bloom`, follow, search, tier, hosts or eviction: rewrite their parts")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -339,20 +397,24 @@ def parse_options() -> argparse.Namespace:
                         help="of the rows log_restart, log_aged and snapshot (default 1M), and replica_sync (5M)")
     parser.add_argument("--quick", action="store_true", help="a tenth of keys and operations")
     parser.add_argument("--list", action="store_true", help="the names of the rows")
+    add_trace_options(parser)
     options = parser.parse_args()
-    have_places = has_only(options, "search", "tier", "hosts")
+    check_trace_options(parser, options)
+    have_places = has_only(options, "search", "tier", "hosts", "eviction")
     if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows follow`, `--rows json,bloom`, or search, tier or hosts")
+        parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, search, tier, hosts or eviction")
     if options.tier_floor and not os.path.isfile(options.tier_floor):
         parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):
         parser.error("--pgvector needs the folder that has the program postgres")
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
-    if options.compare and (options.peer or not (options.rows in ("", "cores") or has_only(options, "hosts"))):
-        parser.error("--compare takes no --peer, and no other rows than `--rows cores` or those of hosts")
-    if options.earlier and not all(Path(options.earlier, name).is_file() for name in ("cobnut", "cores")):
-        parser.error("--earlier needs a folder with the programs cobnut and cores")
+    can_compare = options.rows in ("", "cores") or has_only(options, "hosts") or has_only(options, "eviction")
+    if options.compare and (options.peer or not can_compare):
+        parser.error("--compare takes no --peer, and no other rows than `--rows cores`, hosts or eviction")
+    needed = ["cobnut"] if options.trace or has_only(options, "eviction") else ["cobnut", "cores"]
+    if options.earlier and not all(Path(options.earlier, name).is_file() for name in needed):
+        parser.error(f"--earlier needs a folder with {' and '.join(needed)}")
     return options
 
 
@@ -362,7 +424,9 @@ def main() -> int:
         print("\n".join(row_names()))
         return 0
     try:
-        if options.compare:
+        if options.trace:
+            replay_own_trace(options)
+        elif options.compare:
             compare(options)
         else:
             peer = Kind(options.peer or "redis")

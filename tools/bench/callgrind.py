@@ -7,6 +7,7 @@ keeps callgrind's file of the longer run for callgrind_annotate or kcachegrind. 
 the rows get and set into the 31 maps of the row maps_cpu, and `--store` into one map with a store. The rows
 get_loaded and get_followed are hits in a map that has loaded its keys from SQLite, without and with `follow`.
 The rows json_* use orders of 1 KB. They and bf_* need `--ours-only`, or a peer that has these commands.
+The rows get_full and set_evict are hits and new keys in a cache at its limit, with `allkeys-lru`.
 """
 import argparse
 import contextlib
@@ -62,6 +63,10 @@ USER_ROWS = {"get_user": COMMANDS["get"], "set_user": COMMANDS["set"]}
 COMMANDS.update(USER_ROWS)
 LOADED_ROWS = {"get_loaded": "", "get_followed": "follow yes max-stale 1h"}  # with the fields of their map
 COMMANDS.update(dict.fromkeys(LOADED_ROWS, COMMANDS["get"]))
+FULL_ROWS = {"get_full": COMMANDS["get"], "set_evict": ["SET", "new:__rand_int__", "x" * 64]}
+COMMANDS.update(FULL_ROWS)
+FULL_LIMIT, HOT_KEYS = "8mb", 20_000  # fewer than KEYS fit
+KEYS_OF_ROW = {"get_full": HOT_KEYS, "set_evict": maps.NEW_KEYS, **dict.fromkeys(LOADED_ROWS, LOADED_KEYS)}
 ENTRIES = [["XADD", "entries", "*", "field", "8 bytes!"]] * 200
 EXCHANGES = ["multi"]  # their client is exchanges.cc, built by `make build`
 GROUP = ["XGROUP", "CREATE", "numbered", "group", "0"]
@@ -87,11 +92,19 @@ def load_numbered(server: Metered, entries: int, delivered: bool) -> None:
                           "STREAMS", "numbered", ">")])
 
 
+def fill_to_limit(server: Metered) -> None:
+    server.order("CONFIG", "SET", "maxmemory", FULL_LIMIT, "maxmemory-policy", "allkeys-lru")
+    # The hot keys evict some of their own, so they take several passes.
+    for keys in (KEYS, HOT_KEYS, HOT_KEYS, HOT_KEYS):
+        server.load_strings(keys, 64)
+    assert server.number("stats", "evicted_keys"), "the cache is not full"
+
+
 def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
     if row in EXCHANGES:
         return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
     login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
-    keys = LOADED_KEYS if row in LOADED_ROWS else json_rows.CPU_KEYS if row.startswith("json_") else KEYS
+    keys = KEYS_OF_ROW.get(row, json_rows.CPU_KEYS if row.startswith("json_") else KEYS)
     return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
             "-r", str(most if "numbered" in COMMANDS[row] else keys)] + COMMANDS[row]
 
@@ -124,6 +137,8 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
             maps.define_31(server, KEYS)
         if row in LOADED_ROWS and kind.is_cobnut:
             stores.load_map(server, LOADED_KEYS)
+        elif row in FULL_ROWS:
+            fill_to_limit(server)
         elif row.startswith("json_"):
             server.load(("JSON.SET", key(number), "$", ORDER.text) for number in range(json_rows.CPU_KEYS))
         elif row.startswith("bf_"):
@@ -139,6 +154,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
         subprocess.run(load_words(server.port, row, operations, most), stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL, check=True)
         assert row not in LOADED_ROWS or not server.number("stats", "keyspace_misses"), "a GET has missed"
+        assert row != "get_full" or server.number("stats", "keyspace_misses") < operations / 50, "many GETs have missed"
         server.terminate()
         found = re.search(r"Collected : (\d+)", server.log())
         if not found:
@@ -146,7 +162,13 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
         return int(found.group(1))
 
 
-def main() -> int:
+def per_operation(kind: Kind, options: argparse.Namespace, row: str, profile: str | None = None) -> float:
+    few: int = options.operations
+    once = instructions(kind, options, row, few, 2 * few)
+    return (instructions(kind, options, row, 2 * few, 2 * few, profile) - once) / few
+
+
+def parse_options(words: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--binary", default="build/cobnut", help="our server (default %(default)s)")
@@ -160,22 +182,22 @@ def main() -> int:
     parser.add_argument("--flags", type=shlex.split, default=[], help="more options of our server, as one argument")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
-    options = parser.parse_args()
+    options = parser.parse_args(words)
     if (options.store or LOADED_ROWS.keys() & options.rows.split(",")) and (options.cluster or options.maps):
         parser.error("--store, get_loaded and get_followed take neither --cluster nor --maps")
     if (options.http or options.flags) and options.cluster:
         parser.error("--http and --flags do not take --cluster")
+    return options
+
+
+def main() -> int:
+    options = parse_options(sys.argv[1:])
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
     print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))
     for row in options.rows.split(","):
-        figures = []
-        for kind in kinds:
-            keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
-            most = 2 * options.operations
-            once = instructions(kind, options, row, options.operations, most)
-            twice = instructions(kind, options, row, most, most, keep if kind is kinds[0] else None)
-            figures.append((twice - once) / options.operations)
+        keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None
+        figures = [per_operation(kind, options, row, keep if kind is kinds[0] else None) for kind in kinds]
         print(f"| {row} | {' | '.join(f'{figure:.0f}' for figure in figures)} |", flush=True)
     return 0
 

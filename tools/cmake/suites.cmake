@@ -34,6 +34,9 @@ cobnut_script_test(suite_runner "" python3 -m tests.harness.runner_test)
 cobnut_script_test(suite_catalogue "" python3 -m tests.harness.suites_test)
 cobnut_script_test(compat_results "" env PYTHONPATH=. python3 redis-compat/module_results_test.py)
 cobnut_script_test(bench_pages "" python3 -m tools.bench.pages_test)
+cobnut_script_test(bench_traces integration
+                   python3 -m tools.bench.traces_test $<TARGET_FILE:cobnut> $<TARGET_FILE_DIR:replay>)
+add_dependencies(all_tests replay cache_models)
 
 # Generated text is checked in. These fail if it is stale: `make docs` writes it again.
 cobnut_script_test(docs_fresh integration ${CMAKE_SOURCE_DIR}/tools/docs --check $<TARGET_FILE:cobnut>)

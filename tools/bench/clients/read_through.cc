@@ -5,7 +5,7 @@
 //
 // 1M keys of 16 bytes with values of 100, in batches of 32 GETs. The hit ratio is that of the last
 // half of the requests. A number after SEED replaces the 6M requests of all loads except `once`.
-// The loads:
+// Two further numbers say how many connections take turns, and how large a batch is. The loads:
 //
 //   zipf    popularity by Zipf's law, exponent 0.99
 //   scan    the same, and after each 200,000 requests 50,000 keys that were never seen and never
@@ -13,15 +13,13 @@
 //   drift   the same as zipf, but after 10 requests a random key changes places with one of the
 //           200,000 most popular ones
 //   once    each second request writes a new key, and the others read one of the last 120,000
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <deque>
 #include <list>
 #include <memory>
 #include <numeric>
@@ -31,12 +29,13 @@
 #include <unordered_map>
 #include <vector>
 
-#include "connect.h"
+#include "connection.h"
 
 namespace {
 
 constexpr uint32_t kKeys = 1'000'000;
-constexpr uint32_t kBatch = 32;
+constexpr uint32_t kDefaultBatch = 32;
+constexpr uint32_t kPerScan = 200'000, kScan = 50'000;
 constexpr size_t kValueBytes = 100;
 
 [[noreturn]] void fail(const char* what) {
@@ -56,18 +55,20 @@ class Cache {
 
 class Server final : public Cache {
  public:
-  explicit Server(int port) : socket_(connect_to(port)) {}
-  ~Server() override { close(socket_); }
+  Server(int port, int connections) {
+    for (int i = 0; i < std::max(1, connections); i++) connections_.emplace_back(port);
+  }
 
   void read(const std::vector<uint64_t>& keys, std::vector<bool>& hits) override {
+    turn_ = (turn_ + 1) % connections_.size();
     for (const uint64_t key : keys) add("*2\r\n$3\r\nGET\r\n", key);
     send_all();
     hits.clear();
     for (size_t i = 0; i < keys.size(); i++) {
-      const std::string_view line = next_line();
+      const std::string_view line = connections_[turn_].next_line();
       if (line[0] != '$') fail(std::string(line).c_str());
       hits.push_back(line != "$-1");
-      if (hits.back()) skip(kValueBytes + 2);
+      if (hits.back()) connections_[turn_].skip(kValueBytes + 2);
     }
   }
   void write(const std::vector<uint64_t>& keys) override {
@@ -79,7 +80,7 @@ class Server final : public Cache {
     }
     send_all();
     for (size_t i = 0; i < keys.size(); i++) {
-      const std::string_view line = next_line();
+      const std::string_view line = connections_[turn_].next_line();
       if (line != "+OK") fail(std::string(line).c_str());
     }
   }
@@ -91,36 +92,13 @@ class Server final : public Cache {
     (out_ += words) += text;
   }
   void send_all() {
-    for (size_t at = 0; at < out_.size();) {
-      const ssize_t sent = send(socket_, out_.data() + at, out_.size() - at, MSG_NOSIGNAL);
-      if (sent <= 0) fail("the server closed the connection");
-      at += static_cast<size_t>(sent);
-    }
+    connections_[turn_].send_all(out_);
     out_.clear();
   }
-  void receive() {
-    in_.erase(0, at_);
-    at_ = 0;
-    char bytes[16384];
-    const ssize_t got = recv(socket_, bytes, sizeof bytes, 0);
-    if (got <= 0) fail("the server closed the connection");
-    in_.append(bytes, static_cast<size_t>(got));
-  }
-  std::string_view next_line() {
-    size_t end;
-    while ((end = in_.find("\r\n", at_)) == std::string::npos) receive();
-    const std::string_view line = std::string_view(in_).substr(at_, end - at_);
-    at_ = end + 2;
-    return line;
-  }
-  void skip(size_t bytes) {
-    while (in_.size() - at_ < bytes) receive();
-    at_ += bytes;
-  }
 
-  int socket_;
-  std::string out_, in_;
-  size_t at_ = 0;  // of in_
+  std::deque<Connection> connections_;
+  size_t turn_ = 0;
+  std::string out_;
 };
 
 class ExactLru final : public Cache {
@@ -155,24 +133,24 @@ class ExactLru final : public Cache {
 
 class Client {
  public:
-  Client(Cache& cache, uint64_t seed) : cache_(cache), random_(seed) {}
+  Client(Cache& cache, uint32_t batch, uint64_t seed)
+      : cache_(cache), batch_(batch), random_(seed) {}
 
   double run_zipf(bool scans, bool drifts, uint64_t requests) {
-    constexpr uint32_t kPerScan = 200'000, kScan = 50'000;
     make_popularity();
     uint64_t unseen = kKeys;
-    for (uint64_t i = 0; i < requests; i += kBatch) {
+    for (uint64_t i = 0; i < requests; i += batch_) {
       counts_ = i >= requests / 2;
-      for (uint32_t k = 0; k < kBatch; k++) {
+      for (uint32_t k = 0; k < batch_; k++) {
         keys_.push_back(popular());
         if (drifts && (i + k) % 10 == 0)
           std::swap(by_rank_[random_() % kKeys], by_rank_[random_() % 200'000]);
       }
       read_batch();
-      if (!scans || (i + kBatch) % kPerScan != 0) continue;
+      if (!scans || (i + batch_) % kPerScan != 0) continue;
       counts_ = false;
-      for (uint32_t scanned = 0; scanned < kScan; scanned += kBatch) {
-        for (uint32_t k = 0; k < kBatch; k++) keys_.push_back(unseen++);
+      for (uint32_t scanned = 0; scanned < kScan; scanned += batch_) {
+        for (uint32_t k = 0; k < batch_; k++) keys_.push_back(unseen++);
         read_batch();
       }
     }
@@ -182,14 +160,14 @@ class Client {
   double run_once() {
     constexpr uint32_t kRequests = 3'000'000, kReach = 120'000;
     uint64_t written = kReach;
-    for (uint32_t i = 0; i < kRequests; i += kBatch) {
+    for (uint32_t i = 0; i < kRequests; i += batch_) {
       counts_ = i >= kRequests / 2;
-      for (uint32_t k = 0; k < kBatch / 2; k++) fresh_.push_back(written++);
+      for (uint32_t k = 0; k < batch_ / 2; k++) fresh_.push_back(written++);
       cache_.write(fresh_);
       fresh_.clear();
-      for (uint32_t k = 0; k < kBatch / 2; k++) keys_.push_back(written - 1 - random_() % kReach);
+      for (uint32_t k = 0; k < batch_ / 2; k++) keys_.push_back(written - 1 - random_() % kReach);
       read_batch();
-      if (counts_) requests_ += kBatch / 2;  // the writes
+      if (counts_) requests_ += batch_ / 2;  // the writes
     }
     return ratio();
   }
@@ -225,6 +203,7 @@ class Client {
   double ratio() const { return static_cast<double>(hit_count_) / static_cast<double>(requests_); }
 
   Cache& cache_;
+  const uint32_t batch_;
   std::mt19937_64 random_;
   std::vector<double> up_to_;  // by rank: the popularity of all keys up to it
   std::vector<uint32_t> by_rank_;
@@ -237,16 +216,22 @@ class Client {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc < 3) fail("usage: read_through PORT|lru:KEYS zipf|scan|drift|once [SEED [REQUESTS]]");
+  if (argc < 3)
+    fail(
+        "usage: read_through PORT|lru:KEYS zipf|scan|drift|once [SEED [REQUESTS [CONNECTIONS "
+        "[BATCH]]]]");
   const uint64_t requests = argc > 4 ? strtoull(argv[4], nullptr, 10) : 6'000'000;
-  if (requests < 2 * uint64_t{kBatch}) fail("there must be requests for two batches at least");
+  const uint32_t batch = argc > 6 ? static_cast<uint32_t>(atoi(argv[6])) : kDefaultBatch;
+  if (batch == 0 || batch % 2 != 0 || kPerScan % batch != 0)
+    fail("BATCH must be an even divisor of 200,000");
+  if (requests < 2 * uint64_t{batch}) fail("there must be requests for two batches at least");
   const std::string_view where = argv[1], load = argv[2];
   std::unique_ptr<Cache> cache;
   if (where.starts_with("lru:"))
     cache = std::make_unique<ExactLru>(strtoull(argv[1] + 4, nullptr, 10));
   else
-    cache = std::make_unique<Server>(atoi(argv[1]));
-  Client client(*cache, argc > 3 ? strtoull(argv[3], nullptr, 10) : 1);
+    cache = std::make_unique<Server>(atoi(argv[1]), argc > 5 ? atoi(argv[5]) : 1);
+  Client client(*cache, batch, argc > 3 ? strtoull(argv[3], nullptr, 10) : 1);
   double ratio = 0;
   if (load == "once")
     ratio = client.run_once();

@@ -1,4 +1,5 @@
 """Draws one line for each server as SVG: percentages over a logarithmic scale."""
+import itertools
 import math
 from collections.abc import Iterator, Sequence
 
@@ -8,7 +9,7 @@ from . import plot
 HEIGHT = 380
 LEFT, RIGHT, TOP, BOTTOM = 64, plot.WIDTH - 190, 64, HEIGHT - 56
 
-COLOURS = ["#e08a2c", "#8a857b", "#4f8fc0"]  # legible on light and on dark
+COLOURS = ["#e08a2c", "#8a857b", "#4f8fc0", "#c8574f", "#9a72c4", "#4fa070", "#b8ad3c"]  # legible on light and on dark
 STEPS_MAX = 8
 
 Line = Sequence[tuple[float, float]]  # a positive amount and a percentage
@@ -47,7 +48,7 @@ def round_numbers() -> Iterator[int]:
 def draw(title: str, note: str, names: Sequence[str], lines: Sequence[Line]) -> str:
     axes = Axes([point for line in lines for point in line])
     shapes = [plot.text(plot.MARGIN, 32, title, "title"), *axes.grid(), plot.text(LEFT, BOTTOM + 40, note)]
-    for number, (name, line, colour) in enumerate(zip(names, lines, COLOURS)):
+    for number, (name, line, colour) in enumerate(zip(names, lines, itertools.cycle(COLOURS))):
         places = [(axes.x(amount), axes.y(percent)) for amount, percent in line]
         legend = (RIGHT + 30, TOP + number * plot.BAR_PITCH)
         points = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)

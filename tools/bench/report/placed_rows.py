@@ -25,5 +25,9 @@ class PlacedRows(NamedTuple):
             verdicts = pages.targets([table._replace(figures=targets)]) if targets else ""
             print(f"\n{row} took {time.monotonic() - began:.0f} s\n\n{shown}\n\n{verdicts}", flush=True)
             if self.writes_docs:
-                pages.write_row(Path(ROOT, page), row, [shown], judged.machine(), self.command_of(row))
+                parts = [shown]
+                if table.picture:
+                    Path(ROOT, page).with_name(f"{row}.svg").write_text(table.picture, encoding="utf-8")
+                    parts.insert(0, f"![{table.heading}]({row}.svg)")
+                pages.write_row(Path(ROOT, page), row, parts, judged.machine(), self.command_of(row))
                 print(f"\nwrote {page}")

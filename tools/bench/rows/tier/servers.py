@@ -1,15 +1,13 @@
 """The servers that keep values in a file. Each has it in its temporary directory, so TMPDIR chooses the disk."""
 import abc
 import os
-import shutil
-import subprocess
 import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.harness import HOST, until
-from tests.harness.client import open_socket
+from tests.harness import until
 
+from ... import memcached
 from ...clients import load
 from ...kinds import Metered
 from ...report.figures import NONE
@@ -92,29 +90,14 @@ def tier_flags(work: Work, policy: str = "allkeys-lru") -> list[str]:
             "--tier-dir", ".", "--tier-size", f"{work.file_mib}mb", "--tier-segment-size", f"{work.segment_kib}kb"]
 
 
-class Memcached(Tiered):
+class Memcached(Tiered, memcached.Server):
     protocol = "memcached"
     TUNING = "ext_threads=4,ext_item_age=0,ext_max_sleep=10000"
 
     def __init__(self, setting: Setting) -> None:
-        if not (program := shutil.which("memcached")):
-            raise RuntimeError("there is no memcached: run tools/setup bench")
-        super().__init__(setting, program, subprocess.check_output([program, "-V"], text=True).strip())
-
-    def words(self) -> list[str]:
-        work = self.setting.work
-        user = ["-u", "root"] if os.geteuid() == 0 else []
-        return [*self.wrapper, self.program, *user, "-l", HOST, "-p", str(self.port), "-t", "1",
-                "-m", str(work.memory_mib), "-o", f"ext_path=extstore:{work.file_mib}M,{self.TUNING}"]
-
-    def terminate(self) -> None:
-        self.kill()  # it would take a second to notice SIGTERM
-
-    def stats(self, group: str = "") -> dict[str, int]:
-        with open_socket(self.port) as connection, connection.makefile("rb") as replies:
-            connection.sendall(f"stats {group}\r\nquit\r\n".encode())
-            lines = [line.decode().split() for line in replies]
-        return {words[1]: int(words[2]) for words in lines if words[-1].isdigit()}
+        super().__init__(setting, memcached.program(), memcached.version())
+        work = setting.work
+        self.flags = ["-m", str(work.memory_mib), "-o", f"ext_path=extstore:{work.file_mib}M,{self.TUNING}"]
 
     def keys_kept(self) -> float:
         return self.stats()["curr_items"]

@@ -1,0 +1,1 @@
+"""How often a full cache misses: the rows `eviction` of `make bench`. docs/BENCHMARKS_EVICTION.md describes each."""
