@@ -175,17 +175,18 @@ void Keyspace::set_access_history(Found found, const AccessHistory& use) {
   const Spot spot = Spot::of(found.slot);
   uint8_t& byte = spot.line->eviction[spot.index];
   const Ages& ages = parts_->eviction.ages();
+  const bool has_age = (map_table().sets().own_hand & map_bit(found->map())) == 0;
   if (map_table()[found->map()].max_idle_s > 0) {
     parts_->entries.begin_use(found.entry);  // M3
   } else if (counts_uses(*found.entry)) {
     if (use.frequency < 0) return;
     const auto frequency = static_cast<uint32_t>(use.frequency);
     parts_->entries.set_frequency(found.entry, frequency);
-    byte = ages.of_frequency(frequency, byte);
+    if (has_age) byte = ages.of_frequency(frequency, byte);
   } else if (use.idle_seconds >= 0) {
     const auto seconds = static_cast<uint32_t>(std::min(use.idle_seconds, kIdleMax));
     parts_->entries.set_idle_seconds(found.entry, seconds);
-    byte = ages.after_idling(seconds, byte);
+    if (has_age) byte = ages.after_idling(seconds, byte);
   }
 }
 

@@ -67,7 +67,10 @@ bool needs_duel(const MapPolicy& map) {
 // The duel for the keys of a map's hand, or with kNoMap for those of the server's hand.
 std::shared_ptr<Duel> duel_for(const Server& server, MapNumber map, bool is_tiered) {
   const MapPolicy& before = server.maps.in_force()[map];
-  if (before.duel != nullptr && before.is_tiered == is_tiered) return before.duel;
+  if (before.duel != nullptr && before.is_tiered == is_tiered) {
+    before.duel->pause();
+    return before.duel;
+  }
   const auto keys_in = [&server, map, is_tiered](const Keyspace& keyspace) {
     if (map == kNoMap) return keyspace.evictor().candidates_of_server(server.maps.eviction());
     const MapCounters& stats = keyspace.maps().stats(map);

@@ -99,7 +99,6 @@ int Duel::Set::play(KeyEvent event, Tag tag) {
 // ---- the duel
 
 [[gnu::noinline]] void Duel::play(KeyEvent event, Position position) {
-  constexpr uint32_t kInsertionsPerCount = 128;
   constexpr auto kRelaxed = std::memory_order_relaxed;
   const uint64_t mixed = position * 0x9e3779b97f4a7c15;
   const Tag tag = std::max<Tag>(static_cast<Tag>(mixed >> 32), 1);
@@ -110,15 +109,12 @@ int Duel::Set::play(KeyEvent event, Tag tag) {
   const int point = set.play(event, tag);
   set.is_busy.store(false, std::memory_order_release);
   if (point != 0) add_point(point);
-  if (event == KeyEvent::kInserted && insertions_.fetch_add(1, kRelaxed) % kInsertionsPerCount == 0)
-    wants_count_.store(true, kRelaxed);
 }
 
 // The lead has limits, so that a new load soon wins. Probation may save up more, since its end
 // loses the ghosts. Of two points at the same time, one may be lost.
 void Duel::add_point(int point) {
   constexpr int kWinningLead = 8, kLeadMax = 64;
-  if (keys_.load(std::memory_order_relaxed) == kKeysMin) return;
   const int lead =
       std::clamp(lead_.load(std::memory_order_relaxed) + point, -kWinningLead, kLeadMax);
   lead_.store(lead, std::memory_order_relaxed);
@@ -126,18 +122,23 @@ void Duel::add_point(int point) {
     favours_probation_.store(lead > 0, std::memory_order_relaxed);
 }
 
+// Two threads may count at once. They get nearly the same number, so their stores may mix.
 [[gnu::noinline]] void Duel::fit_sample() {
   constexpr uint64_t kKeysPerSampled = 8;
-  if (!wants_count_.exchange(false)) return;
-  const uint64_t keys = std::max(count_keys_(), kKeysMin), before = keys_.load();
-  if (keys == kKeysMin) favours_probation_.store(false);
-  if (keys > before - before / 16 && keys < before + before / 16) return;
+  constexpr uint64_t kFewKeys = 128;  // so small a group keeps to recency
+  const uint64_t counted = count_keys_(), keys = counted > kFewKeys ? counted : 1;
+  const uint64_t before = keys_.load();
+  if (keys >= before - before / 16 && keys <= before + before / 16) return;
   const uint64_t sets = std::clamp<uint64_t>(keys / kKeysPerSampled / kWays, 1, kSetsMax);
   keys_.store(keys);
   set_count_.store(static_cast<uint32_t>(sets));
-  // Too small a group is sampled only so that its keys are counted again.
-  sampled_below_.store(keys == kKeysMin ? UINT32_MAX / 64
-                                        : static_cast<uint32_t>((sets * kWays << 32) / keys));
+  sampled_below_.store(keys > kFewKeys ? static_cast<uint32_t>((sets * kWays << 32) / keys) : 0);
+  if (keys <= kFewKeys) favours_probation_.store(false);
+}
+
+void Duel::pause() {
+  sampled_below_.store(0);
+  keys_.store(0);
 }
 
 }  // namespace cobnut

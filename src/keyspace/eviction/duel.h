@@ -44,16 +44,14 @@ class Duel {
     if (samples(position)) [[unlikely]]
       play(event, position);
   }
-  // The group has to evict, so its keys are as many as fit.
-  void note_full() {
-    if (wants_count_.load(std::memory_order_relaxed)) [[unlikely]]
-      fit_sample();
-  }
+  // Counts the keys. REQUIRES: the group has to evict, so they are as many as fit.
+  void fit_sample();
+  bool is_fitted() const { return keys_.load(std::memory_order_relaxed) != 0; }
+  void pause();  // until the next fit_sample(), since the limit may have changed
 
  private:
   static constexpr uint32_t kWays = 64, kSetsMax = 16;
-  static constexpr uint64_t kKeysMin = 128;  // a group with no more keeps to recency
-  using Tag = uint16_t;                      // some bits of a key's hash; 0: no key
+  using Tag = uint16_t;  // some bits of a key's hash; 0: no key
   using Tags = std::array<Tag, kWays>;
 
   // In both models, find() returns the way of the key, or kWays.
@@ -101,16 +99,14 @@ class Duel {
   static uint32_t find_in(const Tags& tags, Tag tag);
   void play(KeyEvent event, Position position);
   void add_point(int point);
-  void fit_sample();
 
   // Every request reads this cache line, which seldom changes.
   std::atomic<uint32_t> sampled_below_{0}, set_count_{1};
-  std::atomic<bool> favours_probation_{false}, wants_count_{true};
+  std::atomic<bool> favours_probation_{false};
   std::atomic<uint64_t> keys_{0};  // for which the sample was fitted
   const std::function<uint64_t()> count_keys_;
 
   alignas(64) std::atomic<int> lead_{0};  // of probation, in points
-  std::atomic<uint32_t> insertions_{0};
   std::array<Set, kSetsMax> sets_;
 };
 

@@ -11,6 +11,9 @@ namespace cobnut {
 namespace {
 
 constexpr uint32_t kRoundsPerTick[] = {1, 4};  // by Favour
+// By recency, the hand keeps older keys at this age, and forgets their uses. At most three ticks
+// pass until it is back.
+constexpr uint32_t kRecencyAgeMax = usage::kRounds - 4;
 
 }  // namespace
 
@@ -35,7 +38,7 @@ void Eviction::set(const EvictionSettings& settings) {
 }
 
 void Eviction::end_idle_period() {
-  if (idle_periods_ == kIdlePeriodsPerTick) return;
+  if (idle_periods_ >= (ages_.favour() == Favour::kRecency ? 1 : kIdlePeriodsPerTick)) return;
   idle_periods_++;
   ages_.tick();
 }
@@ -183,7 +186,13 @@ bool Eviction::choose(Segment* segment, Line* line, uint32_t among, Best* best) 
 // The hand stays at the line of a victim, which may have another one.
 bool Eviction::choose_by_age(Segment* segment, Line* line, uint32_t among, Best* best) {
   for_bits(among, [&](uint32_t i) {
-    const int64_t coldness = (*scale_)[ages_.distance(line->eviction[i])];
+    uint8_t& byte = line->eviction[i];
+    const uint32_t distance = ages_.distance(byte);
+    if (distance >> usage::kUsesBits > kRecencyAgeMax && ages_.favour() == Favour::kRecency)
+        [[unlikely]]
+      byte =
+          usage::byte_of(usage::round(byte) + ages_.age(byte) - kRecencyAgeMax, Uses::kNew, byte);
+    const int64_t coldness = (*scale_)[distance];
     if (best->victim.segment != nullptr && coldness <= best->rank) return;
     best->victim = {segment, {line, i}};
     best->rank = coldness;

@@ -326,6 +326,23 @@ TEST_CASE("a limit that comes late finds the keys that were used last") {
   }
 }
 
+TEST_CASE("the oldest keys go first, also if the shard rests between its victims") {
+  Store store(EvictionOrder::kLru);
+  constexpr int kKeys = 4000;
+  for (int i = 0; i < kKeys; i++) {
+    store.set(name(i));
+    store.keyspace.set_access_history(store.keyspace.peek(0, Key(name(i))), {1'000'000});
+  }
+  for (int i = 0; i < kKeys; i++) {
+    store.keyspace.set_now_ms(store.keyspace.now_ms() + 11'000);
+    REQUIRE(store.evict());
+    store.set(name(kKeys + i));
+  }
+  int left = 0;
+  for (int i = 0; i < kKeys; i++) left += store.has(name(i));
+  CHECK(left < kKeys / 10);
+}
+
 TEST_CASE("lrm counts writes, and not reads") {
   Store store(EvictionOrder::kLrm);
   constexpr int kKeys = 3000;

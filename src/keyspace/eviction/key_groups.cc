@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/random.h"
 #include "keyspace/eviction/duel.h"
 #include "keyspace/keyspace_parts.h"
 
@@ -77,7 +78,10 @@ void KeyGroups::drop_needless() {
 bool KeyGroups::follow_duel(MapNumber group) {
   Duel* const duel = duel_of(group);
   if (duel == nullptr) return false;
-  duel->note_full();
+  // A count reads all shards, so it comes once for so many victims of each.
+  constexpr uint64_t kVictimsPerCount = 16;
+  if (!duel->is_fitted() || fast_random() % (kVictimsPerCount * kSlots) < keyspace_.slot_count())
+    duel->fit_sample();
   if (duel->favours_probation()) return true;
   if (probation_of(group) != nullptr) probations_[group].reset();
   return false;

@@ -19,7 +19,7 @@ Position numbered_position(uint64_t number) { return key_position(std::to_string
 // Half as many keys as fit are read again and again, among three times as many that come once.
 void play_scan(Duel& duel, uint64_t room, KeyEvent read = KeyEvent::kRead) {
   std::mt19937_64 random(1);
-  duel.note_full();
+  duel.fit_sample();
   for (uint64_t i = 0; i < 16 * room; i++) {
     const Position position = numbered_position(i % 4 == 0 ? random() % (room / 2) : room + i);
     if (read == KeyEvent::kReadAfterLoad) duel.note(KeyEvent::kInserted, position);
@@ -27,12 +27,12 @@ void play_scan(Duel& duel, uint64_t room, KeyEvent read = KeyEvent::kRead) {
   }
 }
 
-// Each key is read once, when half as many keys as fit have come after it.
+// Each key is read once, when a quarter as many keys as fit have come after it.
 void play_sessions(Duel& duel, uint64_t room, KeyEvent read) {
-  duel.note_full();
+  duel.fit_sample();
   for (uint64_t i = 100 * room; i < 104 * room; i++) {
     duel.note(KeyEvent::kInserted, numbered_position(i));
-    duel.note(read, numbered_position(i - room / 2));
+    duel.note(read, numbered_position(i - room / 4));
   }
 }
 
@@ -150,6 +150,28 @@ TEST_CASE("duel: it follows the size of its group, and threads may play at once"
   other.join();
   play_scan(duel, room);
   CHECK(duel.favours_probation());
+}
+
+TEST_CASE("duel: a pause ends with the next eviction") {
+  CacheOnProbation cache(kNoMap);
+  cache.duel->pause();
+  CHECK(!cache.duel->samples(0));
+  REQUIRE(cache.evict());
+  CHECK(cache.duel->samples(0));
+}
+
+TEST_CASE("probation: popular keys that nobody reads any more make way for new ones") {
+  for (const MapNumber group : kBothGroups) {
+    CacheOnProbation cache(group);
+    for (int batch = 0; batch < 300; batch++) {
+      const std::string prefix = std::to_string(batch) + ":";
+      cache.fill(prefix, 50);
+      for (int hit = 0; hit < 2; hit++) cache.read(prefix, 50);
+      if (batch < 10) cache.read("0:", 50);
+      cache.flood(1);
+    }
+    CHECK(cache.read("0:", 50) < 10);
+  }
 }
 
 TEST_CASE("probation: two hits or a ghost let a key outlast a flood") {

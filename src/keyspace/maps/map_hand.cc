@@ -65,13 +65,14 @@ Segment* MapHand::segment_at_hand(const Search& search) {
   }
 }
 
-// It keeps the oldest keys at their age, which would otherwise begin anew.
+// It keeps the oldest keys at their age, which would otherwise begin anew. They lose their uses, or
+// a key that was popular once might never become the coldest.
 uint32_t MapHand::idle_rounds(uint8_t& byte) const {
   const uint32_t used_in = usage::round(byte);
   if (used_in == kHandRounds) return kHandRounds;
   const uint32_t rounds = round_ + (round_ < used_in ? kHandRounds : 0) - used_in;
   if (rounds == kHandRounds - 1)
-    byte = usage::byte_of((used_in + 1) % kHandRounds, usage::uses(byte), byte);
+    byte = usage::byte_of((used_in + 1) % kHandRounds, Uses::kNew, byte);
   return rounds;
 }
 

@@ -8,7 +8,7 @@ from tests.harness.resp import is_error
 from tests.harness.values import check_values, fields_of, send, used_memory, write
 
 from .disk import SEGMENT_BYTES, Fault
-from .fixture import MAXMEMORY, TierFixture, value_of, values
+from .fixture import MAXMEMORY, TierFixture, says_cold, value_of, values
 
 SMALLEST_TIER = 128 * SEGMENT_BYTES
 LARGE = 16_000  # bytes of a value, so that few of them fill the tier
@@ -94,6 +94,22 @@ def test_max_size_demotes(fixture: TierFixture) -> None:
     assert node.evicted() == 0 and not any(map(node.is_cold, list(free)[::10]))
     write(node, few := values(30, "few:"))
     assert node.ask("EXISTS", *few) <= 10
+
+
+def test_new_values_go_first(fixture: TierFixture) -> None:
+    """values that are read again stay in memory during a flood of new ones, once probation has won"""
+    node = fixture.server("--maxmemory", 0, "--shards", 2, maps=["* tier yes max-size 512kb"])
+    write(node, popular := values(200, "popular:", size=1000))
+    for lap in range(6):
+        for _ in range(3):
+            check_values(node, popular)
+        write(node, flood := values(1000, f"flood:{lap}:", size=1000))
+        if sum(map(says_cold, send(node, (("MAP.ENTRY", key) for key in popular)))) < len(popular) / 4:
+            break
+    else:
+        raise AssertionError("each flood has moved the popular values to the disk")
+    check_values(node, popular | flood)
+    assert node.evicted() == 0
 
 
 @smoke
