@@ -74,6 +74,7 @@ _cobnut_flags="
   --maxmemory-policy
   --maxmemory-clients
   --maxmemory-queries
+  --memory-curve
   --maxmemory-eviction-tenacity
   --lfu-log-factor
   --lfu-decay-time
@@ -363,6 +364,7 @@ _cobnut() {
     --maxmemory) words="0" ;;
     --maxmemory-policy) words="volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random noeviction volatile-lrm allkeys-lrm" ;;
     --maxmemory-queries) words="0" ;;
+    --memory-curve) words="yes no" ;;
     --maxmemory-eviction-tenacity) words="10" ;;
     --lfu-log-factor) words="10" ;;
     --lfu-decay-time) words="1" ;;

@@ -466,6 +466,10 @@ constexpr Bytes kHotkeysSlotTwice = "ERR duplicate slot number";
 
 // maps
 constexpr Bytes kNoSuchMap = "ERR no such map";
+constexpr Bytes kCurveIsOff = "ERR there is no curve: memory-curve is off";
+constexpr Bytes kCurveNeedsMaxmemory = "ERR there is no curve: maxmemory is not set";
+constexpr Bytes kCurveNeedsMaxSize =
+    "ERR there is no curve: the map has no max-size that limits its keys";
 constexpr Bytes kSwapdbWithMap = "ERR SWAPDB is not allowed for a database that has a map db:N";
 constexpr Bytes kOtherThanItsKey = "ERR A function that MAP.FCALL calls may use only KEYS[1]";
 constexpr Bytes kMapFcallNeedsFcall = "NOPERM MAP.FCALL needs the permission to run FCALL";

@@ -282,6 +282,13 @@ const Option kTable[] = {
             "wait; 0: a quarter of maxmemory or half of what that leaves of the machine, whichever "
             "is less, and at least 64 MB."},
     {.table = "memory",
+     .name = "memory-curve",
+     .field = &Options::memory_curve,
+     .runtime = true,
+     .ours = true,
+     .doc = "Estimate the hit ratio at other values of maxmemory and of each map's max-size, for "
+            "MEMORY CURVE. It takes up to 1 % of the limit, outside of it."},
+    {.table = "memory",
      .name = "maxmemory-eviction-tenacity",
      .field = &Options::maxmemory_eviction_tenacity,
      .max = 100,

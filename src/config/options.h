@@ -131,6 +131,7 @@ struct Options {
   uint64_t maxmemory_queries = 0;       // bytes; 0: QueryBudget::default_limit()
   int64_t maxmemory_eviction_tenacity =
       10;  // how long one command may evict: executor/eviction/eviction.cc
+  bool memory_curve = true;
   int64_t lfu_log_factor = 10;
   int64_t lfu_decay_time = 1;  // minutes; 0: never
   Allocator allocator = Allocator::kPooled;

@@ -96,6 +96,16 @@ Json map_json(const MapStats& map) {
   return Json::object(members);
 }
 
+Json curve_json(const CurveStats& curve) {
+  const auto convert = [](const CurvePoint& point) {
+    const Json ratio = point.hit_ratio ? Json(static_cast<float>(*point.hit_ratio)) : Json();
+    return Json::object({{"bytes", point.bytes}, {"keys", point.keys}, {"hitRatio", ratio}});
+  };
+  return Json::object({{"map", curve.map},
+                       {"limitsKeys", curve.limits_keys},
+                       {"points", Json::array(curve.points, convert)}});
+}
+
 Json index_json(const SearchIndexStats& index) {
   Json::Members members = {{"name", index.name}};
   for (const IndexMetric& metric : kIndexMetrics)
@@ -236,6 +246,7 @@ Json now_json(Server& server, const ServerStats& stats, const SampleHistory& his
        {"slow", slow_commands_json(server)},
        {"clients", clients_json(server)},
        {"maps", Json::array(stats.maps, map_json)},
+       {"curves", Json::array(server.curves.stats(), curve_json)},
        {"indexes", Json::array(stats.indexes, index_json)},
        {"tier", tier_json(stats.tier)},
        {"mapsDiffer", stats.maps_differ_from_master},

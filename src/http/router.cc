@@ -51,6 +51,7 @@ ScrapeStats gather_scrape_stats(Server& server) {
   if (server.cluster.enabled()) stats.cluster_info = cluster_info_text(server);
   for (const BackupStats::Copy& copy : server.backups.stats().copies)
     stats.copies_behind[copy.id] = copy.behind_bytes;
+  stats.curves = server.curves.stats();
   stats.slow_commands = server.command_logs.slow.size();
   for (LoggedCommand& last : server.command_logs.slow.latest(1))
     stats.last_slow_command = std::move(last);

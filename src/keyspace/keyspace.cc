@@ -1,6 +1,6 @@
 // Lookups and changes of single keys. Whole databases are in keyspace_databases.cc, and prefetches
-// in keyspace_prefetch.cc. What maps, compression, listeners and the log add is in
-// keyspace_maps.cc, keyspace_compression.cc, keyspace_listeners.cc and keyspace_locations.cc.
+// in keyspace_prefetch.cc. What maps, compression, listeners, curves and the log add is in the
+// other files keyspace_*.cc.
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
@@ -97,6 +97,13 @@ void Keyspace::toggle(Mode mode) {
     notify_before(db, key, ChangedBy::kCaller);
 }
 
+// REQUIRES: is_observed_
+[[gnu::always_inline]] inline void Keyspace::observe(Mutation::Kind kind, Event event, int db,
+                                                     const Key& key) {
+  if (may_be_sampled(key)) return observe_sampled(kind, event, db, key);
+  if (notifies_) notify({kind, event, static_cast<uint16_t>(db), key});
+}
+
 // -- reads
 
 Found Keyspace::stored(int db, const Key& key) {
@@ -156,11 +163,13 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
     parts_->groups.note_sampled_hit(*found.entry, position, event);
 }
 
-[[gnu::always_inline]] inline void Keyspace::note_use(const Key& key, Found found, bool write) {
+[[gnu::always_inline]] inline void Keyspace::note_use(int db, const Key& key, Found found,
+                                                      bool write) {
   const EntryStore& entries = parts_->entries;
   if (entries.is_use_new(*found.entry)) {
     if (!entries.only_times()) [[unlikely]]
-      return count_use(key, found, write);
+      return !write && may_be_sampled(key) ? count_sampled_hit(db, key, found)
+                                           : count_use(key, found, write);
     entries.note_time(found.entry);
   }
   if (!write) stats_.hits.add(1);
@@ -200,19 +209,7 @@ void Keyspace::set_sticky(int db, const Key& key, Found found, bool is_sticky) {
 }
 
 void Keyspace::notify_outdated(int db, const Key& key) {
-  if (is_observed_)
-    notify({Mutation::Kind::kRemoved, Event::kOutdated, static_cast<uint16_t>(db), key});
-}
-
-void Keyspace::notify_miss(int db, const Key& key) {
-  if (has_maps_) {
-    const MapNumber map = map_table().match(db, key.bytes);
-    parts_->maps.own_stats(map).misses.add();
-    parts_->groups.note_miss(map, key.position);
-  }
-  if (recorder_ == nullptr) return;
-  recorder_->on_mutation(
-      {Mutation::Kind::kNotice, Event::kKeymiss, static_cast<uint16_t>(db), key});
+  if (is_observed_) observe(Mutation::Kind::kRemoved, Event::kOutdated, db, key);
 }
 
 Found Keyspace::find(int db, const Key& key) {
@@ -224,7 +221,7 @@ Found Keyspace::find(int db, const Key& key) {
       notify_miss(db, key);
     return found;
   }
-  note_use(key, found, false);
+  note_use(db, key, found, false);
   return found;
 }
 
@@ -242,7 +239,7 @@ Found Keyspace::edit(int db, const Key& key) {
   if (!found) return found;
   if (found->may_hold_expired() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
     return {};
-  note_use(key, found, true);
+  note_use(db, key, found, true);
   return found;
 }
 
@@ -276,7 +273,7 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   if (event == Event::kNone) return true;  // a stream has only freed memory
   DEBUG_ASSERT(may_change());
   stats_.dirty.add(1);
-  if (is_observed_) {
+  if (notifies_) {
     notify({.kind = Mutation::Kind::kPut,
             .event = event,
             .db = static_cast<uint16_t>(t.db()),
@@ -296,7 +293,7 @@ void Keyspace::emit(Mutation::Kind kind, Event event, int db, const Key& key) {
   DEBUG_ASSERT(may_change());
   if (event != Event::kExpired && event != Event::kEvicted) stats_.dirty.add(1);
   if (is_observed_) [[unlikely]]
-    notify({kind, event, static_cast<uint16_t>(db), key});
+    observe(kind, event, db, key);
 }
 
 [[gnu::cold]] void Keyspace::notify(Mutation mutation) {
@@ -376,7 +373,7 @@ WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
   stats_.keys.add(1);
   if (stats_.keys.get() % kKeysPerLookAtSizes == 1)
     parts_->entries.look_at_sizes(stats_.keys.get());
-  if (is_observed_) [[unlikely]] {
+  if (notifies_) [[unlikely]] {
     inserted_ = key.position;
     if (has_listeners_) notify_inserted(db, key);
   }
@@ -543,19 +540,19 @@ void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, E
 void Keyspace::committed(int db, const Key& key, Event event) {
   DEBUG_ASSERT(may_change());
   stats_.dirty.add(1);
-  if (is_observed_) [[unlikely]]
+  if (is_observed_ && (notifies_ || may_be_sampled(key))) [[unlikely]]
     notify_committed(Mutation::Kind::kPut, event, db, key);
 }
 
 void Keyspace::announce(int db, const Key& key, Event event) {
-  if (is_observed_) [[unlikely]]
+  if (notifies_) [[unlikely]]
     notify_committed(Mutation::Kind::kNotice, event, db, key);
 }
 
 [[gnu::noinline]] void Keyspace::notify_committed(Mutation::Kind kind, Event event, int db,
                                                   const Key& key) {
   if (has_maps_) commit_with_maps(db, key, kind == Mutation::Kind::kPut);
-  notify({kind, event, static_cast<uint16_t>(db), key});
+  observe(kind, event, db, key);
 }
 
 WriteResult Keyspace::set_expiry(int db, const Key& key, Found found, int64_t expiry_ms,

@@ -52,6 +52,7 @@ class ShardMaps;
 class Upkeep;
 enum class KeyEvent : uint8_t;
 struct ColdCounts;
+struct CurveSet;
 struct EntryContent;
 struct KeyspaceParts;
 struct MapWeight;
@@ -325,6 +326,16 @@ class Keyspace {
   ColdValues& cold_values() const;
   const ColdCounts& cold_counts() const;
 
+  // -- the hit ratio over memory (keyspace/curve/README.md)
+  void set_curves(
+      const CurveSet* curves);  // nullptr: there is none, and the caller sets a bound of 0
+  // No key is sampled unless the lowest 16 bits of its position are below the bound. Any thread.
+  void set_sample_bound(uint16_t bound) { sample_bound_.store(bound, std::memory_order_relaxed); }
+  // A client deletes a key that is absent. A larger cache might have had it.
+  void note_absent_delete(int db, const Key& key) const {
+    if (may_be_sampled(key)) sample_change(Mutation::Kind::kRemoved, Event::kDel, db, key);
+  }
+
   // -- log locations (log_location.h). While they are kept, new entries have room for one, and
   // each change of a key marks its location as changed.
   void keep_locations(bool keeps);
@@ -382,14 +393,17 @@ class Keyspace {
                            MapNumber map);
   WriteResult overwrite(int db, const Key& key, Found found, const EntryContent& content,
                         Event event);
-  void note_use(const Key& key, Found found, bool write);
+  void note_use(int db, const Key& key, Found found, bool write);
   [[gnu::cold, gnu::noinline]] void notify_miss(int db, const Key& key);
   void count_use(const Key& key, Found found, bool write);
+  void count_sampled_hit(int db, const Key& key, Found found);
   void note_hit(Found found, Position position, KeyEvent event) const;
   void take_out(Table& table, const Key& key, const Found& found, Event event);
   void drop(Table& table, const Key& key, const Found& found, Event event);
   void publish_counts(int db);
   void emit(Mutation::Kind kind, Event event, int db, const Key& key);
+  void observe(Mutation::Kind kind, Event event, int db, const Key& key);
+  void observe_sampled(Mutation::Kind kind, Event event, int db, const Key& key);
   void notify(Mutation mutation);
   void notify_committed(Mutation::Kind kind, Event event, int db, const Key& key);
   void note_change_of_location(const Mutation& mutation);
@@ -398,6 +412,15 @@ class Keyspace {
   size_t all_metadata_bytes() const;
   bool reap_members(Table& table, const Key& key, const Found& found);
   void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
+
+  // -- keyspace_curves.cc. Readers call the first two as well.
+  bool may_be_sampled(const Key& key) const {
+    return static_cast<uint16_t>(key.position) < sample_bound_.load(std::memory_order_relaxed);
+  }
+  void sample_read(int db, const Key& key, Found found, const Timestamp& now) const;
+  void sample_change(Mutation::Kind kind, Event event, int db, const Key& key) const;
+  void flush_curves(int db) const;
+  void swap_in_curves(int db_a, int db_b) const;
 
   // -- keyspace_maps.cc
   void follow_maps();
@@ -419,8 +442,10 @@ class Keyspace {
   KeyspaceStats stats_;
 
   // One cache line, up to the table of database 0. A reader needs no other of this class.
-  alignas(64) const uint32_t first_slot_;
-  const uint32_t slot_count_;
+  alignas(64) const uint16_t first_slot_;
+  const uint16_t slot_count_;
+  std::atomic<uint16_t> sample_bound_{0};
+  bool notifies_ = false;  // has_listeners_, has_maps_ or has_locations_, or there is a recorder
   int64_t now_ms_ = 0;
   int64_t clock_ms_ = 0;
   std::atomic<int64_t> reader_clock_ms_{0};  // a whole second
@@ -430,21 +455,21 @@ class Keyspace {
   bool compresses_ = false;
   bool has_locations_ = false;
   uint8_t modes_ = 0;
-  // look_for_listeners() derives these three, so that a write tests one flag.
+  // look_for_listeners() derives notifies_ and these three, so that a write tests one flag.
   bool has_listeners_ = false;
-  bool is_observed_ = false;  // has_listeners_, has_maps_ or has_locations_, or there is a recorder
+  bool is_observed_ = false;  // notifies_, or there are curves
   bool is_put_plain_ = true;  // neither has_listeners_, has_maps_ nor compresses_
   InlineArray<std::unique_ptr<Table>, kDatabasesInline> tables_;  // by database; nullptr: no keys
 
   // One cache line, for changes that somebody hears of.
   alignas(64) std::vector<MutationListener*> listeners_;
   MutationListener* recorder_ = nullptr;
-  std::optional<Position>
-      inserted_;  // a new key whose change is not told yet; only if is_observed_
+  std::optional<Position> inserted_;  // a new key whose change is not told yet; only if notifies_
   Mutation::MapTtl map_ttl_ = Mutation::MapTtl::kNone;  // of the change that is told next
   bool sets_expiry_ = false;                            // the same
   uint64_t swaps_ = 0;
 
+  const CurveSet* curves_ = nullptr;
   LogLocations locations_;
   std::function<bool()> requires_permit_ = [] { return false; };
   InPlace<KeyspaceParts, 4352> parts_;

@@ -9,8 +9,8 @@ namespace cobnut {
 Keyspace::Keyspace(uint32_t first_slot, uint32_t slot_count, int databases, PagePool& pages,
                    LargeAllocator& large, int64_t origin_ms)
     : stats_{.databases = decltype(stats_.databases)(static_cast<size_t>(databases))},
-      first_slot_(first_slot),
-      slot_count_(slot_count),
+      first_slot_(static_cast<uint16_t>(first_slot)),
+      slot_count_(static_cast<uint16_t>(slot_count)),
       now_ms_(origin_ms),
       tables_(static_cast<size_t>(databases)),
       parts_(*this, pages, large, origin_ms) {
@@ -59,6 +59,7 @@ void Keyspace::flush_all() {
 void Keyspace::drop_keys(int db) {
   std::unique_ptr<Table>& t = tables_[static_cast<size_t>(db)];
   for (MutationListener* listener : listeners_) listener->on_flush(db);
+  flush_curves(db);
   if (t == nullptr) return;
   stats_.dirty.add(t->keys());
   stats_.keys.add(0 - uint64_t{t->keys()});
@@ -80,6 +81,7 @@ void Keyspace::swap(int db_a, int db_b) {
   DEBUG_ASSERT(may_change());
   if (recorder_ != nullptr) recorder_->on_swap(db_a, db_b);
   for (MutationListener* listener : listeners_) listener->on_swap(db_a, db_b);
+  swap_in_curves(db_a, db_b);
   std::swap(tables_[static_cast<size_t>(db_a)], tables_[static_cast<size_t>(db_b)]);
   if (table(db_a) != nullptr) table(db_a)->mount(db_a);
   if (table(db_b) != nullptr) table(db_b)->mount(db_b);

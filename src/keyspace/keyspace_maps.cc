@@ -41,7 +41,8 @@ void Keyspace::follow_maps() {
   parts_->groups.drop_needless();
   parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
-  parts_->entries.count_uses(of_server | sets.by_frequency, has_maps_ || eviction.counts_hits(),
+  parts_->entries.count_uses(of_server | sets.by_frequency,
+                             has_maps_ || eviction.counts_hits() || curves_ != nullptr,
                              eviction.settings().frequency);
 }
 

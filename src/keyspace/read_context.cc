@@ -86,13 +86,21 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
   counters_.hits.add();
   if (found->map() != kNoMap) counters_.of_maps[found->map()].hits.add();
   if (touches_ && keyspace.parts_->entries.is_use_new_at(*found.entry, clock_s_))
-    note_use(keyspace, found, key.position);
+    keyspace.may_be_sampled(key) ? note_sampled_use(keyspace, db, key, found)
+                                 : note_use(keyspace, found, key.position);
   return found.entry;
+}
+
+[[gnu::noinline]] void ReadContext::note_sampled_use(Keyspace& keyspace, int db, const Key& key,
+                                                     Found found) const {
+  keyspace.sample_read(db, key, found, now_);
+  note_use(keyspace, found, key.position);
 }
 
 [[gnu::noinline]] void ReadContext::count_miss(const Keyspace& keyspace, int db, const Key& key) {
   counters_.misses.add();
-  if (keyspace.parts_->entries.only_times()) return;  // there is neither a map nor a duel
+  if (keyspace.parts_->entries.only_times()) return;  // there is no map, duel or curve
+  if (keyspace.may_be_sampled(key)) keyspace.sample_read(db, key, {}, now_);
   const MapNumber map = keyspace.has_maps_ ? keyspace.map_table().match(db, key.bytes) : kNoMap;
   if (keyspace.has_maps_) counters_.of_maps[map].misses.add();
   keyspace.parts_->groups.note_miss(map, key.position);

@@ -79,6 +79,7 @@ class ReadContext {
   Found take(const Keyspace& keyspace, int db, const Key& key);
   void count_miss(const Keyspace& keyspace, int db, const Key& key);
   void note_use(Keyspace& keyspace, Found found, Position position) const;
+  void note_sampled_use(Keyspace& keyspace, int db, const Key& key, Found found) const;
 
   ReaderCounters& counters_;
   Timestamp now_{};

@@ -175,9 +175,9 @@ void add_databases(Exposition& out, const ServerStats& stats) {
 
 // printable() spells a line break as \n. The name's own backslashes are doubled, so that two maps
 // never share a series.
-std::string map_label(const MapStats& map) {
+std::string map_label(Bytes map) {
   std::string name;
-  for (const char c : map.name) name.append(c == '\\' ? 2 : 1, c);
+  for (const char c : map) name.append(c == '\\' ? 2 : 1, c);
   return labels_of({{"map", name}});
 }
 
@@ -187,9 +187,31 @@ void add_maps(Exposition& out, const ServerStats& stats) {
     out.begin(std::string("cobnut_map_") + metric.name + (is_counter ? "_total" : ""),
               is_counter ? "counter" : "gauge", metric.doc);
     for (const MapStats& map : stats.maps) {
-      if (const std::optional<uint64_t> value = metric.get(map)) out.sample(*value, map_label(map));
+      if (const std::optional<uint64_t> value = metric.get(map))
+        out.sample(*value, map_label(map.name));
     }
   }
+}
+
+// The curve of maxmemory has an empty label `map`, which Prometheus takes for none.
+void add_curves(Exposition& out, const std::vector<CurveStats>& curves) {
+  const auto add = [&](const char* name, Bytes help, auto field) {
+    out.begin(name, "gauge", help);
+    for (const CurveStats& curve : curves) {
+      for (size_t i = 0; i < kCurvePoints; i++) {
+        const std::string factor = labels_of({{"factor", format_double(kCurveFactors[i])}});
+        if (const std::optional value = curve.points[i].*field)
+          out.sample(*value, factor + "," + map_label(curve.map));
+      }
+    }
+  };
+  add("cobnut_curve_hit_ratio", "the hit ratio at this multiple of the limit",
+      &CurvePoint::hit_ratio);
+  add("cobnut_curve_bytes", "the memory at this multiple of the limit", &CurvePoint::bytes);
+  out.begin("cobnut_curve_overhead_bytes", "gauge", "the memory that the curve takes");
+  for (const CurveStats& curve : curves) out.sample(curve.overhead_bytes, map_label(curve.map));
+  out.begin("cobnut_curve_lost_events_total", "counter", "uses of sampled keys that no model saw");
+  for (const CurveStats& curve : curves) out.sample(curve.lost_events, map_label(curve.map));
 }
 
 void add_tier_state(Exposition& out, const TierStats& tier) {
@@ -300,6 +322,7 @@ std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more) {
   add_copies(out, more);
   add_databases(out, stats);
   add_maps(out, stats);
+  add_curves(out, more.curves);
   add_tier_state(out, stats.tier);
   add_errors(out, stats);
   add_slow_events(out, more);

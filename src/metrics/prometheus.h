@@ -11,9 +11,11 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "metrics/command_log.h"
 #include "metrics/command_stats.h"
+#include "metrics/curve_stats.h"
 #include "metrics/latency_monitor.h"
 #include "metrics/metric_table.h"
 
@@ -34,6 +36,7 @@ struct DurationSteps {
 struct ScrapeStats {
   std::string cluster_info;  // the text of CLUSTER INFO; empty: this is no cluster
   std::map<std::string, uint64_t> copies_behind;  // bytes, by the id of the node
+  std::vector<CurveStats> curves;
   uint64_t slow_commands = 0;
   std::optional<LoggedCommand> last_slow_command;
   std::map<std::string, LatencyEvent, std::less<>> latency_events;

@@ -182,6 +182,7 @@ void Maps::follow(const Options& options) {
       definition_order_.push_back(after->find(map.name));
     digest_ = digest_of(options.maps);
   }
+  server_.curves.follow(options);
   if (has_log) server_.aof.log->follow_maps(*before, *after);
 }
 

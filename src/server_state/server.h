@@ -41,6 +41,7 @@
 #include "server_state/hot_keys/state.h"
 #include "server_state/lifecycle.h"
 #include "server_state/maps.h"
+#include "server_state/memory_curves.h"
 #include "server_state/module_keys.h"
 #include "server_state/replication.h"
 #include "server_state/saver.h"
@@ -149,6 +150,7 @@ struct Server {
   MemoryBudget budget;
   EvictionHints eviction_hints;
   Maps maps{*this};
+  MemoryCurves curves{*this};
   Compression compression{*this};
   std::vector<LoopCounters> counters;  // Each loop writes its own.
   std::vector<LoopStats> stats;        // The same. The last one counts the commands from a master.

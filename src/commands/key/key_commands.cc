@@ -22,7 +22,10 @@ void cmd_del(Context& cx, Args args) {
   for (size_t i = 0; i < args.key_count(); ++i) {
     const Key key = args.key(i);
     const Found found = cx.keys.peek(key);
-    if (!found) continue;
+    if (!found) {
+      cx.keys.at(key).note_absent_delete(cx.keys.db(), key);
+      continue;
+    }
     cx.keys.remove(key, found, Event::kDel);
     ++removed;
   }

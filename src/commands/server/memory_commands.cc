@@ -1,5 +1,6 @@
 // MEMORY: where the bytes are.
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <string>
 
@@ -110,6 +111,28 @@ void cmd_memory_stats(Context& cx, Args) {
   reply_real(cx, "metadata.percentage", ratio(overhead, used) * 100);
 }
 
+// -- MEMORY CURVE
+
+void cmd_memory_curve(Context& cx, Args args) {
+  if (args.size() > 3) return cx.reply.error(err::kSyntax);
+  const Bytes map = args.size() == 3 ? args[2] : Bytes();
+  if (args.size() == 3 && (map.empty() || cx.server.maps.table()->find(map) == kNoMap))
+    return cx.reply.error(err::kNoSuchMap);
+  if (!cx.server.options.current().memory_curve) return cx.reply.error(err::kCurveIsOff);
+  const std::vector<CurveStats> curves = cx.server.curves.stats();
+  const auto curve = std::ranges::find(curves, map, &CurveStats::map);
+  if (curve == curves.end())
+    return cx.reply.error(map.empty() ? err::kCurveNeedsMaxmemory : err::kCurveNeedsMaxSize);
+  cx.reply.array(curve->points.size());
+  for (const CurvePoint& point : curve->points) {
+    cx.reply.map(3);
+    reply_statistic(cx, "bytes", point.bytes);
+    reply_statistic(cx, "keys", point.keys);
+    cx.reply.bulk("hit-ratio");
+    point.hit_ratio ? cx.reply.real(std::round(*point.hit_ratio * 1e4) / 1e4) : cx.reply.null();
+  }
+}
+
 // -- MEMORY DOCTOR
 
 std::string remedy(const std::string& what, bool defragments) {
@@ -216,6 +239,8 @@ void cmd_memory_purge(Context& cx, Args) {
 
 void cmd_memory_help(Context& cx, Args) {
   constexpr Bytes kLines[] = {
+      "CURVE [<map>]",
+      "    The hit ratio at 1/4, 1/2, 1, 2 and 4 times maxmemory, or the map's max-size.",
       "DOCTOR",
       "    What is noticeable about the memory.",
       "MALLOC-STATS",
@@ -234,6 +259,15 @@ constexpr std::string_view kReportTips =
     "nondeterministic_output request_policy:all_shards response_policy:special";
 
 constexpr CommandSpec kMemoryTable[] = {
+    {.name = "memory|curve",
+     .run = cmd_memory_curve,
+     .arity = -2,
+     .flags = kAdmin | kNoscript | kSolo,
+     .since = "7.2.0",
+     .complexity = "O(N) where N is the number of shards",
+     .summary = "Estimates the hit ratio with less and with more memory.",
+     .syntax = "[map]",
+     .tips = kReportTips},
     {.name = "memory|doctor",
      .run = cmd_memory_doctor,
      .arity = 2,

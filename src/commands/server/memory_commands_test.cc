@@ -73,6 +73,16 @@ TEST_CASE("MEMORY STATS has Redis's fields, and one for each database with keys"
   CHECK(stats.find("\"dataset.bytes\": :0,") == std::string::npos);
 }
 
+TEST_CASE("MEMORY CURVE has maps, doubles and nulls in RESP3") {
+  TestServer server;
+  for (const char* line : {"config set maxmemory 8mb", "set a 1", "mget a b", "hello 3"})
+    server.run(line);
+  const std::string reply = server.run("memory curve");
+  INFO(reply);
+  CHECK(reply.starts_with("[{\"bytes\""));
+  CHECK(reply.find(",0.5}") != std::string::npos);
+}
+
 TEST_CASE("MEMORY DOCTOR and MALLOC-STATS report in words") {
   TestServer server;
   CHECK(server.run("memory doctor").find("so little data") != std::string::npos);

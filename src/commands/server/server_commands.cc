@@ -128,7 +128,8 @@ bool concerns_shards(Args args) {
     if (option != nullptr &&
         (option->name.starts_with("maxmemory") || option->name.starts_with("lfu-") ||
          option->name == "notify-keyspace-events" || option->name.starts_with("append") ||
-         option->name.starts_with("compression") || option->name == "import-mode"))
+         option->name.starts_with("compression") || option->name == "import-mode" ||
+         option->name == "memory-curve"))
       return true;
   }
   return false;

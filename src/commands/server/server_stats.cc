@@ -501,6 +501,7 @@ void reset_metrics(Server& server) {
     shard->keyspace.heap().lazy_free_stats().freed.clear();
   }
   server.sums.versions().raise_all();
+  server.curves.reset_stats();
 }
 
 std::vector<const CommandSpec*> used_commands(const Server& server) {

@@ -30,7 +30,8 @@ void cmd_getdel(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!string_or_absent(cx, found)) return;
   reply_value(cx, found.entry);
-  if (found) cx.keys.remove(args.key(), found, Event::kDel);
+  if (!found) return cx.keys.at(args.key()).note_absent_delete(cx.keys.db(), args.key());
+  cx.keys.remove(args.key(), found, Event::kDel);
 }
 
 void cmd_mget(Context& cx, Args args) {

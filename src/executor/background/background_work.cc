@@ -227,6 +227,7 @@ void BackgroundWork::sample_rates(int64_t now_ms) {
   samples.note_memory(used);
   samples.note_exceeded(limit > 0 && used > limit, period_ms);
   limit_client_memory(server_);
+  server_.curves.tick(now_ms);
 }
 
 }  // namespace cobnut

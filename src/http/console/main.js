@@ -1,5 +1,6 @@
 // The console. It asks the server once a second, and rests while its tab is hidden.
 
+import {showCurves} from "./curves.js";
 import * as format from "./format.js";
 import {showHottest} from "./hottest.js";
 import {showIndexes} from "./indexes.js";
@@ -44,6 +45,7 @@ function drawPlots() {
   const isShown = ({time}) => time > from && time <= to;
   const view = {from, to, pointer, now, samples: samplesOfSpan().filter(isShown), marks: now.marks.filter(isShown)};
   for (const plot of plots) plot.draw(view);
+  showCurves(byId("curves"), now);
 }
 
 function drawSoon() {

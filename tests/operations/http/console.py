@@ -17,7 +17,7 @@ from tests.harness.slots import tag_of
 PASSWORD = "a long random text"
 HTML_NAME = "<i>shop</i>"
 HTML_MAP = HTML_KEY.decode() + "*"
-PLOTS = ["operations", "latency", "memory", "hits", "removals", "log", "clients"]
+PLOTS = ["operations", "latency", "memory", "hits", "removals", "log", "curves", "clients"]
 WIDTHS = {"phone": 390, "desk": 1360}
 SECONDS_SHOWN = 12  # at least
 # How many pixels of a canvas have a colour. Axes and labels are grey.
@@ -170,7 +170,7 @@ def maps_panel(fixture: HttpFixture, tab: Chromium) -> None:
     with under_load(server):
         visit(tab, f"http://127.0.0.1:{server.http_port}/")
         until("products are evicted", lambda: rows() and rows()[0][5] != "0")
-        look_at(fixture, tab, "maps", [])
+        look_at(fixture, tab, "maps", ["curves"])
     assert [row[0] for row in rows()] == [words[0] for words in maps] and rows()[0][1].endswith(" of 2 MB"), rows()
     assert rows()[3] == [HTML_MAP, "1 of 4 keys", "", "1", "50 %", "0", "0", "0"], rows()
     assert tab.evaluate("document.querySelectorAll('main img, #maps .notice, #maps .stores').length") == 0
