@@ -51,6 +51,10 @@ curve::Measurement measure_server(const Server& server, MapSet apart) {
   return now;
 }
 
+curve::Measurement measure_for_curve(const Server& server, const CurveSet& curves, MapNumber map) {
+  return map == kNoMap ? measure_server(server, curves.apart) : measure_map(server, map);
+}
+
 // A limit in keys stands for so many keys of today's mean size.
 uint64_t curve_budget(const curve::Limit& limit, const curve::Measurement& now) {
   const uint64_t share = std::min<uint64_t>(limit.amount / kLimitPerCurveByte, 1 << 20);
@@ -80,8 +84,7 @@ void MemoryCurves::follow(const Options& options) {
     }
     with_curve_ |= map_bit(map);
     if (curve && curve->limit() == limit && (*table_)[map].name == (*table)[map].name) continue;
-    curve = std::make_unique<curve::Curve>(
-        limit, map == kNoMap ? measure_server(server_, apart) : measure_map(server_, map));
+    curve = std::make_unique<curve::Curve>(limit, measure_for_curve(server_, *curves_, map));
   }
   table_ = table;
   for (Shard* shard : server_.shards)
@@ -98,14 +101,12 @@ void MemoryCurves::update() {
   uint32_t rank_bound = 0;
   for_maps(with_curve_, [&](MapNumber map) {
     curve::Curve& curve = *curves_->by_map[map];
-    if (map == kNoMap) {
-      curve.update(measure_server(server_, curves_->apart), half);
-    } else {
-      const curve::Measurement now = measure_map(server_, map);
-      const uint64_t share = half / static_cast<uint64_t>(std::popcount(maps));
-      curve.update(now, std::min(curve_budget(curve.limit(), now), share));
-    }
-    rank_bound = std::max(rank_bound, curve.rank_bound());
+    const curve::Measurement now = measure_for_curve(server_, *curves_, map);
+    const uint64_t share = map == kNoMap ? half : half / static_cast<uint64_t>(std::popcount(maps));
+    curve.update(now, std::min(curve_budget(curve.limit(), now), share));
+    // A curve without keys has a high rate, which must not slow down the keys of the others.
+    if (now.keys > 0 || server_.sums.sizes().keys == 0)
+      rank_bound = std::max(rank_bound, curve.rank_bound());
   });
   const auto bound = static_cast<uint16_t>((rank_bound + 0xffff) >> 16);
   if (std::exchange(sample_bound_, bound) == bound) return;

@@ -213,6 +213,14 @@ TEST_CASE("curve: models that never fill settle, and old counts fade") {
   CHECK(cache.ratio(kMeasuredPoint) > 0.9);
 }
 
+TEST_CASE("curve: points that a health probe has settled are unknown again when traffic comes") {
+  CacheWithCurve cache(4000);
+  for (int i = 0; i < 10'000; i++) cache.read(0);
+  CHECK(cache.ratio(4) > 0.99);
+  for (uint64_t key = 0; key < 10'000; key++) cache.read(key);
+  CHECK(cache.ratio(4) < 0);
+}
+
 TEST_CASE("curve: it stays within a budget that changes") {
   Curve curve({1 << 30, false, EvictionOrder::kLru}, {});
   for (size_t budget = 10'000'000; budget > 1000; budget = budget * 2 / 3) {

@@ -36,6 +36,12 @@ void Estimator::update(const Measurement& now, size_t budget_bytes) {
   fade(std::exp2(-std::min(sampled_reads / kHalfLifeReads, 8.0)));
   if (simulation_) look_for_settled_models(sampled_reads);
   fit_simulation(budget_bytes);
+  // Few keys with much traffic would keep the loops at the models. Updates come ten times a second.
+  constexpr double kBusyReads = 10'000, kKeysWhenBusy = 400;
+  if (simulation_ && sampled_reads > kBusyReads) {
+    const double rate = simulation_->rate() * 0.75;
+    if (rate * keys_at_limit() >= kKeysWhenBusy) simulation_->lower_rate(rate);
+  }
 }
 
 void Estimator::reset_counts() {
@@ -76,12 +82,11 @@ double Estimator::wanted_rate(size_t slots) const {
                    real(slots) / kCurveFactors.back() / keys, kRateMax});
 }
 
-// A larger sample has to begin anew, since nothing is known of the keys that it adds. Under a limit
-// in keys the budget follows their size, so a part of it stays in reserve.
+// A larger sample has to begin anew, since nothing is known of the keys that it adds. A sixth of
+// the budget is left for the allocator's rounding, and for a budget that follows the size of keys.
 void Estimator::fit_simulation(size_t budget_bytes) {
   const std::span<const Rule> rules = rules_of(limit_.order);
-  const size_t usable_bytes = limit_.is_in_keys ? budget_bytes / 8 * 7 : budget_bytes;
-  const size_t slots = Simulation::slots_within(usable_bytes, rules.size());
+  const size_t slots = Simulation::slots_within(budget_bytes / 6 * 5, rules.size());
   if (simulation_) {
     if (simulation_->memory_bytes() > budget_bytes ||
         (knows_sizes() && wanted_rate(slots) > 2 * planned_rate_))
@@ -109,20 +114,23 @@ void Estimator::fit_simulation(size_t budget_bytes) {
 
 // A model that is not full has settled when under 1 % of the reads add a key to it. Until then it
 // misses more than it will later, so those counts lose most of their weight.
+// New traffic can unsettle it.
 void Estimator::look_for_settled_models(double sampled_reads) {
   constexpr double kPeriodReads = 1024;
   reads_in_period_ += sampled_reads;
   const bool ends_period = reads_in_period_ >= kPeriodReads;
-  const auto settled_before = is_settled_;
+  bool any_settles = false;
   for (size_t point = 0; point < kCurvePoints; point++) {
     const CacheModel& model = simulation_->model(point);
     const double growth = real(model.keys()) - real(keys_before_period_[point]);
-    if (model.has_filled() || (ends_period && std::abs(growth) < reads_in_period_ / 100))
-      is_settled_[point] = true;
+    const bool was_settled = is_settled_[point];
+    const bool is_steady = std::abs(growth) < reads_in_period_ / (was_settled ? 20 : 100);
+    is_settled_[point] = model.has_filled() || (ends_period ? is_steady : was_settled);
+    any_settles |= is_settled_[point] && !was_settled;
     if (ends_period) keys_before_period_[point] = model.keys();
   }
   if (ends_period) reads_in_period_ = 0;
-  if (counts_warm_up_ && is_settled_ != settled_before) fade(0.125);
+  if (counts_warm_up_ && any_settles) fade(0.125);
 }
 
 // Under LRU a server follows the rule that wins its duel. LFU lies between the two rules.
@@ -142,11 +150,8 @@ std::optional<double> Estimator::hit_ratio(size_t point) const {
   if (limit_.order == EvictionOrder::kNone && point > kMeasuredPoint &&
       weight() > 0.95 * room_at(kMeasuredPoint))
     return std::nullopt;
-  // A sample that misses a little too often at the limit does so at each size. A wide gap has
-  // another cause, such as a hot key that nobody stores, and says nothing about other keys.
-  const double expected = model_misses(kMeasuredPoint);
-  const double scale = std::abs(misses_ - expected) < expected / 5 ? misses_ / expected : 1;
-  return std::clamp(1 - (misses_ + (model_misses(point) - expected) * scale) / reads_, 0.0, 1.0);
+  const double added_misses = model_misses(point) - model_misses(kMeasuredPoint);
+  return std::clamp(1 - (misses_ + added_misses) / reads_, 0.0, 1.0);
 }
 
 std::array<CurvePoint, kCurvePoints> Estimator::points() const {

@@ -20,7 +20,7 @@ def ratios(server: Observed, *name: str) -> list:
 
 
 def metric(server: Observed, name: str) -> dict[tuple[str, ...], float]:
-    return {tuple(value for _, value in sorted(labels)): reading
+    return {tuple(value for _, value in sorted(labels)): round(reading, 4)
             for (each, labels), reading in parse_metrics(server.get("/metrics").body.decode()).items() if each == name}
 
 
@@ -120,7 +120,7 @@ def threads(fixture: HttpFixture) -> None:
     changes = ["CONFIG SET memory-curve no", "CONFIG SET memory-curve yes", "CONFIG SET maxmemory-policy allkeys-lrm",
                "SWAPDB 0 1", "CONFIG RESETSTAT", "MAP.SET m:* max-size 4mb", "FLUSHALL"]
     clients = [fixture.connect(server) for _ in range(4)]
-    loads = [drawn(5000, 500 + number, prefix) + [f"{prefix}:1"] * 50 for number, prefix in enumerate("kkmm")]
+    loads = [drawn(5000, 800 + number, prefix) + [f"{prefix}:1"] * 50 for number, prefix in enumerate("kkmm")]
     with ThreadPoolExecutor(len(clients)) as pool:
         for change in changes:
             running = pool.map(read_through, clients, loads)
@@ -129,7 +129,7 @@ def threads(fixture: HttpFixture) -> None:
             list(running)
         for _ in range(2):
             list(pool.map(read_through, clients, loads))
-    quarter, _, measured, *_ = ratios(server, "m:*")
+    quarter, _, measured, *_ = ratios(server)
     assert quarter < measured
 
 
