@@ -339,7 +339,7 @@ def add_trace_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--maxmemory-mb", nargs="+", type=int, default=[], metavar="N",
                        help="the limits for --trace (default: 1/16 to 1/2 of its data, at most 1024)")
     group.add_argument("--replay-seconds", type=int, metavar="N",
-                       help="spreads each replay of --trace or of the rows eviction_peers over this time")
+                       help="spreads each replay of --trace or of the row eviction_peers over this time")
     group.add_argument("--caffeine", default="", metavar="FOLDER",
                        help="a clone of github.com/ben-manes/caffeine, whose traces most rows of eviction need")
 

@@ -42,6 +42,7 @@ void append_key(std::string& out, uint32_t key) {
 
 struct Resp {
   static constexpr std::string_view kStored = "+OK";
+  static constexpr size_t kRefusalsMax = 0;
 
   static void append_get(std::string& out, uint32_t key) {
     append_key(out += "*2\r\n$3\r\nGET\r\n$16\r\n", key);
@@ -68,6 +69,8 @@ struct Resp {
 
 struct Memcached {
   static constexpr std::string_view kStored = "STORED";
+  // A full memcached refuses a write now and then. That costs it at most one further miss.
+  static constexpr size_t kRefusalsMax = 250;
 
   static void append_get(std::string& out, uint32_t key) {
     append_key(out += "get ", key);
@@ -136,7 +139,7 @@ class Replay {
     connection.send_all(out_);
     for (; !missed_.empty(); missed_.pop_back()) {
       const std::string_view line = connection.next_line();
-      if (line != Protocol::kStored) fail_on(line);
+      if (line != Protocol::kStored && ++refusals_ > Protocol::kRefusalsMax) fail_on(line);
     }
     for (const Request request : reads_) {
       if (!Protocol::read_hit(connection)) missed_.push_back(request);
@@ -147,6 +150,7 @@ class Replay {
   const Options options_;
   std::deque<Connection> connections_;
   size_t next_ = 0;  // the first request that no window has taken
+  size_t refusals_ = 0;
   uint32_t window_ = 0;
   std::vector<uint32_t> last_window_;  // by key
   std::vector<Request> reads_, repeated_, missed_;

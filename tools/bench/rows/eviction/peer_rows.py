@@ -6,7 +6,6 @@ at equal RSS. All servers run at once and slowly, since the peers' LRU clock tic
 import contextlib
 import itertools
 import math
-from collections.abc import Sequence
 
 from ... import memcached
 from ...compare.run import say
@@ -16,7 +15,8 @@ from ...report.figures import NONE, Figure, Result, Table
 from .setting import MIB, Replay, Setting, cache, limit_flags
 from .trace import VALUE_BYTES, Trace
 
-REQUESTS, SECONDS = 500_000, 240
+TRACE, REQUESTS, SECONDS = "scarab-recs", 500_000, 240
+LIMITS_MIB, COLUMNS_MIB = (8, 16, 32, 64), (12, 25, 50)
 NOTE = "MB by which the RSS has grown, on a logarithmic scale. Down and left is better."
 
 
@@ -28,12 +28,12 @@ def misses_at(line: line_plot.Line, mib: float) -> float:
     return NONE
 
 
-def contenders(setting: Setting, limits_mib: Sequence[int]) -> list[tuple[str, list[Metered]]]:
+def contenders(setting: Setting) -> list[tuple[str, list[Metered]]]:
     """The name of each line, with a server for each limit."""
     lines = [(kind.name if kind.is_cobnut else f"{kind.name}, {policy.upper()}",
-              [cache(kind, limit_flags(mib * MIB, f"allkeys-{policy}")) for mib in limits_mib])
+              [cache(kind, limit_flags(mib * MIB, f"allkeys-{policy}")) for mib in LIMITS_MIB])
              for kind in setting.run.kinds for policy in (["lru"] if kind.is_cobnut else ["lru", "lfu"])]
-    return [*lines, (memcached.version(), [memcached.Server(memcached.program(), ["-m", mib]) for mib in limits_mib])]
+    return [*lines, (memcached.version(), [memcached.Server(memcached.program(), ["-m", mib]) for mib in LIMITS_MIB])]
 
 
 def await_reply(server: Metered) -> None:
@@ -49,11 +49,11 @@ def bound(setting: Setting, trace: Trace, mib: float) -> float:
     return setting.model_misses(trace, int(mib * MIB) // (KEY_BYTES + VALUE_BYTES))[-1]
 
 
-def plot(name: str, limits_mib: Sequence[int], columns_mib: Sequence[int], setting: Setting) -> Result:
-    trace = setting.public_trace(name, requests=REQUESTS)
+def plot(setting: Setting) -> Result:
+    trace = setting.public_trace(TRACE, requests=REQUESTS)
     replay = Replay(seconds=SECONDS if setting.seconds is None else setting.seconds)
-    say(f"{name}: the replay takes {replay.seconds} s")
-    names, groups = zip(*contenders(setting, limits_mib))
+    say(f"{TRACE}: the replay takes {replay.seconds} s")
+    names, groups = zip(*contenders(setting))
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(server) for group in groups for server in group]
         for server in servers:
@@ -62,10 +62,10 @@ def plot(name: str, limits_mib: Sequence[int], columns_mib: Sequence[int], setti
         points = {server: (server.rss_bytes() / MIB - empty_mib[server], misses)
                   for server, misses in zip(servers, setting.misses(trace, servers, replay))}
     lines = [[points[server] for server in group] for group in groups]
-    figures = [Figure(title, [*(misses_at(line, mib) for mib in columns_mib), empty_mib[group[0]]])
+    figures = [Figure(title, [*(misses_at(line, mib) for mib in COLUMNS_MIB), empty_mib[group[0]]])
                for title, line, group in zip(names, lines, groups)]
-    figures.append(Figure("Belady's bound", [*(bound(setting, trace, mib) for mib in columns_mib), NONE]))
-    lines.append([(mib, bound(setting, trace, mib)) for mib in sorted({*limits_mib, *columns_mib})])
-    picture = line_plot.draw(f"Reads that miss: {name}", NOTE, [figure.case for figure in figures], lines)
-    columns = [*(f"{mib} MB" for mib in columns_mib), "MB of RSS when empty"]
-    return Result(Table("", f"{name}: % of reads that miss", figures, columns, picture=picture), [])
+    figures.append(Figure("Belady's bound", [*(bound(setting, trace, mib) for mib in COLUMNS_MIB), NONE]))
+    lines.append([(mib, bound(setting, trace, mib)) for mib in sorted({*LIMITS_MIB, *COLUMNS_MIB})])
+    picture = line_plot.draw(f"Reads that miss: {TRACE}", NOTE, [figure.case for figure in figures], lines)
+    columns = [*(f"{mib} MB" for mib in COLUMNS_MIB), "MB of RSS when empty"]
+    return Result(Table("", f"{TRACE}: % of reads that miss", figures, columns, picture=picture), [])
