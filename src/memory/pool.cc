@@ -488,13 +488,17 @@ void Pool::retire(uint32_t span) {
   change_runs(span, kSizeClasses);
 }
 
-void Pool::reopen(uint32_t span) {
-  if (span >= span_limit_ || !is_retired(span << 12)) return;
+bool Pool::reopen(uint32_t span) {
+  if (span >= span_limit_ || !is_retired(span << 12)) return false;
   marks_[span / 64].retired &= ~(uint64_t{1} << span % 64);
-  if (!has_runs(span)) return sheets_.set_open(span, true);
+  if (!has_runs(span)) {
+    sheets_.set_open(span, true);
+    return true;
+  }
   infos_[span]->retired = false;
   list_span(span);
   change_runs(span, -static_cast<int>(kSizeClasses));
+  return true;
 }
 
 Handle Pool::move(Handle handle) {

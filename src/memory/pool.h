@@ -91,7 +91,7 @@ class Pool {
   void shrink_tables();          // may lower span_limit()
   // A retired span gets no new blocks. It goes back to the PagePool with the last of its blocks.
   void retire(uint32_t span);
-  void reopen(uint32_t span);  // it gets new blocks again. Does nothing if it is not retired
+  bool reopen(uint32_t span);  // it gets new blocks again. False: it was not retired
   bool is_retired(Handle handle) const {
     return (marks_[span_of(handle) / 64].retired >> span_of(handle) % 64 & 1) != 0;
   }

@@ -10,6 +10,7 @@ namespace {
 
 constexpr uint32_t kSpansPerStep = 32;
 constexpr uint32_t kLinesPerStep = 8;  // up to 80 entries
+constexpr uint8_t kRetriesMax = 4;     // rounds in a row that miss keys and gain nothing
 
 }  // namespace
 
@@ -31,6 +32,7 @@ void Defrag::step(const DefragLimits& limits) {
       held_before_ = pool_.committed_bytes();
       used_before_ = pool_.used_bytes();
       retired_ = 0;
+      has_left_blocks_ = false;
       memset(frames_by_fill_, 0, sizeof(frames_by_fill_));
       return begin(Phase::kSurvey);
     case Phase::kSurvey:
@@ -142,7 +144,7 @@ bool Defrag::move_lines(Segment* segment, uint32_t begin, uint32_t end) {
 
 void Defrag::reopen() {
   const uint32_t end = std::min(pool_.span_limit(), span_ + kSpansPerStep);
-  for (; span_ < end; span_++) pool_.reopen(span_);
+  for (; span_ < end; span_++) has_left_blocks_ |= pool_.reopen(span_);
   if (span_ < pool_.span_limit()) return;
   pool_.shrink_tables();
   // Without a gain the next round would try the same. Spans for new keys do not count. Deletes
@@ -151,7 +153,9 @@ void Defrag::reopen() {
   const size_t grown = std::max(used, used_before_) - used_before_;
   const bool gained = pool_.committed_bytes() + retired_ * kFrameBytes / 4 < held_before_ + grown;
   const bool missed = used < used_before_ - used_before_ / 64;
-  backoff_.set(gained || missed ? 0 : waste());
+  // The table also shrinks long after the deletes. A few missed keys keep all retired spans.
+  retries_ = has_left_blocks_ && !gained && retries_ < kRetriesMax ? retries_ + 1 : 0;
+  backoff_.set(gained || missed || retries_ > 0 ? 0 : waste());
   phase_ = Phase::kIdle;
 }
 

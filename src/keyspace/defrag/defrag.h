@@ -86,7 +86,9 @@ class Defrag {
   SegmentStore& segments_;
   DefragCounts counts_;
   Phase phase_ = Phase::kIdle;
-  bool underway_ = false;   // rounds follow each other
+  bool underway_ = false;         // rounds follow each other
+  bool has_left_blocks_ = false;  // in spans that this round has retired
+  uint8_t retries_ = 0;
   size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks
   size_t used_before_ = 0;
   DefragBackoff backoff_;

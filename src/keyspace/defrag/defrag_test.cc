@@ -148,6 +148,20 @@ TEST_CASE("a round that misses keys, since deletes come while it runs, is not th
   }
 }
 
+TEST_CASE("a round that misses keys, since the table shrinks meanwhile, is not the last") {
+  constexpr int kKeys = 24'000;
+  for (const uint64_t moved : {300u, 1000u, 3000u}) {
+    Shard s;
+    for (int i = 0; i < kKeys; i++) s.set(i);
+    for (int i = 0; i < kKeys; i += 2) s.remove(i);
+    while (s.keyspace.upkeep().defrag_counts().moved.get() < moved)
+      REQUIRE(s.keyspace.upkeep().defragment({}, 1));
+    s.keyspace.upkeep().run(kForever);
+    CHECK(!s.keyspace.upkeep().defragment({}, kForever));
+    CHECK(s.held_for_each_byte() < 1.4);
+  }
+}
+
 TEST_CASE("limits say when a round is worth it, and it can be given up") {
   Shard s;
   s.thin_out(50'000);
