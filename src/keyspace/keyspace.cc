@@ -127,40 +127,41 @@ void Keyspace::remove_expired(int db, const Key& key) {
   if (const Found found = stored(db, key)) drop(*table(db), key, found, Event::kExpired);
 }
 
-// For eviction and for the statistics of maps, or not at all.
-[[gnu::noinline]] void Keyspace::count_use(const Key& key, Found found, bool write) {
-  const MapNumber map = found->map();
-  KeyEvent event = KeyEvent::kWritten;
-  if (!write) {
-    const std::unordered_set<Position>& loaded = parts_->maps.just_loaded;
-    const bool is_hit = loaded.empty() || !loaded.contains(key.position);
-    event = is_hit ? KeyEvent::kRead : KeyEvent::kReadAfterLoad;
-    (is_hit ? stats_.hits : stats_.misses).add(1);
-    if (map != kNoMap) {
-      MapCounters& stats = parts_->maps.own_stats(map);
-      (is_hit ? stats.hits : stats.misses).add();
-    }
-  }
-  if (parts_->entries.touch(found.entry)) note_hit(found, key.position, event);
+// The read for which a key was loaded does not count for its probation.
+static bool counts_as_hit(KeyEvent event, const Duel* duel) {
+  return event != KeyEvent::kReadAfterLoad || duel == nullptr;
 }
 
-// Tells the hand that may evict the key, and its duel. Readers call it too. The read for which a
-// key was loaded does not count for its probation.
-void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
-  const MapNumber map = found->map();
-  const bool write = event == KeyEvent::kWritten;
-  Duel* duel = nullptr;
-  const auto counts = [&] { return event != KeyEvent::kReadAfterLoad || duel == nullptr; };
-  if (map != kNoMap && (map_table().sets().own_hand & map_bit(map))) {
-    duel = map_table()[map].duel.get();
-    if (counts() && (write || map_table()[map].order != EvictionOrder::kLrm))
-      parts_->hands[map].note_use(Spot::of(found.slot));
-  } else if (parts_->eviction.counts_hits()) {
-    duel = parts_->eviction.duel();
-    if (counts()) parts_->eviction.hit(Spot::of(found.slot), write);
-  }
+[[gnu::always_inline]] inline void Keyspace::note_server_hit(Found found, Position position,
+                                                             KeyEvent event) const {
+  const Eviction& hand = parts_->eviction;
+  if (!hand.counts_hits()) return;
+  const Duel* const duel = hand.duel();
+  if (counts_as_hit(event, duel)) hand.hit(Spot::of(found.slot), event == KeyEvent::kWritten);
   if (duel != nullptr && duel->samples(position)) [[unlikely]]
     parts_->groups.note_sampled_hit(*found.entry, position, event);
+}
+
+// Tells the hand that may evict the key, and its duel. Readers call it too.
+void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
+  const MapNumber map = found->map();
+  if (map == kNoMap || !(map_table().sets().own_hand & map_bit(map)))
+    return note_server_hit(found, position, event);
+  const MapPolicy& policy = map_table()[map];
+  if (event == KeyEvent::kWritten ||
+      (policy.order != EvictionOrder::kLrm && counts_as_hit(event, policy.duel.get())))
+    parts_->hands[map].note_use(Spot::of(found.slot));
+  if (policy.duel != nullptr && policy.duel->samples(position)) [[unlikely]]
+    parts_->groups.note_sampled_hit(*found.entry, position, event);
+}
+
+// For eviction and for the statistics of maps, or not at all. LFU takes the longer way of maps, so
+// that this function makes only tail calls, and saves few registers.
+[[gnu::noinline, gnu::flatten]] void Keyspace::count_use(const Key& key, Found found, bool write) {
+  if (has_maps_ || counts_uses(*found.entry)) return count_use_with_maps(key, found, write);
+  const bool counts = parts_->entries.touch(found.entry);
+  if (!write) stats_.hits.add(1);
+  if (counts) note_server_hit(found, key.position, write ? KeyEvent::kWritten : KeyEvent::kRead);
 }
 
 [[gnu::always_inline]] inline void Keyspace::note_use(int db, const Key& key, Found found,

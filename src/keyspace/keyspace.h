@@ -396,7 +396,9 @@ class Keyspace {
   void note_use(int db, const Key& key, Found found, bool write);
   [[gnu::cold, gnu::noinline]] void notify_miss(int db, const Key& key);
   void count_use(const Key& key, Found found, bool write);
+  void count_use_with_maps(const Key& key, Found found, bool write);
   void count_sampled_hit(int db, const Key& key, Found found);
+  void note_server_hit(Found found, Position position, KeyEvent event) const;
   void note_hit(Found found, Position position, KeyEvent event) const;
   void take_out(Table& table, const Key& key, const Found& found, Event event);
   void drop(Table& table, const Key& key, const Found& found, Event event);

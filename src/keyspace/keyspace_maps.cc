@@ -2,6 +2,7 @@
 // rules M1 to M3 stand in shard_maps.h. Nothing here runs while there is no map.
 #include <utility>
 
+#include "keyspace/eviction/duel.h"
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {
@@ -44,6 +45,22 @@ void Keyspace::follow_maps() {
   parts_->entries.count_uses(of_server | sets.by_frequency,
                              has_maps_ || eviction.counts_hits() || curves_ != nullptr,
                              eviction.settings().frequency);
+}
+
+[[gnu::noinline]] void Keyspace::count_use_with_maps(const Key& key, Found found, bool write) {
+  const MapNumber map = found->map();
+  KeyEvent event = KeyEvent::kWritten;
+  if (!write) {
+    const std::unordered_set<Position>& loaded = parts_->maps.just_loaded;
+    const bool is_hit = loaded.empty() || !loaded.contains(key.position);
+    event = is_hit ? KeyEvent::kRead : KeyEvent::kReadAfterLoad;
+    (is_hit ? stats_.hits : stats_.misses).add(1);
+    if (map != kNoMap) {
+      MapCounters& stats = parts_->maps.own_stats(map);
+      (is_hit ? stats.hits : stats.misses).add();
+    }
+  }
+  if (parts_->entries.touch(found.entry)) note_hit(found, key.position, event);
 }
 
 // ---- writes

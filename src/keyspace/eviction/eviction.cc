@@ -15,6 +15,14 @@ constexpr uint32_t kRoundsPerTick[] = {1, 4};  // by Favour
 // pass until it is back.
 constexpr uint32_t kRecencyAgeMax = usage::kRounds - 4;
 
+[[gnu::cold]] void cap_ages(const Ages& ages, Line* line, uint32_t among) {
+  for_bits(among, [&](uint32_t i) {
+    uint8_t& byte = line->eviction[i];
+    if (const uint32_t age = ages.age(byte); age > kRecencyAgeMax)
+      byte = usage::byte_of(usage::round(byte) + age - kRecencyAgeMax, Uses::kNew, byte);
+  });
+}
+
 }  // namespace
 
 void Eviction::set(const EvictionSettings& settings) {
@@ -185,18 +193,22 @@ bool Eviction::choose(Segment* segment, Line* line, uint32_t among, Best* best) 
 
 // The hand stays at the line of a victim, which may have another one.
 bool Eviction::choose_by_age(Segment* segment, Line* line, uint32_t among, Best* best) {
+  constexpr uint32_t kIndexMax = 15;
+  static_assert(kLineSlots <= kIndexMax + 1);
+  uint32_t coldest = 0;  // its coldness . its inverted index, so that the first of equals wins
+  uint32_t farthest = 0;
   for_bits(among, [&](uint32_t i) {
-    uint8_t& byte = line->eviction[i];
-    const uint32_t distance = ages_.distance(byte);
-    if (distance >> usage::kUsesBits > kRecencyAgeMax && ages_.favour() == Favour::kRecency)
-        [[unlikely]]
-      byte =
-          usage::byte_of(usage::round(byte) + ages_.age(byte) - kRecencyAgeMax, Uses::kNew, byte);
-    const int64_t coldness = (*scale_)[distance];
-    if (best->victim.segment != nullptr && coldness <= best->rank) return;
-    best->victim = {segment, {line, i}};
-    best->rank = coldness;
+    const uint32_t distance = ages_.distance(line->eviction[i]);
+    farthest = std::max(farthest, distance);
+    coldest = std::max(coldest, (*scale_)[distance] * (kIndexMax + 1) + (kIndexMax - i));
   });
+  if (farthest >> usage::kUsesBits > kRecencyAgeMax && ages_.favour() == Favour::kRecency)
+    cap_ages(ages_, line, among);
+  const int64_t coldness = coldest / (kIndexMax + 1);
+  if (best->victim.segment == nullptr || coldness > best->rank) {
+    best->victim = {segment, {line, ~coldest & kIndexMax}};
+    best->rank = coldness;
+  }
   if (best->rank * kBarSteps >= bar_ || ++best->looks == kLinesWithKeysMax) {
     bar_ += kTick;
     return true;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "keyspace/keyspace_parts.h"
 #include "tier/tier.h"
@@ -218,15 +219,15 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
   if (choice.victim) return evict_chosen(choice);
   eviction.set_ranking(choice.ranking);
   if (!eviction.is_searching()) search_began_at_ = changes();
-  Spot except[kSparedMax];  // where `spared` were found
-  size_t exceptions = 0, staying = 0;
-  for (size_t looks = 0; looks < kLooksMax && exceptions < kSparedMax; looks++) {
+  std::vector<Spot> except;  // where `spared` were found
+  size_t staying = 0;
+  for (size_t looks = 0; looks < kLooksMax && except.size() < kSparedMax; looks++) {
     Eviction::Victim victim;
-    switch (eviction.next(&victim, {except, exceptions})) {
+    switch (eviction.next(&victim, except)) {
       case Eviction::Search::kNone:
-        return exceptions > 0 ? EvictResult::kNone : end_search();
+        return except.empty() ? end_search() : EvictResult::kNone;
       case Eviction::Search::kNotYet:
-        if (exceptions > 0) continue;  // the next search would begin by meeting these keys again
+        if (!except.empty()) continue;  // the next search would begin by meeting these keys again
         return EvictResult::kNotYet;
       case Eviction::Search::kFound:
         break;
@@ -235,7 +236,7 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
     const Found found = t.found_at(victim.spot);
     const Key key(found->key(), parts_.entries.position_of(*found.slot));
     if (std::ranges::binary_search(spared, key.position)) {
-      except[exceptions++] = victim.spot;
+      except.push_back(victim.spot);
       continue;
     }
     if (parts_.maps.is_reassigning() && keyspace_.reassign_map(t.db(), found) &&
