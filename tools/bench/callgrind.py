@@ -132,6 +132,8 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
                  profile: str | None = None) -> int:
     """Instructions of the whole life of one server; `most`: operations of the longer run."""
     wrapper = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={profile or '/dev/null'}"]
+    if row in FULL_ROWS:  # A full cache looks at the heap on a timer, so a slower run would count more.
+        wrapper += ["--toggle-collect=mallctl", "--collect-atstart=yes"]
     with started(kind, wrapper, options, row) as server:
         if options.maps and kind.is_cobnut:
             maps.define_31(server, KEYS)

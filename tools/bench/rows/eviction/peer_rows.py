@@ -16,8 +16,9 @@ from .setting import MIB, Replay, Setting, cache, limit_flags
 from .trace import VALUE_BYTES, Trace
 
 TRACE, REQUESTS, SECONDS = "scarab-recs", 500_000, 240
-LIMITS_MIB, COLUMNS_MIB = (8, 16, 32, 64), (12, 25, 50)
-NOTE = "MB by which the RSS has grown, on a logarithmic scale. Down and left is better."
+LIMITS_MIB, COLUMNS_MIB = (8, 16, 32, 64), (30, 45, 60)
+GROWTHS_MIB = (12, 25, 50)  # over the RSS of the empty server
+NOTE = "MB of RSS, on a logarithmic scale. Down and left is better."
 
 
 def misses_at(line: line_plot.Line, mib: float) -> float:
@@ -59,13 +60,16 @@ def plot(setting: Setting) -> Result:
         for server in servers:
             await_reply(server)
         empty_mib = {server: server.rss_bytes() / MIB for server in servers}
-        points = {server: (server.rss_bytes() / MIB - empty_mib[server], misses)
+        points = {server: (server.rss_bytes() / MIB, misses)
                   for server, misses in zip(servers, setting.misses(trace, servers, replay))}
     lines = [[points[server] for server in group] for group in groups]
-    figures = [Figure(title, [*(misses_at(line, mib) for mib in COLUMNS_MIB), empty_mib[group[0]]])
-               for title, line, group in zip(names, lines, groups)]
-    figures.append(Figure("Belady's bound", [*(bound(setting, trace, mib) for mib in COLUMNS_MIB), NONE]))
+    figures = []
+    for title, line, group in zip(names, lines, groups):
+        empty = empty_mib[group[0]]
+        sizes = [*COLUMNS_MIB, *(empty + mib for mib in GROWTHS_MIB)]
+        figures.append(Figure(title, [*(misses_at(line, mib) for mib in sizes), empty]))
+    figures.append(Figure("Belady's bound", [*(bound(setting, trace, mib) for mib in COLUMNS_MIB + GROWTHS_MIB), NONE]))
     lines.append([(mib, bound(setting, trace, mib)) for mib in sorted({*LIMITS_MIB, *COLUMNS_MIB})])
     picture = line_plot.draw(f"Reads that miss: {TRACE}", NOTE, [figure.case for figure in figures], lines)
-    columns = [*(f"{mib} MB" for mib in COLUMNS_MIB), "MB of RSS when empty"]
+    columns = [*(f"{mib} MB" for mib in COLUMNS_MIB), *(f"+{mib} MB" for mib in GROWTHS_MIB), "MB when empty"]
     return Result(Table("", f"{TRACE}: % of reads that miss", figures, columns, picture=picture), [])
