@@ -3,7 +3,8 @@
 //
 // maxmemory limits the data. Fragmentation in the pools and in the heap comes on top. It may take
 // 5 % of maxmemory, and always 32 MiB. If it takes more, eviction shrinks the data by up to a
-// twelfth of maxmemory. No write is refused for that.
+// twelfth of maxmemory. No write is refused for that. The trimmer also gives back what long writes
+// have withheld (executor/eviction/eviction.cc).
 //
 // Owner: the main thread, which holds no shard.
 #pragma once

@@ -254,7 +254,7 @@ const Metric kMetricTable[] = {
     {"Memory", "cobnut_query_waits", kCounter, field<&Stats::query_waits>,
      "times that a query had to wait for memory"},
     {"Memory", "cobnut_maxmemory_withheld", kGauge, field<&Stats::withheld_bytes>,
-     "of maxmemory: keys are evicted earlier by so much, as there are many gaps between values"},
+     "of maxmemory: keys are evicted earlier by so much, for fragmentation and for large values"},
     {"Memory", "cobnut_save_values_bytes", kGauge, field<&Stats::save_value_bytes>,
      "old values that wait to be written by BGSAVE or a full sync; writes wait above 64 MB"},
     {"Memory", "cobnut_save_names_bytes", kGauge, field<&Stats::save_name_bytes>,

@@ -110,6 +110,20 @@ TEST_CASE("eviction: a large value evicts its size, and not the cache") {
   CHECK(client.run({"STRLEN", "large"}).integer() == 10 * kMiB);
 }
 
+TEST_CASE("eviction: the data leave room for long values only while these keep coming") {
+  ServerProcess server({"--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru"});
+  REQUIRE(server.ok());
+  Connection client = server.connect();
+  const auto withheld = [&] { return number(client, "memory", "cobnut_maxmemory_withheld"); };
+  int round = 0;
+  CHECK(eventually([&] {
+    CHECK(fill(client, std::to_string(round++) + ":", 4, 5 * kMiB) == 0);
+    return evicted(client) > 0 && withheld() >= 5 * kMiB;
+  }));
+  CHECK(withheld() <= 64 * kMiB / 12);
+  CHECK(eventually([&] { return withheld() < 5 * kMiB; }));
+}
+
 TEST_CASE("eviction: a lower limit holds without a write") {
   ServerProcess server;
   REQUIRE(server.ok());

@@ -61,7 +61,7 @@ bool has_outgrown_limit(const MapTable& table, MapNumber map) {
 
 bool is_nearly_full(const Server& server) {
   const uint64_t limit = own_limit(server);
-  return limit > 0 && server.budget.used() > limit - limit / 8;
+  return limit > 0 && server.budget.used() + server.budget.withheld() > limit - limit / 8;
 }
 
 bool is_far_over_limit(const Server& server) {

@@ -66,13 +66,27 @@ void free_for(const Args& args, Keyspace& keyspace) {
   while (pieces > 0 && keyspace.upkeep().free_piece()) pieces--;
 }
 
+// A value is stored before keys are evicted for it, and the buffer of its request is freed later
+// still. The overhead of the process has no room for both if they are long. So the data leave that
+// room while such values keep coming, and main/memory_trimmer.h gives it back. The room grows in
+// steps, so that a single value evicts little more than its size.
+void withhold_for_long_write(size_t bytes, size_t maxmemory, MemoryBudget& budget) {
+  if (bytes <= overhead_most(maxmemory) / 8) return;
+  const size_t wanted = std::min(2 * bytes, withheld_most(maxmemory));
+  const size_t withheld = budget.withheld();
+  if (withheld < wanted) budget.withhold(std::min(withheld + bytes / 4, wanted));
+}
+
 }  // namespace
 
 bool memory_admits(const Request& request, Keys* keys, Server& server) {
   const Options& options = server.options.current();
   if (own_limit(server) == 0) return true;
-  const bool may_be_long = request.session == nullptr || request.session->input.has_big_args();
-  if (may_be_long && arg_bytes(request.args) > options.maxmemory) return false;
+  if (request.session == nullptr || request.session->input.has_big_args()) {
+    const size_t bytes = arg_bytes(request.args);
+    if (bytes > options.maxmemory) return false;
+    withhold_for_long_write(bytes, options.maxmemory, server.budget);
+  }
   const uint64_t limit = data_limit(server);
   const size_t key_count = keys == nullptr ? 0 : request.args.key_count();
   if (key_count > 0) free_for(request.args, keys->at(request.args.key()));
