@@ -34,7 +34,8 @@ class MemoryBudget {
   }
 
   // What the data leave of maxmemory, because the process has more gaps than it may
-  // (main/memory_trimmer.h). Eviction goes that far. No write is refused for it.
+  // (main/memory_trimmer.h), or because long values arrive. Eviction goes that far. No write is
+  // refused for it.
   size_t withheld() const { return withheld_.load(std::memory_order_relaxed); }
   void withhold(size_t bytes) { withheld_.store(bytes, std::memory_order_relaxed); }
 

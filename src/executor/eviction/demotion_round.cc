@@ -16,7 +16,7 @@ namespace {
 DemotionRound::End end_at(tier::Room room) {
   using enum DemotionRound::End;
   if (room == tier::Room::kYes) return kGoesOn;
-  return room == tier::Room::kSoon ? kAwaitsDisk : kExhausted;
+  return room == tier::Room::kSoon ? kDiskBusy : kExhausted;
 }
 
 }  // namespace
@@ -74,7 +74,7 @@ bool DemotionRound::run(Shard* written, const WithLock& with_lock,
   if (end == End::kExhausted) end = demote_above_tenth(with_lock);
   if (end == End::kExhausted && evict()) return true;
   if (end == End::kExhausted) end = demote(server_.shards.all(), 0, with_lock);
-  if (end == End::kAwaitsDisk)
+  if (end == End::kDiskBusy)
     server_.pauses.begin(table_ == nullptr ? PauseReason::kEvictionBehind
                                            : PauseReason::kMapBehind);
   return end != End::kExhausted;

@@ -34,9 +34,9 @@ class DemotionRound {
   bool run(Shard* written, const WithLock& with_lock, const std::function<bool()>& evict);
 
   enum class End : uint8_t {
-    kGoesOn,      // the limit holds, the time is up, or shards were busy
-    kAwaitsDisk,  // there is no free buffer or segment
-    kExhausted,   // no value can go down
+    kGoesOn,     // the limit holds, the time is up, or shards were busy
+    kDiskBusy,   // there is no free buffer or segment
+    kExhausted,  // no value can go down
   };
   End run_in_held(std::span<Shard* const> held);  // steps 1 and 3, only in these shards
   End free_in_held(Shard& held, int64_t bytes);   // the same for at most so many bytes

@@ -16,12 +16,12 @@ namespace {
 
 using End = DemotionRound::End;
 
-// kAwaitsDisk if any round ends so, else kExhausted if any does.
+// kDiskBusy if any round ends so, else kExhausted if any does.
 End demote_to_limits(Server& server, std::span<Shard* const> held, int64_t budget_us) {
   End end = End::kGoesOn;
   const auto run = [&](DemotionRound round) {
     const End its = round.run_in_held(held);
-    if (its != End::kGoesOn && end != End::kAwaitsDisk) end = its;
+    if (its != End::kGoesOn && end != End::kDiskBusy) end = its;
   };
   const MapTable& table = server.maps.in_force();
   for_maps(table.sets().tiered, [&](MapNumber map) {
@@ -74,7 +74,7 @@ void demote_published(Server& server, std::span<Shard* const> held) {
 bool demote_applied(Server& server, std::span<Shard* const> held) {
   constexpr int64_t kBudgetUs = 2000;  // longer than the slice that has stored the values
   return server.tier == nullptr || held.empty() ||
-         demote_to_limits(server, held, kBudgetUs) != End::kAwaitsDisk;
+         demote_to_limits(server, held, kBudgetUs) != End::kDiskBusy;
 }
 
 void help_collector(Server& server, std::span<Shard* const> held) {

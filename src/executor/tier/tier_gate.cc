@@ -310,7 +310,7 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
     return;
   const auto run = [&](const DemotionRound& round) {
     const auto bytes = static_cast<int64_t>(cold.load->weight());
-    while (DemotionRound(round).free_in_held(shard, bytes) == DemotionRound::End::kAwaitsDisk &&
+    while (DemotionRound(round).free_in_held(shard, bytes) == DemotionRound::End::kDiskBusy &&
            await_write_buffer()) {
     }
   };
