@@ -1,5 +1,7 @@
 #include "keyspace/key_reader.h"
 
+#include <algorithm>
+
 #include "keyspace/keyspace.h"
 #include "keyspace/table/table.h"
 
@@ -45,11 +47,11 @@ void KeyReader::for_each_at(Position position, const Visit& visit) const {
 }
 
 void KeyReader::for_each_in_slot(uint32_t slot, size_t limit, const Visit& visit) const {
-  const size_t there = keys_in_slot(slot);
+  limit = std::min<size_t>(limit, keys_in_slot(slot));
   size_t visited = 0;
   uint64_t cursor = scan_cursor_at(slot);
-  while (there > 0 && visited < limit) {
-    cursor = scan(cursor, kForEachCount, [&](Bytes key, const Entry& entry) {
+  while (visited < limit) {
+    cursor = scan(cursor, limit - visited, [&](Bytes key, const Entry& entry) {
       if (visited == limit || key_slot(key) != slot) return;
       visited++;
       visit(key, entry);
@@ -68,6 +70,10 @@ bool KeyReader::random_key(uint64_t random, std::string* key) const {
 uint32_t KeyReader::keys_in_slot(uint32_t slot) const {
   const bool is_in_shard = slot - keyspace_.first_slot() < keyspace_.slot_count();
   return table_ != nullptr && is_in_shard ? table_->keys_in_slot(slot) : 0;
+}
+
+std::vector<uint32_t> KeyReader::keys_by_slot() const {
+  return table_ != nullptr ? table_->keys_by_slot() : std::vector<uint32_t>(keyspace_.slot_count());
 }
 
 }  // namespace cobnut

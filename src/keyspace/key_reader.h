@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/hash.h"
 #include "keyspace/values/entry.h"
@@ -44,6 +45,8 @@ class KeyReader {
   // -- these include the keys that have expired and are still there
   bool random_key(uint64_t random, std::string* key) const;  // each has the same chance
   uint32_t keys_in_slot(uint32_t slot) const;
+  // Of all slots of the shard, from its first. It is faster than asking for each.
+  std::vector<uint32_t> keys_by_slot() const;
 
  private:
   friend class Keyspace;

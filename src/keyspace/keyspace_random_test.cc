@@ -319,6 +319,8 @@ class World {
         const uint32_t there = shard_of(slot).reader(db).keys_in_slot(slot);
         keys += there;
         if (slot % 997 != 0 && there < 1000) continue;
+        REQUIRE_OFTEN(there ==
+                      shard_of(slot).reader(db).keys_by_slot()[slot - shard_of(slot).first_slot()]);
         const auto it = slots.find(slot);
         size_t in_slot = 0;
         shard_of(slot).reader(db).for_each_in_slot(slot, SIZE_MAX,

@@ -15,18 +15,20 @@ HiddenSlots::HiddenSlots(const Server& server) {
 
 size_t HiddenSlots::shown_keys(const Keyspace& keyspace, int db) const {
   size_t keys = keyspace.size(db);
-  for (uint32_t i = 0; slots_ && i < keyspace.slot_count(); i++) {
-    const uint32_t slot = keyspace.first_slot() + i;
-    if ((*slots_)[slot]) keys -= keyspace.reader(db).keys_in_slot(slot);
+  if (!slots_) return keys;
+  const std::vector<uint32_t> counts = keyspace.reader(db).keys_by_slot();
+  for (uint32_t i = 0; i < counts.size(); i++) {
+    if ((*slots_)[keyspace.first_slot() + i]) keys -= counts[i];
   }
   return keys;
 }
 
 std::string HiddenSlots::shown_key_near(Keyspace& keyspace, int db, size_t n) const {
+  const std::vector<uint32_t> counts = keyspace.reader(db).keys_by_slot();
   std::string key;
   for (uint32_t i = 0; i < keyspace.slot_count() && key.empty(); i++) {
     const uint32_t slot = keyspace.first_slot() + i;
-    const size_t keys = (*slots_)[slot] ? 0 : keyspace.reader(db).keys_in_slot(slot);
+    const size_t keys = (*slots_)[slot] ? 0 : counts[i];
     if (n < keys)
       keyspace.reader(db).for_each_in_slot(slot, 1, [&](Bytes name, auto&) { key = name; });
     n -= std::min(n, keys);

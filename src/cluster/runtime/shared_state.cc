@@ -44,7 +44,7 @@ void SharedState::step_locked(const Input& input) {
   if (!runs_) return;
   state_.step(input, timestamp_at(monotonic_clock_ms()), &actions_);
   view_is_old_ |= std::exchange(actions_.changes_view, false);
-  has_work_ = true;
+  has_stepped_ = has_work_ = true;
 }
 
 void SharedState::step(const Input& input) {
@@ -233,7 +233,7 @@ void SharedState::set_links(std::vector<OpenLink> links, uint64_t overflows) {
 
 void SharedState::renew_view() {
   view_ = std::make_shared<const ClusterView>(state_.view());
-  view_is_old_ = false;
+  view_is_old_ = has_stepped_ = false;
 }
 
 std::shared_ptr<const ClusterView> SharedState::view() {
@@ -244,7 +244,7 @@ std::shared_ptr<const ClusterView> SharedState::view() {
 
 std::shared_ptr<const ClusterView> SharedState::newest_view() {
   const MutexLock lock(mutex_);
-  if (!awaits_shards()) renew_view();
+  if (has_stepped_ && !awaits_shards()) renew_view();
   return view_;
 }
 

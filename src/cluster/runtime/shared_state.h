@@ -109,6 +109,7 @@ class SharedState {
 
   std::shared_ptr<const ClusterView> view_ GUARDED_BY(mutex_);
   bool view_is_old_ GUARDED_BY(mutex_) = false;
+  bool has_stepped_ GUARDED_BY(mutex_) = false;  // since view_ was made: its counters may be old
   std::vector<OpenLink> links_ GUARDED_BY(mutex_);
   uint64_t overflows_ GUARDED_BY(mutex_) = 0;
 };

@@ -38,12 +38,16 @@ std::span<const Bytes> counted_metrics(const Context& cx) {
 // Only the slots of this node's group get a row.
 std::vector<SlotMetrics> slot_rows(Context& cx, uint32_t first, uint32_t last) {
   std::vector<SlotMetrics> rows;
+  rows.reserve(last - first + 1);
+  std::vector<uint32_t> keys;  // by slot, of the current shard
   for (uint32_t slot = first; slot <= last; slot++) {
+    const Keyspace& keyspace = keyspace_of(cx, slot);
+    if (slot == first || slot == keyspace.first_slot()) keys = keyspace.reader(0).keys_by_slot();
     const SlotState state = cx.server.cluster.slots.state(slot);
     if (!is_owned(state) && state != SlotState::kOfMaster) continue;
     const SlotUse& use = cx.server.cluster.use[slot];
     rows.push_back({slot,
-                    {keyspace_of(cx, slot).reader(0).keys_in_slot(slot), use.cpu_ns.load() / 1000,
+                    {keys[slot - keyspace.first_slot()], use.cpu_ns.load() / 1000,
                      use.bytes_in.load(), use.bytes_out.load()}});
   }
   return rows;
@@ -108,12 +112,13 @@ void slot_stats_in_order(Context& cx, Args args) {
   const auto by = static_cast<size_t>(metric - metrics.begin());
   const bool ascending = ranking.ascending.value_or(false);
   std::vector<SlotMetrics> rows = slot_rows(cx, 0, kSlots - 1);
-  std::ranges::sort(rows, [&](const SlotMetrics& a, const SlotMetrics& b) {
+  const size_t shown = std::min(rows.size(), ranking.limit.value_or(kUsualLimit));
+  const auto end = rows.begin() + static_cast<std::ptrdiff_t>(shown);
+  std::ranges::partial_sort(rows, end, [&](const SlotMetrics& a, const SlotMetrics& b) {
     if (a.values[by] == b.values[by]) return a.slot < b.slot;
     return (a.values[by] < b.values[by]) == ascending;
   });
-  rows.resize(std::min(rows.size(), ranking.limit.value_or(kUsualLimit)));
-  reply_rows(cx, rows);
+  reply_rows(cx, {rows.data(), shown});
 }
 
 }  // namespace

@@ -115,6 +115,17 @@ uint32_t Table::keys_in_slot(uint32_t slot) const {
   return count;
 }
 
+std::vector<uint32_t> Table::keys_by_slot() const {
+  std::vector<uint32_t> counts(parts_.slot_count);
+  if (root_.size() == parts_.slot_count) {
+    std::copy_n(&slot_keys_[0], counts.size(), counts.begin());
+  } else if (root_[0]) {
+    for_positions(parts_.entries, root_[0],
+                  [&](Position position) { counts[slot_of(position) - parts_.first_slot]++; });
+  }
+  return counts;
+}
+
 void Table::add_directory_bytes(size_t bytes) {  // modulo 2^64
   directory_bytes_ += bytes;
   parts_.table_bytes += bytes;

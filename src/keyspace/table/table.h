@@ -25,6 +25,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/inline_array.h"
 #include "keyspace/eviction/eviction.h"
@@ -101,7 +102,9 @@ class alignas(64) Table final : public SegmentOwner {
   // -- counts
   size_t keys() const { return keys_; }
   size_t expiring_keys() const { return expiring_keys_; }
+  // A small table has no counts by slot, so these two hash all its keys.
   uint32_t keys_in_slot(uint32_t slot) const;
+  std::vector<uint32_t> keys_by_slot() const;  // from the shard's first slot on
   // The root and the directories. The pool counts the armed ticks.
   size_t metadata_bytes() const;
   size_t segment_bytes() const { return segment_bytes_; }
