@@ -6,6 +6,7 @@ The tier's is memcached.
 `make bench` or `python3 -m tools.bench [--rows get,set,memory] [--quick]`; `--list` names the
 rows. `--compare` measures all figures of the manual instead, beside several peers at once, and
 judges the targets beside the best of them. `--trace FILE` replays your own trace instead.
+`--compare ... --rows commands,costs` measures every command that a peer has too.
 
 The figure is server CPU, the on-CPU time of all threads over the operations done: throughput on
 a shared machine says more about the neighbours. The server is pinned to core 0 and the load
@@ -18,6 +19,7 @@ we do not have yet says so.
 import argparse
 import functools
 import os
+import re
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -36,6 +38,7 @@ from .report.figures import Table
 from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
                    log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
+from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
 from .rows.hosts import rows as host_rows
@@ -78,6 +81,7 @@ GET, SET = ["GET", f"key:{R}"], ["SET", f"key:{R}", VALUE]
 TWO_LOOP_ROWS = [("two_loops_get", GET), ("two_loops_set", SET)]
 ONE_LOOP_ROWS = [("16_shards_get", GET), ("16_shards_set", SET)]
 SELF_MUST, SELF_AIM = 1.25, 1.10
+COMMAND_ROWS = [command_rows.NAME, *cost_rows.ROWS]  # these need --compare
 
 
 def row_names() -> list[str]:
@@ -87,7 +91,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
-            list(host_rows.ROWS) + list(eviction_rows.ROWS))
+            list(host_rows.ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -316,8 +320,21 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
     return f'make bench BENCH="{" ".join(words)}"'
 
 
+def compare_commands(options: argparse.Namespace, run: Run) -> None:
+    if is_wanted(options, command_rows.NAME):
+        results = command_rows.print_rows(run, options.examples, options.quick)
+        if options.write_docs:
+            servers = [kind.name for kind in run.kinds]
+            command_rows.write(results, servers, command_of(options, command_rows.NAME), Path(ROOT))
+            print(f"\nwrote {command_rows.PAGE}")
+    placed_rows(options).run(command_rows.PAGE, cost_rows.ROWS, run)
+
+
 def compare(options: argparse.Namespace) -> None:
     run = run_of(options, options.compare)
+    if has_only(options, "commands", "costs"):
+        compare_commands(options, run)
+        return
     if has_only(options, "eviction"):
         run_eviction_rows(options, run)
         return
@@ -358,6 +375,17 @@ def check_trace_options(parser: argparse.ArgumentParser, options: argparse.Names
             parser.error(f"the row {row} needs --caffeine with a clone of github.com/ben-manes/caffeine")
 
 
+def check_command_options(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    if options.rows and not options.compare and any(is_wanted(options, row) for row in COMMAND_ROWS):
+        parser.error("the rows commands and costs need --compare")
+    if options.examples and (options.rows != command_rows.NAME or options.write_docs):
+        parser.error("--examples needs `--rows commands`, and takes no --write-docs")
+    try:
+        re.compile(options.examples)
+    except re.error as error:
+        parser.error(f"--examples needs a regular expression: {error}")
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m tools.bench", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
@@ -380,7 +408,7 @@ def parse_options() -> argparse.Namespace:
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
-                             "with `--rows cores` too: rewrite only the section on several cores;\n"
+                             "with `--rows cores`, commands or costs too: rewrite only their parts;\n"
                              "with `--rows json,bloom`, follow, search, tier, hosts or eviction: rewrite their parts")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
@@ -391,6 +419,8 @@ def parse_options() -> argparse.Namespace:
                              "log, tier, maps_fcall and stores_misses (default %(default)s)")
     parser.add_argument("--rows", default="",
                         help="names or beginnings: get,set,memory,two_loops,hits,multi,log")
+    parser.add_argument("--examples", default="", metavar="REGEX",
+                        help="with `--rows commands`: only the examples whose request or data match, such as ^PF")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--requests", type=int, default=0, help="operations per run, all rows")
     parser.add_argument("--restart-keys", type=int, default=0,
@@ -400,6 +430,7 @@ def parse_options() -> argparse.Namespace:
     add_trace_options(parser)
     options = parser.parse_args()
     check_trace_options(parser, options)
+    check_command_options(parser, options)
     have_places = has_only(options, "search", "tier", "hosts", "eviction")
     if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
         parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, search, tier, hosts or eviction")
@@ -409,9 +440,10 @@ def parse_options() -> argparse.Namespace:
         parser.error("--pgvector needs the folder that has the program postgres")
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
-    can_compare = options.rows in ("", "cores") or has_only(options, "hosts") or has_only(options, "eviction")
+    can_compare = (options.rows in ("", "cores") or has_only(options, "hosts") or has_only(options, "eviction") or
+                   has_only(options, "commands", "costs"))
     if options.compare and (options.peer or not can_compare):
-        parser.error("--compare takes no --peer, and no other rows than `--rows cores`, hosts or eviction")
+        parser.error("--compare takes no --peer, and no other rows than cores, `commands,costs`, hosts or eviction")
     needed = ["cobnut"] if options.trace or has_only(options, "eviction") else ["cobnut", "cores"]
     if options.earlier and not all(Path(options.earlier, name).is_file() for name in needed):
         parser.error(f"--earlier needs a folder with {' and '.join(needed)}")

@@ -34,6 +34,7 @@ cobnut_script_test(suite_runner "" python3 -m tests.harness.runner_test)
 cobnut_script_test(suite_catalogue "" python3 -m tests.harness.suites_test)
 cobnut_script_test(compat_results "" env PYTHONPATH=. python3 redis-compat/module_results_test.py)
 cobnut_script_test(bench_pages "" python3 -m tools.bench.pages_test)
+cobnut_script_test(bench_commands integration python3 -m tools.bench.commands_test $<TARGET_FILE:cobnut>)
 cobnut_script_test(bench_traces integration
                    python3 -m tools.bench.traces_test $<TARGET_FILE:cobnut> $<TARGET_FILE_DIR:replay>)
 add_dependencies(all_tests replay cache_models)

@@ -11,7 +11,8 @@
 //   mset                            writes 10 keys
 //   multi                           a transaction of 5 SETs, which counts as one command
 //   script                          reads and writes one key
-//   get-beside-scripts              only the first thread's GETs count, and the others run scripts
+//   serial-script                   the same with a computed key, so that it cannot be proven
+//   get-beside-scripts              only the first thread's GETs count; others run serial scripts
 //
 // `--threads` is the number of threads. Each has 50 clients with pipelines of 16 commands. All KEYS
 // keys are there before, with values of 64 bytes. zipf chooses keys by Zipf's law with exponent
@@ -60,12 +61,14 @@ constexpr size_t kDrawsPerKey = 4;     // so that the keys of a load repeat seld
 constexpr int64_t kKeysMax = 100'000'000;
 constexpr Bytes kKeyPrefix = "key:";
 constexpr Bytes kScript = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
+constexpr Bytes kSerialScript =
+    "return redis.call('SET', KEYS[1] .. '', redis.call('GET', KEYS[1]))";
 constexpr char kUsage[] =
     "usage: cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]\n"
     "       cores costs KEYS MILLISECONDS [options of cobnut]\n"
     "       cores handover\n"
     "LOAD: get, set, mget, mget100, get+set, mget+set, mget100+set, mset, multi, script, "
-    "get-beside-scripts";
+    "serial-script, get-beside-scripts";
 
 [[noreturn]] void fail(const std::string& what) {
   fprintf(stderr, "cores: %s\n", what.c_str());
@@ -97,6 +100,9 @@ Exchange exchange_of(Bytes name) {
   if (name == "get") return {request({"GET", key}), found};
   if (name == "set") return {request({"SET", key, value}), ok};
   if (name == "script") return {request({"EVALSHA", script_sha(kScript), "1", key}), ok};
+  if (name == "serial-script") {
+    return {request({"EVALSHA", script_sha(kSerialScript), "1", key}), ok};
+  }
   if (name == "multi") {
     return {request({"MULTI"}) + repeated(request({"SET", key, value}), 5) + request({"EXEC"}),
             ok + repeated("+QUEUED\r\n", 5) + "*5\r\n" + repeated(ok, 5)};
@@ -164,6 +170,7 @@ class Process {
     keeper_.emplace(server_, feed_);
     for (const auto& loop : loops_) loop->start();
     checked(keeper_->load_at_start(*saver_));
+    script_store().add(checked(make_script(kSerialScript)), true);
     saver_->end_loading();
     server_.lifecycle.set_phase(Phase::kServing);
     script_store().add(checked(make_script(kScript)), true);
@@ -245,7 +252,7 @@ void measure(std::span<const char* const> argv) {
   const auto keys = static_cast<size_t>(number_in(argv[2], 1, kKeysMax));
   const int64_t run_ms = number_in(argv[3], 1, INT32_MAX);
   const bool is_beside = Bytes(argv[0]) == "get-beside-scripts";
-  Load load = load_of(is_beside ? "get" : argv[0]), scripts = load_of("script");
+  Load load = load_of(is_beside ? "get" : argv[0]), scripts = load_of("serial-script");
   load.socket_us = scripts.socket_us = number_in(argv[4], 0, INT32_MAX);
   load.keys = draw_keys(argv[1], keys);
   if (is_beside) scripts.keys = load.keys;

@@ -3,7 +3,7 @@
 cores_NAME          commands per second without sockets, by the program cores.cc; ROWS has the names
 cores_sockets_NAME  the same with the time that sockets would take
 cores_cpu           server CPU with 2 and 8 threads against one, over sockets, with the load on the same cores
-cores_eval          server CPU for a short script on one thread, beside the peers
+cores_eval          server CPU for a short serial script on one thread, beside the peers
 """
 import contextlib
 import hashlib
@@ -34,6 +34,7 @@ class Gains(NamedTuple):
 
 READS, HOT_READS, WRITES = Gains(1.6, 1.85, 1.9), Gains(1.4, 1.7, 1.7), Gains(1.3, 1.8, 1.7)
 CONTENDED, UNDISTURBED = Gains(0.9, 1.1, 1.3), Gains(0.8, None, 0.95)
+SHARED_WRITES, PARALLEL_SCRIPTS = Gains(1.0, 1.1, 1.3), Gains(1.6, 1.6, 1.9)
 
 
 class Row(NamedTuple):
@@ -59,11 +60,12 @@ ROWS = [
     Row("set", "SET, uniform keys", "set", "uniform", WRITES),
     Row("zipf_set", "SET, Zipf 0.99", "set", "zipf", CONTENDED),
     Row("hot_set", "SET, one hot key", "set", "hot"),
-    Row("log_set", "SET with the AOF", "set", "uniform", CONTENDED, ("--appendonly", "yes")),
-    Row("mset", "MSET of 10 uniform keys", "mset", "uniform", CONTENDED),
+    Row("log_set", "SET with the AOF", "set", "uniform", SHARED_WRITES, ("--appendonly", "yes")),
+    Row("mset", "MSET of 10 uniform keys", "mset", "uniform", SHARED_WRITES),
     Row("multi", "MULTI of 5 SETs", "multi", "uniform", CONTENDED),
-    Row("script", "EVALSHA that reads and writes its key", "script", "uniform", CONTENDED),
-    Row("declared_script", "the same with `script-keys declared`", "script", "uniform", None,
+    Row("script", "EVALSHA of a proven script", "script", "uniform", PARALLEL_SCRIPTS),
+    Row("serial_script", "EVALSHA of a serial script", "serial-script", "uniform", CONTENDED),
+    Row("declared_script", "the same with `script-keys declared`", "serial-script", "uniform", None,
         ("--script-keys", "declared")),
     Row("beside_scripts", "GET beside scripts", "get-beside-scripts", "uniform", UNDISTURBED),
 ]
@@ -79,7 +81,7 @@ class Command(NamedTuple):
     operations: int  # of one run
 
 
-INCR = "return redis.call('INCR', KEYS[1])"
+INCR = "return redis.call('INCR', KEYS[1] .. '')"  # It computes its key, so it runs serially.
 COUNTERS = 100_000
 EVAL = Command("EVAL of one INCR, pipeline depth 16", ["EVAL", INCR, "1", f"counter:{R}"], 16, 64_000)
 EVALSHA = EVAL._replace(case="EVALSHA of one INCR, pipeline depth 16",

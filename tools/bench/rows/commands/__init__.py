@@ -1,0 +1,1 @@
+"""Every command that a peer has too, measured from one table of examples."""
