@@ -241,6 +241,7 @@ void cmd_bitop(Context& cx, Args args) {
     cx.keys.find(args.key(i));  // those that have expired go first
   // As long as the sources: the command is O(N), and the target may be one of them.
   std::vector<Bytes> sources;
+  sources.reserve(count);
   std::vector<TextBuffer> buffers(count);
   TextBuffer reused;
   FoldedSources compressed(named->operation);

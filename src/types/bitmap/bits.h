@@ -1,5 +1,5 @@
 // Bits of strings as Redis numbers them: bit 0 is the most significant of the first byte. Any
-// owner, no allocation; a word or more at a time.
+// owner. The loops over long strings are in bit_kernels.h.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/bytes.h"
+#include "types/bitmap/bit_kernels.h"
 
 namespace cobnut {
 
@@ -36,10 +37,7 @@ uint64_t read_bits(Bytes bytes, uint64_t first, unsigned count);
 // REQUIRES: all of them are within the bytes.
 void write_bits(char* bytes, uint64_t first, unsigned count, uint64_t value);
 
-enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 // Into `out`, which is as long as the longest source; shorter ones are padded with zeros.
-//   kDiff: in the first, in no other   kDiff1: not in the first, in another
-//   kAndOr: in the first and another   kOne: in exactly one
 // REQUIRES: one source for kNot, at least two for kDiff, kDiff1 and kAndOr.
 void combine_bits(BitOperation operation, std::span<const Bytes> sources, char* out, size_t bytes);
 
