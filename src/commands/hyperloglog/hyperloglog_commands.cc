@@ -13,12 +13,16 @@ size_t sparse_bytes_max(Context& cx) {
       std::max<int64_t>(cx.server.options.current().hll_sparse_max_bytes, 0));
 }
 
+void commit_registers(Context& cx, const Key& key, char* hll) {
+  hll::invalidate(hll);
+  cx.keys.at(key).committed(cx.keys.db(), key, Event::kPfadd);
+}
+
 bool store_hll(Context& cx, const Key& key, Found found, const std::string& hll) {
   char* data = writable(cx, key, found, hll.size());
   if (data == nullptr) return false;
   std::copy(hll.begin(), hll.end(), data);
-  hll::invalidate(data);
-  cx.keys.at(key).committed(cx.keys.db(), key, Event::kPfadd);
+  commit_registers(cx, key, data);
   return true;
 }
 
@@ -27,10 +31,7 @@ void add_dense(Context& cx, const Key& key, Found found, std::span<const Bytes> 
   if (data == nullptr) return;
   bool raised = false;
   for (Bytes element : elements) raised |= hll::raise_dense(data, hll::rank_of(element));
-  if (raised) {
-    hll::invalidate(data);
-    cx.keys.at(key).committed(cx.keys.db(), key, Event::kPfadd);
-  }
+  if (raised) commit_registers(cx, key, data);
   cx.reply.integer(raised);
 }
 
@@ -77,9 +78,9 @@ void count_one(Context& cx, const Key& key) {
   if (!found) return cx.reply.integer(0);
   uint64_t count = 0;
   if (!hll::cached(*text, &count)) {
-    Registers registers;
-    if (!merge_key(cx, found, &registers)) return;
-    count = hll::estimate(registers.values);
+    const std::optional<uint64_t> estimate = hll::estimate(*text);
+    if (!estimate) return cx.reply.error(err::kHyperLogLogCorrupt);
+    count = *estimate;
     char* data = writable(cx, key, found, text->size());
     if (data == nullptr) return;
     hll::set_cached(data, count);
@@ -97,6 +98,14 @@ void cmd_pfcount(Context& cx, Args args) {
   cx.reply.integer(static_cast<int64_t>(hll::estimate(registers.values)));
 }
 
+void overwrite_dense(Context& cx, const Key& key, Found found, const Registers& registers) {
+  char* data = writable(cx, key, found, hll::kDenseBytes);
+  if (data == nullptr) return;
+  hll::set_all_dense(data, registers.values);
+  commit_registers(cx, key, data);
+  cx.reply.ok();
+}
+
 void cmd_pfmerge(Context& cx, Args args) {
   Registers registers;
   for (size_t i = 0; i < args.key_count(); i++) {
@@ -105,14 +114,12 @@ void cmd_pfmerge(Context& cx, Args args) {
   const Key target = args.key(0);
   const Found found = cx.keys.edit(target);
   TextBuffer buffer;
-  std::string merged = found ? std::string(found->text(buffer)) : hll::empty();
+  const Bytes text = found ? found->text(buffer) : Bytes();
+  if (found && hll::is_dense(text)) return overwrite_dense(cx, target, found, registers);
+  std::string merged = found ? std::string(text) : hll::empty();
   if (registers.any_dense && !hll::make_dense(&merged))
     return cx.reply.error(err::kHyperLogLogCorrupt);
-  for (uint32_t i = 0; i < hll::kRegisters; i++) {
-    if (registers.values[i] == 0) continue;
-    if (!raise_register(&merged, {i, registers.values[i]}, sparse_bytes_max(cx)))
-      return cx.reply.error(err::kHyperLogLogCorrupt);
-  }
+  hll::raise_all(&merged, registers.values, sparse_bytes_max(cx));
   if (store_hll(cx, target, found, merged)) cx.reply.ok();
 }
 

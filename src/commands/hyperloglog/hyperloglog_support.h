@@ -29,7 +29,7 @@ inline char* writable(Context& cx, const Key& key, Found found, size_t bytes) {
 }
 
 struct Registers {
-  uint8_t values[hll::kRegisters] = {};
+  alignas(32) uint8_t values[hll::kRegisters] = {};
   bool any_dense = false;  // of the values that were merged
 };
 

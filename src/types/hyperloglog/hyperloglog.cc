@@ -5,6 +5,8 @@
 #include <cmath>
 #include <cstring>
 
+#include "base/assert.h"
+#include "base/simd.h"
 #include "base/stable_hash.h"
 
 namespace cobnut::hll {
@@ -16,6 +18,13 @@ constexpr uint64_t kHashSeed = 0xadc83b19;  // Redis's: an element must raise th
 constexpr size_t kZeroMax = 64;             // registers of one byte
 constexpr size_t kSameMax = 4;
 constexpr unsigned kSameValueMax = 32;
+
+const RegisterKernels& register_kernels() {
+  static const RegisterKernels fastest = usable_register_kernels().back();
+  return fastest;
+}
+
+const uint8_t* unsigned_data(Bytes hll) { return reinterpret_cast<const uint8_t*>(hll.data()); }
 
 // -- dense registers: four of them in three bytes
 
@@ -98,8 +107,21 @@ struct RunLocation {
   size_t first;     // register
   Run run;          // no registers: not found, the bytes are corrupt
 };
-RunLocation find_run(Bytes hll, uint32_t index) {
-  RunLocation place{kHeaderBytes, kHeaderBytes, 0, {1, 0, 0}};
+// Where a search begins: the offset of a run's code, and the first register of that run.
+struct RunCursor {
+  size_t at = kHeaderBytes;
+  size_t first = 0;
+};
+// If the register is in the run at `from`, then `previous` is that run too.
+RunLocation find_run(Bytes hll, uint32_t index, RunCursor from = {}) {
+  RunLocation place{from.at, from.at, from.first, {1, 0, 0}};
+  while (place.at + RunBlock::kBytesMax <= hll.size()) {
+    const RunBlock block = measure_runs(unsigned_data(hll) + place.at);
+    if (index < place.first + block.registers) break;
+    place.first += block.registers;
+    place.previous = place.at + block.last;
+    place.at += block.bytes;
+  }
   while (place.at < hll.size()) {
     place.run = run_at(hll, place.at);
     if (place.run.registers == 0 || index < place.first + place.run.registers) return place;
@@ -130,6 +152,42 @@ void join_runs(std::string* hll, size_t at) {
   }
 }
 
+// False: corrupt.
+bool raise_in_run(std::string* hll, const RunLocation& place, Rank rank, size_t sparse_bytes_max) {
+  const Run& run = place.run;
+  if (run.registers == 0) return false;
+  if (run.value >= rank.value) return true;
+  // The run in up to three: what is before the register, the register, what follows it.
+  char codes[5];
+  const size_t before = rank.index - place.first;
+  char* end = codes;
+  if (rank.value <= kSameValueMax) {
+    end = write_run(end, run.value, before);
+    end = write_run(end, rank.value, 1);
+    end = write_run(end, run.value, run.registers - before - 1);
+  }
+  const auto bytes = static_cast<size_t>(end - codes);
+  const bool grows = bytes > run.bytes;
+  if (bytes == 0 || (grows && hll->size() + bytes - run.bytes > sparse_bytes_max)) {
+    if (!make_dense(hll)) return false;
+    raise_dense(hll->data(), rank);
+    return true;
+  }
+  hll->replace(place.at, run.bytes, codes, bytes);
+  join_runs(hll, place.previous);
+  return true;
+}
+
+// The first register from `index` on that is not 0, or kRegisters.
+uint32_t next_used_register(const uint8_t* registers, uint32_t index) {
+  for (; index + simd::kBytes <= kRegisters; index += simd::kBytes) {
+    const uint32_t zeros = simd::matches(registers + index, 0);
+    if (zeros != 0xffff) return index + static_cast<uint32_t>(std::countr_one(zeros));
+  }
+  while (index < kRegisters && registers[index] == 0) index++;
+  return index;
+}
+
 // -- Ertl's estimator
 
 double sigma(double x) {
@@ -154,6 +212,17 @@ double tau(double x) {
     sum -= (1 - x) * (1 - x) * power;
   } while (sum != before);
   return sum / 3;
+}
+
+uint64_t estimate_from(const ValueCounts& histogram) {
+  constexpr double kCount = kRegisters;
+  constexpr double kAlphaInfinite = 0.5 / M_LN2;
+  double z = kCount * tau((kCount - histogram[kRankBits + 1]) / kCount);
+  for (unsigned value = kRankBits; value >= 1; value--) z = (z + histogram[value]) * 0.5;
+  z += kCount * sigma(histogram[0] / kCount);
+  // Only forged registers give more. Processors round such a number differently: this is x86-64's.
+  const double count = kAlphaInfinite * kCount * kCount / z;
+  return count < 0x1p63 ? static_cast<uint64_t>(std::llround(count)) : uint64_t{1} << 63;
 }
 
 }  // namespace
@@ -192,29 +261,7 @@ bool raise_dense(char* hll, Rank rank) {
 }
 
 bool raise_sparse(std::string* hll, Rank rank, size_t sparse_bytes_max) {
-  const RunLocation place = find_run(*hll, rank.index);
-  const Run& run = place.run;
-  if (run.registers == 0) return false;
-  if (run.value >= rank.value) return true;
-  // The run in up to three: what is before the register, the register, what follows it.
-  char codes[5];
-  const size_t before = rank.index - place.first;
-  char* end = codes;
-  if (rank.value <= kSameValueMax) {
-    end = write_run(end, run.value, before);
-    end = write_run(end, rank.value, 1);
-    end = write_run(end, run.value, run.registers - before - 1);
-  }
-  const auto bytes = static_cast<size_t>(end - codes);
-  const bool grows = bytes > run.bytes;
-  if (bytes == 0 || (grows && hll->size() + bytes - run.bytes > sparse_bytes_max)) {
-    if (!make_dense(hll)) return false;
-    raise_dense(hll->data(), rank);
-    return true;
-  }
-  hll->replace(place.at, run.bytes, codes, bytes);
-  join_runs(hll, place.previous);
-  return true;
+  return raise_in_run(hll, find_run(*hll, rank.index), rank, sparse_bytes_max);
 }
 
 bool make_dense(std::string* hll) {
@@ -237,26 +284,45 @@ bool merge_into(uint8_t* registers, Bytes hll) {
         registers[i] = std::max(registers[i], run.value);
     });
   }
-  const auto* from = reinterpret_cast<const unsigned char*>(hll.data()) + kHeaderBytes;
-  for (size_t i = 0; i < kRegisters; i += 4, from += 3) {
-    const uint32_t four = from[0] | uint32_t{from[1]} << 8 | uint32_t{from[2]} << 16;
-    for (size_t j = 0; j < 4; j++)
-      registers[i + j] = std::max(registers[i + j], static_cast<uint8_t>(four >> (6 * j) & 63));
-  }
+  register_kernels().merge(registers, unsigned_data(hll) + kHeaderBytes);
   return true;
 }
 
+void raise_all(std::string* hll, const uint8_t* registers, size_t sparse_bytes_max) {
+  RunCursor cursor;
+  for (uint32_t index = 0; !is_dense(*hll); index++) {
+    index = next_used_register(registers, index);
+    if (index == kRegisters) return;
+    RunLocation place = find_run(*hll, index, cursor);
+    if (place.at == cursor.at) place = find_run(*hll, index);  // to learn the previous run
+    // A change may lengthen the previous run, but leaves its start where it is.
+    if (place.previous != place.at)
+      cursor = {place.previous, place.first - run_at(*hll, place.previous).registers};
+    ASSERT(raise_in_run(hll, place, {index, registers[index]}, sparse_bytes_max));
+  }
+  set_all_dense(hll->data(), registers);
+}
+
+void set_all_dense(char* hll, const uint8_t* registers) {
+  register_kernels().pack(reinterpret_cast<uint8_t*>(hll) + kHeaderBytes, registers);
+}
+
 uint64_t estimate(const uint8_t* registers) {
-  uint32_t histogram[64] = {};
-  for (size_t i = 0; i < kRegisters; i++) histogram[registers[i] & 63]++;
-  constexpr double kCount = kRegisters;
-  constexpr double kAlphaInfinite = 0.5 / M_LN2;
-  double z = kCount * tau((kCount - histogram[kRankBits + 1]) / kCount);
-  for (unsigned value = kRankBits; value >= 1; value--) z = (z + histogram[value]) * 0.5;
-  z += kCount * sigma(histogram[0] / kCount);
-  // Only forged registers give more. Processors round such a number differently: this is x86-64's.
-  const double count = kAlphaInfinite * kCount * kCount / z;
-  return count < 0x1p63 ? static_cast<uint64_t>(std::llround(count)) : uint64_t{1} << 63;
+  return estimate_from(register_kernels().count(registers));
+}
+
+std::optional<uint64_t> estimate(Bytes hll) {
+  if (is_dense(hll)) {
+    alignas(32) uint8_t registers[kRegisters] = {};
+    merge_into(registers, hll);
+    return estimate(registers);
+  }
+  ValueCounts histogram{};
+  const auto count = [&](size_t, const Run& run) {
+    histogram[run.value] += static_cast<uint32_t>(run.registers);
+  };
+  if (!for_each_run(hll, count)) return std::nullopt;
+  return estimate_from(histogram);
 }
 
 std::string runs_in_words(Bytes hll) {

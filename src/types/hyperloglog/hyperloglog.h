@@ -17,15 +17,16 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/bytes.h"
+#include "types/hyperloglog/register_kernels.h"
 
 namespace cobnut::hll {
 
-constexpr size_t kRegisters = 1 << 14;
 constexpr size_t kHeaderBytes = 16;
-constexpr size_t kDenseBytes = kHeaderBytes + kRegisters * 6 / 8;
+constexpr size_t kDenseBytes = kHeaderBytes + kPackedBytes;
 
 bool has_header(Bytes text);  // else it is no HyperLogLog, and nothing below may be called
 bool is_dense(Bytes hll);
@@ -48,9 +49,15 @@ bool make_dense(std::string* hll);  // false: corrupt
 
 // Every register to the higher of its value and `registers`' (kRegisters of them). False: corrupt.
 bool merge_into(uint8_t* registers, Bytes hll);
+// Raises each register in turn to that of `registers`. The string becomes dense where it must.
+// REQUIRES: merge_into(registers, *hll) has succeeded.
+void raise_all(std::string* hll, const uint8_t* registers, size_t sparse_bytes_max);
+void set_all_dense(char* hll, const uint8_t* registers);
+
 // How many different elements there were, by Ertl's estimator (New cardinality estimation
 // algorithms for HyperLogLog sketches, 2017), as Redis since 4.0.
 uint64_t estimate(const uint8_t* registers);
+std::optional<uint64_t> estimate(Bytes hll);  // nullopt: corrupt
 
 // The runs of a sparse one in words, "z:" and "Z:" registers of 0 (in one byte and in two), "v:"
 // value,registers: "Z:8191 v:3,1 z:20 ...". Corrupt bytes as far as they can be read.

@@ -52,6 +52,36 @@ TEST_CASE("sparse and dense registers follow an array") {
   }
 }
 
+TEST_CASE("raising all registers gives the bytes of raising one after the other") {
+  std::mt19937 random(2);
+  for (int round = 0; round < 120; round++) {
+    const uint32_t spread = round % 3 == 0 ? kRegisters : 100;
+    const uint32_t first = round % 2 == 0 ? 0 : kRegisters - spread;
+    const auto any_rank = [&] {
+      return Rank{static_cast<uint32_t>(first + random() % spread),
+                  static_cast<uint8_t>(1 + random() % 3)};
+    };
+    std::string value = empty();
+    for (size_t i = random() % 200; i > 0; i--) raise_sparse(&value, any_rank(), kSparseMax);
+    std::vector<uint8_t> registers = registers_of(value);
+    for (size_t i = random() % 200; i > 0; i--) {
+      const Rank rank = any_rank();
+      registers[rank.index] = std::max(registers[rank.index], rank.value);
+    }
+    if (round % 11 == 0) registers[any_rank().index] = 33;  // too high for a run
+    const size_t bytes_max = round % 5 == 0 ? value.size() + random() % 8 : kSparseMax;
+    std::string expected = value;
+    for (uint32_t i = first; i < first + spread; i++) {
+      if (registers[i] == 0) continue;
+      is_dense(expected) ? raise_dense(expected.data(), {i, registers[i]})
+                         : raise_sparse(&expected, {i, registers[i]}, bytes_max);
+    }
+    raise_all(&value, registers.data(), bytes_max);
+    REQUIRE(value == expected);
+    CHECK(estimate(value) == estimate(registers.data()));
+  }
+}
+
 TEST_CASE("estimates are within the error of the method") {
   std::string value = empty();
   uint64_t before = 0;
@@ -98,6 +128,7 @@ TEST_CASE("corrupt strings are found out") {
     std::vector<uint8_t> registers(kRegisters);
     const bool sound = merge_into(registers.data(), value);
     corrupt += !sound;
+    CHECK(estimate(value).has_value() == sound);
     std::string dense = value;
     CHECK(make_dense(&dense) == sound);
     const Rank rank = rank_of(std::to_string(random()));
