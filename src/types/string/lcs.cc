@@ -1,6 +1,7 @@
 #include "types/string/lcs.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace cobnut {
 namespace {
@@ -9,39 +10,45 @@ namespace {
 // leaves out a's byte.
 class Choices {
  public:
-  Choices(size_t rows, size_t columns)
-      : words_per_row_((columns + 63) / 64), words_(rows * words_per_row_) {}
+  Choices(size_t rows, size_t columns) : rows_(rows), words_(rows * ((columns + 63) / 64)) {}
 
-  void set(size_t row, size_t column) {
-    words_[row * words_per_row_ + column / 64] |= uint64_t{1} << (column % 64);
-  }
+  // Sets the bits of 64 columns. REQUIRES: `column` is a multiple of 64.
+  void set(size_t row, size_t column, uint64_t bits) { words_[column / 64 * rows_ + row] = bits; }
   bool get(size_t row, size_t column) const {
-    return (words_[row * words_per_row_ + column / 64] >> (column % 64)) & 1;
+    return (words_[column / 64 * rows_ + row] >> (column % 64)) & 1;
   }
 
  private:
-  size_t words_per_row_;
+  size_t rows_;
   std::vector<uint64_t> words_;
 };
 
 // Fills `choices` (if not null) and returns the length.
+//
+// In the textbook table, a length equals its left neighbour or exceeds it by one. So a row is a bit
+// vector, and one addition makes the next row of it: the carry moves each step left to the first
+// match after the step before. This fills the table in stripes of 64 columns.
 uint32_t measure(Bytes a, Bytes b, Choices* choices) {
-  std::vector<uint32_t> row(b.size() + 1,
-                            0);  // of the previous byte of a, overwritten from the left
-  for (size_t i = 0; i < a.size(); ++i) {
-    uint32_t diagonal = 0;
-    for (size_t j = 0; j < b.size(); ++j) {
-      const uint32_t above = row[j + 1];
-      if (a[i] == b[j]) {
-        row[j + 1] = diagonal + 1;
-      } else {
-        if (choices != nullptr && above > row[j]) choices->set(i, j);
-        row[j + 1] = std::max(above, row[j]);
-      }
-      diagonal = above;
+  if (a.empty() || b.empty()) return 0;
+  std::vector<uint8_t> carries(a.size());  // from one stripe to the next
+  uint64_t columns_with[256] = {};         // by byte
+  uint32_t length = 0;
+  for (size_t column = 0; column < b.size(); column += 64) {
+    const Bytes stripe = b.substr(column, 64);
+    for (size_t j = 0; j < stripe.size(); ++j)
+      columns_with[static_cast<uint8_t>(stripe[j])] |= uint64_t{1} << j;
+    uint64_t level = UINT64_MAX;  // the columns whose length equals their left neighbour's
+    for (size_t i = 0; i < a.size(); ++i) {
+      const uint64_t matches = level & columns_with[static_cast<uint8_t>(a[i])];
+      const uint64_t sum = level + matches + carries[i];
+      carries[i] = static_cast<uint8_t>((matches | (level & ~sum)) >> 63);
+      level = sum | (level ^ matches);
+      if (choices != nullptr) choices->set(i, column, ~level);
     }
+    length += static_cast<uint32_t>(std::popcount(~level));
+    for (const char byte : stripe) columns_with[static_cast<uint8_t>(byte)] = 0;
   }
-  return row[b.size()];
+  return length;
 }
 
 // Walks back from the ends along the choices.

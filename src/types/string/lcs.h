@@ -1,6 +1,6 @@
 // Longest common subsequence of two strings, with the choices of Redis's LCS among equally long
-// ones, so that ranges come out alike. O(n * m) time. Two rows of lengths and one bit per cell: a
-// 32nd of the table that Redis keeps.
+// ones, so that ranges come out alike. O(n * m / 64) time. One bit per cell: a 32nd of the table
+// that Redis keeps.
 #pragma once
 
 #include <cstddef>

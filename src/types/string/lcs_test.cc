@@ -9,8 +9,8 @@ using namespace cobnut;
 
 namespace {
 
-// The textbook table.
-uint32_t slow_length(Bytes a, Bytes b) {
+// The textbook table. On a tie, the way back leaves out the byte of b.
+std::string slow_common(Bytes a, Bytes b) {
   std::vector<std::vector<uint32_t>> length(a.size() + 1, std::vector<uint32_t>(b.size() + 1, 0));
   for (size_t i = 1; i <= a.size(); ++i) {
     for (size_t j = 1; j <= b.size(); ++j) {
@@ -18,7 +18,16 @@ uint32_t slow_length(Bytes a, Bytes b) {
                                           : std::max(length[i - 1][j], length[i][j - 1]);
     }
   }
-  return length[a.size()][b.size()];
+  std::string common;
+  for (size_t i = a.size(), j = b.size(); i > 0 && j > 0;) {
+    if (a[i - 1] == b[j - 1]) {
+      common.insert(0, 1, a[--i]);
+      --j;
+    } else {
+      length[i - 1][j] > length[i][j - 1] ? --i : --j;
+    }
+  }
+  return common;
 }
 
 bool is_subsequence(Bytes part, Bytes whole) {
@@ -42,10 +51,11 @@ TEST_CASE("random strings: length, subsequence and ranges agree") {
   std::mt19937 random(7);
   for (int round = 0; round < 300; ++round) {
     std::string a(random() % 80, ' '), b(random() % 200, ' ');
-    for (char& c : a) c = static_cast<char>('a' + random() % 3);
-    for (char& c : b) c = static_cast<char>('a' + random() % 3);
+    const unsigned letters = round % 3 == 0 ? 256 : 3;
+    for (char& c : a) c = static_cast<char>('a' + random() % letters);
+    for (char& c : b) c = static_cast<char>('a' + random() % letters);
     const Lcs lcs = longest_common_subsequence(a, b, LcsOutput::kPath);
-    REQUIRE(lcs.length == slow_length(a, b));
+    REQUIRE(lcs.common == slow_common(a, b));
     CHECK(longest_common_subsequence(a, b, LcsOutput::kLength).length == lcs.length);
     CHECK(lcs.common.size() == lcs.length);
     CHECK(is_subsequence(lcs.common, a));
