@@ -46,7 +46,8 @@ std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes traile
   Writer out;
   if (!codec_of(entry.type()).save(out, entry, now_ms)) return std::nullopt;
   out.raw(trailer);
-  return out.finish();
+  out.finish();
+  return out.take();
 }
 
 void append_value_body(std::string& to, const Entry& entry) {
