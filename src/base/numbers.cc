@@ -1,5 +1,5 @@
-// Decimal conversion by hand, two digits a step; floating point by the C library, whose rules are
-// Redis's.
+// Decimal conversion by hand, two digits a step; floating point by the rules of the C library,
+// which are Redis's.
 #include "base/numbers.h"
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <limits>
 
 #include "base/quoting.h"
 
@@ -61,6 +62,53 @@ std::optional<Float> parse_float(Bytes text) {
   if (errno == ERANGE && (std::isinf(value) || value == 0)) return std::nullopt;
   if (std::isnan(value)) return std::nullopt;
   return value;
+}
+
+// Reads a text such as "-12.5" of up to 19 digits, and nothing else. Its digits and its power of ten
+// are exact in a long double, so their quotient is rounded as strtold() would round it.
+std::optional<long double> parse_short_decimal(Bytes text) {
+  static_assert(std::numeric_limits<long double>::digits >= 64);
+  const bool negative = text.starts_with('-');
+  if (negative) text.remove_prefix(1);
+  uint64_t digits = 0, divisor = 1;
+  int count = 0;
+  bool after_point = false;
+  for (const char c : text) {
+    if (c == '.' && !after_point) {
+      after_point = true;
+      continue;
+    }
+    if (c < '0' || c > '9' || ++count > 19) return std::nullopt;
+    digits = digits * 10 + static_cast<uint64_t>(c - '0');
+    if (after_point) divisor *= 10;
+  }
+  if (count == 0) return std::nullopt;
+  const long double value = static_cast<long double>(digits) / static_cast<long double>(divisor);
+  return negative ? -value : value;
+}
+
+// Writes what "%.17Lf" does into kFloatTextMax bytes, and returns the length. Numbers of ordinary
+// size with a mantissa of up to 64 bits are converted exactly in 128-bit integers.
+size_t format_17_decimals(long double value, char* out) {
+  using Wide = unsigned __int128;
+  constexpr uint64_t kScale = 100'000'000'000'000'000;  // 10^17
+  int exponent = 0;
+  const long double mantissa = std::frexp(std::fabs(value), &exponent) * 0x1p64L;
+  if (!std::isfinite(value) || std::abs(exponent) >= 64 ||
+      static_cast<long double>(static_cast<uint64_t>(mantissa)) != mantissa)
+    return static_cast<size_t>(std::snprintf(out, kFloatTextMax, "%.17Lf", value));
+  const int shift = 64 - exponent;
+  const Wide exact = Wide{static_cast<uint64_t>(mantissa)} * kScale;
+  const Wide half = Wide{1} << (shift - 1);
+  const Wide rounded = (exact + half - 1 + (exact >> shift & 1)) >> shift;  // a tie goes to even
+  char* point = out;
+  if (std::signbit(value)) *point++ = '-';
+  point += format_uint(static_cast<uint64_t>(rounded / kScale), point);
+  // A leading 1 keeps the zeros of the fraction, and the point then takes its place.
+  const char* const end =
+      point + format_uint(kScale + static_cast<uint64_t>(rounded % kScale), point);
+  *point = '.';
+  return static_cast<size_t>(end - out);
 }
 
 // The digits that a number is written with, and the power of ten that the first of them stands for.
@@ -138,6 +186,7 @@ std::optional<double> parse_double(Bytes text) {
 }
 
 std::optional<long double> parse_long_double(Bytes text) {
+  if (const std::optional<long double> value = parse_short_decimal(text)) return value;
   return parse_float<long double, std::strtold>(text);
 }
 
@@ -171,8 +220,7 @@ std::string to_text(int64_t value) {
 std::string format_long_double(long double value) {
   if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
   char buffer[kFloatTextMax];
-  const int length = std::snprintf(buffer, sizeof buffer, "%.17Lf", value);
-  Bytes text(buffer, static_cast<size_t>(length));
+  Bytes text(buffer, format_17_decimals(value, buffer));
   if (text.find('.') != Bytes::npos) {
     text = text.substr(0, text.find_last_not_of('0') + 1);
     if (text.back() == '.') text.remove_suffix(1);

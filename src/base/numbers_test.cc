@@ -5,6 +5,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdio>
+#include <cstdlib>
 #include <limits>
 #include <random>
 #include <utility>
@@ -72,6 +73,30 @@ TEST_CASE("format_long_double is INCRBYFLOAT's text") {
   CHECK(format_long_double(-1e-18L) == "0");
   CHECK(format_long_double(100.0L) == "100");
   CHECK(format_long_double(-1.25L) == "-1.25");
+}
+
+TEST_CASE("long doubles are read and written as the C library does") {
+  for (const char* text : {"-", ".", "-.", "1..", "1.2.3", "--1", "1-"})
+    CHECK_FALSE(parse_long_double(text));
+  CHECK(std::signbit(*parse_long_double("-0.0")));
+  std::mt19937_64 random(3);
+  for (int round = 0; round < 10'000; round++) {
+    std::string text(1 + random() % 22, '9');
+    for (char& c : text) c = round % 16 == 0 ? c : static_cast<char>('0' + random() % 10);
+    if (random() % 4 != 0) text.insert(random() % (text.size() + 1), 1, '.');
+    if (random() % 2 != 0) text.insert(0, 1, '-');
+    const long double read = std::strtold(text.c_str(), nullptr);
+    REQUIRE(parse_long_double(text) == read);
+    const auto mantissa = static_cast<long double>(random() >> round % 64);
+    const long double tie = std::ldexp(mantissa, -18);  // if the mantissa is odd
+    for (const long double value : {read, tie, std::ldexp(-mantissa, round % 151 - 140)}) {
+      char printed[64];
+      std::string expected(printed, std::snprintf(printed, sizeof printed, "%.17Lf", value));
+      while (expected.back() == '0') expected.pop_back();
+      if (expected.back() == '.') expected.pop_back();
+      REQUIRE(format_long_double(value) == (expected == "-0" ? "0" : expected));
+    }
+  }
 }
 
 TEST_CASE("format_double writes what Redis 7.2 replies") {
