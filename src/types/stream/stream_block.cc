@@ -53,7 +53,7 @@ bool fields_are(const Master& master, std::span<const Bytes> pairs) {
   if (master.fields != pairs.size() / 2) return false;
   const char* at = master.names;
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    if (packed::read_name(&at) != pairs[i]) return false;
+    if (!same_bytes(packed::read_name(&at), pairs[i])) return false;
   }
   return true;
 }

@@ -95,7 +95,9 @@ class PackReader {
     char digits[kIntTextMax];
     return digits_.emplace_back(value.text(digits));
   }
-  void forget_texts() { digits_.clear(); }
+  void forget_texts() {
+    if (!digits_.empty()) digits_.clear();
+  }
 
  private:
   listpack::Value read() {
@@ -125,6 +127,7 @@ struct LoadedBlock {
   // Deleted entries after the last live one. After XSETID to an id below them, entries may follow
   // whose ids are below theirs: then they are forgotten, so that a block's ids ascend.
   std::vector<LoadedEntry> held;
+  LoadedEntry current;  // is reused, which saves allocations for each entry
 };
 
 bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
@@ -152,7 +155,9 @@ bool load_entry(PackReader& in, LoadedBlock& to) {
   const int64_t flags = in.integer(0);
   const auto ms = static_cast<uint64_t>(in.integer());
   const auto seq = static_cast<uint64_t>(in.integer());
-  LoadedEntry entry{.id = {first.ms + ms, first.seq + seq}};
+  LoadedEntry& entry = to.current;
+  entry.id = {first.ms + ms, first.seq + seq};
+  entry.pairs.clear();
   const bool own = (flags & kMasterFields) == 0;
   const auto fields = own ? in.integer(0) : static_cast<int64_t>(to.names.size());
   if (!in.ok() || flags > (kDeletedFlag | kMasterFields) || entry.id < first) return false;
@@ -163,7 +168,7 @@ bool load_entry(PackReader& in, LoadedBlock& to) {
   if (!in.ok() || in.integer() != (own ? 2 * fields + 4 : fields + 3) || !in.ok()) return false;
   if (flags & kDeletedFlag) {
     to.deleted++;
-    to.held.push_back(std::move(entry));
+    to.held.push_back(entry);
     return true;
   }
   if (to.live > 0 && entry.id <= to.last_live) return false;
