@@ -64,7 +64,7 @@ std::optional<Float> parse_float(Bytes text) {
   return value;
 }
 
-// Reads a text such as "-12.5" of up to 19 digits, and nothing else. Its digits and its power of ten
+// Reads a text like "-12.5" of up to 19 digits, and nothing else. Its digits and its power of ten
 // are exact in a long double, so their quotient is rounded as strtold() would round it.
 std::optional<long double> parse_short_decimal(Bytes text) {
   static_assert(std::numeric_limits<long double>::digits >= 64);

@@ -150,7 +150,7 @@ void combine_simd(BitOperation operation, std::span<const Bytes> sources, char* 
 
 // -- AVX2
 //
-// Each kernel clears the upper halves of the registers before it calls plain code. g++ 12 omits that
+// Each kernel clears the upper halves of the registers before it calls plain code. g++ 12 omits it
 // for a function of the same file, and all later SSE code of the thread would run slower.
 
 // The bytes before the first aligned vector. A load that crosses cache lines costs as much as two.
