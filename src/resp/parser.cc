@@ -32,48 +32,42 @@ bool parse_number(Bytes text, int64_t* value) {
   return true;
 }
 
-// The usual line: one to nine digits, CR and one more byte, all there. Returns the byte after it;
-// nullptr: not usual.
-inline const char* read_usual_line(const char* at, const char* end, int64_t* value) {
-  if (end - at < 3) return nullptr;
-  auto digit = static_cast<uint8_t>(at[0] - '0');
-  if (digit > 9) return nullptr;
-  int64_t number = digit;
-  if (__builtin_expect(at[1] == '\r', 1)) {
-    *value = number;
-    return at + 3;
-  }
-  if (digit == 0) return nullptr;
-  for (ptrdiff_t i = 1; i < 9 && i + 2 < end - at; i++) {
-    digit = static_cast<uint8_t>(at[i] - '0');
-    if (digit > 9) return nullptr;
-    number = number * 10 + digit;
-    if (at[i + 1] == '\r') {
-      *value = number;
-      return at + i + 3;
-    }
-  }
-  return nullptr;
+// The first four bytes of a header line, as one load gives them.
+constexpr uint32_t head_of(uint32_t type, uint32_t second, uint32_t third, uint32_t fourth) {
+  static_assert(std::endian::native == std::endian::little);
+  return type | second << 8 | third << 16 | fourth << 24;
 }
 
-// The usual header of an argument, '$' and one or two digits, looked at in one load. As above.
-inline const char* read_usual_header(const char* at, const char* end, int64_t* size) {
-  static_assert(std::endian::native == std::endian::little);
-  if (end - at < 5) return nullptr;
-  uint32_t head;
-  memcpy(&head, at, sizeof(head));
-  const uint32_t first = (head >> 8 & 0xff) - '0';
-  if (first > 9) return nullptr;
-  if ((head & 0x00ff00ff) == ('$' | '\r' << 16)) {
-    *size = first;
-    return at + 4;
+// Reads a usual header line: `kType`, one to nine digits and the line end. Moves `at` past it.
+// False: it is another line, or incomplete. REQUIRES: kBulkLeast bytes follow `at`.
+template <char kType>
+[[gnu::always_inline]] inline bool read_usual_header(const char*& at, const char* end,
+                                                     size_t* value) {
+  const auto head = load_as<uint32_t>(at);
+  // The rotation makes a large number of any difference in the other three bytes.
+  if (const uint32_t digit = std::rotr(head - head_of(kType, '0', '\r', '\n'), 8); digit <= 9) {
+    *value = digit;
+    at += 4;
+    return true;
   }
-  const uint32_t second = (head >> 16 & 0xff) - '0';
-  if ((head & 0xff0000ff) == ('$' | '\r' << 24) && second <= 9 && first != 0) {
-    *size = first * 10 + second;
-    return at + 5;
+  const uint32_t tens = (head & head_of(0xff, 0xff, 0, 0)) - head_of(kType, '1', 0, 0);
+  size_t number = std::rotr(tens, 8);
+  if (number++ > 8) return false;
+  if (const uint32_t ones = (head >> 16) - head_of('0', '\r', 0, 0); ones <= 9) [[likely]] {
+    *value = number * 10 + ones;
+    at += 5;
+    return true;
   }
-  return *at == '$' ? read_usual_line(at + 1, end, size) : nullptr;
+  for (const char* next = at + 2; end - next >= 3 && number < 100'000'000;) {
+    const auto digit = static_cast<uint8_t>(*next++ - '0');
+    if (digit > 9) return false;
+    number = number * 10 + digit;
+    if (*next != '\r') continue;
+    *value = number;
+    at = next + 2;
+    return true;
+  }
+  return false;
 }
 
 // One argument of an inline request, as Redis's sdssplitargs. `at` stands on its first byte. False:
@@ -99,7 +93,7 @@ bool split_arg(const char*& at, const char* end, Arena& arena, Bytes* arg) {
 
 }  // namespace
 
-// A long multibulk request that is not all there, or one with arguments that were placed.
+// What resume() has found. It is kept while the request is incomplete, or has placed arguments.
 struct RequestParser::Partial {
   struct ArgRange {
     size_t offset;
@@ -123,80 +117,74 @@ size_t RequestParser::heap_bytes() const {
   return partial_ ? sizeof(Partial) + partial_->argv.capacity() * sizeof(Partial::ArgRange) : 0;
 }
 
-RequestParser::Outcome RequestParser::next(Bytes data, const ParserLimits& limits, Arena& arena) {
-  argv_ = {};
-  consumed_ = wanted_ = 0;
-  if (data.empty()) return Outcome::kIncomplete;
-  if (__builtin_expect(data[0] != '*', 0)) return inline_request(data, arena);
-  if (__builtin_expect(partial_ != nullptr, 0)) return resume(data, limits, arena);
-  return multibulk(data, limits, arena);
+// Nearly every request is complete, has usual headers, and is far below the limits. False: this one
+// is not.
+[[gnu::always_inline]] inline bool RequestParser::read_usual(Bytes data, const ParserLimits& limits,
+                                                             Arena& arena) {
+  if (data.size() < kBulkLeast || partial_ != nullptr || limits.unauthenticated) return false;
+  const char* at = data.data();
+  const char* const end = at + data.size();
+  size_t count;
+  if (!read_usual_header<'*'>(at, end, &count) || count == 0) return false;
+  // At most 16 / 6 bytes of arguments for each byte that arrived.
+  if (count * kBulkLeast > data.size() || static_cast<int64_t>(count) > limits.args_max)
+    return false;
+  const std::span<Bytes> argv(arena.allocate_array<Bytes>(count), count);
+  argv_ = argv;
+  for (Bytes& arg : argv) {
+    size_t size;
+    if (at > end - kBulkLeast || !read_usual_header<'$'>(at, end, &size) ||
+        size + 2 > static_cast<size_t>(end - at)) [[unlikely]]
+      return false;
+    arg = Bytes(at, size);
+    at += size + 2;
+  }
+  consumed_ = static_cast<size_t>(at - data.data());
+  return consumed_ <= limits.bulk_bytes_max;
 }
 
-// The rare paths get copies of `at`, `count` and `size`, so that these stay in registers.
+RequestParser::Outcome RequestParser::next(Bytes data, const ParserLimits& limits, Arena& arena) {
+  wanted_ = 0;
+  if (read_usual(data, limits, arena)) [[likely]]
+    return Outcome::kRequest;
+  return read_unusual(data, limits, arena);
+}
+
+[[gnu::noinline]] RequestParser::Outcome RequestParser::read_unusual(Bytes data,
+                                                                     const ParserLimits& limits,
+                                                                     Arena& arena) {
+  argv_ = {};
+  consumed_ = 0;
+  if (data.empty()) return Outcome::kIncomplete;
+  if (data[0] != '*') return inline_request(data, arena);
+  return partial_ != nullptr ? resume(data, limits, arena) : multibulk(data, limits, arena);
+}
+
+// A short request that is incomplete is only checked for errors, so it takes no memory. resume()
+// reads all others.
 RequestParser::Outcome RequestParser::multibulk(Bytes data, const ParserLimits& limits,
                                                 Arena& arena) {
   const char* const end = data.data() + data.size();
   const char* at = data.data() + 1;
-  int64_t count;
-  if (const char* behind = read_usual_line(at, end, &count)) {
-    at = behind;
-    if (__builtin_expect(count > 10 || count == 0, 0)) {
-      const Outcome outcome = check_count(Line::kValue, count, limits);
-      if (outcome != Outcome::kRequest) return outcome;
-    }
-  } else {
-    const char* after = at;
-    int64_t number = 0;
-    const Line line = read_line(after, end, &number);
-    const Outcome outcome = check_count(line, number, limits);
-    if (outcome != Outcome::kRequest) return outcome;
-    at = after;
-    count = number;
-  }
+  int64_t count = 0;
+  const Line line = read_line(at, end, &count);
+  if (const Outcome outcome = check_count(line, count, limits); outcome != Outcome::kRequest)
+    return outcome;
+  const auto count_bytes = static_cast<size_t>(at - data.data());
   if (count <= 0) {  // Redis skips it without a reply
-    consumed_ = static_cast<size_t>(at - data.data());
+    consumed_ = count_bytes;
     return Outcome::kRequest;
   }
-  if (static_cast<uint64_t>(count) > static_cast<size_t>(end - at) / kBulkLeast) {
-    return incomplete_multibulk(data, at, count, limits, arena);
-  }
-  // At most 16 / 6 bytes of arguments for each byte that arrived.
-  Bytes* const argv = arena.allocate_array<Bytes>(static_cast<size_t>(count));
-  const auto fast_max =
-      limits.unauthenticated ? int64_t{0} : static_cast<int64_t>(limits.bulk_bytes_max);
-  for (int64_t i = 0; i < count; i++) {
-    const char* const bulk = at;
+  for (int64_t i = 0; i < count && static_cast<size_t>(at - data.data()) < kResumeBytes; i++) {
     int64_t size;
-    const char* const behind = read_usual_header(at, end, &size);
-    if (__builtin_expect(behind != nullptr && size <= fast_max, 1)) {
-      at = behind;
-    } else {
-      const char* after = at;
-      int64_t number = 0;
-      const Outcome outcome = bulk_header(after, end, limits, arena, &number);
-      if (outcome == Outcome::kError) return outcome;
-      if (outcome == Outcome::kIncomplete) {
-        return static_cast<size_t>(bulk - data.data()) >= kResumeBytes
-                   ? incomplete_multibulk(data, bulk, count, limits, arena)
-                   : outcome;
-      }
-      at = after;
-      size = number;
-    }
-    if (__builtin_expect(static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2, 0)) {
-      arriving_ = static_cast<size_t>(at - data.data());
-      wanted_ = arriving_ + static_cast<size_t>(size) + 2;
-      const bool is_short = static_cast<size_t>(size) < kBigArg;
-      if (is_short && static_cast<size_t>(bulk - data.data()) < kResumeBytes)
-        return Outcome::kIncomplete;
-      return incomplete_multibulk(data, bulk, count, limits, arena);
-    }
-    argv[i] = Bytes(at, static_cast<size_t>(size));
+    const Outcome outcome = bulk_header(at, end, limits, arena, &size);
+    if (outcome != Outcome::kRequest) return outcome;
+    if (static_cast<size_t>(size) >= kBigArg) break;
+    if (awaits_bulk(data, at, size)) return Outcome::kIncomplete;
     at += size + 2;
   }
-  argv_ = {argv, static_cast<size_t>(count)};
-  consumed_ = static_cast<size_t>(at - data.data());
-  return Outcome::kRequest;
+  partial_.reset(new Partial{count, count_bytes, {}});
+  return resume(data, limits, arena);
 }
 
 // The number up to CR; `at` moves past the line. As in Redis any byte may stand for the LF.
@@ -234,9 +222,12 @@ RequestParser::Outcome RequestParser::check_count(Line line, int64_t count,
                                                                     Arena& arena, int64_t* size) {
   if (at == end) return Outcome::kIncomplete;
   const char type = *at;
-  const char* behind = at + 1;
-  *size = -1;
-  const Line line = read_line(behind, end, size);
+  const char* behind = at;
+  size_t usual = 0;
+  const bool is_usual =
+      static_cast<size_t>(end - at) >= kBulkLeast && read_usual_header<'$'>(behind, end, &usual);
+  *size = static_cast<int64_t>(usual);
+  const Line line = is_usual ? Line::kValue : read_line(++behind, end, size);
   if (line == Line::kIncomplete) return Outcome::kIncomplete;
   if (line == Line::kTooLong) return fail("ERR Protocol error: too big bulk count string");
   if (type != '$') {
@@ -258,33 +249,14 @@ RequestParser::Outcome RequestParser::check_count(Line line, int64_t count,
   return Outcome::kRequest;
 }
 
-// The request's end is not there, but its middle may hold an error, and if it is long it is to be
-// understood only once. `at`: after the count or, when all bulks before it are good, a bulk.
-[[gnu::noinline]] RequestParser::Outcome RequestParser::incomplete_multibulk(
-    Bytes data, const char* at, int64_t count, const ParserLimits& limits, Arena& arena) {
-  if (data.size() >= kResumeBytes) return begin_partial(data, count, limits, arena);
-  const char* const end = data.data() + data.size();
-  for (;;) {
-    int64_t size;
-    const Outcome outcome = bulk_header(at, end, limits, arena, &size);
-    if (outcome != Outcome::kRequest) return outcome;
-    if (static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2) {
-      if (static_cast<size_t>(size) >= kBigArg) return begin_partial(data, count, limits, arena);
-      arriving_ = static_cast<size_t>(at - data.data());
-      wanted_ = arriving_ + static_cast<size_t>(size) + 2;
-      return Outcome::kIncomplete;
-    }
-    at += size + 2;
-  }
-}
-
-RequestParser::Outcome RequestParser::begin_partial(Bytes data, int64_t count,
-                                                    const ParserLimits& limits, Arena& arena) {
-  const char* first = data.data() + 1;
-  int64_t again;
-  ASSERT(read_line(first, data.data() + data.size(), &again) == Line::kValue && again == count);
-  partial_.reset(new Partial{count, static_cast<size_t>(first - data.data()), {}});
-  return resume(data, limits, arena);
+// Whether the bulk string that begins at `at` is incomplete. Then wanted() and arriving() are set.
+bool RequestParser::awaits_bulk(Bytes data, const char* at, int64_t size) {
+  const auto begin = static_cast<size_t>(at - data.data());
+  const size_t end = begin + static_cast<size_t>(size) + 2;
+  if (end <= data.size()) return false;
+  arriving_ = begin;
+  wanted_ = end;
+  return true;
 }
 
 void RequestParser::place(const char* arg) {
@@ -310,11 +282,7 @@ void RequestParser::place(const char* arg) {
     int64_t size;
     const Outcome outcome = bulk_header(at, end, limits, arena, &size);
     if (outcome != Outcome::kRequest) return outcome;
-    if (static_cast<uint64_t>(end - at) < static_cast<uint64_t>(size) + 2) {
-      arriving_ = static_cast<size_t>(at - data.data());
-      wanted_ = arriving_ + static_cast<size_t>(size) + 2;
-      return Outcome::kIncomplete;
-    }
+    if (awaits_bulk(data, at, size)) return Outcome::kIncomplete;
     partial.argv.push_back({static_cast<size_t>(at - data.data()), static_cast<size_t>(size)});
     at += size + 2;
     partial.parsed = static_cast<size_t>(at - data.data());

@@ -72,13 +72,13 @@ class RequestParser {
   };
 
   static Line read_line(const char*& at, const char* end, int64_t* value);
+  bool read_usual(Bytes data, const ParserLimits& limits, Arena& arena);
+  Outcome read_unusual(Bytes data, const ParserLimits& limits, Arena& arena);
   Outcome multibulk(Bytes data, const ParserLimits& limits, Arena& arena);
   Outcome check_count(Line line, int64_t count, const ParserLimits& limits);
   Outcome bulk_header(const char*& at, const char* end, const ParserLimits& limits, Arena& arena,
                       int64_t* size);
-  Outcome incomplete_multibulk(Bytes data, const char* at, int64_t count,
-                               const ParserLimits& limits, Arena& arena);
-  Outcome begin_partial(Bytes data, int64_t count, const ParserLimits& limits, Arena& arena);
+  bool awaits_bulk(Bytes data, const char* at, int64_t size);
   Outcome resume(Bytes data, const ParserLimits& limits, Arena& arena);
   Outcome inline_request(Bytes data, Arena& arena);
   Outcome fail(const char* text);

@@ -123,6 +123,23 @@ TEST_CASE("before authentication") {
   CHECK(only("echo a a a a a a a a a a a a\r\n", limits) == "[echo|a|a|a|a|a|a|a|a|a|a|a|a|]");
 }
 
+// Before AUTH, no request counts as usual.
+TEST_CASE("a request within all limits is read alike before and after AUTH, with any byte wrong") {
+  const std::string request = bulks({"SET", std::string(12, 'k'), std::string(100, 'v'), ""});
+  for (size_t at = 0; at < request.size(); at++) {
+    for (const char wrong : Bytes("/019:#%$*\r\n\xff")) {
+      std::string stream = request;
+      stream[at] = wrong;
+      REQUIRE(only(stream) == only(stream, {.unauthenticated = true}));
+    }
+  }
+}
+
+TEST_CASE("the limit of a bulk applies to each argument, and not to their sum") {
+  CHECK(only(bulks({"abc", "def"}), {.bulk_bytes_max = 3}) == "[abc|def|]");
+  CHECK(only(bulks({"abc", "defg"}), {.bulk_bytes_max = 3}) == kBulk);
+}
+
 TEST_CASE("inline requests") {
   CHECK(only("  PING \t x\v\f\r\n") == "[PING|x\v\f|]");
   CHECK(only(" \r\n") == "[]");
