@@ -22,10 +22,9 @@ template <typename T>
 namespace internal {
 // Their first and last bytes, which overlap where `size` is not twice as large.
 template <typename Word>
-inline bool same_ends(const char* a, const char* b, size_t size) {
+[[gnu::always_inline]] inline bool same_ends(const char* a, const char* b, size_t size) {
   const size_t last = size - sizeof(Word);
-  return ((load_as<Word>(a) ^ load_as<Word>(b)) |
-          (load_as<Word>(a + last) ^ load_as<Word>(b + last))) == 0;
+  return load_as<Word>(a + last) == load_as<Word>(b + last) && load_as<Word>(a) == load_as<Word>(b);
 }
 }  // namespace internal
 
@@ -33,12 +32,13 @@ inline bool same_ends(const char* a, const char* b, size_t size) {
 [[gnu::always_inline]] inline bool same_bytes(Bytes a, Bytes b) {
   const size_t size = a.size();
   if (b.size() != size) return false;
-  if (size > 32) return a == b;
-  if (size < 4) {
-    return size == 0 || (a[0] == b[0] && a[size / 2] == b[size / 2] && a[size - 1] == b[size - 1]);
+  if (size < 8) {
+    if (size >= 4) return internal::same_ends<uint32_t>(a.data(), b.data(), size);
+    if (size >= 2) return internal::same_ends<uint16_t>(a.data(), b.data(), size);
+    return size == 0 || a[0] == b[0];
   }
-  if (size < 8) return internal::same_ends<uint32_t>(a.data(), b.data(), size);
   if (size <= 16) return internal::same_ends<uint64_t>(a.data(), b.data(), size);
+  if (size > 32) return a == b;
   const auto equal = [&](size_t at) {
     return simd::equal(simd::load(a.data() + at), simd::load(b.data() + at));
   };

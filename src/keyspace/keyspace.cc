@@ -397,7 +397,7 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
   Handle now = old;
   if (!parts_->entries.overwrite(old, content)) {
     const Reweigh reweigh(*this, t, found);
-    now = parts_->entries.create_successor(old, content);
+    now = parts_->entries.create_successor(old, EntryContent(content));
     if (now == kNoHandle) return WriteResult::kNoMemory;
     t.replace(&found, now);
   }
@@ -410,15 +410,14 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
   return WriteResult::kOk;
 }
 
+// Calls that make a new entry get a copy of `content`, so that it can otherwise stay in registers.
 [[gnu::always_inline]] inline WriteResult Keyspace::store(int db, const Key& key, Found found,
                                                           const EntryContent& content,
                                                           Event event) {
-  WriteResult written = WriteResult::kOk;
-  if (found) {
-    written = overwrite(db, key, found, content, event);
-  } else if (written = insert(db, key, &found, content); written == WriteResult::kOk) {
-    emit(Mutation::Kind::kPut, event, db, key);
-  }
+  if (found) return overwrite(db, key, found, content, event);
+  Found made;
+  const WriteResult written = insert(db, key, &made, EntryContent(content));
+  if (written == WriteResult::kOk) emit(Mutation::Kind::kPut, event, db, key);
   return written;
 }
 

@@ -32,6 +32,7 @@
 #include "base/prefetch.h"
 #include "keyspace/key_reader.h"
 #include "keyspace/mutation.h"
+#include "keyspace/table/probe.h"
 #include "keyspace/table/scan.h"
 #include "keyspace/values/entry.h"
 #include "memory/pool.h"
@@ -190,10 +191,11 @@ class Keyspace {
   void prefetch_counters() const;  // any thread. A reader does not need them
   void prefetch_table(int db) const;
   void prefetch_root(int db, Position position) const;
-  void prefetch_line(int db, Position position) const;
+  TableProbe prefetch_line(int db, Position position) const;
   // The entry that is probably the key's, found by its tag. kNoHandle: the key is new, or in the
   // stash; what is needed to look there and to insert the key is then fetched into the cache.
   Handle likely_entry(int db, Position position) const;
+  Handle likely_entry(int db, Position position, TableProbe probe) const;  // from prefetch_line()
   // `write`: the command may move the entry to another block.
   void prefetch_entry(Handle handle, bool write) const;
   void prefetch_for_insert(int db) const;  // in place of prefetch_entry(), in a cold shard

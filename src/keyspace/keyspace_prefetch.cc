@@ -4,6 +4,13 @@
 #include "keyspace/values/collection.h"
 
 namespace cobnut {
+namespace {
+
+TableProbe probe_in(const Table* table, Position position) {
+  return table != nullptr ? table->probe(position) : TableProbe{};
+}
+
+}  // namespace
 
 void Keyspace::prefetch_fields() const {
   prefetch(&tables_);
@@ -27,13 +34,28 @@ void Keyspace::prefetch_root(int db, Position position) const {
   if (const Table* t = table(db)) t->prefetch_root(position);
 }
 
-void Keyspace::prefetch_line(int db, Position position) const {
-  if (const Table* t = table(db)) t->prefetch_line(position);
+TableProbe Keyspace::prefetch_line(int db, Position position) const {
+  const TableProbe probe = probe_in(table(db), position);
+  if (probe.home == nullptr) return {};
+  prefetch(probe.home);
+  prefetch(probe.home + 1);
+  return probe;
 }
 
 Handle Keyspace::likely_entry(int db, Position position) const {
-  const Table* t = table(db);
-  return t != nullptr ? t->likely_entry(position) : kNoHandle;
+  return likely_entry(db, position, probe_in(table(db), position));
+}
+
+Handle Keyspace::likely_entry(int db, Position position, TableProbe probe) const {
+  const auto [home, tag] = probe;
+  if (home == nullptr) return kNoHandle;
+  const uint32_t here = home->matches(tag) & home->own();
+  if (here != 0) return home->handles[std::countr_zero(here)];
+  // After the last home comes the stash, which has no guests.
+  const uint32_t next = home[1].matches(tag) & home[1].guests();
+  if (next != 0) return home[1].handles[std::countr_zero(next)];
+  table(db)->prefetch_after_miss(position, *home);
+  return kNoHandle;
 }
 
 void Keyspace::prefetch_entry(Handle handle, bool write) const {

@@ -270,7 +270,8 @@ bool all_exist(Context& cx, Args args) {
 }
 
 // Each value is the argument after its key, the first of which is argument `first`.
-bool store_all(Context& cx, Args args, size_t first, int64_t expiry_ms) {
+[[gnu::noinline, gnu::flatten]] bool store_all(Context& cx, Args args, size_t first,
+                                               int64_t expiry_ms) {
   for (size_t i = 0; i < args.key_count(); ++i) {
     const Key key = args.key(i);
     if (!store(cx, args, key, cx.keys.edit(key), args[first + 2 * i + 1], expiry_ms)) return false;

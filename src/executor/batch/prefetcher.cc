@@ -1,7 +1,7 @@
 #include "executor/batch/prefetcher.h"
 
 #include <algorithm>
-#include <utility>
+#include <iterator>
 
 #include "clients/session.h"
 #include "keyspace/values/collection.h"
@@ -26,11 +26,12 @@ bool names_member(const Request& request) {
 }
 
 // The steps are inlined, since a call of each for each key would take longer than they do.
-[[gnu::flatten]] void Prefetcher::warm(std::span<const Request> batch, size_t keys,
-                                       bool shares_value) {
+[[gnu::flatten, gnu::noinline]] void Prefetcher::warm(std::span<const Request> batch, size_t keys,
+                                                      bool shares_value) {
   if (!inner_.empty()) [[unlikely]]
     warm_inner();
-  size_t count = 0;
+  WantedKey wanted[kEntriesAtOnce];
+  WantedKey* next = wanted;
   for (const Request& request : batch) {
     const size_t key_count = request.args.key_count();
     if (request.same_key || key_count == 0) continue;
@@ -39,20 +40,23 @@ bool names_member(const Request& request) {
     for (size_t i = 0; i < key_count; i++) {
       const Position position = request.args.key(i).position;
       const Keyspace& keyspace = shards_.of(position).keyspace;
-      keyspace.prefetch_line(db, position);
-      wanted_[count++] = {&keyspace, position, db, writes};
-      if (count == kEntriesAtOnce) fetch_entries({wanted_, std::exchange(count, 0)});
+      *next++ = {&keyspace, position, db, writes, keyspace.prefetch_line(db, position)};
+      if (next == std::end(wanted)) [[unlikely]] {
+        fetch_entries(wanted);
+        next = wanted;
+      }
     }
   }
   if (keys <= 1) return;  // for one key, a prefetch comes no earlier than the lookup itself
-  fetch_entries({wanted_, count});
+  fetch_entries({wanted, next});
   if (shares_value) fetch_members(batch);
 }
 
 // REQUIRES: at most kEntriesAtOnce keys, whose lines were fetched.
 [[gnu::flatten, gnu::noinline]] void Prefetcher::fetch_entries(std::span<const WantedKey> keys) {
   Handle* entry = likely_;
-  for (const WantedKey& key : keys) *entry++ = key.keyspace->likely_entry(key.db, key.position);
+  for (const WantedKey& key : keys)
+    *entry++ = key.keyspace->likely_entry(key.db, key.position, key.probe);
   entry = likely_;
   for (const WantedKey& key : keys) {
     if (*entry != kNoHandle) {
@@ -92,7 +96,7 @@ void Prefetcher::add_inner(int db, Position position, bool writes) {
 
 [[gnu::noinline]] void Prefetcher::warm_inner() {
   for (const WantedKey& key : inner_) key.keyspace->prefetch_root(key.db, key.position);
-  for (const WantedKey& key : inner_) key.keyspace->prefetch_line(key.db, key.position);
+  for (WantedKey& key : inner_) key.probe = key.keyspace->prefetch_line(key.db, key.position);
   for (size_t done = 0; done < inner_.size(); done += kEntriesAtOnce)
     fetch_entries(std::span(inner_).subspan(done, std::min(kEntriesAtOnce, inner_.size() - done)));
   inner_.clear();

@@ -39,6 +39,7 @@ class Prefetcher {
     Position position;
     int db;
     bool writes;
+    TableProbe probe;  // once its line is fetched
   };
 
   void fetch_entries(std::span<const WantedKey> keys);
@@ -46,7 +47,6 @@ class Prefetcher {
 
   const ShardMap& shards_;
   std::vector<WantedKey> inner_;
-  WantedKey wanted_[kEntriesAtOnce];
   Handle likely_[kEntriesAtOnce];
 };
 

@@ -56,8 +56,8 @@ struct alignas(64) Line {
   uint32_t present() const { return meta & kMask; }
   uint32_t foreign() const { return meta >> kLineSlots & kMask; }
   uint32_t free() const { return ~meta & kMask; }
-  uint32_t own() const { return present() & ~foreign(); }    // keys at home
-  uint32_t guests() const { return present() & foreign(); }  // keys of the line before
+  uint32_t own() const { return present() & ~(meta >> kLineSlots); }  // keys at home
+  uint32_t guests() const { return present() & foreign(); }           // keys of the line before
   uint32_t hints() const { return meta >> kHintsAt & ((1u << kStashLines) - 1); }
   uint32_t matches(uint8_t tag) const {  // among all slots, present or not
     // The 16 bytes reach into `eviction`, which readers write. The mask drops these, but

@@ -202,7 +202,8 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
   for (; slots != 0; slots &= slots - 1) {
     Handle* const slot = &line->handles[std::countr_zero(slots)];
     Entry* const entry = parts_.entries.at(*slot);
-    if (entry->has_key(key)) return {entry, slot};
+    if (entry->has_key(key)) [[likely]]
+      return {entry, slot};
   }
   return {};
 }
@@ -223,17 +224,21 @@ Handle Table::handle_of(const Found& found) const { return *found.slot; }
 
 [[gnu::always_inline]] inline Found Table::look_up(const Key& key) const {
   DEBUG_ASSERT(in_shard(key.position));
-  const SegmentRef ref = leaf(key.position);
-  if (!ref) return {};
-  const uint32_t homes = ref.homes();
-  Line* home = ref.lines() + home_of(key.position, ref.depth(), homes);
-  const uint8_t tag = tag_of(key.position, ref.depth());
+  const auto [home, tag] = probe(key.position);
+  if (home == nullptr) return {};
   if (Found found = search(home, home->matches(tag) & home->own(), key.bytes)) return found;
   // After the last home comes the stash, which has no guests.
   Line* next = home + 1;
   if (Found found = search(next, next->matches(tag) & next->guests(), key.bytes)) return found;
-  for (uint32_t hints = home->hints(); hints != 0; hints &= hints - 1) {
-    Line* stash = ref.lines() + homes + std::countr_zero(hints);
+  return home->hints() == 0 ? Found() : search_stash(key, home->hints());
+}
+
+// Few lookups come here. It finds the segment again, so that the others need not keep it.
+[[gnu::noinline, gnu::flatten]] Found Table::search_stash(const Key& key, uint32_t hints) const {
+  const SegmentRef ref = leaf(key.position);
+  const uint8_t tag = tag_of(key.position, ref.depth());
+  for (; hints != 0; hints &= hints - 1) {
+    Line* stash = ref.lines() + ref.homes() + std::countr_zero(hints);
     const Found found = search(stash, stash->matches(tag) & stash->present(), key.bytes);
     if (found) return found;
   }

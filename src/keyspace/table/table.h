@@ -31,6 +31,7 @@
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/expiry/wheel.h"
 #include "keyspace/maps/shard_maps.h"
+#include "keyspace/table/probe.h"
 #include "keyspace/table/segment_store.h"
 #include "keyspace/values/entry_store.h"
 #include "metrics/counters.h"
@@ -82,8 +83,9 @@ class alignas(64) Table final : public SegmentOwner {
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;
-  [[gnu::always_inline]] void prefetch_line(Position position) const;
-  [[gnu::always_inline]] Handle likely_entry(Position position) const;
+  [[gnu::always_inline]] TableProbe probe(Position position) const;
+  // For a key that is not in its two lines: the stash, and what insert() counts in.
+  [[gnu::always_inline]] void prefetch_after_miss(Position position, const Line& home) const;
   void prefetch_counts() const { prefetch_for_writing(&keys_); }
 
   // -- changes. An entry with an expiry is armed on the way in.
@@ -171,6 +173,7 @@ class alignas(64) Table final : public SegmentOwner {
   Found look_up(const Key& key) const;
   void forget_last() { parts_.last.found = {}; }
   Found search(Line* line, uint32_t slots, Bytes key) const;
+  Found search_stash(const Key& key, uint32_t hints) const;
   Found locate(Position position, Handle handle) const;
   bool merge_buddies(Position base, SegmentRef left);
   bool shrink_segment(Position base, SegmentRef ref);
@@ -210,29 +213,18 @@ inline void Table::prefetch_root(Position position) const {
   prefetch(&root_[root_index(position)]);
 }
 
-inline void Table::prefetch_line(Position position) const {
+inline TableProbe Table::probe(Position position) const {
   const SegmentRef ref = leaf(position);
-  if (!ref) return;
-  const Line* home = ref.lines() + home_of(position, ref.depth(), ref.homes());
-  prefetch(home);
-  prefetch(home + 1);
+  if (!ref) [[unlikely]]
+    return {};
+  return {ref.lines() + home_of(position, ref.depth(), ref.homes()), tag_of(position, ref.depth())};
 }
 
-inline Handle Table::likely_entry(Position position) const {
+inline void Table::prefetch_after_miss(Position position, const Line& home) const {
   const SegmentRef ref = leaf(position);
-  if (!ref) return kNoHandle;
-  const Line* home = ref.lines() + home_of(position, ref.depth(), ref.homes());
-  const uint8_t tag = tag_of(position, ref.depth());
-  const uint32_t here = home->matches(tag) & home->own();
-  if (here != 0) return home->handles[std::countr_zero(here)];
-  // After the last home comes the stash, which has no guests.
-  const uint32_t next = home[1].matches(tag) & home[1].guests();
-  if (next != 0) return home[1].handles[std::countr_zero(next)];
-  for_bits(home->hints(), [&](uint32_t s) { prefetch(ref.lines() + ref.homes() + s); });
-  // What insert() counts in.
+  for_bits(home.hints(), [&](uint32_t s) { prefetch(ref.lines() + ref.homes() + s); });
   prefetch(ref.segment());
   prefetch(&slot_keys_[root_index(position)]);
-  return kNoHandle;
 }
 
 }  // namespace cobnut
