@@ -188,7 +188,7 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
 // A reader's keys come first, since admission looks at them while their slot moves.
 Outcome Call::run() {
   if (keys.reading() != nullptr && !prepare_reading()) return Outcome::kNeedsExclusive;
-  const Bytes error = refusal_to_run({request_, client_, server_, &keys});
+  const Bytes error = refusal_to_run(request_, client_, server_, keys);
   if (!error.empty()) [[unlikely]]
     return refuse(CallSite::kRun, error);
   return perform(nullptr, nullptr);

@@ -159,24 +159,33 @@ void Executor::run_gathered() {
   prefetcher_.warm({batch_, batch_size_}, batch_keys_, batch_shares_value_);
   begin_run();
   home_.clock.begin_batch();
-  for (size_t r = 0; r < batch_size_; r++) {
-    if (home_.clock.in_run() && batch_[r].spec != batch_[r - 1].spec)
-      home_.clock.end_run(batch_[r - 1]);
-    run_one(batch_[r]);
-    if (home_.locks.have_waiters()) [[unlikely]]
-      serve_blocked_clients();
-  }
+  run_requests();
+  if (home_.locks.have_waiters()) [[unlikely]]
+    serve_blocked_clients();
   if (home_.clock.in_run()) home_.clock.end_run(batch_[batch_size_ - 1]);
   close_output();
   home_.locks.unlock_all();
   if (home_.locks.has_log_needs()) [[unlikely]]
     gate_replies();
-  for (size_t r = 0; r < batch_size_; r++) {
-    Session& session = *batch_[r].session;
-    session.large_replies = session.output.bytes() > kOutputStall;
+  for (const Request& request : std::span(batch_, batch_size_)) {
+    Session& session = *request.session;
+    session.large_replies = false;
     if (session.output.bytes() <= kFlushEarly) continue;
-    home_.gate.check_turn({&batch_[r].session, 1});
+    session.large_replies = session.output.bytes() > kOutputStall;
+    home_.gate.check_turn({&request.session, 1});
     flusher_.flush(session);
+  }
+}
+
+// Runs the batch, which may shrink meanwhile. A solo request stands first in an empty batch.
+[[gnu::noinline]] void Executor::run_requests() {
+  size_t done = 0;
+  for (const Request* request = batch_;; request++) {
+    run_one(*request);
+    if (++done >= batch_size_) return;
+    if (home_.locks.have_waiters()) [[unlikely]]
+      serve_blocked_clients();
+    if (request[1].spec != request->spec && home_.clock.in_run()) home_.clock.end_run(*request);
   }
 }
 
@@ -185,7 +194,7 @@ void Executor::run_gathered() {
   if (session.info().is_killed()) session.closing = true;
 }
 
-void Executor::run_one(const Request& request) {
+[[gnu::always_inline]] inline void Executor::run_one(const Request& request) {
   Session& session = *request.session;
   ClientInfo& info = session.info();
   if (session.closing) return;
@@ -345,7 +354,7 @@ void Executor::send_to_wait(const Request& request) {
 }
 
 // After each command, so that the next one cannot take what a client waits for.
-void Executor::serve_blocked_clients() {
+[[gnu::noinline]] void Executor::serve_blocked_clients() {
   std::vector<Shard*> shards;
   shards.reserve(home_.locks.indexes().size());
   for (const uint32_t index : home_.locks.indexes()) shards.push_back(server_.shards[index]);
@@ -355,7 +364,7 @@ void Executor::serve_blocked_clients() {
 // ---- between batches
 
 Executor::Gathered Executor::run_solo(Session& session, Request& request) {
-  ASSERT_EQ(batch_size_, size_t{0});
+  ASSERT(batch_size_ == 0 && &request == batch_);
   if (request.spec->route == Route::kKeys) fill_keys(request);
   Shortcut shortcut(server_, home_.locks);
   const bool is_short = shortcut.try_for(request);
@@ -370,7 +379,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   if (result == LockResult::kTimedOut) return deferred_.send(request), Gathered::kNothing;
   begin_run();
   home_.clock.begin_solo();
-  is_short ? shortcut.use_for([&] { run_one(request); }) : run_one(request);
+  is_short ? shortcut.use_for([this] { run_requests(); }) : run_requests();
   home_.clock.end_solo();
   take_up_key_wait(session);
   if (home_.locks.have_waiters()) {

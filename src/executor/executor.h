@@ -106,7 +106,7 @@ class Executor final : private LoopWaker {
   // -- gathering (executor_gather.cc). `first`: the batch has nothing of this session yet.
   bool gather_session(Session& session);
   Gathered gather_requests(Session& session);
-  Gathered gather_one(Session& session, bool first);
+  Gathered gather_one(Session& session, const ParserLimits& limits, Request& request, bool first);
   Gathered gather_apart(Session& session, Request& request, bool first);
   Gathered take_if_free(Session& session, Request& request, bool first, bool locked);
   Gathered take(Session& session, const Request& request);
@@ -114,15 +114,13 @@ class Executor final : private LoopWaker {
   LockResult await_shards(const Request& request, LockMode mode);
   // The session waits. If it has requests in the batch, it asks again when those have run.
   Gathered postpone(Session& session, PauseReason reason, bool first);
-  RequestParser::Outcome parse_next(Session& session);
+  RequestParser::Outcome parse_next(Session& session, const ParserLimits& limits);
   void fail_protocol(Session& session);
-  const Request* request_before() const {
-    return batch_size_ == 0 ? nullptr : &batch_[batch_size_ - 1];
-  }
+  const CommandSpec* find_row(const Request& request) const;
   bool repeats_key(const Request& request, size_t key_at) const;
   void fill_only_key(Request& request, size_t key_at);
   void fill_keys(Request& request);  // finds and hashes its keys
-  bool lock_key(int db, Position position);
+  bool lock_key(const Request& request, size_t key);
   bool lock_keys(Request& request);
   bool lock_known_keys(const Request& request);
   Gathered gather_ahead(Session& session, Request& request);
@@ -146,6 +144,7 @@ class Executor final : private LoopWaker {
   void record_effects();
   const Call::Locks& held(const Request& request) const { return held_[request.shares]; }
   void run_gathered();
+  void run_requests();
   void run_one(const Request& request);
   template <bool kHasModes>
   Outcome run_into(const Request& request, Output& output);

@@ -74,10 +74,12 @@ size_t long_request_bytes(const Session& session) {
 // a short pipeline.
 [[gnu::always_inline]] inline Executor::Gathered Executor::gather_requests(Session& session) {
   const size_t keys_end = batch_keys_ + kBatchKeys;
-  for (size_t taken = 0; taken < kBatchCommands && batch_keys_ < keys_end;) {
-    const Gathered gathered = gather_one(session, taken == 0);
+  const ParserLimits limits = limits_for(session, server_.options.current());
+  Request* const begin = batch_ + batch_size_;
+  for (Request* next = begin; next != begin + kBatchCommands && batch_keys_ < keys_end;) {
+    const Gathered gathered = gather_one(session, limits, *next, next == begin);
     if (gathered == Gathered::kTaken) {
-      taken++;
+      next++;
     } else if (gathered != Gathered::kAnswered || owes_queued_ >= kBatchKeys) {
       return gathered;
     }
@@ -107,14 +109,8 @@ bool waits_never(const Request& request) {
   return spec.may_wait != nullptr && !spec.may_wait(request.args.argv());
 }
 
-// The row of the request. A pipeline often repeats one command, so the row of the request before is
-// tried first.
-const CommandSpec* find_row(std::span<const Bytes> argv, const Request* before) {
-  if (before != nullptr && before->spec != nullptr && is_key_first(*before->spec) &&
-      same_bytes(argv[0], before->args[0]))
-    return before->spec;
-  return command_table().resolve(argv);
-}
+// REQUIRES: the request stands in the batch, and is not its first.
+const Request& request_before(const Request& request) { return *(&request - 1); }
 
 // The rest of what the client sent is not looked at. It gets no reply, as on Redis.
 void refuse_web_request(Session& session) {
@@ -127,13 +123,27 @@ void refuse_web_request(Session& session) {
 
 }  // namespace
 
-Executor::Gathered Executor::gather_one(Session& session, bool first) {
+// A pipeline often repeats one command, so the row of the request before is tried first.
+[[gnu::always_inline]] inline const CommandSpec* Executor::find_row(const Request& request) const {
+  if (batch_size_ > 0) [[likely]] {
+    const Request& before = request_before(request);
+    if (before.spec != nullptr && is_key_first(*before.spec) &&
+        same_bytes(request.args[0], before.args[0])) [[likely]]
+      return before.spec;
+  }
+  return command_table().resolve(request.args.argv());
+}
+
+// Fills `request`, which is the next place of the batch.
+Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& limits,
+                                        Request& request, bool first) {
+  DEBUG_ASSERT(&request == batch_ + batch_size_);
   if (session.closing) return Gathered::kNothing;
   if (session.output.bytes() > kOutputStall) {
     if (first) session.stall();
     return first ? Gathered::kNothing : Gathered::kLater;
   }
-  switch (parse_next(session)) {
+  switch (parse_next(session, limits)) {
     case RequestParser::Outcome::kRequest:
       break;
     case RequestParser::Outcome::kIncomplete:
@@ -145,13 +155,8 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
       fail_protocol(session);
       return Gathered::kNothing;
   }
-  Request& request = batch_[batch_size_];  // in its place in the batch, if it gets there
-  request = {&session,
-             find_row(session.parser.argv(), request_before()),
-             session.parsed_args(),
-             false,
-             false,
-             session.input.unread().data()};
+  request = {&session, nullptr, session.parsed_args(), false, false, session.input.unread().data()};
+  request.spec = find_row(request);
   if (is_web_request(request)) [[unlikely]] {
     if (!first) return Gathered::kLater;                                  // after earlier replies
     if (batch_size_ > 0 || !home_.locks.empty()) return Gathered::kSolo;  // it logs too
@@ -182,7 +187,6 @@ Executor::Gathered Executor::gather_one(Session& session, bool first) {
     if (request.spec->route != Route::kKeys) return take_if_free(session, request, first, true);
     if (locks_later_) return gather_ahead(session, request);
     const bool locked = lock_keys(request);
-    batch_shares_value_ |= request.same_key && request.spec->member != 0;
     return take_if_free(session, request, first, locked && has_targets(request));
   }
   return take(session, request);
@@ -345,16 +349,15 @@ bool Executor::join_batch(const Request& exec) {
 
 // ---- requests
 
-// The parser has other callers, so the compiler would not inline it here by itself. The calls would
-// cost each request 70 instructions.
-[[gnu::flatten]] RequestParser::Outcome Executor::parse_next(Session& session) {
+// The parser has other callers, so the compiler would not inline it here by itself.
+[[gnu::flatten]] RequestParser::Outcome Executor::parse_next(Session& session,
+                                                             const ParserLimits& limits) {
   for (;;) {
     const Bytes unread = session.input.unread();
     if (unread.empty()) return RequestParser::Outcome::kIncomplete;
-    const auto outcome =
-        session.parser.next(unread, limits_for(session, server_.options.current()), home_.arena);
+    const auto outcome = session.parser.next(unread, limits, home_.arena);
     if (outcome != RequestParser::Outcome::kRequest) return outcome;
-    if (!session.parser.argv().empty()) {
+    if (!session.parser.argv().empty()) [[likely]] {
       // A request that is too long stays in the input, and end_of_turn() closes the connection. So
       // it makes no difference whether it has come at once or in pieces.
       const size_t bytes = long_request_bytes(session);
@@ -368,17 +371,23 @@ bool Executor::join_batch(const Request& exec) {
 // Whether this request and the one before it have the same key, and no other.
 [[gnu::always_inline]] inline bool Executor::repeats_key(const Request& request,
                                                          size_t key_at) const {
-  const Request* const before = request_before();
-  return before != nullptr && before->args.key_count() == 1 &&
-         same_bytes(before->args.key().bytes, request.args[key_at]) &&
-         before->session->client.db == request.session->client.db;
+  if (batch_size_ == 0) return false;
+  const Request& before = request_before(request);
+  return before.args.key_count() == 1 &&
+         same_bytes(before.args.key().bytes, request.args[key_at]) &&
+         before.session->client.db == request.session->client.db;
 }
 
 [[gnu::always_inline]] inline void Executor::fill_only_key(Request& request, size_t key_at) {
+  Position& position = positions_[batch_size_];
   request.same_key = repeats_key(request, key_at);
-  positions_[batch_size_] =
-      request.same_key ? request_before()->args.key().position : key_position(request.args[key_at]);
-  request.args.set_keys(&positions_[batch_size_], 1, key_at, 1);
+  if (request.same_key) {
+    position = request_before(request).args.key().position;
+    batch_shares_value_ |= request.spec->member != 0;
+  } else {
+    position = key_position(request.args[key_at]);
+  }
+  request.args.set_keys(&position, 1, key_at, 1);
 }
 
 [[gnu::noinline]] void Executor::fill_keys(Request& request) {
@@ -392,24 +401,24 @@ bool Executor::join_batch(const Request& exec) {
 }
 
 // Locks the shard of a key, and fetches the key's place in the root into the cache.
-[[gnu::always_inline, gnu::flatten]] inline bool Executor::lock_key(int db, Position position) {
+[[gnu::always_inline]] inline bool Executor::lock_key(const Request& request, size_t key) {
+  const Position position = request.args.key(key).position;
   const size_t index = server_.shards.index_of(position);
   if (!home_.locks.has(index) && !home_.locks.try_lock(index)) return false;  // seldom a call
-  server_.shards[index]->keyspace.prefetch_root(db, position);
+  server_.shards[index]->keyspace.prefetch_root(request.session->client.db, position);
   return true;
 }
 
 // Finds the keys of the request, and locks their shards. False: one is busy; the batch keeps those
 // that were locked, and unlocks them at its end.
-[[gnu::always_inline]] inline bool Executor::lock_keys(Request& request) {
-  const int db = request.session->client.db;
+[[gnu::noinline, gnu::flatten]] bool Executor::lock_keys(Request& request) {
   if (is_key_first(*request.spec)) [[likely]] {
     fill_only_key(request, 1);
-    return request.same_key || lock_key(db, positions_[batch_size_]);
+    return request.same_key || lock_key(request, 0);
   }
   fill_keys(request);
   for (size_t i = 0; i < request.args.key_count(); i++) {
-    if (!lock_key(db, request.args.key(i).position)) return false;
+    if (!lock_key(request, i)) return false;
   }
   return true;
 }
@@ -434,7 +443,6 @@ bool Executor::join_batch(const Request& exec) {
   constexpr size_t kAhead = 4;  // requests that take as long to parse as a lock takes to come
   request.shares = (request.spec->flags & shared_flag_) != 0;
   is_key_first(*request.spec) ? fill_only_key(request, 1) : fill_keys(request);
-  batch_shares_value_ |= request.same_key && request.spec->member != 0;
   expect_shards(request.args, mode_of(request));
   const size_t keys = request.args.key_count();
   // A batch of such requests would soon hold most shards.

@@ -193,7 +193,8 @@ Bytes queue_has_memory(const AdmissionRequest& attempt) {
 // The disk may be full or have failed, this server may be a replica, or a map may be full.
 [[gnu::always_inline]] inline Bytes takes_writes(const AdmissionRequest& attempt) {
   if (!(attempt.flags() & kWrite)) return {};
-  return attempt.server.write_guards.any() ? write_error(attempt) : Bytes();
+  // With a copy, `attempt` itself can stay in registers.
+  return attempt.server.write_guards.any() ? write_error(AdmissionRequest(attempt)) : Bytes();
 }
 
 // The command itself asks too, but by then half of its transaction may have run.
@@ -444,12 +445,14 @@ Bytes refusal(CallSite site, const AdmissionRequest& attempt, TransactionAdmissi
   return {};
 }
 
-Bytes refusal_to_run(const AdmissionRequest& attempt) {
-  if (!is_plain(attempt.client)) [[unlikely]] {
-    if (attempt.client.needs_acl_check) return refusal_of_judged(attempt);
+// The checks of a plain client have an AdmissionRequest of their own, which stays in registers.
+Bytes refusal_to_run(const Request& request, const Client& client, Server& server, Keys& keys) {
+  if (!is_plain(client)) [[unlikely]] {
+    const AdmissionRequest attempt{request, client, server, &keys};
+    if (client.needs_acl_check) return refusal_of_judged(attempt);
     if (!is_surely_served(attempt)) return refusal(kRun, attempt);
   }
-  return first_error<kRun, true>(attempt);
+  return first_error<kRun, true>({request, client, server, &keys});
 }
 
 bool is_surely_admitted(const AdmissionRequest& attempt) {

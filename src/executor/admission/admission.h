@@ -20,7 +20,7 @@ Bytes refusal(CallSite site, const AdmissionRequest& attempt,
               TransactionAdmission* admission = nullptr);
 
 // The same for CallSite::kRun, which every GET and SET asks.
-Bytes refusal_to_run(const AdmissionRequest& attempt);
+Bytes refusal_to_run(const Request& request, const Client& client, Server& server, Keys& keys);
 // The same for CallSite::kRead, if the client's state may forbid something.
 inline Bytes refusal_of_state(const Request& request, Server& server) {
   const Session& session = *request.session;
