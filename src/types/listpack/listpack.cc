@@ -249,6 +249,11 @@ bool valid(Bytes bytes) {
   for (; at != end; count++) {
     const auto left = static_cast<size_t>(end - at);
     const unsigned char first = byte_at(at);
+    if (first < 0x80) {  // an integer of 7 bits, as most entries of a stream are
+      if (left < 2 || byte_at(at + 1) != 1) return false;
+      at += 2;
+      continue;
+    }
     // The usual text: short, and no number, since it begins with no digit and no sign.
     if ((first & 0xc0) == 0x80 && first != 0x80) {
       const size_t length = 1 + (first & 63u);
