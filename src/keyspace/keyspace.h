@@ -136,6 +136,7 @@ class Keyspace {
     look_for_listeners();
   }
   bool has_recorder() const { return recorder_ != nullptr; }
+  void prefetch_for_recorder() const;  // the cache lines that a recorded change writes to
   // While the condition holds, a change without a recorder or a ChangePermit fails a DEBUG_ASSERT.
   void require_permit_while(std::function<bool()> condition) {
     requires_permit_ = std::move(condition);

@@ -1,14 +1,26 @@
 // What listeners hear before a change is complete (mutation.h), and who hears of a miss.
+#include "base/prefetch.h"
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {
 
+// Each batch that is recorded comes here twice. A flag is written only if it changes, so that all
+// cores keep their copies of its cache line.
 void Keyspace::look_for_listeners() {
-  has_listeners_ = !listeners_.empty() && !is_in(kSilent);
-  notifies_ =
-      has_listeners_ || ((has_maps_ || has_locations_ || recorder_ != nullptr) && !is_in(kSilent));
-  is_observed_ = notifies_ || (curves_ != nullptr && !is_in(kSilent));
-  is_put_plain_ = !has_maps_ && !compresses_ && !has_listeners_;
+  const auto update = [](bool& flag, bool value) {
+    if (flag != value) flag = value;
+  };
+  const bool is_heard = !is_in(kSilent);
+  update(has_listeners_, is_heard && !listeners_.empty());
+  update(notifies_,
+         is_heard && (has_locations_ || has_listeners_ || has_maps_ || recorder_ != nullptr));
+  update(is_observed_, notifies_ || (is_heard && curves_ != nullptr));
+  update(is_put_plain_, !has_maps_ && !compresses_ && !has_listeners_);
+}
+
+void Keyspace::prefetch_for_recorder() const {
+  prefetch_for_writing(&recorder_);
+  prefetch_for_writing(&locations_);
 }
 
 [[gnu::cold, gnu::noinline]] void Keyspace::notify_before(int db, const Key& key, ChangedBy by) {

@@ -79,6 +79,7 @@ void BatchLocks::set_shard_times() {
 }
 
 void BatchLocks::record() {
+  for (const uint32_t index : indexes_) server_.shards[index]->keyspace.prefetch_for_recorder();
   recording_ = &effects_;
   effects_.begin(server_.change_listeners);
   for (const uint32_t index : indexes_) effects_.attach(*server_.shards[index]);
