@@ -89,37 +89,59 @@ size_t skip_stars(Bytes pattern, size_t at) {
   return at;
 }
 
+constexpr auto kGlobSpecials = [] {
+  std::array<bool, 256> specials{};
+  for (const char c : Bytes("*?[\\")) specials[static_cast<uint8_t>(c)] = true;
+  return specials;
+}();
+bool is_glob_literal(char c) { return !kGlobSpecials[static_cast<uint8_t>(c)]; }
+
+// Not inlined, so that glob_match() saves no registers for a text that differs early.
+[[gnu::noinline]] bool match_wildcards(Bytes pattern, Bytes text, bool ignore_case) {
+  size_t at = 0, position = 0;
+  size_t retry_at = Bytes::npos;  // in the pattern, after the last star
+  size_t retry_position = 0;      // in the text, where that star's match ends
+  while (position < text.size()) {
+    if (at < pattern.size() && pattern[at] == '*') {
+      retry_at = skip_stars(pattern, at);
+      if (retry_at == pattern.size()) return true;
+      retry_position = position;
+    } else {
+      const Step step =
+          at < pattern.size() ? match_one(pattern, at, text[position], ignore_case) : Step{};
+      if (step.matched) {
+        at = step.next;
+        position++;
+        continue;
+      }
+      if (retry_at == Bytes::npos) return false;
+      retry_position++;
+    }
+    if (!ignore_case && is_glob_literal(pattern[retry_at])) {
+      while (retry_position < text.size() && text[retry_position] != pattern[retry_at])
+        retry_position++;
+    }
+    at = retry_at;
+    position = retry_position;
+  }
+  return skip_stars(pattern, at) == pattern.size();
+}
+
 }  // namespace
 
 // As on Redis, an empty text matches only the empty pattern, not even "*": KEYS and SCAN look for a
 // lone "*" before.
 bool glob_match(Bytes pattern, Bytes text, bool ignore_case) {
-  size_t at = 0, position = 0;
-  size_t retry_at = Bytes::npos,
-         retry_position = 0;  // after the last star, and where its match is tried next
   if (text.empty()) return pattern.empty();
-  for (;;) {
-    if (at < pattern.size() && position < text.size()) {
-      if (pattern[at] == '*') {
-        at = skip_stars(pattern, at);
-        if (at == pattern.size()) return true;
-        retry_at = at;
-        retry_position = position;
-        continue;
-      }
-      const Step step = match_one(pattern, at, text[position], ignore_case);
-      if (step.matched) {
-        at = step.next;
-        if (++position == text.size()) at = skip_stars(pattern, at);
-        continue;
-      }
-    } else if (at == pattern.size() && position == text.size()) {
-      return true;
-    }
-    if (retry_at == Bytes::npos || ++retry_position >= text.size()) return false;
-    at = retry_at;
-    position = retry_position;
+  const size_t shorter = std::min(pattern.size(), text.size());
+  size_t at = 0;
+  for (; at < shorter && is_glob_literal(pattern[at]); at++) {
+    if (pattern[at] != text[at] && (!ignore_case || lower(pattern[at]) != lower(text[at])))
+      return false;
   }
+  pattern.remove_prefix(at);
+  text.remove_prefix(at);
+  return match_wildcards(pattern, text, ignore_case);
 }
 
 GlobPrefix glob_prefix(Bytes pattern) {
@@ -148,8 +170,12 @@ std::string to_lower(Bytes text) {
 
 std::string hex_digits(std::span<const uint8_t> bytes) {
   constexpr char kDigits[] = "0123456789abcdef";
-  std::string digits;
-  for (const uint8_t byte : bytes) digits += {kDigits[byte >> 4], kDigits[byte & 15]};
+  std::string digits(2 * bytes.size(), '0');
+  char* to = digits.data();
+  for (const uint8_t byte : bytes) {
+    *to++ = kDigits[byte >> 4];
+    *to++ = kDigits[byte & 15];
+  }
   return digits;
 }
 

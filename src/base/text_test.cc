@@ -39,6 +39,12 @@ TEST_CASE("globs") {
                         {"[a-]", "-", false},
                         {"[a-]", "`", true},
                         {"*ab", "aab", true},
+                        {"*ab", "aba", false},
+                        {"a*b", "a", false},
+                        {"a*b", "acc", false},
+                        {"ab", "abc", false},
+                        {"abc", "ab", false},
+                        {"*\\?", "a?", true},
                         {"", "", true},
                         {"", "x", false},
                         {"*", "", false},
@@ -48,6 +54,7 @@ TEST_CASE("globs") {
     CHECK(glob_match(c.pattern, c.text) == c.matches);
   }
   CHECK(glob_match("H[A-C]*", "hbX", true));
+  CHECK(glob_match("h*x", "HbX", true));
   CHECK_FALSE(glob_match("H[A-C]*", "hbX"));
   CHECK(glob_match(Bytes("\0*", 2), Bytes("\0x", 2)));
 }

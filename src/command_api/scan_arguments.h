@@ -13,7 +13,9 @@ namespace cobnut {
 // "*" is a special case: it also matches the empty name.
 struct ScanPattern {
   Bytes text = "*";
-  bool takes(Bytes name) const { return text == "*" || glob_match(text, name); }
+  bool takes(Bytes name) const {
+    return (text.size() == 1 && text[0] == '*') || glob_match(text, name);
+  }
 };
 
 struct ScanArguments {

@@ -51,7 +51,9 @@ void cmd_scan(Context& cx, Args args) {
   if (!cursor) return cx.reply.error(err::kCursor);
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.argv().subspan(2), ScanExtra::kType, &options)) return;
+  constexpr size_t kUsualKeys = 32;  // the default COUNT, and the rest of the last line
   std::vector<Bytes> keys;
+  keys.reserve(kUsualKeys);
   const HiddenSlots hidden(cx.server);
   const uint64_t next = walk_keys(cx, *cursor, options.count, [&](Bytes key, const Entry& entry) {
     if (options.takes(key, entry.type()) && !hidden.hides(key)) keys.push_back(key);

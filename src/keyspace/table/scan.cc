@@ -22,17 +22,60 @@ uint64_t first_spread_of(uint32_t home, uint32_t homes, int unit_log2) {
   return static_cast<uint64_t>((spread + unit - 1) >> unit_log2);
 }
 
+// Entries lie anywhere in memory, so those of a home are fetched at once.
+void prefetch_home(const EntryStore& entries, SegmentRef ref, uint32_t home) {
+  for_keys_of_home(ref, home,
+                   [&](Spot spot, bool) { prefetch(entries.at(spot.line->handles[spot.index])); });
+}
+
+// One call of Table::scan(): it visits keys until it has seen enough keys or lines.
+struct HomeWalk {
+  const EntryStore& entries;
+  const Table::Visit& visit;
+  const size_t count;
+  size_t visited = 0, lines = 0;
+
+  bool is_done() const { return visited >= count || lines >= count * kLinesPerKey; }
+
+  // Returns the next home. `has_all_slots`: the cursor's range covers all slots of the segment.
+  [[gnu::flatten]] uint32_t visit_homes(SegmentRef ref, uint32_t home, const ScanPoint& at,
+                                        bool has_all_slots) {
+    prefetch_home(entries, ref, home);
+    for (; home < ref.homes() && !is_done(); home++, lines++) {
+      const Line* const line = ref.lines() + home;
+      prefetch(line + kStashLines);
+      if ((line[0].meta | line[1].meta) == 0) continue;
+      if (home + 1 < ref.homes()) prefetch_home(entries, ref, home + 1);
+      // Only the caller's cursor may point into the middle of a line.
+      visit_home(ref, home, at, has_all_slots && (lines > 0 || at.x == 0));
+    }
+    return home;
+  }
+
+  // A position costs a hash of the key, so it is computed only if the key may not be due.
+  void visit_home(SegmentRef ref, uint32_t home, const ScanPoint& at, bool takes_all) {
+    for_keys_of_home(ref, home, [&](Spot spot, bool in_stash) {
+      const Handle handle = spot.line->handles[spot.index];
+      if ((in_stash || !takes_all) && !is_due(entries.position_of(handle), ref, home, at)) return;
+      visit(*entries.at(handle));
+      visited++;
+    });
+  }
+
+  static bool is_due(Position key, SegmentRef ref, uint32_t home, const ScanPoint& at) {
+    return home_of(key, ref.depth(), ref.homes()) == home &&
+           slot_of(key) - at.slot < 1u << at.width_log2 && scan_x(key) >= at.x;
+  }
+};
+
 }  // namespace
 
 uint64_t Table::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   ScanPoint at = scan_point(cursor);
   const uint32_t end = parts_.first_slot + parts_.slot_count;
   if (at.slot < parts_.first_slot) at = {.slot = parts_.first_slot};
-  count = std::max<size_t>(count, 1);
-  const size_t lines_max = count * kLinesPerKey;
-  size_t visited = 0;
-  for (size_t lines = 0; at.slot < end; lines++) {
-    if (visited >= count || lines >= lines_max) break;
+  HomeWalk walk{parts_.entries, visit, std::max<size_t>(count, 1)};
+  while (at.slot < end && !walk.is_done()) {
     const Position position = Position{at.slot} << kHashBits | at.x << kXAt;
     const SegmentRef ref = leaf(position);
     const int spanned_log2 = std::max(kSlotBits - static_cast<int>(ref.depth()), 0);
@@ -42,35 +85,24 @@ uint64_t Table::scan(uint64_t cursor, size_t count, const Visit& visit) const {
       at.width_log2 = std::min(at.width_log2, spanned_log2);  // split meanwhile: child by child
     }
     const uint32_t range_end = at.slot + (1u << at.width_log2);
-    uint32_t home = 0;
+    uint32_t next_home = 0;
     if (ref) {
-      home = home_of(position, ref.depth(), ref.homes());
-      // Entries lie anywhere in memory. All of a line are fetched at once, and the next lines.
-      prefetch(ref.lines() + home + 2);
-      for_keys_of_home(ref, home, [&](Spot spot, bool) {
-        prefetch(parts_.entries.at(spot.line->handles[spot.index]));
-      });
-      for_keys_of_home(ref, home, [&](Spot spot, bool in_stash) {
-        const Handle handle = spot.line->handles[spot.index];
-        const Position found = parts_.entries.position_of(handle);
-        if (in_stash && home_of(found, ref.depth(), ref.homes()) != home) return;
-        const uint32_t slot = slot_of(found);
-        if (slot < at.slot || slot >= range_end || scan_x(found) < at.x) return;
-        visit(*parts_.entries.at(handle));
-        visited++;
-      });
+      next_home = walk.visit_homes(ref, home_of(position, ref.depth(), ref.homes()), at,
+                                   at.width_log2 == spanned_log2);
+    } else {
+      walk.lines++;
     }
     // On to the next line; after the last one (or in a range without keys) to the end of the
     // segment.
-    const bool last = !ref || home + 1 == ref.homes();
+    const bool last = !ref || next_home == ref.homes();
     bool range_done = last;
     if (ref.depth() <= kSlotBits) {
-      if (!last) at.x = first_spread_of(home + 1, ref.homes(), 64 - kScanHashBits);
+      if (!last) at.x = first_spread_of(next_home, ref.homes(), 64 - kScanHashBits);
     } else {
       const Position base = base_of(position, ref.depth());
       const Position next =
           last ? leaf_end(position, ref.depth())
-               : base + (first_spread_of(home + 1, ref.homes(),
+               : base + (first_spread_of(next_home, ref.homes(),
                                          kUnplacedBits + static_cast<int>(ref.depth()))
                          << kUnplacedBits);
       range_done = next == 0 || slot_of(next) != at.slot;
@@ -108,6 +140,30 @@ uint64_t next_random(uint64_t* state) {  // splitmix64
   return z ^ (z >> 31);
 }
 
+// Returns the index of the slot that has the nth key. It skips whole blocks first, because the
+// compiler sums these with vector instructions.
+size_t slot_of_nth_key(const uint32_t* slot_keys, size_t slots, uint64_t nth) {
+  constexpr size_t kBlock = 32;
+  size_t slot = 0;
+  for (; slot + kBlock < slots; slot += kBlock) {
+    uint32_t keys = 0;
+    for (size_t i = 0; i < kBlock; i++) keys += slot_keys[slot + i];
+    if (nth < keys) break;
+    nth -= keys;
+  }
+  while (nth >= slot_keys[slot]) nth -= slot_keys[slot++];
+  return slot;
+}
+
+// REQUIRES: the segment has more than `nth` keys.
+Handle nth_key_of_segment(SegmentRef ref, uint64_t nth) {
+  for (const Line* line = ref.lines();; line++) {
+    for (uint32_t bits = line->present(); bits != 0; bits &= bits - 1) {
+      if (nth-- == 0) return line->handles[std::countr_zero(bits)];
+    }
+  }
+}
+
 }  // namespace
 
 // A segment with the chance of its share of the keys, by the counts of the slots (a sum over at
@@ -116,10 +172,11 @@ uint64_t next_random(uint64_t* state) {  // splitmix64
 // misses for the lines that it lacks.
 const Entry* Table::random_entry(uint64_t random) const {
   ASSERT_OP(keys_, >, size_t{0});
-  uint64_t nth = (static_cast<unsigned __int128>(next_random(&random)) * keys_) >> 64;
-  uint32_t slot_index = 0;
-  while (nth >= slot_keys_[slot_index]) nth -= slot_keys_[slot_index++];
-  const SegmentRef root = root_[slot_index];
+  const uint64_t nth = (static_cast<unsigned __int128>(next_random(&random)) * keys_) >> 64;
+  const SegmentRef root = root_[slot_of_nth_key(&slot_keys_[0], root_mask_ + 1, nth)];
+  constexpr size_t kFewKeys = 32;  // nearly all draws would miss, so counting is faster
+  if (keys_ <= kFewKeys && !root.is_directory() && root.depth() == top_depth())
+    return parts_.entries.at(nth_key_of_segment(root, nth));
   constexpr uint32_t kLinesMax = kSegmentLines[kSegmentClasses - 1] - 1;
   for (;;) {
     SegmentRef ref = root;

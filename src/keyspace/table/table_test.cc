@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <map>
 #include <random>
 #include <string>
@@ -100,6 +101,40 @@ TEST_CASE("any cursor can be scanned with") {
   for (int i = 0; i < 5000; i++) {
     const uint64_t cursor = b.table.scan(random(), 10, [](const Entry&) {});
     CHECK(cursor < (uint64_t{1} << 53));
+  }
+}
+
+TEST_CASE("a scan hashes few keys, and visits exactly those from its cursor on") {
+  for (const uint32_t slots : {1u, 4u, kSlots}) {
+    Bench b;
+    std::mt19937_64 random(slots);
+    std::vector<Position> all(3000);
+    for (Position& position : all) {
+      position = random() & kHashMask;
+      position |= at(random() % slots, 0);
+      REQUIRE(b.insert(position));
+    }
+    for (int i = 0; i < 20; i++) {
+      const ScanPoint from{slot_of(all[i]), 0, scan_x(all[i])};
+      std::ptrdiff_t visited = 0;
+      b.table.scan(scan_cursor(from), 1 << 20, [&](const Entry&) { visited++; });
+      CHECK(visited == std::ranges::count_if(all, [&](Position each) { return each >= all[i]; }));
+    }
+    g_keys_looked_at = 0;
+    b.table.scan(0, 1 << 20, [](const Entry&) {});
+    CHECK(g_keys_looked_at < all.size() / 2);
+  }
+}
+
+TEST_CASE("each key can be drawn, in a small table and in one with several segments") {
+  for (const size_t keys : {1, 7, 32, 33, 1000}) {
+    Bench b;
+    std::mt19937_64 random(keys);
+    for (size_t i = 0; i < keys; i++) REQUIRE(b.insert(random() >> 7));
+    std::map<const Entry*, int> drawn;
+    for (size_t i = 0; i < 20 * keys; i++) drawn[b.table.random_entry(random())]++;
+    CHECK(drawn.size() == keys);
+    CHECK(std::ranges::all_of(drawn, [](const auto& each) { return each.second < 50; }));
   }
 }
 
