@@ -57,12 +57,15 @@ Error config_set_failed(Bytes name, Bytes why) {
 
 std::vector<std::pair<std::string, std::string>> config_get(const Options& options, Bytes pattern) {
   std::vector<std::pair<std::string, std::string>> found;
+  if (const Option* const named = find_option(pattern)) {
+    found.emplace_back(name_in_table(*named, pattern), option_text(options, *named));
+    return found;
+  }
   for (const Option& option : option_table()) {
+    if (option.hidden) continue;
     for (const Bytes name : {option.name, option.alias}) {
-      if (name.empty()) continue;
-      const bool matches =
-          option.hidden ? equal_ignore_case(pattern, name) : glob_match(pattern, name, true);
-      if (matches) found.emplace_back(name, option_text(options, option));
+      if (!name.empty() && glob_match(pattern, name, true))
+        found.emplace_back(name, option_text(options, option));
     }
   }
   return found;
@@ -107,13 +110,19 @@ Status enter_directory(Options& options) {
   return Ok{};
 }
 
-std::string newly_without_effect(const Options& before, const Options& changed) {
-  std::vector<std::string> names;
-  for (const Option& option : option_table()) {
-    if (!option.missing.empty() && option_is_default(before, option) &&
-        !option_is_default(changed, option))
-      names.emplace_back(option.name);
+std::string newly_without_effect(const Options& before, const Options& changed,
+                                 std::span<const ConfigPair> pairs) {
+  std::vector<const Option*> rows;
+  for (const auto& [name, value] : pairs) {
+    const Option* const option = find_option(name);
+    if (!option->missing.empty() && option_is_default(before, *option) &&
+        !option_is_default(changed, *option) && std::ranges::count(rows, option) == 0)
+      rows.push_back(option);
   }
+  std::ranges::sort(rows);
+  std::vector<std::string> names;
+  names.reserve(rows.size());
+  for (const Option* option : rows) names.emplace_back(option->name);
   return join(names, ", ");
 }
 

@@ -29,7 +29,8 @@ Error config_set_failed(Bytes name, Bytes why);
 Status enter_directory(Options& options);
 
 // The options that `changed` sets to something without effect and `before` does not: "hz, save".
-// Empty: none.
-std::string newly_without_effect(const Options& before, const Options& changed);
+// Empty: none. REQUIRES: config_set() has made `changed` from `before` and `pairs`.
+std::string newly_without_effect(const Options& before, const Options& changed,
+                                 std::span<const ConfigPair> pairs);
 
 }  // namespace cobnut

@@ -413,9 +413,25 @@ TEST_CASE("second names, protected options, and values that stay as they are") {
     CAPTURE(name);
     CHECK(config_set(options, same, true).ok() ==
           (find_option(name)->runtime || find_option(name)->ours));
+    CHECK(newly_without_effect(before, options, same).empty());
+    CHECK(newly_without_effect(Options{}, options, same).empty());
   }
-  CHECK(newly_without_effect(before, options).empty());
-  CHECK(newly_without_effect(Options{}, options).empty());
+}
+
+TEST_CASE("a change without effect is named only when it leaves the default") {
+  Options options;
+  const ConfigPair pairs[] = {{"maxclients", "7"}, {"HZ", "20"}};
+  REQUIRE(config_set(options, pairs, false).ok());
+  CHECK(newly_without_effect(Options{}, options, pairs) == "hz");
+  CHECK(newly_without_effect(options, options, pairs).empty());
+}
+
+TEST_CASE("each name and alias finds its own row, in any case") {
+  for (const Option& option : option_table()) {
+    CHECK(find_option(to_upper(option.name)) == &option);
+    CHECK(find_option(option.alias) == (option.alias.empty() ? nullptr : &option));
+    CHECK(option.alias != option.name);
+  }
 }
 
 TEST_CASE("every name of Redis 7 and Valkey 8 is known") {

@@ -1,6 +1,7 @@
 #include "config/option_table.h"
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 
 #include "base/text.h"
@@ -60,11 +61,18 @@ std::span<const Option> option_table() {
 }
 
 const Option* find_option(Bytes name) {
-  for (const Option& option : option_table()) {
-    if (equal_ignore_case(option.name, name)) return &option;
-    if (!option.alias.empty() && equal_ignore_case(option.alias, name)) return &option;
-  }
-  return nullptr;
+  static const auto by_name = [] {
+    std::unordered_map<Bytes, const Option*> all;
+    for (const Option& option : option_table()) {
+      all.emplace(option.name, &option);
+      if (!option.alias.empty()) all.emplace(option.alias, &option);
+    }
+    return all;
+  }();
+  constexpr size_t kNameBytesMax = 128;  // a client's long argument is not copied
+  if (name.size() > kNameBytesMax) return nullptr;
+  const auto found = by_name.find(to_lower(name));
+  return found == by_name.end() ? nullptr : found->second;
 }
 
 std::string nearest_option(Bytes written) {

@@ -261,7 +261,8 @@ std::string option_file_text(const Options& options, const Option& option) {
 }
 
 bool option_is_default(const Options& options, const Option& option) {
-  return option_text(options, option) == option_text(Options{}, option);
+  static const Options defaults;
+  return option_text(options, option) == option_text(defaults, option);
 }
 
 std::optional<ValueError> set_option_text(Options& options, const Option& option, Bytes text) {
@@ -269,7 +270,7 @@ std::optional<ValueError> set_option_text(Options& options, const Option& option
 }
 
 Bytes option_refused(const Options& options, const Option& option) {
-  return option_is_default(options, option) ? Bytes() : option.refused;
+  return option.refused.empty() || option_is_default(options, option) ? Bytes() : option.refused;
 }
 
 std::string option_allowed(const Option& option) {

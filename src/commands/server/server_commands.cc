@@ -51,11 +51,12 @@ void cmd_config_get(Context& cx, Args args) {
   const Options& options = cx.server.options.current();
   std::vector<std::pair<std::string, std::string>> found;
   for (const Bytes pattern : args.argv().subspan(2)) {
+    const size_t earlier = found.size();  // one pattern finds no name twice
     for (auto& [name, value] : config_get(options, pattern)) {
       const auto same = [&name = name](const auto& pair) {
         return equal_ignore_case(pair.first, name);
       };
-      if (std::ranges::any_of(found, same)) continue;
+      if (std::ranges::any_of(std::span(found).first(earlier), same)) continue;
       // Tools take it for the threads in use; what the file says has no effect.
       if (name == "io-threads") value = std::to_string(cx.server.loops.size());
       if (equal_ignore_case(name, pattern)) name = pattern;
@@ -91,10 +92,10 @@ Status refuse_while_loading(const Options& before, const Options& after) {
   return Ok{};
 }
 
-// On a copy of the options, which is dropped when this fails.
+// Runs inside PublishedOptions::update(), on a copy that is dropped when this fails.
 Status change_options(Server& server, Options& options, std::span<const ConfigPair> pairs,
                       const ClientInfo& client) {
-  const Options before = options;
+  const Options& before = server.options.current();
   Status set = config_set(options, pairs, allows(options.enable_protected_configs, client.local));
   if (set.ok() && !server.lifecycle.has_data()) set = refuse_while_loading(before, options);
   if (!set.ok()) return set;
@@ -113,7 +114,7 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
     }
   }
   server.users.follow_options(before, options);
-  const std::string ignored = newly_without_effect(before, options);
+  const std::string ignored = newly_without_effect(before, options, pairs);
   if (!ignored.empty())
     log::warning("config", "CONFIG SET without effect here: %s", ignored.c_str());
   if (options.maxmemory != before.maxmemory) warn_of_maxmemory(server, options);
