@@ -45,27 +45,39 @@ static_assert(std::ranges::all_of(kTypeRows,
                                   }),
               "each Type needs its ACL category");
 
-// The row's own categories, by name.
-bool row_names(const CommandSpec& spec, std::string_view category) {
-  return std::ranges::any_of(words_of(spec.acl),
-                             [&](std::string_view word) { return word.substr(1) == category; });
-}
+constexpr FlagName kImpliedCategories[] = {
+    {kWrite, "write"},   {kReadonly, "read"}, {kAdmin, "admin"},       {kAdmin, "dangerous"},
+    {kPubsub, "pubsub"}, {kFast, "fast"},     {kBlocking, "blocking"},
+};
 
-bool flags_imply(const CommandSpec& spec, std::string_view category) {
-  const auto has = [&](uint64_t flag) { return (spec.flags & flag) != 0; };
-  // FT._NODE can do what any search command does, so @read and @write must not grant it.
-  const bool is_for_nodes = has(kSearches) && has(kAdmin);
-  if (category == "write") return has(kWrite) && !is_for_nodes;
-  if (category == "read") return has(kReadonly) && !is_for_nodes && !row_names(spec, "scripting");
-  if (category == "admin" || category == "dangerous") return has(kAdmin);
-  if (category == "pubsub") return has(kPubsub);
-  if (category == "fast") return has(kFast);
-  if (category == "slow") return !has(kFast);
-  if (category == "blocking") return has(kBlocking);
+// Whether the row lists the category itself, as in "@keyspace @dangerous".
+bool row_names(const CommandSpec& spec, std::string_view category) {
+  for (std::string_view rest = spec.acl; rest.size() > category.size();) {
+    const size_t end = std::min(rest.find(' '), rest.size());
+    if (end == category.size() + 1 && rest.substr(1, category.size()) == category) return true;
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
   return false;
 }
 
 }  // namespace
+
+AclCategory::AclCategory(std::string_view name) : name_(name), is_slow_(name == "slow") {
+  for (const FlagName& implied : kImpliedCategories) {
+    if (implied.name == name) flag_ = implied.flag;
+  }
+}
+
+bool AclCategory::includes(const CommandSpec& spec) const {
+  const auto has = [&](uint64_t flag) { return (spec.flags & flag) != 0; };
+  if (row_names(spec, name_)) return true;
+  if (is_slow_) return !has(kFast);
+  if (!has(flag_)) return false;
+  // FT._NODE can do what any search command does, so @read and @write must not grant it.
+  const bool is_for_nodes = has(kSearches) && has(kAdmin);
+  if (flag_ == kReadonly) return !is_for_nodes && !row_names(spec, "scripting");
+  return flag_ != kWrite || !is_for_nodes;
+}
 
 std::vector<std::string_view> words_of(std::string_view text) {
   std::vector<std::string_view> words;
@@ -100,7 +112,7 @@ std::span<const std::string_view> acl_categories() { return kCategories; }
 std::vector<std::string_view> acl_categories(const CommandSpec& spec) {
   std::vector<std::string_view> categories;
   for (const std::string_view category : kCategories) {
-    if (flags_imply(spec, category) || row_names(spec, category)) categories.push_back(category);
+    if (AclCategory(category).includes(spec)) categories.push_back(category);
   }
   return categories;
 }

@@ -17,6 +17,18 @@ std::span<const std::string_view> acl_categories();
 // The categories of one command, without the '@'.
 std::vector<std::string_view> acl_categories(const CommandSpec& spec);
 
+// One category, to test many commands against it.
+class AclCategory {
+ public:
+  explicit AclCategory(std::string_view name);  // in lower case; it must outlive the object
+  bool includes(const CommandSpec& spec) const;
+
+ private:
+  std::string_view name_;
+  bool is_slow_;
+  uint64_t flag_ = 0;  // the command flag that implies the category, if any
+};
+
 // Its key specifications: key_uses, or else the one that keys and key_flags give.
 std::vector<KeyUse> key_uses(const CommandSpec& spec);
 

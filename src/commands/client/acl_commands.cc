@@ -18,11 +18,10 @@ namespace cobnut {
 namespace {
 
 // The full names of the commands and subcommands in a category.
-std::vector<Bytes> names_in_category(Bytes category) {
+std::vector<Bytes> names_in_category(const AclCategory& category) {
   std::vector<Bytes> names;
   const auto look_at = [&](const CommandSpec& spec) {
-    const std::vector<std::string_view> categories = acl_categories(spec);
-    if (std::ranges::find(categories, category) != categories.end()) names.push_back(spec.name);
+    if (category.includes(spec)) names.push_back(spec.name);
   };
   for (const CommandSpec* spec : command_table().all()) {
     look_at(*spec);
@@ -46,7 +45,7 @@ void cmd_acl_cat(Context& cx, Args args) {
   if (category == known.end())
     return cx.reply.error_format(err::kUnknownCategory, std::min(shown_size(args[2]), kShownMax),
                                  args[2].data());
-  reply_bulks(cx, names_in_category(*category));
+  reply_bulks(cx, names_in_category(AclCategory(*category)));
 }
 
 void cmd_acl_genpass(Context& cx, Args args) {

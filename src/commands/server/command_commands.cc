@@ -1,9 +1,12 @@
 // COMMAND: the command table as clients may read it, all of it derived from the rows.
 #include <algorithm>
+#include <array>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/modules.h"
+#include "base/mutex.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/introspection.h"
@@ -11,6 +14,7 @@
 #include "command_api/table.h"
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
+#include "resp/reply_text.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -28,99 +32,118 @@ const CommandSpec* find_by_full_name(Bytes name) {
 
 // -- COMMAND INFO
 
-void reply_bulk_set(Context& cx, std::span<const Bytes> argv) {
-  cx.reply.set(argv.size());
-  for (const Bytes arg : argv) cx.reply.bulk(arg);
+void reply_bulk_set(Reply& reply, std::span<const Bytes> argv) {
+  reply.set(argv.size());
+  for (const Bytes arg : argv) reply.bulk(arg);
 }
 
-void reply_status_set(Context& cx, std::span<const Bytes> argv, Bytes prefix) {
-  cx.reply.set(argv.size());
-  for (const Bytes arg : argv) cx.reply.simple(std::string(prefix) + std::string(arg));
+void reply_status_set(Reply& reply, std::span<const Bytes> argv, Bytes prefix) {
+  reply.set(argv.size());
+  for (const Bytes arg : argv) reply.simple(std::string(prefix) + std::string(arg));
 }
 
-void reply_number(Context& cx, Bytes name, int64_t value) {
-  cx.reply.bulk(name);
-  cx.reply.integer(value);
+void reply_number(Reply& reply, Bytes name, int64_t value) {
+  reply.bulk(name);
+  reply.integer(value);
 }
 
-void reply_unknown(Context& cx, Bytes name) {
-  cx.reply.bulk(name);
-  cx.reply.map(2);
-  cx.reply.bulk("type");
-  cx.reply.bulk("unknown");
-  cx.reply.bulk("spec");
-  cx.reply.map(0);
+void reply_unknown(Reply& reply, Bytes name) {
+  reply.bulk(name);
+  reply.map(2);
+  reply.bulk("type");
+  reply.bulk("unknown");
+  reply.bulk("spec");
+  reply.map(0);
 }
 
 // Where the keys begin: at an argument's index, or after an argument.
-void reply_begin_search(Context& cx, const KeySpec& keys) {
-  if (keys.first == 0) return reply_unknown(cx, "begin_search");
-  cx.reply.bulk("begin_search");
-  cx.reply.map(2);
-  cx.reply.bulk("type");
-  cx.reply.bulk(keys.keyword != nullptr ? "keyword" : "index");
-  cx.reply.bulk("spec");
+void reply_begin_search(Reply& reply, const KeySpec& keys) {
+  if (keys.first == 0) return reply_unknown(reply, "begin_search");
+  reply.bulk("begin_search");
+  reply.map(2);
+  reply.bulk("type");
+  reply.bulk(keys.keyword != nullptr ? "keyword" : "index");
+  reply.bulk("spec");
   if (keys.keyword != nullptr) {
-    cx.reply.map(2);
-    cx.reply.bulk("keyword");
-    cx.reply.bulk(keys.keyword);
-    reply_number(cx, "startfrom", keys.first);
+    reply.map(2);
+    reply.bulk("keyword");
+    reply.bulk(keys.keyword);
+    reply_number(reply, "startfrom", keys.first);
   } else {
-    cx.reply.map(1);
-    reply_number(cx, "index", keys.count_at > 0 ? keys.count_at : keys.first);
+    reply.map(1);
+    reply_number(reply, "index", keys.count_at > 0 ? keys.count_at : keys.first);
   }
 }
 
 // How many there are from there on: up to a last one, or as many as an argument says.
-void reply_find_keys(Context& cx, const KeySpec& keys) {
-  if (keys.first == 0) return reply_unknown(cx, "find_keys");
-  cx.reply.bulk("find_keys");
-  cx.reply.map(2);
-  cx.reply.bulk("type");
+void reply_find_keys(Reply& reply, const KeySpec& keys) {
+  if (keys.first == 0) return reply_unknown(reply, "find_keys");
+  reply.bulk("find_keys");
+  reply.map(2);
+  reply.bulk("type");
   const bool counted = keys.count_at > 0;
-  cx.reply.bulk(counted ? "keynum" : "range");
-  cx.reply.bulk("spec");
-  cx.reply.map(3);
+  reply.bulk(counted ? "keynum" : "range");
+  reply.bulk("spec");
+  reply.map(3);
   if (counted) {
-    reply_number(cx, "keynumidx", 0);
-    reply_number(cx, "firstkey", keys.first - keys.count_at);
-    reply_number(cx, "keystep", keys.step);
+    reply_number(reply, "keynumidx", 0);
+    reply_number(reply, "firstkey", keys.first - keys.count_at);
+    reply_number(reply, "keystep", keys.step);
   } else {
-    reply_number(cx, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
-    reply_number(cx, "keystep", keys.step);
+    reply_number(reply, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
+    reply_number(reply, "keystep", keys.step);
     // Half of the arguments after a keyword are keys, unless it is searched from the end.
-    reply_number(cx, "limit", keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
+    reply_number(reply, "limit",
+                 keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
   }
 }
 
-void reply_key_uses(Context& cx, const CommandSpec& spec) {
+void reply_key_uses(Reply& reply, const CommandSpec& spec) {
   const std::vector<KeyUse> uses = key_uses(spec);
-  cx.reply.set(uses.size());
+  reply.set(uses.size());
   for (const KeyUse& use : uses) {
-    cx.reply.map(3);
-    cx.reply.bulk("flags");
-    reply_status_set(cx, flag_names(use.flags), "");
-    reply_begin_search(cx, use.keys);
-    reply_find_keys(cx, use.keys);
+    reply.map(3);
+    reply.bulk("flags");
+    reply_status_set(reply, flag_names(use.flags), "");
+    reply_begin_search(reply, use.keys);
+    reply_find_keys(reply, use.keys);
   }
+}
+
+void write_command_info(Reply& reply, const CommandSpec& spec) {
+  const KeySpec keys = spec.keys.movable() ? KeySpec{} : spec.keys;
+  reply.array(10);
+  reply.bulk(spec.name);
+  reply.integer(spec.arity);
+  reply_status_set(reply, flag_names(spec), "");
+  reply.integer(keys.first);
+  reply.integer(keys.last);
+  reply.integer(keys.step);
+  reply_status_set(reply, acl_categories(spec), "@");
+  reply_bulk_set(reply, words_of(spec.tips));
+  reply_key_uses(reply, spec);
+  if (spec.subcommands.empty()) return reply.set(0);
+  reply.array(spec.subcommands.size());
+  for (const CommandSpec& subcommand : spec.subcommands) write_command_info(reply, subcommand);
+}
+
+// A row never changes, and many clients ask for all rows whenever they connect. So its reply is
+// kept from its first use on, for each version of the protocol.
+Bytes command_info_text(const CommandSpec& spec, int resp) {
+  struct Texts {
+    Mutex mutex;
+    std::unordered_map<Bytes, std::array<std::string, 2>> by_name GUARDED_BY(mutex);
+  };
+  static Texts texts;
+  const MutexLock lock(texts.mutex);
+  std::string& text = texts.by_name[spec.name][resp == 2 ? 0 : 1];
+  if (text.empty()) text = reply_text(resp, [&](Reply& reply) { write_command_info(reply, spec); });
+  return text;
 }
 
 void reply_info(Context& cx, const CommandSpec* spec) {
   if (spec == nullptr) return cx.reply.null();
-  const KeySpec keys = spec->keys.movable() ? KeySpec{} : spec->keys;
-  cx.reply.array(10);
-  cx.reply.bulk(spec->name);
-  cx.reply.integer(spec->arity);
-  reply_status_set(cx, flag_names(*spec), "");
-  cx.reply.integer(keys.first);
-  cx.reply.integer(keys.last);
-  cx.reply.integer(keys.step);
-  reply_status_set(cx, acl_categories(*spec), "@");
-  reply_bulk_set(cx, words_of(spec->tips));
-  reply_key_uses(cx, *spec);
-  if (spec->subcommands.empty()) return cx.reply.set(0);
-  cx.reply.array(spec->subcommands.size());
-  for (const CommandSpec& subcommand : spec->subcommands) reply_info(cx, &subcommand);
+  cx.reply.output().append(command_info_text(*spec, cx.reply.resp()));
 }
 
 void cmd_command(Context& cx, Args) {
@@ -142,7 +165,8 @@ void cmd_command_count(Context& cx, Args) {
 // -- COMMAND LIST
 
 struct ListFilter {
-  std::optional<Bytes> category, pattern, module;
+  std::optional<Bytes> pattern, module;
+  std::optional<AclCategory> category;
 };
 
 bool matches(const ListFilter& filter, const CommandSpec& spec) {
@@ -152,13 +176,11 @@ bool matches(const ListFilter& filter, const CommandSpec& spec) {
     });
   }
   if (filter.pattern) return glob_match(*filter.pattern, spec.name, true);
-  if (!filter.category) return true;
-  return std::ranges::any_of(acl_categories(spec), [&](Bytes category) {
-    return equal_ignore_case(category, *filter.category);
-  });
+  return !filter.category || filter.category->includes(spec);
 }
 
 void cmd_command_list(Context& cx, Args args) {
+  std::string category;
   ListFilter filter;
   if (args.size() != 2) {
     if (args.size() != 5 || !equal_ignore_case(args[2], "filterby"))
@@ -166,7 +188,8 @@ void cmd_command_list(Context& cx, Args args) {
     if (equal_ignore_case(args[3], "module")) {
       filter.module = args[4];
     } else if (equal_ignore_case(args[3], "aclcat")) {
-      filter.category = args[4];
+      category = to_lower(args[4]);
+      filter.category.emplace(category);
     } else if (equal_ignore_case(args[3], "pattern")) {
       filter.pattern = args[4];
     } else {
@@ -244,7 +267,7 @@ void cmd_command_getkeysandflags(Context& cx, Args args) {
   for (const UsedKey& used : *keys) {
     cx.reply.array(2);
     cx.reply.bulk(used.key);
-    reply_status_set(cx, flag_names(used.flags), "");
+    reply_status_set(cx.reply, flag_names(used.flags), "");
   }
 }
 
