@@ -3,8 +3,11 @@
 #include <elf.h>
 #include <fcntl.h>
 #include <link.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <climits>
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
@@ -17,14 +20,14 @@ namespace {
 constexpr char kExecutedFile[] = "/proc/self/exe";
 
 // The kernel appends " (deleted)" to the name of a file that was replaced.
-bool is_bundled_loader(const std::filesystem::path& executed) {
-  return executed.filename().native().starts_with("cobnut-loader");
+bool is_bundled_loader(Bytes executed) {
+  return executed.substr(executed.rfind('/') + 1).starts_with("cobnut-loader");
 }
 
 std::string pin_own_symbols() {
   std::error_code ignored;
   std::filesystem::path executed = std::filesystem::read_symlink(kExecutedFile, ignored);
-  if (!is_bundled_loader(executed)) return kExecutedFile;
+  if (!is_bundled_loader(executed.native())) return kExecutedFile;
   const std::string program = executed.replace_filename("cobnut");
   const int file = open(program.c_str(), O_PATH | O_CLOEXEC);
   return file >= 0 ? "/proc/self/fd/" + std::to_string(file) : program;
@@ -64,11 +67,15 @@ int look_at(dl_phdr_info* info, size_t, void* id) {
 }  // namespace
 
 Result<std::string> own_program_path() {
-  std::error_code error;
-  const std::filesystem::path executed = std::filesystem::read_symlink(kExecutedFile, error);
-  if (error) return Error{"cannot find this program by /proc/self/exe: " + error.message()};
-  if (!is_bundled_loader(executed)) return executed.string();
-  return (executed.parent_path().parent_path() / "bin/cobnut").string();
+  char path[PATH_MAX];
+  const ssize_t size = readlink(kExecutedFile, path, sizeof path);
+  if (size < 0) {
+    const std::string why = strerror(errno);
+    return Error{"cannot find this program by /proc/self/exe: " + why};
+  }
+  const Bytes executed(path, static_cast<size_t>(size));
+  if (!is_bundled_loader(executed)) return std::string(executed);
+  return (std::filesystem::path(executed).parent_path().parent_path() / "bin/cobnut").string();
 }
 
 const char* own_symbols_path() {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <iterator>
 
 #include "base/modules.h"
@@ -75,27 +76,41 @@ const std::vector<const Metric*>& rows_of_section(size_t index) {
   return all[index];
 }
 
+// Appends the part of a line after the name.
 void append_info_number(std::string& text, auto number) {
-  char digits[24];
-  const char* const end = std::to_chars(digits, std::end(digits), number).ptr;
-  text.append(digits, static_cast<size_t>(end - digits));
+  char rest[32] = ":";
+  char* end = std::to_chars(rest + 1, std::end(rest) - 2, number).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  text.append(rest, static_cast<size_t>(end - rest));
 }
 
 void append_info_line(std::string& text, const Metric& metric, const MetricValue& value) {
   if (std::holds_alternative<std::monostate>(value)) return;
   text += metric.name;
+  if (const auto* count = std::get_if<uint64_t>(&value)) return append_info_number(text, *count);
+  if (const auto* number = std::get_if<int64_t>(&value)) return append_info_number(text, *number);
   text += ':';
-  if (const auto* count = std::get_if<uint64_t>(&value)) {
-    append_info_number(text, *count);
-  } else if (const auto* number = std::get_if<int64_t>(&value)) {
-    append_info_number(text, *number);
-  } else if (const auto* real = std::get_if<double>(&value)) {
+  if (const auto* real = std::get_if<double>(&value)) {
     text += fixed_point_text(*real, metric.digits);
   } else {
     text += std::get<std::string>(value);
   }
   text += '\r';
   text += '\n';
+}
+
+// Returns value * 10^digits as printf rounds it, or nothing if one multiplication cannot tell.
+// The product is rounded too. That may move it onto a half, but never across one.
+std::optional<uint64_t> fixed_point_units(double value, int digits) {
+  constexpr double kScales[] = {1e1, 1e2, 1e3, 1e4, 1e5, 1e6};
+  if (digits < 1 || digits > std::ssize(kScales) || std::signbit(value)) return std::nullopt;
+  const double scaled = value * kScales[digits - 1];
+  if (!(scaled < 0x1p52)) return std::nullopt;
+  const auto whole = static_cast<uint64_t>(scaled);
+  const double fraction = scaled - static_cast<double>(whole);
+  if (fraction == 0.5) return std::nullopt;
+  return whole + (fraction > 0.5);
 }
 
 // These are no rows of the table, because Prometheus allows no hyphen in a name.
@@ -237,7 +252,16 @@ std::string info_text(const ServerStats& stats, InfoSections sections) {
 
 std::string fixed_point_text(double value, int digits) {
   char text[400];  // the largest double has 309 digits before the point
-  return {text, std::to_chars(text, std::end(text), value, std::chars_format::fixed, digits).ptr};
+  const std::optional<uint64_t> units = fixed_point_units(value, digits);
+  if (!units)
+    return {text, std::to_chars(text, std::end(text), value, std::chars_format::fixed, digits).ptr};
+  char* first = std::end(text);
+  uint64_t left = *units;
+  for (int place = 0; place <= digits || left > 0; place++, left /= 10) {
+    if (place == digits) *--first = '.';
+    *--first = static_cast<char>('0' + left % 10);
+  }
+  return {first, std::end(text)};
 }
 
 std::string human_bytes(uint64_t bytes) {

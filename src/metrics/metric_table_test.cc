@@ -2,6 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <cmath>
+#include <cstdio>
+#include <random>
 #include <set>
 
 namespace cobnut {
@@ -45,6 +48,22 @@ TEST_CASE("sizes for people") {
   CHECK_EQ(human_bytes(25276502016), "23.54G");
   CHECK_EQ(human_bytes(1ull << 40), "1.00T");
   CHECK_EQ(human_bytes(UINT64_MAX), "16384.00P");
+}
+
+TEST_CASE("fixed-point numbers are rounded as printf rounds them") {
+  std::vector<double> values = {0, -0.0, -1.5, 0.125, 0.375, 9.999, 1e300, HUGE_VAL};
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 2000; i++) {
+    const double near_tie = static_cast<double>(random() >> (i % 64)) / 200;
+    values.insert(values.end(), {near_tie, std::nextafter(near_tie, 0.0)});
+  }
+  for (const double value : values) {
+    for (const int digits : {0, 2, 3, 6, 7}) {
+      char expected[400];
+      snprintf(expected, sizeof expected, "%.*f", digits, value);
+      REQUIRE_EQ(fixed_point_text(value, digits), std::string(expected));
+    }
+  }
 }
 
 std::string persistence(const ServerStats& stats) {

@@ -32,10 +32,15 @@ double seconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
 }
 
-void gather_process(const Server& server, ServerStats& stats) {
+std::string operating_system_name() {
   utsname name{};
   uname(&name);
-  stats.os = std::string(name.sysname) + " " + name.release + " " + name.machine;
+  return std::string(name.sysname) + " " + name.release + " " + name.machine;
+}
+
+void gather_process(const Server& server, ServerStats& stats) {
+  static const std::string os = operating_system_name();
+  stats.os = os;
   Result<std::string> program = own_program_path();
   stats.executable = program ? *program : server.executable;
   stats.config_file = server.config_source.path;
@@ -337,9 +342,10 @@ void gather_activity(const Server& server, ServerStats& stats) {
 }
 
 void gather_databases(const Server& server, ServerStats& stats) {
-  for (const Sums::Database& database : server.sums.databases())
-    stats.databases.push_back({database.keys, database.expiring});
   stats.databases.resize(static_cast<size_t>(server.shards[0]->keyspace.databases()));
+  size_t db = 0;
+  for (const Sums::Database& database : server.sums.databases())
+    stats.databases[db++] = {database.keys, database.expiring};
 }
 
 void gather_maps(const Maps& maps, ServerStats& stats) {
