@@ -2,10 +2,16 @@
 
 #include <random>
 
+#include "base/mutex.h"
+
 namespace cobnut {
 
+// A new device probes the processor, which takes microseconds on a virtual machine. This one is
+// never destroyed, because threads may still use it at exit.
 uint64_t secure_random() {
-  std::random_device device;
+  static auto& device = *new std::random_device;
+  static Mutex mutex;
+  const MutexLock lock(mutex);
   return (static_cast<uint64_t>(device()) << 32) | device();
 }
 

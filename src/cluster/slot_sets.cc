@@ -15,6 +15,7 @@ SlotSet slots_in(std::span<const SlotRange> ranges) {
 }
 
 std::vector<SlotRange> ranges_of(const SlotSet& slots) {
+  if (slots.all()) return {SlotRange{0, kSlots - 1}};
   std::vector<SlotRange> ranges;
   for_each_slot(slots, [&](uint16_t slot) {
     if (ranges.empty() || ranges.back().last + 1 != slot) ranges.push_back({slot, slot});

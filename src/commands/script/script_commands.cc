@@ -56,7 +56,10 @@ bool evalsha_only_reads(std::span<const Bytes> argv) {
 // ---- SCRIPT
 
 void cmd_script_load(Context& cx, Args args) {
-  const std::shared_ptr<const Script> script = add_script(cx, args[2], true);
+  // A known script needs no compiling. It is added again, since one from EVAL may be evicted.
+  const std::shared_ptr<const Script> known = script_with_text(args[2]);
+  const std::shared_ptr<const Script> script =
+      known != nullptr ? script_store().add(*known, true) : add_script(cx, args[2], true);
   if (script != nullptr) cx.reply.bulk(script->sha);
 }
 

@@ -17,9 +17,10 @@ namespace cobnut {
 namespace {
 
 SlotSet trackable_slots(const ClusterState& cluster) {
+  if (!cluster.enabled()) return SlotSet().set();
   return cluster::slots_where(SlotSet().set(), [&](uint16_t slot) {
     const SlotState state = cluster.slots.state(slot);
-    return !cluster.enabled() || is_owned(state) || state == SlotState::kOfMaster;
+    return is_owned(state) || state == SlotState::kOfMaster;
   });
 }
 
