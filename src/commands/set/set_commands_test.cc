@@ -480,4 +480,16 @@ TEST_CASE("sets: integers that SPOP leaves of a mixed set are no intset") {
   }
 }
 
+TEST_CASE("sets: a union that is a long listpack has each member once, in the order of arrival") {
+  TestServer server;
+  for (int i = 0; i < 128; i++) {
+    const std::string member = (i % 2 == 0 ? "m" : "") + std::to_string(i * 1000);
+    if (i < 90) server.run({"sadd", "part", member});
+    server.run({"sadd", "whole", member});
+  }
+  CHECK(server.run("sunionstore union part whole part") == ":128");
+  CHECK(server.run("object encoding union") == "\"listpack\"");
+  CHECK(server.run("smembers union") == server.run("smembers whole"));
+}
+
 }  // namespace cobnut::testing

@@ -1,5 +1,6 @@
 // The texts that stand in a pack, by their hashes: what tells whether one is there already in O(1)
 // while a pack is made or checked, where View::find() would make that O(n^2). 8 bytes a slot.
+// It keeps only the places of the texts, so it serves an array of texts as well.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@ namespace cobnut::listpack {
 class EntrySet {
  public:
   explicit EntrySet(size_t entries_expected = 0) {
-    while (slots_ <= 2 * entries_expected) slots_ *= 4;
+    while (slots_ <= 2 * entries_expected) slots_ *= 2;
     if (slots_ > kInlineSlots) grown_.resize(slots_);
   }
   EntrySet(const EntrySet&) = delete;
@@ -25,16 +26,23 @@ class EntrySet {
   // were added is equal, nothing changed. is_equal(place): whether that text is this one.
   template <typename IsEqual>
   bool add(Bytes text, uint32_t at, const IsEqual& is_equal) {
+    const size_t before = count_;
+    find_or_add(text, at, is_equal);
+    return count_ > before;
+  }
+  // The same, but returns the place of the equal text, or else `at`.
+  template <typename IsEqual>
+  uint32_t find_or_add(Bytes text, uint32_t at, const IsEqual& is_equal) {
     if (2 * count_ >= slots_) [[unlikely]]
       grow();
     const auto hash = static_cast<uint32_t>(keyed_hash(text));
     Slot* slot = slot_of(hash);
     for (; slot->at != 0; slot = next(slot)) {
-      if (slot->hash == hash && is_equal(slot->at)) return false;
+      if (slot->hash == hash && is_equal(slot->at)) return slot->at;
     }
     *slot = {.hash = hash, .at = at};
     count_++;
-    return true;
+    return at;
   }
 
  private:

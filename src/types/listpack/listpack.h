@@ -88,9 +88,13 @@ class Element {
   char* write(char* to) const;  // returns the end
   // REQUIRES: `entry` is one of a valid pack, not its end.
   bool is_at(const char* entry) const {
-    // Equal first bytes are equal encodings: the whole head is there.
-    return entry[0] == head_[0] && memcmp(entry, head_, head_bytes_) == 0 &&
-           (tail_.empty() || memcmp(entry + head_bytes_, tail_.data(), tail_.size()) == 0);
+    if (entry[0] != head_[0]) return false;
+    // Equal first bytes are equal encodings, so the whole head is there.
+    if (head_bytes_ > 1 && memcmp(entry, head_, head_bytes_) != 0) return false;
+    if (tail_.empty()) return true;
+    // Names often share a prefix. Their last bytes tell most of them apart without a call.
+    const Bytes text(entry + head_bytes_, tail_.size());
+    return text.back() == tail_.back() && text == tail_;
   }
 
  private:

@@ -51,6 +51,11 @@ size_t longest_text(const intset::IntsetView& integers) {
                   format_int(integers.at(integers.count() - 1), digits));
 }
 
+bool is_in_listpack(const char* pack, const Element& element) {
+  const listpack::View view(pack);
+  return view.find(element, view.first(), 0) != listpack::kNone;
+}
+
 // What came of adding a member to a pack; kFull: it needs another form.
 enum class Packed : uint8_t { kAdded, kPresent, kFull, kNoMemory };
 
@@ -65,21 +70,18 @@ Packed add_to_intset(S& storage, const SetText& text, const SetLimits& limits) {
   return insert(storage, location, member.integer) ? Packed::kAdded : Packed::kNoMemory;
 }
 
-template <listpack::Storage S>
-Packed add_to_listpack(S& storage, const SetText& member, const SetLimits& limits) {
+// is_new(element) says whether a listpack lacks the member.
+template <listpack::Storage S, typename IsNew>
+Packed add_to_pack(S& storage, Form form, const SetText& member, const SetLimits& limits,
+                   const IsNew& is_new) {
+  if (form == Form::kIntset) return add_to_intset(storage, member, limits);
   const listpack::View view(storage.data());
   const Element element = element_of(member);
-  if (view.find(element, view.first(), 0) != listpack::kNone) return Packed::kPresent;
+  if (!is_new(element)) return Packed::kPresent;
   if (!fits_listpack(member, limits) || view.count() >= limits.listpack_entries ||
       view.bytes() + element.bytes() > listpack::kBytesMax)
     return Packed::kFull;
   return append(storage, element) ? Packed::kAdded : Packed::kNoMemory;
-}
-
-template <listpack::Storage S>
-Packed add_to_pack(S& storage, Form form, const SetText& member, const SetLimits& limits) {
-  return form == Form::kIntset ? add_to_intset(storage, member, limits)
-                               : add_to_listpack(storage, member, limits);
 }
 
 template <listpack::Storage S>
@@ -146,10 +148,8 @@ bool SetView::contains(const SetText& member) const {
       const SetText integer = typed(member);
       return integer.is_integer && intset::IntsetView(content_.pack).find(integer.integer).found;
     }
-    case Form::kListpack: {
-      const listpack::View view(content_.pack);
-      return view.find(element_of(member), view.first(), 0) != listpack::kNone;
-    }
+    case Form::kListpack:
+      return is_in_listpack(content_.pack, element_of(member));
     case Form::kTable:
       break;
   }
@@ -234,7 +234,8 @@ bool SetBuilder::start(const SetText& member) {
 bool SetBuilder::add(const SetText& member) {
   if (!started_) return start(member);
   if (form_ != Form::kTable) {
-    const Packed packed = add_to_pack(buffer_, form_, member, limits_);
+    const auto is_new = [&](const Element& element) { return is_new_in_listpack(member, element); };
+    const Packed packed = add_to_pack(buffer_, form_, member, limits_, is_new);
     if (packed != Packed::kFull) return packed == Packed::kAdded;
     grow(member);
     return add(member);
@@ -251,6 +252,23 @@ bool SetBuilder::add(Bytes member, int64_t deadline_ms) {
   const MemberLocation location = table_->find(member);
   if (!location) table_->insert(location, member, {}, deadline_ms);
   return !location;
+}
+
+// A new member enters the index. So the caller must append it, or give up the listpack.
+bool SetBuilder::is_new_in_listpack(const SetText& member, const Element& element) {
+  constexpr size_t kUnindexedMax = 24;  // members: so few are searched about as fast as hashed
+  const listpack::View pack(buffer_.data());
+  char digits[kIntTextMax];
+  if (!index_) {
+    if (pack.count() <= kUnindexedMax || pack.count() >= limits_.listpack_entries)
+      return !is_in_listpack(buffer_.data(), element);
+    index_ = std::make_unique<listpack::EntrySet>(4 * kUnindexedMax);
+    for (size_t at = pack.first(); at != pack.end(); at = pack.next(at))
+      index_->add(pack.get(at).text(digits), static_cast<uint32_t>(at),
+                  [](uint32_t) { return false; });
+  }
+  return index_->add(member.text(digits), static_cast<uint32_t>(pack.end()),
+                     [&](uint32_t at) { return pack.equal(at, element); });
 }
 
 // The next form, which has room for the member.
@@ -301,6 +319,7 @@ void SetBuilder::copy_pack(const SetContent& pack) {
 // The table is the keyspace's now.
 void SetBuilder::clear() {
   table_ = nullptr;
+  index_.reset();
   started_ = false;
   form_ = Form::kIntset;
 }
@@ -363,7 +382,8 @@ SetEdit::Add SetEdit::add(Bytes member) {
   const SetText text = set_text(member);
   const Encoding encoding = found_->encoding();
   listpack::EntryBlob blob(keyspace_, db_, key_, found_, Type::kSet, encoding);
-  switch (add_to_pack(blob, pack_form(*found_.entry), text, limits_)) {
+  const auto is_new = [&](const Element& element) { return !is_in_listpack(blob.data(), element); };
+  switch (add_to_pack(blob, pack_form(*found_.entry), text, limits_, is_new)) {
     case Packed::kAdded:
       return Add::kAdded;
     case Packed::kPresent:

@@ -20,6 +20,7 @@
 
 #include "base/random.h"
 #include "keyspace/keyspace.h"
+#include "types/listpack/entry_set.h"
 #include "types/listpack/listpack.h"
 #include "types/member_table/member_table.h"
 #include "types/set/intset.h"
@@ -203,6 +204,7 @@ class SetBuilder {
  private:
   SetContent content() const { return {form_, started_ ? buffer_.data() : nullptr, table_}; }
   bool start(const SetText& member);
+  bool is_new_in_listpack(const SetText& member, const listpack::Element& element);
   void grow(const SetText& member);
   void clear();
 
@@ -212,6 +214,7 @@ class SetBuilder {
   size_t expected_ = 1;
   bool started_ = false;  // the form is chosen by the first member
   MemberTable* table_ = nullptr;
+  std::unique_ptr<listpack::EntrySet> index_;  // indexes the listpack once it is long
   SetBuffer buffer_;
 };
 
