@@ -6,15 +6,16 @@
 // Elements compare as bytes (Redis: as the locale says, up to the first zero byte).
 #include <algorithm>
 #include <cerrno>
+#include <cfloat>
 #include <cmath>
 #include <cstdlib>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
-#include "base/arena.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "base/text_copies.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
@@ -151,7 +152,7 @@ struct SortElement {
   Bytes weight;                         // of BY with ALPHA
   const Entry* whole_weight = nullptr;  // set if `weight` is only its prefix
   bool has_weight = false;
-  double score = 0;
+  double score = 0;  // always 0 with ALPHA
 };
 
 class SortOperation {
@@ -166,16 +167,12 @@ class SortOperation {
   std::span<const SortElement> sorted();
 
  private:
-  void add(Bytes text) { elements_.push_back({.text = kept(text)}); }
-  Bytes kept(Bytes text) {
-    char* copy = static_cast<char*>(texts_.allocate(text.size()));
-    if (!text.empty()) memcpy(copy, text.data(), text.size());
-    return {copy, text.size()};
-  }
+  void add(const listpack::Value& value);
   bool score_of(Bytes text, double* score);
   void keep_weight(SortElement& element, Found found, Bytes weight);
   Bytes keep_cold_weight(const Entry& stub, Bytes weight);
   int compare_weights(const SortElement& a, const SortElement& b);
+  bool precedes_as_text(const SortElement& a, const SortElement& b);
 
   Context& cx_;
   const SortOptions& options_;
@@ -183,44 +180,55 @@ class SortOperation {
   bool by_key_ = false;
   bool unsorted_ = false;
   std::vector<SortElement> elements_;
-  Arena texts_;
+  TextCopies texts_;
   TextBuffer weight_a_, weight_b_;
   std::unordered_map<const Entry*, Bytes> cold_weights_;
   size_t cold_bytes_ = 0;  // of those. They may take as much as the loads of a request
 };
+
+// An integer that is its own weight gets its score here, which saves parsing its digits.
+void SortOperation::add(const listpack::Value& value) {
+  char digits[kIntTextMax];
+  const bool has_score = value.is_integer && !alpha_ && !by_key_;
+  elements_.push_back({.text = texts_.add(value.text(digits)),
+                       .has_weight = has_score,
+                       .score = has_score ? static_cast<double>(value.integer) : 0});
+}
 
 void SortOperation::collect(const Key& key, Found found) {
   alpha_ = options_.alpha;
   by_key_ = options_.sorted_by_key();
   unsorted_ = options_.unsorted();
   if (!found) return;
-  char digits[kIntTextMax];
   switch (found->type()) {
-    case Type::kSet:
+    case Type::kSet: {
       // What is stored, or seen by a script, has an order that can be told.
       if (unsorted_ && (options_.stores || cx_.client.in_script)) {
         unsorted_ = false;
         alpha_ = true;
       }
-      SetView(*found.entry, cx_.keys.expiry_cutoff_ms()).for_each([&](const SetMember& member) {
-        add(member.text(digits));
-      });
-      return;
+      const SetView set(*found.entry, cx_.keys.expiry_cutoff_ms());
+      elements_.reserve(set.size());
+      return set.for_each([&](const SetMember& member) { add(member); });
+    }
     case Type::kList:
+      elements_.reserve(list_size(found.entry));
       ListCursor(*found.entry, 0)
-          .visit_forward(list_size(found.entry),
-                         [&](const listpack::Value& value) { add(value.text(digits)); });
+          .visit_forward(list_size(found.entry), [&](const listpack::Value& value) { add(value); });
       break;
     default:
-      Zset(cx_.keys.at(key), cx_.keys.db(), key, found).visit_all([&](Bytes member, double) {
-        add(member);
-      });
+      const Zset zset(cx_.keys.at(key), cx_.keys.db(), key, found);
+      elements_.reserve(zset.size());
+      zset.visit_all([&](Bytes member, double) { add({.bytes = member}); });
   }
   if (unsorted_ && options_.descending) std::ranges::reverse(elements_);
 }
 
 // As strtod() reads it: spaces before it, hexadecimal digits and nothing at all are fine.
 bool SortOperation::score_of(Bytes text, double* score) {
+  // parse_double() is faster, but it accepts an underflow.
+  *score = parse_double(text).value_or(0);
+  if (std::fabs(*score) > DBL_MIN) return true;
   const std::string ended(text);
   char* end = nullptr;
   errno = 0;
@@ -236,16 +244,16 @@ void SortOperation::keep_weight(SortElement& element, Found found, Bytes weight)
     return;
   }
   const bool is_in_buffer = weight.size() <= kIntTextMax || found->is_compressed();
-  element.weight = is_in_buffer ? kept(weight.substr(0, kWeightPrefixBytes)) : weight;
+  element.weight = is_in_buffer ? texts_.add(weight.substr(0, kWeightPrefixBytes)) : weight;
   if (element.weight.size() < weight.size()) element.whole_weight = found.entry;
 }
 
 // It is kept whole, since a comparison must neither read the disk nor fail.
 Bytes SortOperation::keep_cold_weight(const Entry& stub, Bytes weight) {
-  if (weight.size() <= kWeightPrefixBytes) return kept(weight);
+  if (weight.size() <= kWeightPrefixBytes) return texts_.add(weight);
   Bytes& copy = cold_weights_[&stub];
   if (copy.empty()) {
-    copy = kept(weight);
+    copy = texts_.add(weight);
     cold_bytes_ += weight.size();
   }
   return copy;
@@ -268,6 +276,7 @@ Bytes SortOperation::weigh() {
   const Pattern pattern(options_.by);
   bool numbers = true;
   for (SortElement& element : elements_) {
+    if (element.has_weight) continue;
     const Found found = by_key_ ? find_named(cx_, pattern, element.text) : Found();
     const auto weigh_by = [&](Bytes weight) {
       element.has_weight = true;
@@ -290,26 +299,36 @@ Bytes SortOperation::weigh() {
   return numbers ? Bytes() : err::kNotDouble;
 }
 
+bool SortOperation::precedes_as_text(const SortElement& a, const SortElement& b) {
+  int order = alpha_ && by_key_ ? compare_weights(a, b) : 0;
+  if (order == 0) order = a.text.compare(b.text);
+  return options_.descending ? order > 0 : order < 0;
+}
+
+// Moves the elements of ranks [start, end) to their places. REQUIRES: start < end <= size.
+template <typename Precedes>
+void sort_ranks(std::span<SortElement> all, int64_t start, int64_t end, const Precedes& precedes) {
+  constexpr int64_t kElementsPerHeapSlot = 16;  // a heap pays while few elements enter it
+  const auto first = all.begin() + start, last = all.begin() + end;
+  // In reverse order, as LPUSH often leaves it, each element would enter the heap.
+  if (precedes(all.back(), all.front())) std::ranges::reverse(all);
+  if (end <= std::ssize(all) / kElementsPerHeapSlot)
+    return std::partial_sort(all.begin(), last, all.end(), precedes);
+  std::nth_element(all.begin(), last, all.end(), precedes);
+  if (start > 0) std::nth_element(all.begin(), first, last, precedes);
+  std::sort(first, last, precedes);
+}
+
 std::span<const SortElement> SortOperation::sorted() {
   const auto count = static_cast<int64_t>(elements_.size());
   const int64_t start = std::clamp<int64_t>(options_.limit_start, 0, count);
   const int64_t end =
       options_.limit_count < 0 ? count : start + std::min(options_.limit_count, count - start);
-  const auto before = [&](const SortElement& a, const SortElement& b) {
-    int order = 0;
-    if (!alpha_)
-      order = a.score < b.score ? -1 : a.score > b.score;
-    else if (by_key_)
-      order = compare_weights(a, b);
-    if (order == 0) order = a.text.compare(b.text);
-    return options_.descending ? order > 0 : order < 0;
+  const auto precedes = [this, descending = options_.descending](const SortElement& a,
+                                                                 const SortElement& b) {
+    return a.score == b.score ? precedes_as_text(a, b) : (a.score < b.score) != descending;
   };
-  if (!unsorted_) {
-    if (end == count)
-      std::ranges::sort(elements_, before);
-    else
-      std::ranges::partial_sort(elements_, elements_.begin() + end, before);
-  }
+  if (!unsorted_ && start < end) sort_ranks(elements_, start, end, precedes);
   return std::span<const SortElement>(elements_).subspan(static_cast<size_t>(start),
                                                          static_cast<size_t>(end - start));
 }

@@ -164,5 +164,27 @@ TEST_CASE("sort: many elements, whole and in part") {
   CHECK(server.run("lindex to -1") == "\"4999\"");
 }
 
+TEST_CASE("sort: each LIMIT gives its part of the whole order") {
+  TestServer server;
+  for (int i = 0; i < 200; i++)
+    server.run("rpush list " + std::to_string(i * 7919 % 61) + (i % 3 == 0 ? ".0" : ""));
+  for (const std::string order : {"asc", "desc", "alpha"}) {
+    server.run({"sort", "list", order, "store", "whole"});
+    for (const int start : {0, 1, 100, 199}) {
+      for (const int count : {1, 10, 50, 200}) {
+        const std::string first = std::to_string(start);
+        CHECK(server.run({"sort", "list", order, "limit", first, std::to_string(count)}) ==
+              server.run({"lrange", "whole", first, std::to_string(start + count - 1)}));
+      }
+    }
+  }
+}
+
+TEST_CASE("sort: a score that underflows is refused") {
+  TestServer server;
+  server.run("rpush list 1 1e-310");
+  CHECK(server.run("sort list") == "-ERR One or more scores can't be converted into double");
+}
+
 }  // namespace
 }  // namespace cobnut::testing
