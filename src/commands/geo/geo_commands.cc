@@ -2,6 +2,7 @@
 // geo_search_commands.cc.
 #include "commands/geo/geo_commands.h"
 
+#include <charconv>
 #include <vector>
 
 #include "base/numbers.h"
@@ -37,8 +38,9 @@ std::optional<double> unit_argument(Context& cx, Bytes text) {
 
 void reply_distance(Context& cx, double distance) {
   char text[400];  // "%.4f" of DBL_MAX has 314 characters
-  const int size = snprintf(text, sizeof text, "%.4f", distance);
-  cx.reply.bulk({text, static_cast<size_t>(size)});
+  const char* const end =
+      std::to_chars(text, std::end(text), distance, std::chars_format::fixed, 4).ptr;
+  cx.reply.bulk({text, static_cast<size_t>(end - text)});
 }
 
 void reply_position(Context& cx, const geo::Coordinates& position) {
