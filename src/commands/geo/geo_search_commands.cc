@@ -261,11 +261,10 @@ void reply_points(Context& cx, const std::vector<Point>& points, const Search& s
 
 void store_points(Context& cx, const std::vector<Point>& points, const Search& search) {
   const Key destination(*search.destination);
-  auto* result = new SortedSet(cx.keys.at(destination).heap());
-  for (const Point& point : points) {
-    result->insert(SortedSet::hash_of(point.member), point.member,
-                   search.store_distance ? point.distance / search.unit : point.score);
-  }
+  ZsetResult result;
+  result.reserve(points.size());
+  for (const Point& point : points)
+    result.add(point.member, search.store_distance ? point.distance / search.unit : point.score);
   reply_stored(cx, destination, result,
                search.has_from_and_by ? Event::kGeosearchstore : Event::kGeoradiusstore);
 }

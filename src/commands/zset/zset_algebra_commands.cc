@@ -9,6 +9,7 @@
 #include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
+#include "types/listpack/entry_set.h"
 #include "types/set/set.h"
 
 namespace cobnut {
@@ -40,7 +41,7 @@ struct Operand {
     if (!set) return zset.score(member);
     return set->contains(member) ? std::optional(1.0) : std::nullopt;
   }
-  // Calls visit(Bytes member, double score) for each; the member is valid during the call.
+  // Calls visit(Bytes member, double score) for each. An integer is valid only during the call.
   template <typename Visit>
   void visit_all(const Visit& visit) const {
     if (!set) return zset.visit_all(visit);
@@ -171,16 +172,23 @@ double weighed(double score, double weight, Aggregate aggregate) {
   return std::isnan(product) ? 0 : product;
 }
 
-void unite(const std::vector<Operand>& inputs, Aggregate aggregate, SortedSet* result) {
+// REQUIRES: the largest input is the last.
+void unite(const std::vector<Operand>& inputs, Aggregate aggregate, ZsetResult* result) {
+  size_t expected = 0;
+  for (const Operand& input : inputs) expected += input.size();
+  expected = std::min(expected, 2 * inputs.back().size());  // many inputs may well overlap
+  result->reserve(expected);
+  listpack::EntrySet members(expected);  // a member's place is its index in the result, plus 1
   for (const Operand& input : inputs) {
     input.visit_all([&](Bytes member, double score) {
       const double value = weighed(score, input.weight, aggregate);
-      const uint64_t hash = SortedSet::hash_of(member);
-      const SortedSet::Location place = result->find(hash, member);
-      if (place)
-        result->set_score(hash, place, aggregated(place.score(), value, aggregate));
-      else
-        result->insert(hash, member, value);
+      ASSERT(result->size() < UINT32_MAX);
+      const auto is_equal = [&](uint32_t at) { return (*result)[at - 1].member == member; };
+      const auto next = static_cast<uint32_t>(result->size() + 1);
+      const uint32_t place = members.find_or_add(member, next, is_equal);
+      if (place == next) return result->add(member, value);
+      double& total = (*result)[place - 1].score;
+      total = aggregated(total, value, aggregate);
     });
   }
 }
@@ -188,42 +196,42 @@ void unite(const std::vector<Operand>& inputs, Aggregate aggregate, SortedSet* r
 // Calls found(member, score) for what is in all inputs, until it returns false.
 template <typename Found>
 void intersect(const std::vector<Operand>& inputs, Aggregate aggregate, Found found) {
+  const std::span<const Operand> others = std::span(inputs).subspan(1);
   inputs[0].visit_while([&](Bytes member, double first_score) {
     double score = weighed(first_score, inputs[0].weight, aggregate);
-    for (size_t i = 1; i < inputs.size(); i++) {
-      const auto other = inputs[i].score(member);
+    for (const Operand& input : others) {
+      const auto other = input.score(member);
       if (!other) return true;
-      const double weight = inputs[i].weight;
-      const double value = aggregate == Aggregate::kCount ? weight : *other * weight;
+      const double value = aggregate == Aggregate::kCount ? input.weight : *other * input.weight;
       score = aggregated(score, value, aggregate);
     }
     return found(member, score);
   });
 }
 
-void subtract(const std::vector<Operand>& inputs, SortedSet* result) {
+void subtract(const std::vector<Operand>& inputs, ZsetResult* result) {
+  const std::span<const Operand> others = std::span(inputs).subspan(1);
   inputs[0].visit_all([&](Bytes member, double score) {
-    for (size_t i = 1; i < inputs.size(); i++) {
-      if (inputs[i].score(member)) return;
+    for (const Operand& input : others) {
+      if (input.score(member)) return;
     }
-    result->insert(SortedSet::hash_of(member), member, score);
+    result->add(member, score);
   });
 }
 
 void compute(const std::vector<Operand>& inputs, Operation operation, Aggregate aggregate,
-             SortedSet* result) {
+             ZsetResult* result) {
   if (operation == Operation::kDifference) return subtract(inputs, result);
   if (operation == Operation::kUnion) return unite(inputs, aggregate, result);
   intersect(inputs, aggregate, [&](Bytes member, double score) {
-    result->insert(SortedSet::hash_of(member), member, score);
+    result->add(member, score);
     return true;
   });
 }
 
-void reply_result(Context& cx, const SortedSet& result, bool with_scores) {
-  reply_elements_header(cx, result.elements(), with_scores);
-  for (SortedSet::Location at = result.at_rank(0); at; at = result.next(at))
-    reply_element(cx, at.member(), at.score(), with_scores);
+void reply_result(Context& cx, ZsetResult& result, bool with_scores) {
+  reply_elements_header(cx, result.size(), with_scores);
+  for (const auto& [member, score] : result.sorted()) reply_element(cx, member, score, with_scores);
 }
 
 // The smallest input first: as Redis adds up scores, and least work for an intersection.
@@ -259,13 +267,10 @@ void run(Context& cx, Args args, size_t at, Operation operation, Form form, Even
   reopen(cx, &inputs);
   if (operation != Operation::kDifference) sort_by_size(&inputs);
   if (form == Form::kCounted) return reply_counted(cx, inputs, parsed.limit);
-  const Key destination = form == Form::kStored ? Key(args[1]) : inputs[0].key;
-  CollectionHeap& heap = cx.keys.at(destination).heap();
-  auto* result = new SortedSet(heap);
-  compute(inputs, operation, parsed.aggregate, result);
-  if (form == Form::kStored) return reply_stored(cx, destination, result, event);
-  reply_result(cx, *result, parsed.with_scores);
-  heap.discard(result);
+  ZsetResult result;
+  compute(inputs, operation, parsed.aggregate, &result);
+  if (form == Form::kStored) return reply_stored(cx, Key(args[1]), result, event);
+  reply_result(cx, result, parsed.with_scores);
 }
 
 void cmd_zunion(Context& cx, Args args) {

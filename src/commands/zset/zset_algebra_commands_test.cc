@@ -2,6 +2,9 @@
 // redis-server 7.0.15 (tools/differ/record.py) and run on both forms of a sorted set.
 #include <doctest/doctest.h>
 
+#include <random>
+#include <string>
+
 #include "commands/testing/test_zsets.h"
 
 namespace cobnut::testing {
@@ -146,6 +149,29 @@ TEST_CASE("sets are inputs of unions and the like, as Redis") {
   TestServer table;
   table.run("config set set-max-listpack-entries 0 set-max-intset-entries 0");
   replay(table, kSets);
+}
+
+TEST_CASE("a union that replaces one of its inputs equals the set that ZINCRBY makes") {
+  std::mt19937 random(1);
+  for (const unsigned members : {40u, 700u}) {
+    for (const size_t padding : {0u, 30u, 200u}) {
+      TestServer s;
+      for (unsigned i = 0; i < members; i++) {
+        const std::string member =
+            std::string(i % 2 * padding, 'x') + std::to_string(random() % members);
+        const std::string score = i % 50 == 0 ? "inf" : std::to_string(random() % 5);
+        s.run({"zincrby", std::string(1, "abcde"[i % 5]), score, member});
+        s.run({"zincrby", "sum", score, member});
+      }
+      const std::string expected = s.run("zrange sum 0 -1 withscores");
+      CHECK(s.run("zunion 5 a b c d e withscores") == expected);
+      CHECK(s.run("zunionstore a 5 a b c d e") == s.run("zcard sum"));
+      CHECK(s.run("zrangestore a a 0 -1 rev") == s.run("zcard sum"));
+      CHECK(s.run("zrange a 0 -1 withscores") == expected);
+      CHECK(s.run("object encoding a") == s.run("object encoding sum"));
+      CHECK(s.run("zdiff 2 sum a") == "[]");
+    }
+  }
 }
 
 }  // namespace cobnut::testing

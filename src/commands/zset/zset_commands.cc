@@ -86,27 +86,24 @@ void erase_ranks_by_name(Context& cx, Zset& zset, size_t first, size_t count, Ev
   record_removed(cx, zset.key(), "ZREM", members);
 }
 
-namespace {
-
-bool zset_fits_map(Context& cx, const Key& key, SortedSet* set) {
-  if (!cx.server.maps.any_limit()) return true;
-  std::string pack;
-  const bool is_small = small_form(*set, zset_limits(cx), &pack);
-  return value_fits_map(cx, cx.keys.db(), key,
-                        is_small ? Value{.bytes = pack} : Value{.collection = set});
-}
-
-}  // namespace
-
-void reply_stored(Context& cx, const Key& destination, SortedSet* result, Event event) {
-  const auto elements = static_cast<int64_t>(result->elements());
+void reply_stored(Context& cx, const Key& destination, ZsetResult& result, Event event) {
   Keyspace& keyspace = cx.keys.at(destination);
-  if (elements > 0 && !zset_fits_map(cx, destination, result))
-    return keyspace.heap().discard(result);
-  const Found found = cx.keys.edit(destination);
-  if (!store_zset(keyspace, cx.keys.db(), destination, found, result, zset_limits(cx), event))
-    return cx.reply.error(err::kOutOfMemory);
-  cx.reply.integer(elements);
+  const int db = cx.keys.db();
+  if (result.size() == 0) {
+    if (const Found found = cx.keys.edit(destination))
+      keyspace.remove(db, destination, found, Event::kDel);
+    return cx.reply.integer(0);
+  }
+  // The value is built first, since the result may view the destination's old members.
+  std::string pack;
+  const Value value = result.build(keyspace.heap(), zset_limits(cx), &pack);
+  if (value_fits_map(cx, db, destination, value)) {
+    const Found found = cx.keys.edit(destination);
+    if (keyspace.put(db, destination, found, value, kNoExpiry, event) == WriteResult::kOk)
+      return cx.reply.integer(static_cast<int64_t>(result.size()));
+    cx.reply.error(err::kOutOfMemory);
+  }
+  if (value.collection != nullptr) keyspace.heap().discard(value.collection);
 }
 
 namespace {

@@ -6,6 +6,7 @@
 
 #include "command_api/command.h"
 #include "types/zset/zset.h"
+#include "types/zset/zset_result.h"
 
 namespace cobnut {
 
@@ -45,8 +46,8 @@ std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t 
 // Whether it has elements that have not expired.
 bool has_living(const ZsetView& zset);
 
-// Stores what `result` holds, and replies how many elements that is.
-void reply_stored(Context& cx, const Key& destination, SortedSet* result, Event event);
+// Stores what `result` holds, and replies its size. An empty result removes the key.
+void reply_stored(Context& cx, const Key& destination, ZsetResult& result, Event event);
 
 // Removes elements that the command has chosen by their ranks: a replay is told their names.
 void erase_ranks_by_name(Context& cx, Zset& zset, size_t first, size_t count, Event event);

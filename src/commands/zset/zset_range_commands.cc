@@ -237,12 +237,10 @@ void cmd_zrangestore(Context& cx, Args args) {
   const Key destination = args.key(0), source = args.key(1);
   const auto zset = zset_to_read(cx, source);
   if (!zset) return;
-  auto* result = new SortedSet(cx.keys.at(destination).heap());
-  if (zset->exists()) {
-    zset->visit(slice_of(*zset, *range, options), [&](Bytes member, double score) {
-      result->insert(SortedSet::hash_of(member), member, score);
-    });
-  }
+  const Zset::Slice slice = slice_of(*zset, *range, options);
+  ZsetResult result;
+  result.reserve(slice.shown);
+  zset->visit(slice, [&](Bytes member, double score) { result.add(member, score); });
   reply_stored(cx, destination, result, Event::kZrangestore);
 }
 

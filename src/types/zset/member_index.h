@@ -18,6 +18,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/simd.h"
+
 namespace cobnut::zset {
 
 // What the index needs of the set: its memory and its leaves.
@@ -116,7 +118,7 @@ struct IndexLine {
   uint16_t extra;   // the segment's: line 0: its entries; line 1: depth, and lines as a logarithm
   uint32_t leaves[kLineEntries];
 };
-static_assert(sizeof(IndexLine) == 64);
+static_assert(sizeof(IndexLine) == 64 && offsetof(IndexLine, tags) == 0);
 
 // A segment is its lines, at least two; the spare fields of the first two describe it.
 struct MemberIndex::Segment {
@@ -147,8 +149,9 @@ bool MemberIndex::find(uint64_t hash, Match match) const {
   uint32_t at = segment->home(hash);
   for (uint32_t looked = 0; looked <= mask; looked++, at = (at + 1) & mask) {
     const IndexLine& line = lines_of(segment)[at];
-    for (uint32_t i = 0; i < line.used; i++) {
-      if (line.tags[i] == tag_of(hash) && match(line.leaves[i])) return true;
+    uint32_t equal = simd::matches(&line, tag_of(hash)) & ((1u << line.used) - 1);
+    for (; equal != 0; equal &= equal - 1) {
+      if (match(line.leaves[__builtin_ctz(equal)])) return true;
     }
     if (!line.spilled) return false;
   }

@@ -145,12 +145,12 @@ void SortedSet::prefetch_leaf(uint32_t leaf) const {
 
 // -- reads
 
-SortedSet::Location SortedSet::find(uint64_t hash, Bytes member) const {
+[[gnu::flatten]] SortedSet::Location SortedSet::find(uint64_t hash, Bytes member) const {
   Location location;
   index_.find(hash, [&](uint32_t id) {
     Leaf* leaf = leaf_at(id);
     return zset::visit_tag(*leaf, zset::tag_of(hash), [&](uint32_t i) {
-      if (zset::member_at(*leaf, i) != member) return false;
+      if (!same_bytes(zset::member_at(*leaf, i), member)) return false;
       location = {leaf, i};
       return true;
     });

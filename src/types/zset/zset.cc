@@ -37,18 +37,28 @@ class ScoreElement {
   Element element_;
 };
 
-// The offset of the first pair that does not precede, from the front.
+// Parsing a score costs far more than skipping it, so a search first tests only every 8th pair.
+constexpr size_t kPackSearchStride = 8;
+
+// The offset of the first pair that does not precede, from the front. REQUIRES: `stride` is 1, or
+// the pairs that precede come first.
 template <typename Precedes>
-size_t partition_pack(const View& view, Precedes precedes, size_t* rank) {
+size_t partition_pack(const View& view, size_t stride, Precedes precedes, size_t* rank) {
   size_t at = view.first();
+  size_t rank_max = view.count() / 2;
   *rank = 0;
-  while (at != view.end()) {
-    size_t next = at;
+  while (*rank < rank_max) {
+    const size_t step = std::min(stride, rank_max - *rank);
+    size_t next = view.skip(at, 2 * (step - 1));
     const listpack::Value member = view.read(&next);
     const listpack::Value score = view.read(&next);
-    if (!precedes(zset::score_of(score), member)) break;
-    at = next;
-    (*rank)++;
+    if (precedes(zset::score_of(score), member)) {
+      at = next;
+      *rank += step;
+    } else {
+      rank_max = *rank + step - 1;
+      stride = 1;
+    }
   }
   return at;
 }
@@ -123,10 +133,11 @@ std::optional<ZsetView::Ranked> ZsetView::rank(Bytes member) const {
 
 size_t ZsetView::rank_of_score(double score, bool behind_equal) const {
   if (!found_) return 0;
+  if (score == (behind_equal ? HUGE_VAL : -HUGE_VAL)) return behind_equal ? size() : 0;
   if (large_ != nullptr) return large_->rank_of_score(score, behind_equal);
   size_t rank;
   partition_pack(
-      pack(),
+      pack(), kPackSearchStride,
       [=](double at, const listpack::Value&) { return behind_equal ? at <= score : at < score; },
       &rank);
   return rank;
@@ -137,7 +148,7 @@ size_t ZsetView::rank_of_member(Bytes member, bool behind_equal) const {
   if (large_ != nullptr) return large_->rank_of_member(member, behind_equal);
   size_t rank;
   partition_pack(
-      pack(),
+      pack(), 1,  // members are out of order where scores differ
       [=](double, const listpack::Value& at) {
         const int order = listpack::compare(at, member);
         return behind_equal ? order <= 0 : order < 0;
@@ -240,7 +251,7 @@ Zset::Added Zset::add_small(Bytes member, double* score, const AddRules& rules,
 bool Zset::put_small(const Element& element, Bytes member, double score, size_t old) {
   size_t rank;
   const size_t at = partition_pack(
-      pack(),
+      pack(), kPackSearchStride,
       [&](double of, const listpack::Value& value) {
         return of < score || (of == score && listpack::compare(value, member) < 0);
       },
@@ -350,35 +361,25 @@ bool Zset::commit(Event event) {
 
 // -- whole values
 
-bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pack) {
-  if (set.elements() > limits.entries) return false;
+bool zset::begin_pack(size_t elements, const ZsetLimits& limits, std::string* pack) {
   listpack::StringPack storage{*pack};
-  if (!listpack::create(storage, listpack::Nothing())) return false;
-  for (SortedSet::Location at = set.at_rank(0); at; at = set.next(at)) {
-    const ScoreElement score(at.score());
-    const std::array<Element, 2> elements{Element(at.member()), score.get()};
-    if (at.member().size() > limits.value_bytes ||
-        !listpack::append(storage, listpack::Elements(elements)))
-      return false;
-  }
-  return true;
+  return elements <= limits.entries && listpack::create(storage, listpack::Nothing());
 }
 
-bool store_zset(Keyspace& keyspace, int db, const Key& key, Found found, SortedSet* result,
-                const ZsetLimits& limits, Event event) {
-  if (result->elements() == 0) {
-    keyspace.heap().discard(result);
-    if (found) keyspace.remove(db, key, found, Event::kDel);
-    return true;
+bool zset::append_to_pack(Bytes member, double score, const ZsetLimits& limits, std::string* pack) {
+  if (member.size() > limits.value_bytes) return false;
+  listpack::StringPack storage{*pack};
+  const ScoreElement score_element(score);
+  const std::array<Element, 2> elements{Element(member), score_element.get()};
+  return listpack::append(storage, listpack::Elements(elements));
+}
+
+bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pack) {
+  if (!zset::begin_pack(set.elements(), limits, pack)) return false;
+  for (SortedSet::Location at = set.at_rank(0); at; at = set.next(at)) {
+    if (!zset::append_to_pack(at.member(), at.score(), limits, pack)) return false;
   }
-  std::string pack;
-  const bool small = small_form(*result, limits, &pack);
-  const Value value =
-      small ? Value{.type = Type::kZset, .encoding = Encoding::kListpack, .bytes = pack}
-            : Value{.type = Type::kZset, .encoding = Encoding::kSkiplist, .collection = result};
-  const bool stored = keyspace.put(db, key, found, value, kNoExpiry, event) == WriteResult::kOk;
-  if (small || !stored) keyspace.heap().discard(result);
-  return stored;
+  return true;
 }
 
 }  // namespace cobnut

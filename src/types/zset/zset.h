@@ -67,7 +67,7 @@ class ZsetView {
   };
   Slice slice(size_t begin, size_t end, bool reverse, int64_t offset = 0, int64_t limit = -1) const;
   // Calls show(Bytes member, double score) for each, until it returns false, if it returns
-  // anything; the member is valid during the call.
+  // anything. A member that is an integer is valid only during the call.
   template <typename Show>
   void visit(const Slice& slice, Show show) const;
   template <typename Show>
@@ -144,15 +144,14 @@ class Zset : public ZsetView {
 
 // The listpack of a set that may be small, without its deadlines. False: it is too large.
 bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pack);
-// The key gets the elements of `result` for its value, or is removed when there are none; `result`
-// is the keyspace's then, or gone. False: no memory, the key is as it was.
-bool store_zset(Keyspace& keyspace, int db, const Key& key, Found found, SortedSet* result,
-                const ZsetLimits& limits, Event event);
 
 namespace zset {
 double score_of(const listpack::Value& value);
 // Whether a small set keeps this score as an integer, as Redis does.
 bool is_stored_integer(double score);
+// These build the listpack of a small set from elements in order. False: the set is too large.
+bool begin_pack(size_t elements, const ZsetLimits& limits, std::string* pack);
+bool append_to_pack(Bytes member, double score, const ZsetLimits& limits, std::string* pack);
 }  // namespace zset
 
 template <typename Show>
@@ -168,11 +167,19 @@ void ZsetView::visit(const Slice& slice, Show show) const {
   };
   if (large_ != nullptr) {
     SortedSet::Location location = large_->at_rank(slice.first);
-    for (size_t left = slice.span; left > 0; left--) {
-      if (!is_expired(location) && !goes_on(location.member(), location.score())) return;
-      if (left > 1) location = slice.reverse ? large_->previous(location) : large_->next(location);
+    uint32_t offset = zset::member_offset(*location.leaf, location.index);
+    for (size_t left = slice.span;;) {
+      const zset::Stored stored = zset::stored_at(*location.leaf, location.index, offset);
+      if (!is_expired(location) && !goes_on(zset::member_of(stored), location.score())) return;
+      if (--left == 0) return;
+      if (!slice.reverse && location.index + 1 < location.leaf->count) {
+        location.index++;
+        offset += static_cast<uint32_t>(stored.bytes.size());
+      } else {
+        location = slice.reverse ? large_->previous(location) : large_->next(location);
+        offset = zset::member_offset(*location.leaf, location.index);
+      }
     }
-    return;
   }
   const listpack::View view = pack();
   size_t at = view.skip(view.first(), 2 * slice.first);
