@@ -468,4 +468,14 @@ TEST_CASE("hashes: RENAME, COPY and MOVE take fields and their deadlines along")
   });
 }
 
+TEST_CASE("hashes: a new hash with long values is the same from one HSET as from several") {
+  TestServer server;
+  const std::string in_leaf(100, 'v'), outside(300, 'w');
+  CHECK(server.run({"hset", "one", "a", "1", "b", in_leaf, "c", outside, "a", "2"}) == ":3");
+  server.run("hset two a 2");
+  server.run({"hset", "two", "b", in_leaf, "c", outside});
+  CHECK(server.run("hmget one a b c") == server.run("hmget two a b c"));
+  CHECK(server.run("object encoding one") == "\"hashtable\"");
+}
+
 }  // namespace cobnut::testing

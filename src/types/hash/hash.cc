@@ -143,7 +143,7 @@ std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Even
   constexpr size_t kEntryOverhead = 10;  // bytes that an entry of a pack has beside its text
   size_t bytes = listpack::kEmptyBytes;
   for (Bytes word : pairs) {
-    if (word.size() > limits_.text_bytes) return std::nullopt;
+    if (word.size() > limits_.text_bytes) return create_table(pairs, event, added);
     bytes += word.size() + kEntryOverhead;
   }
   if (bytes > kNewPackMax || pairs.size() / 2 > limits_.fields) return std::nullopt;
@@ -158,6 +158,14 @@ std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Even
       {.type = Type::kHash, .encoding = Encoding::kListpack, .bytes = View(pack.data()).pack()},
       kNoExpiry, event);
   return written == WriteResult::kOk ? Set::kAdded : Set::kNoMemory;
+}
+
+HashEdit::Set HashEdit::create_table(std::span<const Bytes> pairs, Event event, size_t* added) {
+  table_ = new MemberTable(keyspace_.heap(), pairs);
+  new_table_ = true;
+  for (size_t i = 0; i < pairs.size(); i += 2) set_in_table(pairs[i], pairs[i + 1], kNoDeadline);
+  *added = table_->elements();
+  return store_table(event) ? Set::kAdded : Set::kNoMemory;
 }
 
 HashEdit::Set HashEdit::set(Bytes field, Bytes value, int64_t deadline_ms) {

@@ -131,7 +131,7 @@ class HashEdit {
   // No argument may be a view into the hash. kNoMemory: nothing changed.
   Set set(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
   // A hash of these fields and values, in turn, by one insert. REQUIRES: !there(). Nothing: they
-  // are too many or too long; nothing changed.
+  // are too many; nothing changed.
   std::optional<Set> create(std::span<const Bytes> pairs, Event event, size_t* added);
   // A command is about to set so many fields. Redis chooses the encoding by that, even if some are
   // the same.
@@ -152,6 +152,7 @@ class HashEdit {
     return (*location).deadline_ms < keyspace_.now_ms();
   }
   bool promote();
+  Set create_table(std::span<const Bytes> pairs, Event event, size_t* added);
   bool store_table(Event event);
   Set set_in_pack(Bytes field, Bytes value);
   Set set_in_table(Bytes field, Bytes value, int64_t deadline_ms);

@@ -64,6 +64,18 @@ MemberTable::MemberTable(CollectionHeap& heap, Values values, const MemberTableT
   root_ = Child(new_leaf(0, 0, 0)).link;
 }
 
+MemberTable::MemberTable(CollectionHeap& heap, std::span<const Bytes> expected_pairs)
+    : Collection(heap, sizeof(MemberTable)), tuning_(), values_(true) {
+  size_t count = 0, bytes = 0;
+  for (; count < expected_pairs.size() / 2; count++) {
+    Record record{.key = expected_pairs[2 * count], .value = expected_pairs[2 * count + 1]};
+    record.is_outside = !Record::fits_inline(values_, record.key, record.value, kNoDeadline);
+    if (MemberLeaf::bytes_for(count + 1, bytes + record.bytes(values_)) > tuning_.leaf_bytes) break;
+    bytes += record.bytes(values_);
+  }
+  root_ = Child(new_leaf(count, bytes, 0)).link;
+}
+
 // -- lookup
 
 uint64_t MemberTable::hash_of(Bytes key) const { return keyed_hash(key) & tuning_.hash_mask; }

@@ -64,6 +64,8 @@ class MemberTable final : public Collection {
   enum class Values : uint8_t { kNone, kOne };  // a set's elements, a hash's
 
   MemberTable(CollectionHeap& heap, Values values, const MemberTableTuning& tuning = {});
+  // An empty table with values. Its first leaf has room for the first of these keys and values.
+  MemberTable(CollectionHeap& heap, std::span<const Bytes> expected_pairs);
 
   size_t elements() const override { return elements_; }  // including expired ones
   size_t elements_with_deadline() const { return with_deadline_; }
