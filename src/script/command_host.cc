@@ -71,7 +71,7 @@ bool CommandHost::is_killed() {
     Fiber::yield();
     served_ms_ = monotonic_clock_ms();
   }
-  return running_.killed.load(std::memory_order_relaxed) || is_ended_by_stop();
+  return running_.must_end() || is_ended_by_stop();
 }
 
 // A write that waits has been admitted and will run, so SCRIPT KILL must spare its script already.
@@ -151,6 +151,7 @@ bool CommandHost::lock_shards(const Request& request) {
 void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int resp) {
   const CommandSpec* const spec = command_table().resolve(argv);
   const Request request{&session_, spec, args_of(spec, argv)};
+  is_stopped_ |= running_.must_end() && spec != nullptr && (spec->flags & kWrite);
   if (is_stopped_ || (shards_ != nullptr && !lock_shards(request)))
     return Reply(output, resp).error(is_function() ? err::kFunctionKilled : err::kScriptKilled);
   ScriptRights rights = rights_;

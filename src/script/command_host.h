@@ -47,7 +47,7 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   const ScriptRights rights_;
   RunningScript& running_;
   CommandLocks* const shards_ = locks_of_script(cx_);
-  bool is_stopped_ = false;  // it was killed while it waited for a shard or for the tier
+  bool is_stopped_ = false;  // it was killed, so none of its commands runs any more
   const int db_;             // the client's database before the script
   // Read once: the options may change while the script yields.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;

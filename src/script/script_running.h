@@ -26,6 +26,11 @@ struct RunningScript {
   const int64_t began_ms;  // monotonic
   std::atomic<bool> killed{false};
   std::atomic<bool> wrote{false};  // it can't be killed any more
+
+  // A kill may come from another thread during the first write. It is then too late.
+  bool must_end() const {
+    return killed.load(std::memory_order_relaxed) && !wrote.load(std::memory_order_relaxed);
+  }
 };
 
 // Any thread. A script ends on the thread on which it began.
