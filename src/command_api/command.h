@@ -209,6 +209,9 @@ struct CommandSpec {
   // For a command with kMayReplicate: whether this request of it changes nothing, so that CLIENT
   // PAUSE WRITE lets it run (a script with the flag no-writes). null: no request does.
   bool (*only_reads)(std::span<const Bytes> argv) = nullptr;
+  // For a command with kMayYield: whether its script is known to use only its KEYS, so that it
+  // needs no script lock. null: no script is.
+  bool (*is_proven)(std::span<const Bytes> argv) = nullptr;
   // Adds optional shards. The command uses those that it finds locked (Keys::holds).
   void (*useful_shards)(const Server&, int db, Args, ShardSet& wanted) = nullptr;
   // Records the new state of a key with Effects::write(), if replaying the request would not repeat

@@ -421,8 +421,7 @@ const Option kTable[] = {
      .runtime = true,
      .ours = true,
      .doc = "Which keys a script may use; with declared only those in the slots of its KEYS, and "
-            "scripts "
-            "of different keys run at the same time."},
+            "also functions and unproven scripts run in parallel."},
     // -- process
     {.table = "process",
      .name = "daemonize",

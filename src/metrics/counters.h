@@ -63,6 +63,8 @@ struct alignas(64) LoopCounters {
   Counter defrag_percent;   // of the loop's time it may take now; 0: nothing is due
   Counter defrag_since_ms;  // monotonic: when it became due; 0: it is not
   ReaderCounters readers;
+  Counter proven_script_calls;
+  Counter unproven_script_calls;  // functions too
 };
 
 }  // namespace cobnut

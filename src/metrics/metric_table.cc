@@ -476,6 +476,10 @@ const Metric kMetricTable[] = {
      "requests that found their shard busy"},
     {"Stats", "cobnut_transactions_queued", kCounter, field<&Stats::transactions_queued>,
      "requests over several shards of which one was busy"},
+    {"Stats", "cobnut_proven_script_calls", kCounter, field<&Stats::proven_script_calls>,
+     "calls of scripts that are proven to use only their KEYS"},
+    {"Stats", "cobnut_unproven_script_calls", kCounter, field<&Stats::unproven_script_calls>,
+     "calls of other scripts and of functions"},
     {"Stats", "cobnut_loop_turns", kCounter, field<&Stats::turns>, "turns of all loops"},
     {"Stats", "cobnut_batches", kCounter, field<&Stats::batches>, "batches of requests"},
     // -- CPU

@@ -83,6 +83,7 @@ struct ServerStats {
 
   // scripts
   uint64_t scripts = 0, scripts_evicted = 0, script_bytes = 0;
+  uint64_t proven_script_calls = 0, unproven_script_calls = 0;
   uint64_t libraries = 0, functions = 0;
 
   // counters, of all loops and shards

@@ -35,6 +35,11 @@ constexpr int64_t kLookEveryMs = 5;
 constexpr int kCollectorPausePercent = 200, kCollectorSpeedPercent = 200;
 constexpr const char* kChunkName = "@user_script";
 
+// A script may grow by one step without a reservation. So most scripts write to nothing that
+// threads share, and never fail because of another one.
+constexpr size_t kReserveStepBytes = 1 << 20;
+std::atomic<size_t> reserved_by_scripts{0};  // bytes
+
 constexpr int kEnterPlace = 1;  // the function enter() on the outermost stack
 
 // Takes a value off the stack, for keeping.
@@ -95,7 +100,8 @@ void* Interpreter::allocate(void* self, void* block, size_t before, size_t size)
     of.memory_.store(memory - before, std::memory_order_relaxed);
     return nullptr;
   }
-  if (size > before && memory + (size - before) > of.memory_max_) {
+  if (size > before && memory + (size - before) > of.memory_max_ &&
+      !of.reserve_memory(memory + (size - before))) {
     of.ran_out_ = true;
     return nullptr;
   }
@@ -104,6 +110,19 @@ void* Interpreter::allocate(void* self, void* block, size_t before, size_t size)
   if (moved == nullptr) return size <= before ? block : nullptr;
   of.memory_.store(memory + size - before, std::memory_order_relaxed);
   return moved;
+}
+
+// Raises memory_max_ to at least `bytes`. False: the other running scripts leave no room for that.
+[[gnu::noinline]] bool Interpreter::reserve_memory(size_t bytes) {
+  if (bytes > script_memory_max_) return false;
+  const size_t more = std::min(bytes + kReserveStepBytes, script_memory_max_) - memory_max_;
+  size_t of_all = reserved_by_scripts.load();
+  do {
+    if (bytes + (of_all - reserved_) > script_memory_max_) return false;
+  } while (!reserved_by_scripts.compare_exchange_weak(of_all, of_all + more));
+  reserved_ += more;
+  memory_max_ += more;
+  return true;
 }
 
 Interpreter& Interpreter::of(lua_State* lua) {
@@ -200,7 +219,7 @@ void Interpreter::begin(ScriptHost& host) {
   resp_ = 2;
   host_ = &host;
   ran_out_ = false;
-  memory_max_ = script_memory_max_;
+  memory_max_ = std::min(memory_bytes() + kReserveStepBytes, script_memory_max_);
   looked_ms_ = 0;
   instructions_ = kInstructionsAtFirst;
   lua_sethook(lua_, on_count, LUA_MASKCOUNT, instructions_);
@@ -251,6 +270,7 @@ void Interpreter::end(Run& run, const Status& status) {
     run.reply.error("ERR Error running script " + run.name + ", " + status.error());
   }
   collect_garbage();
+  if (reserved_ > 0) reserved_by_scripts.fetch_sub(std::exchange(reserved_, 0));
 }
 
 // Lua's collector works in steps while scripts run. All garbage is collected at once only if it
@@ -289,12 +309,17 @@ void Interpreter::push_script(const Script& script) {
   lua_setfenv(lua_, -2);
 }
 
-Status Interpreter::compile(const Script& script) {
+Result<KeyProof> Interpreter::compile(const Script& script, const CommandTable& commands) {
+  KeyProof proof;
   memory_max_ = script_memory_max_;
-  Status compiled = protect([this, &script] { push_script(script); });
+  const Status compiled = protect([&] {
+    push_script(script);
+    proof = prove_keys(lua_, commands);
+  });
   memory_max_ = SIZE_MAX;
   collect_garbage();
-  return compiled;
+  if (!compiled.ok()) return Error{compiled.error()};
+  return proof;
 }
 
 // Sets the global KEYS or ARGV. A new table for each run would be most of a short script's garbage.

@@ -22,6 +22,7 @@
 #include "script/function_store.h"
 #include "script/host.h"
 #include "script/lua.h"
+#include "script/proof/key_proof.h"
 
 namespace cobnut {
 
@@ -38,7 +39,9 @@ struct TableShape {
 
 class Interpreter {
  public:
-  // Bytes that scripts and the variables of functions may take.
+  // Bytes that scripts and the variables of functions may take. A running script has so much less
+  // as those of other interpreters have grown by since they began. Idle interpreters do not count,
+  // since only their own threads could collect their garbage.
   static constexpr size_t kMemoryMax = size_t{1} << 30;
 
   Interpreter();
@@ -46,8 +49,9 @@ class Interpreter {
   Interpreter(const Interpreter&) = delete;
   Interpreter& operator=(const Interpreter&) = delete;
 
-  // Compiles a script and keeps it for run(). The error is Lua's: "user_script:1: ...".
-  Status compile(const Script& script);
+  // Compiles a script, keeps it for run(), and tries to prove it. The error is Lua's:
+  // "user_script:1: ...".
+  Result<KeyProof> compile(const Script& script, const CommandTable& commands);
   // Runs a script and writes its reply. Compiles it if need be.
   void run(const Script& script, std::span<const Bytes> keys, std::span<const Bytes> arguments,
            ScriptHost& host, Reply& reply);
@@ -88,6 +92,7 @@ class Interpreter {
 
   static Interpreter& of(lua_State* lua);
   static void* allocate(void* self, void* block, size_t before, size_t size);
+  bool reserve_memory(size_t bytes);
   void open();
 
   // Calls body(), which may use Lua. The error is the reason why it did not come to its end.
@@ -138,7 +143,8 @@ class Interpreter {
   // Lua's memory. Scripts have a limit; what is done for them before and afterwards has none.
   std::atomic<size_t> memory_{0};
   size_t script_memory_max_ = kMemoryMax;
-  size_t memory_max_ = SIZE_MAX;          // now
+  size_t memory_max_ = SIZE_MAX;  // now
+  size_t reserved_ = 0;           // bytes that the running script has taken from the shared limit
   size_t collect_from_ = kMemoryMax / 4;  // bytes, at which all garbage goes at once
   bool ran_out_ = false, is_full_ = false;
   lua_State* lua_ = nullptr;

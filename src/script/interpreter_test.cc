@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -15,8 +16,9 @@ class TestHost final : public ScriptHost {
  public:
   int looks_until_killed = INT32_MAX;
   std::string reply = "+OK\r\n";
+  std::function<void()> on_call = [] {};
 
-  Bytes call(std::span<const Bytes>, int) override { return reply; }
+  Bytes call(std::span<const Bytes>, int) override { return on_call(), reply; }
   int may_run(std::span<const Bytes>) override { return 1; }
   bool is_killed() override { return --looks_until_killed < 0; }
 };
@@ -266,6 +268,22 @@ TEST_CASE("interpreter: memory may run out at any place") {
     REQUIRE(run(interpreter, "return 7") == ":7\r\n");
   }
   CHECK(failed > 50);
+}
+
+TEST_CASE("interpreter: running scripts share the limit, and one that is alone has all of it") {
+  Interpreter first, second;
+  first.set_memory_max(8 * kMegabyte);
+  second.set_memory_max(8 * kMegabyte);
+  const Bytes large =
+      "local t = {} for i = 1, 2^18 do t[i] = i end return redis.call('ping')";  // 4 MB
+  TestHost host;
+  host.on_call = [&] {
+    CHECK(contains(run(second, large), "not enough memory"));
+    CHECK(run(second, "return #string.rep('x', 1000)") == ":1000\r\n");
+  };
+  CHECK(written([&](Reply& to) { first.run(*make_script(large), {}, {}, host, to); }) == "+OK\r\n");
+  CHECK(first.memory_bytes() > 4 * kMegabyte);
+  CHECK(run(second, large) == "+OK\r\n");
 }
 
 TEST_CASE("interpreter: a library that keeps too much gets errors, and then a new interpreter") {

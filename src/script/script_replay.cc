@@ -89,9 +89,7 @@ Result<std::shared_ptr<const Script>> script_to_replay(const CommandSpec& spec, 
       script_store().find(by_sha ? to_lower(arg) : script_sha(arg));
   if (known != nullptr) return known;
   if (by_sha) return Error{std::string(err::kNoScript)};
-  Result<Script> script = make_script(arg);
-  if (!script.ok()) return Error{script.error()};
-  return script_store().add(std::move(*script), true);
+  return load_script(arg, true);
 }
 
 // Returns the error that the script has replied, or nothing.

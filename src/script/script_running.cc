@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "command_api/table.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
@@ -192,6 +193,24 @@ InterpreterLease::~InterpreterLease() {
   idle_.push_back(std::move(pooled_));
 }
 
+Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
+  Result<Script> script = make_script(text);
+  if (!script.ok()) return Error{script.error()};
+  const uint64_t id = script->id;
+  InterpreterLease interpreter;
+  Result<KeyProof> proof = interpreter->compile(*script, command_table());
+  if (!proof.ok()) return Error{"ERR Error compiling script (new function): " + proof.error()};
+  script->is_proven = proof->is_proven();
+  if (!script->is_proven) {
+    log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
+               static_cast<int>(proof->obstacle.size()), proof->obstacle.data(),
+               script->sha.c_str(), proof->line);
+  }
+  std::shared_ptr<const Script> added = script_store().add(std::move(*script), stays);
+  if (added->id != id) interpreter->forget_script(id);  // it was there already
+  return added;
+}
+
 Result<Library> open_library(Bytes code, bool is_stored) {
   Result<Library> library = make_library(code);
   if (!library.ok()) return library;
@@ -285,7 +304,8 @@ Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool ro
   return is_read_only_call && !flags.no_writes ? err::kScriptWriteFlag : Bytes();
 }
 
-// The option may have changed since the shards were chosen.
+// A script without the script lock is checked, also if it is proven or the option has changed since
+// the shards were chosen (I40).
 bool only_declared_keys(const Context& cx) {
   if (cx.server.options.current().script_keys == ScriptKeys::kDeclared) return true;
   const ShardSet* const held = cx.keys.held();
@@ -298,6 +318,12 @@ std::vector<uint32_t> sorted_slots(std::span<const Bytes> keys) {
   for (const Bytes key : keys) slots.push_back(slot_of(Key(key).position));
   std::ranges::sort(slots);
   return slots;
+}
+
+void count_script_call(const Context& cx, bool is_proven) {
+  HomeLoop* const home = cx.session->info().home;
+  if (home == nullptr) return;
+  (is_proven ? home->counters.proven_script_calls : home->counters.unproven_script_calls).add();
 }
 
 // Calls run(interpreter, host), or replies why the script may not start.
@@ -350,6 +376,7 @@ void run_script(Context& cx, Args args, const Script& script) {
   if (!parsed) return;
   run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, parsed->keys,
                   [&](InterpreterLease& interpreter, ScriptHost& host) {
+                    count_script_call(cx, script.is_proven);
                     interpreter->run(script, parsed->keys, parsed->arguments, host, cx.reply);
                   });
 }
@@ -359,6 +386,7 @@ void run_function(Context& cx, Args args, const LuaFunction& function) {
   if (!parsed) return;
   run_if_admitted(cx, args, RunningScript::Kind::kFunction, function.name, function.flags,
                   parsed->keys, [&](InterpreterLease& interpreter, ScriptHost& host) {
+                    count_script_call(cx, false);
                     interpreter->run_function(function, parsed->keys, parsed->arguments, host,
                                               cx.reply);
                   });

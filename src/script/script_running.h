@@ -69,6 +69,8 @@ FunctionStore& function_store();
 std::shared_ptr<const Script> script_to_call(Bytes sha);  // in upper or lower case
 std::shared_ptr<const Script> script_with_text(Bytes text);
 std::shared_ptr<const LuaFunction> function_to_call(Bytes name);
+// Compiles a script, tries to prove it, and puts it into the store.
+Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
 // scripts may yield on the same loop.
 class InterpreterLease {

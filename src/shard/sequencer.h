@@ -5,8 +5,8 @@
 // sequencer. So any two jobs stand in the same order in every queue that they share. Only commands
 // that found a busy shard come here, for 30 to 50 ns a shard.
 //
-// A script may lock any shard at any time (late_lock.h), and cannot be undone. So it needs the
-// script lock:
+// A script that uses only its KEYS is such a job (I40). Any other script may lock any shard at any
+// time (late_lock.h), and cannot be undone. So it needs the script lock:
 //
 //   - A script has the script lock exclusively. Its loop takes it before any shard.
 //   - Jobs over several shards share it, from submit() to their last grant. A job of one shard

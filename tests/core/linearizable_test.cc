@@ -128,6 +128,18 @@ TEST_CASE("linearizable: commands, transactions and scripts beside expiry and bl
   }
 }
 
+TEST_CASE("linearizable: proven and unproven scripts beside SCRIPT KILL") {
+  for (const char* shards : kShardCounts) {
+    CAPTURE(std::string(shards));
+    ServerProcess server(with_shards(shards), kThreads);
+    REQUIRE(server.ok());
+    check_mixed_load(server, {.transactions = heavy_rounds(480), .depth = 2, .kills = true});
+    Connection client = server.connect();
+    CHECK(std::stoll(info_value(client, "stats", "cobnut_proven_script_calls")) > 0);
+    CHECK(std::stoll(info_value(client, "stats", "cobnut_unproven_script_calls")) > 0);
+  }
+}
+
 // Readers then overlap most, and a batch often writes to a shard that it reads.
 TEST_CASE("linearizable: pipelines of reads and writes without scripts and transactions") {
   for (const char* shards : kShardCounts) {

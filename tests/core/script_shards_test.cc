@@ -305,7 +305,7 @@ TEST_CASE("script shards: MIGRATE does not send a key that a running script is a
   CHECK(at_target.run({"GET", kLow}).text() == "2");
 }
 
-TEST_CASE("script shards: MIGRATE beside scripts that write undeclared keys loses no write") {
+TEST_CASE("script shards: MIGRATE beside proven and unproven scripts loses no write") {
   ScriptFixture fixture;
   const ServerProcess target;
   REQUIRE(target.ok());
@@ -318,15 +318,18 @@ TEST_CASE("script shards: MIGRATE beside scripts that write undeclared keys lose
     CHECK(!fixture.client.run({"MIGRATE", "127.0.0.1", port, kLow, "0", "1000000"}).is_error());
     moved += std::stoll("0" + at_target.run({"GETDEL", kLow}).text());
   };
-  in_threads(4, [&](int me) {
+  in_threads(5, [&](int me) {
     if (me == 0) {
       for (int i = 0; i < rounds(400); i++) migrate();
       is_done = true;
       return;
     }
     Connection client = fixture.server.connect();
-    const std::string script = "for i = 1, 20000 do end return" + calls("incr", kLow);
-    while (!is_done) written += client.run({"EVAL", script, "1", kHigh}).integer() > 0;
+    const bool is_proven = me % 2 == 0;
+    const std::string script = "for i = 1, 20000 do end return" +
+                               (is_proven ? " redis.call('incr', KEYS[1])" : calls("incr", kLow));
+    while (!is_done)
+      written += client.run({"EVAL", script, "1", is_proven ? kLow : kHigh}).integer() > 0;
   });
   migrate();
   CHECK(moved == written.load());

@@ -133,7 +133,7 @@ TEST_CASE("script: with declared keys, scripts over other shards run meanwhile")
     }
     CHECK(eventually([&] { return contains(other.run({"CLIENT", "LIST"}).text(), "cmd=eval"); }));
     for (int i = 0; i < 10; i++)
-      CHECK(other.run({"EVAL", "return redis.call('incr', KEYS[1])", "1", "b"}).integer() == i + 1);
+      CHECK(other.run({"EVAL", "return redis.call('incr', 'b')", "1", "b"}).integer() == i + 1);
     // Its command may be known before it runs.
     CHECK(eventually([&] { return other.run({"SCRIPT", "KILL"}).text() == "OK"; }));
   });

@@ -50,6 +50,30 @@ constexpr const char* kRunsCommands = R"(
   end
   return replies)";
 
+// Does the same for the commands that it knows, and is proven. Each takes the next of KEYS.
+constexpr const char* kRunsOverKeys = R"(
+  local replies, at, k = {}, 2, 1
+  while at <= #ARGV do
+    for i = 1, tonumber(ARGV[1]) do end
+    local words, name, value = tonumber(ARGV[at]), ARGV[at + 1], ARGV[at + 3]
+    local key, keys, reply = KEYS[k], 1, nil
+    if name == 'GET' or name == 'MGET' then
+      keys, reply = words - 1, {}
+      for i = 1, keys do reply[i] = redis.call('GET', KEYS[k + i - 1]) end
+    elseif name == 'MSET' then
+      keys, reply = 2, redis.call('MSET', key, value, KEYS[k + 1], ARGV[at + 5])
+    elseif name == 'LMOVE' then
+      keys, reply = 2, redis.call('LMOVE', key, KEYS[k + 1], 'LEFT', 'RIGHT')
+    elseif name == 'SET' then reply = redis.call('SET', key, unpack(ARGV, at + 3, at + words))
+    elseif name == 'RPUSH' then reply = redis.call('RPUSH', key, value)
+    elseif name == 'PEXPIRE' then reply = redis.call('PEXPIRE', key, value)
+    elseif name == 'LLEN' then reply = redis.call('LLEN', key)
+    elseif name == 'INCR' then reply = redis.call('INCR', key) end
+    replies[#replies + 1] = reply
+    at, k = at + words + 1, k + keys
+  end
+  return replies)";
+
 std::string numbered(const std::string& name, int number) {
   return name + ":" + std::to_string(number);
 }
@@ -73,7 +97,7 @@ class Planner {
       : me_(me), load_(load), random_(static_cast<unsigned>(me) + 1) {}
 
   Plan next() {
-    const int way = below(load_.only_commands ? 4 : 8);
+    const int way = below(load_.only_commands ? 4 : 10);
     if (way < 4) {
       const Argv command = way < (load_.only_commands ? 3 : 2) ? read() : write();
       return {command[0], {command}, {command}};
@@ -83,11 +107,18 @@ class Planner {
     all.insert(all.end(), second.begin(), second.end());
     if (way == 4) return {"a script with declared keys", all, {script(all, INT32_MAX)}};
     if (way == 5) return {"a script with undeclared keys", all, {script(all, below(2))}};
-    Commands requests = way == 6 ? all : below(2) == 0 ? first : Commands{script(first, 1)};
-    if (way == 7) requests.push_back(script(second, below(2)));
+    if (way == 6) return {"a proven script", all, {proven_script(all)}};
+    // SCRIPT KILL could end one script of an EXEC, and leave the rest.
+    const bool has_scripts = way > 7 && !load_.kills;
+    Commands requests = all;
+    if (has_scripts) {
+      requests =
+          below(2) == 0 ? first : Commands{below(2) == 0 ? script(first, 1) : proven_script(first)};
+      requests.push_back(way == 8 ? script(second, below(2)) : proven_script(second));
+    }
     requests.insert(requests.begin(), {"MULTI"});
     requests.push_back({"EXEC"});
-    return {way == 6 ? "EXEC" : "EXEC with scripts", all, requests};
+    return {has_scripts ? "EXEC with scripts" : "EXEC", all, requests};
   }
 
  private:
@@ -154,8 +185,12 @@ class Planner {
     return commands;
   }
 
+  Argv proven_script(const Commands& commands) {
+    return script(commands, INT32_MAX, kRunsOverKeys);
+  }
+
   // Its KEYS are at most the first `declared` keys of the commands.
-  Argv script(const Commands& commands, int declared) {
+  Argv script(const Commands& commands, int declared, const char* text = kRunsCommands) {
     constexpr int kSlowCount = 100'000;  // about half a millisecond
     Argv keys, arguments{std::to_string(below(40) == 0 ? kSlowCount : below(1000))};
     for (const Argv& command : commands) {
@@ -165,7 +200,7 @@ class Planner {
         if (is_key(arg) && declared-- > 0) keys.push_back(arg);
       }
     }
-    Argv argv{"EVAL", kRunsCommands, std::to_string(keys.size())};
+    Argv argv{"EVAL", text, std::to_string(keys.size())};
     argv.insert(argv.end(), keys.begin(), keys.end());
     argv.insert(argv.end(), arguments.begin(), arguments.end());
     return argv;
@@ -264,6 +299,14 @@ class Clients {
     return {};
   }
 
+  std::string kill_scripts() const {
+    Connection client = connect();
+    while (load_.kills && workers_ > 0) {
+      if (!client.run({"SCRIPT", "KILL"}).ok()) return std::string(kStalled) + "SCRIPT KILL";
+    }
+    return {};
+  }
+
  private:
   Connection connect() const {
     Connection client = server_.connect();
@@ -271,8 +314,9 @@ class Clients {
     return client;
   }
 
-  // The server found nothing to evict, so the transaction has changed nothing.
+  // The server found nothing to evict, or has killed the script. So nothing has changed.
   bool is_refusal(const Answer& answer) const {
+    if (load_.kills && contains(answer.line(), "Script killed by user")) return true;
     return load_.evicts &&
            (contains(answer.line(), "OOM ") || contains(answer.line(), "EXECABORT"));
   }
@@ -316,12 +360,14 @@ void check_mixed_load(ServerProcess& server, const MixedLoad& load) {
   for (int i = 0; i < kTokens; i++) client.run({"RPUSH", numbered("chain", 0), std::to_string(i)});
   Clients clients(server, load);
   std::vector<std::vector<Transaction>> histories(kWorkers);
-  Argv failures(kWorkers + kLinks);
-  in_threads(kWorkers + kLinks, [&](int me) {
+  Argv failures(kWorkers + kLinks + 1);
+  in_threads(kWorkers + kLinks + 1, [&](int me) {
     const auto index = static_cast<size_t>(me);
     const int link = me - kWorkers;
     if (link < 0) {
       failures[index] = clients.work(me, histories[index]);
+    } else if (link == kLinks) {
+      failures[index] = clients.kill_scripts();
     } else {
       failures[index] = link < kLinks - 1 ? clients.move_tokens(link) : clients.flood();
     }

@@ -1,5 +1,5 @@
 // Clients that use the same few keys in all ways at once: reads, writes, MGET, MSET, EXEC, and
-// scripts with declared and undeclared keys, also inside EXEC. Some keys expire or are evicted, and
+// proven and unproven scripts, also inside EXEC. Some keys expire or are evicted, and
 // blocked clients pass tokens along a chain of lists.
 #pragma once
 
@@ -12,6 +12,7 @@ struct MixedLoad {
   int depth = 1;               // of its pipelines
   bool only_commands = false;  // no EXEC and no scripts
   bool evicts = false;  // one more client floods the server, which must have a volatile policy
+  bool kills = false;   // one more client sends SCRIPT KILL
 };
 
 // Runs the load, and fails the test case unless its history is linearizable over all keys together.

@@ -5,24 +5,16 @@
 #include "commands/families.h"
 #include "script/script_replay.h"
 #include "script/script_running.h"
+#include "script/thread_cache.h"
 
 namespace cobnut {
 namespace {
 
 // Brings a script into the store. nullptr: it does not compile, and the error is replied.
 std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
-  Result<Script> script = make_script(text);
+  Result<std::shared_ptr<const Script>> script = load_script(text, stays);
   if (!script.ok()) return cx.reply.error(script.error()), nullptr;
-  const uint64_t id = script->id;
-  InterpreterLease interpreter;
-  const Status compiled = interpreter->compile(*script);
-  if (!compiled.ok()) {
-    cx.reply.error("ERR Error compiling script (new function): " + compiled.error());
-    return nullptr;
-  }
-  std::shared_ptr<const Script> added = script_store().add(std::move(*script), stays);
-  if (added->id != id) interpreter->forget_script(id);  // it was there already
-  return added;
+  return std::move(*script);
 }
 
 void cmd_eval(Context& cx, Args args) {
@@ -51,6 +43,18 @@ bool evalsha_only_reads(std::span<const Bytes> argv) {
   if (argv.size() < 2) return false;
   const std::shared_ptr<const Script> script = script_to_call(argv[1]);
   return script != nullptr && script->flags.no_writes;
+}
+
+// A text that is too long for the thread's cache would be hashed twice for each call.
+bool eval_is_proven(std::span<const Bytes> argv) {
+  if (argv[1].size() > ThreadCache<Script>::kNameBytesMax) return false;
+  const std::shared_ptr<const Script> script = script_with_text(argv[1]);
+  return script != nullptr && script->is_proven;
+}
+
+bool evalsha_is_proven(std::span<const Bytes> argv) {
+  const std::shared_ptr<const Script> script = script_to_call(argv[1]);
+  return script != nullptr && script->is_proven;
 }
 
 // ---- SCRIPT
@@ -191,6 +195,7 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = eval_only_reads,
+     .is_proven = eval_is_proven,
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script.",
@@ -203,6 +208,7 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
+     .is_proven = eval_is_proven,
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that only reads.",
@@ -216,6 +222,7 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = evalsha_only_reads,
+     .is_proven = evalsha_is_proven,
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already.",
@@ -228,6 +235,7 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
+     .is_proven = evalsha_is_proven,
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already, and that only reads.",

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "commands/testing/test_clients.h"
+#include "script/script_running.h"
 #include "shard/sequencer.h"
 
 namespace cobnut::testing {
@@ -108,6 +109,85 @@ TEST_CASE_FIXTURE(Scripts, "script shards: a pause that gets the script lock fir
   sequencer().unlock_scripts(fixture.mailbox);
   CHECK(fixture.send(2, "get a") == "2: $-1");
   CHECK(fixture.send(2, "client unpause") == "1: :1, 2: +OK");
+}
+
+// ---- proven scripts
+
+// Loads the script. Returns a request for it that only lacks its key.
+std::string loaded(Bytes text) {
+  REQUIRE(load_script(text, true).ok());
+  return "evalsha " + script_sha(text) + " 1 ";
+}
+
+struct ProvenScripts : Scripts {
+  static constexpr const char* kIncr = "return redis.call('incr',KEYS[1])";
+  ~ProvenScripts() { script_store().flush(); }
+
+  const std::string proven = loaded(kIncr), unproven = loaded("return redis.call('incr','b')");
+  const std::string endless = loaded("while true do end");
+  OtherLoop other;
+};
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: only they go without the script lock") {
+  const std::string begin = "multi\r\n" + proven + "a\r\n";
+  REQUIRE(sequencer().try_lock_scripts(other));
+  CHECK(fixture.send(1, proven + "a\r\n" + eval(kIncr)) == "1: :1 :2");
+  CHECK(fixture.send(1, begin + "incr c\r\nexec") == "1: +OK +QUEUED +QUEUED *2 :3 :1");
+  CHECK(fixture.send(2, unproven + "a").empty());
+  CHECK(fixture.send(3, begin + unproven + "a\r\nexec") == "3: +OK +QUEUED +QUEUED");
+  CHECK(fixture.send(4, eval("return 'not compiled yet'")).empty());
+  sequencer().unlock_scripts(fixture.mailbox);
+  CHECK(fixture.settle() == "2: :1, 3: *2 :4 :2, 4: not compiled yet");
+  CHECK(fixture.server.sum(&LoopCounters::proven_script_calls) == 5);
+  CHECK(fixture.server.sum(&LoopCounters::unproven_script_calls) == 2);
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: one may be removed while it waits") {
+  Intruder intruder(fixture.shard_of("a"));
+  CHECK(fixture.send(1, "multi\r\n" + proven + "a\r\n" + eval(kIncr) + "\r\nexec") ==
+        "1: +OK +QUEUED +QUEUED");
+  script_store().flush();
+  intruder.unlock();
+  const std::string replies = fixture.settle();
+  CHECK(replies.starts_with("1: *2 -NOSCRIPT"));
+  CHECK(replies.ends_with(" :1"));
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: those of a hot key form no convoy") {
+  Intruder intruder(fixture.shard_of("a"));
+  for (uint64_t client = 1; client <= 5; client++)
+    CHECK(fixture.send(client, proven + "a").empty());
+  CHECK(fixture.send(6, proven + "b") == "6: :1");
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: :1, 2: :2, 3: :3, 4: :4, 5: :5");
+  CHECK(fixture.server.sum(&LoopCounters::transactions_queued) == 2);
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: they pass one slow script, and wait for two") {
+  CHECK(fixture.send_beside_script(1, endless + "a").empty());
+  CHECK(fixture.send_beside_script(2, proven + "c") == "2: :1");
+  CHECK(fixture.send_beside_script(3, endless + "d").empty());
+  CHECK(fixture.send_beside_script(2, proven + "c").empty());
+  CHECK(fixture.send_beside_script(4, unproven + "b") == "4: :1");
+  const std::string killed = "-ERR Script killed by user";
+  const std::string replies = fixture.send(4, "script kill");
+  CHECK(replies.starts_with("1: " + killed));
+  CHECK(replies.find("2: :2, 3: " + killed) != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: an unproven one waits for their shards") {
+  CHECK(fixture.send_beside_script(1, endless + "b").empty());
+  CHECK(fixture.send_beside_script(2, eval("redis.call('incr','a') return redis.call('incr','b')"))
+            .empty());
+  CHECK(fixture.send_beside_script(3, "evalsha " + script_sha(kIncr) + " 2 b a").empty());
+  CHECK(fixture.send(4, "script kill").ends_with("2: :1, 3: :2, 4: +OK"));
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: they serve a chain of blocked clients") {
+  CHECK(fixture.send(2, "blmove b c left left 0").empty());
+  CHECK(fixture.send(3, "blmove c d left left 0").empty());
+  CHECK(fixture.send(1, loaded("return redis.call('lpush',KEYS[1],'x')") + "b") ==
+        "1: :1, 2: x, 3: x");
 }
 
 }  // namespace

@@ -286,6 +286,8 @@ void gather_loops(const Server& server, ServerStats& stats) {
   stats.errors = server.sum(&LoopCounters::errors);
   stats.commands_queued = server.sum(&LoopCounters::commands_queued);
   stats.transactions_queued = server.sum(&LoopCounters::transactions_queued);
+  stats.proven_script_calls = server.sum(&LoopCounters::proven_script_calls);
+  stats.unproven_script_calls = server.sum(&LoopCounters::unproven_script_calls);
   stats.net_input_bytes = server.sum(&LoopCounters::net_input_bytes);
   stats.net_output_bytes = server.sum(&LoopCounters::net_output_bytes);
   stats.query_buffer_limit_disconnections =
@@ -483,7 +485,8 @@ void reset_metrics(Server& server) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,
           &LoopCounters::accepts_failed, &LoopCounters::errors, &LoopCounters::commands_queued,
-          &LoopCounters::transactions_queued, &LoopCounters::net_input_bytes,
+          &LoopCounters::transactions_queued, &LoopCounters::proven_script_calls,
+          &LoopCounters::unproven_script_calls, &LoopCounters::net_input_bytes,
           &LoopCounters::net_output_bytes, &LoopCounters::query_buffer_limit_disconnections,
           &LoopCounters::output_buffer_limit_disconnections, &LoopCounters::turns,
           &LoopCounters::batches, &LoopCounters::reads, &LoopCounters::writes,

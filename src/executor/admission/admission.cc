@@ -94,7 +94,7 @@ Bytes script_keeps_to_its_key(const AdmissionRequest& attempt) {
   return is_kept && !leaves_database ? Bytes() : err::kOtherThanItsKey;
 }
 
-// With script-keys declared, only the shards of KEYS are held. The check goes by slots, so its
+// Without the script lock, only the shards of KEYS are held (I40). The check goes by slots, so its
 // answer is the same with any number of shards.
 Bytes script_declared_keys(const AdmissionRequest& attempt) {
   if (attempt.script->only_key) return script_keeps_to_its_key(attempt);

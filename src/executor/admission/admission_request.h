@@ -45,7 +45,7 @@ class ScriptYield {
 struct ScriptRights {
   bool reads_only = false;
   bool allow_oom = false;
-  bool declared_keys_only = false;  // script-keys declared
+  bool declared_keys_only = false;  // script-keys declared, or a proven script
   bool every_command = false;       // DEBUG SET-DISABLE-DENY-SCRIPTS
   // In cluster mode: the one slot that it may use, or kNoSlot until it has used one (redirects.h).
   // nullptr: any of this node.

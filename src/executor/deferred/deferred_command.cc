@@ -8,6 +8,7 @@
 #include "clients/transaction.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
+#include "executor/admission/request_keys.h"
 #include "executor/call.h"
 #include "executor/deferred/deferred_reply.h"
 #include "executor/key_serving.h"
@@ -42,6 +43,18 @@ bool depends_on_lease(const CommandSpec& spec) {
 void count_lease_loss(ClusterState& cluster) {
   if (cluster.is_down.load() && monotonic_clock_ms() >= cluster.serves_until_ms.load())
     cluster.lease_losses.fetch_add(1);
+}
+
+// A proof follows from the text of a script. So it also holds if the script is removed and loaded
+// again before it runs.
+bool needs_script_lock(const Request& request, const Options& options) {
+  if (options.script_keys == ScriptKeys::kDeclared) return false;
+  bool needs = false;
+  for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
+    if (!needs && (spec.flags & kMayYield))
+      needs = spec.is_proven == nullptr || !spec.is_proven(args.argv());
+  });
+  return needs;
 }
 
 }  // namespace
@@ -296,7 +309,7 @@ MultiShardCommand::MultiShardCommand(DeferredCommands& owner, const Request& req
   if (request.session->queueing()) request.session->transaction->keep_args();
   if (!may_yield(request)) return;
   owner_ = &owner;
-  has_script_lock = server_.options.current().script_keys == ScriptKeys::kAll;
+  has_script_lock = needs_script_lock(command_->request(), server_.options.current());
   fiber_.emplace([this] { run_with_shards(); });
 }
 
@@ -340,6 +353,11 @@ void MultiShardCommand::run_with_shards() {
     command_->run(server_, client_, shards);
   };
   if (has_script_lock) return run(*owner_->home_.script_shards);
+  if (owner_ != nullptr) {
+    std::unique_ptr<CommandLocks> shards = owner_->scripts_.begin_parallel();
+    run(*shards);
+    return owner_->scripts_.end_parallel(std::move(shards));
+  }
   CommandLocks own(server_);
   run(own);
 }

@@ -1,5 +1,6 @@
 #include "executor/deferred/script_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/clock.h"
@@ -15,16 +16,12 @@ ScriptQueue::ScriptQueue(HomeLoop& home)
 }
 
 void ScriptQueue::run() {
-  if (added_.empty() && waiting_.empty()) return wake_next();
+  if (added_.empty() && parallel_.empty() && waiting_.empty()) return wake_next();
   if (added_.size() > 1) prefetch_keys();
-  for (QueuedScript* script : added_) {
-    if (script->has_script_lock) {
-      waiting_.push_back(script);
-    } else {
-      start(script);
-    }
-  }
+  for (QueuedScript* script : added_)
+    (script->has_script_lock ? waiting_ : parallel_).push_back(script);
   added_.clear();
+  run_parallel();
   if (!waiting_.empty() && !has_lent_lock_ && (!has_asked_ || sequencer().may_lock_scripts(*this)))
     run_with_script_lock();
   // The replies are delivered last, so that other loops can have the script lock meanwhile.
@@ -88,16 +85,69 @@ void ScriptQueue::take_lock_back() {
   if (!waiting_.empty()) run_soon();
 }
 
-// True: the script has ended, and is gone. Messages do not interrupt the wait, since a script can
-// only queue afterwards, and would keep the script lock for longer.
+// True: the script has ended, and is gone.
 bool ScriptQueue::start(QueuedScript* script) {
+  if (lock_shards(script)) return script->run_locked(home_.mailbox, replies_);
+  queue_for_shards(script);
+  return false;
+}
+
+// The loop serves its other clients when the coarse clock moves on.
+void ScriptQueue::run_parallel() {
+  if (parallel_.empty()) return;
+  const int64_t began_ns = coarse_clock_ns();
+  const bool is_limited = home_.server.options.current().script_keys == ScriptKeys::kAll;
+  while (!is_limited || parallel_running_ < kYieldingMax) {
+    QueuedScript* const script = parallel_.front();
+    parallel_.pop_front();
+    start_parallel(script);
+    if (parallel_.empty()) return;
+    if (coarse_clock_ns() != began_ns) return run_soon();
+  }
+}
+
+// A queued script keeps its shard until its own loop gets to it. If all scripts of a hot key
+// queued, each would spin in vain first, and the convoy would never end. So a script that finds a
+// queue waits for the script lock instead, which lets only one of them queue at a time.
+void ScriptQueue::start_parallel(QueuedScript* script) {
+  const auto finds_queue = [script] {
+    return std::ranges::any_of(script->locks, &ShardLock::has_queued_work);
+  };
+  const bool may_spin = waiting_.empty() || !finds_queue();
+  if (may_spin && lock_shards(script)) {
+    script->run_locked(home_.mailbox, replies_);
+  } else if (may_spin && !finds_queue()) {
+    queue_for_shards(script);
+  } else {
+    script->has_script_lock = true;
+    waiting_.push_back(script);
+  }
+}
+
+std::unique_ptr<CommandLocks> ScriptQueue::begin_parallel() {
+  parallel_running_++;
+  if (spare_shards_ == nullptr) return std::make_unique<CommandLocks>(home_.server);
+  return std::move(spare_shards_);
+}
+
+void ScriptQueue::end_parallel(std::unique_ptr<CommandLocks> shards) {
+  DEBUG_ASSERT(shards->late_count() == 0);  // I40
+  shards->end(home_.mailbox);
+  spare_shards_ = std::move(shards);
+  if (parallel_running_-- == kYieldingMax && !parallel_.empty()) run_soon();
+}
+
+// Messages do not interrupt the wait, since a script can only queue afterwards, and would keep the
+// script lock for longer.
+bool ScriptQueue::lock_shards(QueuedScript* script) {
   SpinBackoff backoff;
-  if (lock_in_order(script->locks, LockMode::kExclusive, home_.mailbox, backoff, false) ==
-      LockResult::kLocked)
-    return script->run_locked(home_.mailbox, replies_);
+  return lock_in_order(script->locks, LockMode::kExclusive, home_.mailbox, backoff, false) ==
+         LockResult::kLocked;
+}
+
+void ScriptQueue::queue_for_shards(QueuedScript* script) {
   home_.counters.transactions_queued.add();
   submit(script, home_.mailbox);
-  return false;
 }
 
 // As a reader, and before the script lock is taken: so it keeps nobody waiting for long.

@@ -3,8 +3,11 @@
 //
 // A script that may use any key needs the script lock (shard/sequencer.h). The loop takes it once
 // for several scripts. If one of them yields, or has to queue for its first shards, it keeps the
-// script lock and no other starts. While the loop lacks the script lock, it serves its other
-// clients.
+// script lock and no other such script starts. While the loop lacks the script lock, it serves its
+// other clients.
+//
+// A parallel script uses only its KEYS, by proof or by `script-keys declared`. It gets all its
+// shards before it starts, and needs no script lock (I40).
 //
 // Each client has at most one script here (I6). Owner: the loop's thread.
 #pragma once
@@ -12,6 +15,7 @@
 #include <atomic>
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <vector>
 
 #include "command_api/request.h"
@@ -50,25 +54,39 @@ class ScriptQueue final : private ScriptLockWaiter {
   void wake_next();
   // The script that has kept the script lock has unlocked its shards.
   void take_lock_back();
+  // These bracket the run of a parallel script. The next one reuses the buffers of `shards`.
+  std::unique_ptr<CommandLocks> begin_parallel();
+  void end_parallel(std::unique_ptr<CommandLocks> shards);
 
   // The most scripts that run in one turn with the script lock. A turn also ends when the coarse
   // clock moves on.
   static constexpr size_t kScriptsAtOnce = 32;
+  // While so many proven scripts yield, the loop starts no further one. Each takes an interpreter
+  // and brings the others nearer to busy-reply-threshold. Two let short scripts pass a slow one.
+  // With `script-keys declared` the number of shards is the only limit.
+  static constexpr size_t kYieldingMax = 2;
 
  private:
   void on_script_lock_free() override { run_soon(); }
   void prefetch_keys();
+  bool lock_shards(QueuedScript* script);
+  void queue_for_shards(QueuedScript* script);
+  void run_parallel();
+  void start_parallel(QueuedScript* script);
   bool start(QueuedScript* script);
   void run_with_script_lock();
 
   HomeLoop& home_;
   Prefetcher prefetcher_;
   CommandLocks script_shards_;
+  std::unique_ptr<CommandLocks> spare_shards_;
+  size_t parallel_running_ = 0;
   std::vector<QueuedScript*> added_;
-  std::deque<QueuedScript*> waiting_;  // for the script lock
-  std::vector<Message*> replies_;      // from the scripts that have ended in this run()
-  bool has_asked_ = false;             // the sequencer lists it as a waiter
-  bool has_spun_ = false;              // since it last had the script lock
+  std::deque<QueuedScript*> parallel_;  // not started yet
+  std::deque<QueuedScript*> waiting_;   // for the script lock
+  std::vector<Message*> replies_;       // from the scripts that have ended in this run()
+  bool has_asked_ = false;              // the sequencer lists it as a waiter
+  bool has_spun_ = false;               // since it last had the script lock
   bool owes_wake_ = false;
   size_t waits_without_spin_ = 0;
   bool has_lent_lock_ = false;          // to a script that yields or has queued

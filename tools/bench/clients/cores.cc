@@ -173,7 +173,7 @@ class Process {
     script_store().add(checked(make_script(kSerialScript)), true);
     saver_->end_loading();
     server_.lifecycle.set_phase(Phase::kServing);
-    script_store().add(checked(make_script(kScript)), true);
+    checked(load_script(kScript, true));
   }
   ~Process() {
     saver_->end();

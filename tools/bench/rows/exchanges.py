@@ -21,7 +21,7 @@ LIMITERS_OF_KEYS = 10  # one limiter for so many keys
 LIMITER = """local count = redis.call('INCR', KEYS[1])
 redis.call('PEXPIRE', KEYS[1], ARGV[1], 'NX')
 return {count, redis.call('PTTL', KEYS[1])}"""
-COUNT_UP = "for i = 1, ARGV[1] do redis.call('INCR', KEYS[1]) end"
+COUNT_UP = "for i = 1, ARGV[1] do redis.call('INCR', ARGV[2]) end"  # not proven: its key comes from ARGV
 
 
 class Row(NamedTuple):
@@ -74,7 +74,7 @@ def pair_ms(server: Metered, script_keys: str, calls: int) -> float:
     with server.connect() as one, server.connect() as other:
         begin = time.perf_counter()
         for number, client in enumerate((one, other)):
-            client.send_requests([("EVAL", COUNT_UP, 1, f"pair:{number}", calls)])
+            client.send_requests([("EVAL", COUNT_UP, 1, f"pair:{number}", calls, f"pair:{number}")])
         for client in (one, other):
             if (reply := client.read()) is not None:
                 raise RuntimeError(f"{server.name}: {reply}")
