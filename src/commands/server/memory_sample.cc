@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -36,11 +35,15 @@ uint64_t resident_peak_bytes() {
 
 MemorySample sample_memory(uint64_t used_memory) {
   constexpr int64_t kValidMs = 100;
+  constexpr uint64_t kChangeBytes = 64 << 10;
   const int64_t now_ms = monotonic_clock_ms();
   static LastMemorySample last;
   const MutexLock lock(last.mutex);
   MemorySample& sample = last.sample;
-  const bool has_changed = std::exchange(last.used_memory, used_memory) != used_memory;
+  const uint64_t change =
+      std::max(last.used_memory, used_memory) - std::min(last.used_memory, used_memory);
+  const bool has_changed = change >= kChangeBytes || sample.resident == 0;
+  if (has_changed) last.used_memory = used_memory;
   sample.heap = has_changed ? heap_stats() : recent_heap_stats();
   if (has_changed || now_ms >= last.valid_until_ms) {
     last.valid_until_ms = now_ms + kValidMs;

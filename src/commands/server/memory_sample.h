@@ -1,6 +1,7 @@
 // What the allocator and the kernel say of the process's memory. Asking them takes longer than all
-// the rest of INFO, and the allocator's time grows with the threads. So while used_memory stands
-// still, the heap's metrics are those that the main thread takes each second. Any thread.
+// the rest of INFO, and the allocator's time grows with the threads. So until used_memory has
+// changed by 64 KiB, the heap's metrics are those that the main thread takes each second.
+// Any thread.
 #pragma once
 
 #include <cstdint>
