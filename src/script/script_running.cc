@@ -76,8 +76,15 @@ void RunningScripts::end_walk(std::atomic<bool>& is_killed) {
 }
 
 Bytes RunningScripts::kill(RunningScript::Kind kind) {
+  constexpr int64_t kShortMs = 100;
+  const int64_t now_ms = monotonic_clock_ms();
+  int64_t longest_ms = 0;
+  for_each([&](const RunningScript& script) {
+    longest_ms = std::max(longest_ms, now_ms - script.began_ms);
+  });
   bool killed = false, found = false, other = false;
   for_each([&](RunningScript& script) {
+    if (now_ms - script.began_ms < std::min(longest_ms / 2, kShortMs)) return;
     (script.kind == kind ? found : other) = true;
     if (script.kind != kind || script.wrote.load(std::memory_order_relaxed)) return;
     script.killed.store(true, std::memory_order_relaxed);

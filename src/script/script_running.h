@@ -42,6 +42,7 @@ class RunningScripts {
   void begin_walk(std::atomic<bool>& is_killed);
   void end_walk(std::atomic<bool>& is_killed);
   // Ends all of this kind that have written nothing yet. An error if that is none; empty: done.
+  // A script that has only just begun beside a slower one is not meant, and does not count.
   Bytes kill(RunningScript::Kind kind);
   // Shows the function that runs longest. False: none runs.
   bool with_function(const std::function<void(const RunningScript&)>& show);

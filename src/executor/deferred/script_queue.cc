@@ -100,7 +100,11 @@ void ScriptQueue::run_parallel() {
   while (!is_limited || parallel_running_ < kYieldingMax) {
     QueuedScript* const script = parallel_.front();
     parallel_.pop_front();
-    start_parallel(script);
+    if (is_limited) {
+      start_proven(script);
+    } else {
+      start(script);
+    }
     if (parallel_.empty()) return;
     if (coarse_clock_ns() != began_ns) return run_soon();
   }
@@ -109,7 +113,7 @@ void ScriptQueue::run_parallel() {
 // A queued script keeps its shard until its own loop gets to it. If all scripts of a hot key
 // queued, each would spin in vain first, and the convoy would never end. So a script that finds a
 // queue waits for the script lock instead, which lets only one of them queue at a time.
-void ScriptQueue::start_parallel(QueuedScript* script) {
+void ScriptQueue::start_proven(QueuedScript* script) {
   const auto finds_queue = [script] {
     return std::ranges::any_of(script->locks, &ShardLock::has_queued_work);
   };

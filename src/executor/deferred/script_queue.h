@@ -72,7 +72,7 @@ class ScriptQueue final : private ScriptLockWaiter {
   bool lock_shards(QueuedScript* script);
   void queue_for_shards(QueuedScript* script);
   void run_parallel();
-  void start_parallel(QueuedScript* script);
+  void start_proven(QueuedScript* script);
   bool start(QueuedScript* script);
   void run_with_script_lock();
 
