@@ -73,9 +73,10 @@ void LoopStats::clear() {
   calls_.clear();
   for (const size_t number : used()) {
     CommandStats& stats = *commands_[number].load();
+    const bool has_run = stats.calls.get() > 0;
     for (Counter* counter : {&stats.calls, &stats.nanoseconds, &stats.rejected, &stats.failed})
       counter->clear();
-    stats.histogram.clear();
+    if (has_run) stats.histogram.clear();
   }
   errors.clear();
 }

@@ -21,10 +21,14 @@
 #include "server_state/cluster_errors.h"
 
 namespace cobnut {
+namespace {
+
+std::atomic<size_t> threads_with_scripts{0};
+
+}  // namespace
 
 RunningScripts::List& RunningScripts::own_list() {
-  static std::atomic<size_t> threads{0};
-  static thread_local const size_t own = threads.fetch_add(1) % kLists;
+  static thread_local const size_t own = threads_with_scripts.fetch_add(1) % kLists;
   return lists_[own];
 }
 
@@ -41,7 +45,7 @@ void RunningScripts::end(RunningScript& script) {
 }
 
 void RunningScripts::for_each(const std::function<void(RunningScript&)>& visit) {
-  for (List& list : lists_) {
+  for (List& list : std::span(lists_).first(std::min(threads_with_scripts.load(), kLists))) {
     const MutexLock guard(list.mutex);
     for (RunningScript* script : list.scripts) visit(*script);
   }

@@ -171,7 +171,7 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot || *count < 0) return cx.reply.error(err::kSlotOrCount);
   if (!may_list_keys(cx, *slot)) return;
-  std::vector<std::string> names;
+  std::vector<Bytes> names;
   keyspace_of(cx, *slot).reader(0).for_each_in_slot(
       *slot, static_cast<size_t>(*count),
       [&](Bytes name, const Entry&) { names.emplace_back(name); });
@@ -179,7 +179,7 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
     if (names.size() < static_cast<size_t>(*count)) names.emplace_back(name);
   }
   cx.reply.array(names.size());
-  for (const std::string& name : names) cx.reply.bulk(name);
+  for (const Bytes name : names) cx.reply.bulk(name);
 }
 
 // The log and replicas get a DEL for each key, in one transaction. Keys that an atomic migration

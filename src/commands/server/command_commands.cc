@@ -129,27 +129,31 @@ void write_command_info(Reply& reply, const CommandSpec& spec) {
 
 // A row never changes, and many clients ask for all rows whenever they connect. So its reply is
 // kept from its first use on, for each version of the protocol.
-Bytes command_info_text(const CommandSpec& spec, int resp) {
+void reply_infos(Reply& reply, std::span<const CommandSpec* const> specs) {
   struct Texts {
     Mutex mutex;
-    std::unordered_map<Bytes, std::array<std::string, 2>> by_name GUARDED_BY(mutex);
+    // By the address of the row's name, which is a literal.
+    std::unordered_map<const void*, std::array<std::string, 2>> by_row GUARDED_BY(mutex);
   };
   static Texts texts;
   const MutexLock lock(texts.mutex);
-  std::string& text = texts.by_name[spec.name][resp == 2 ? 0 : 1];
-  if (text.empty()) text = reply_text(resp, [&](Reply& reply) { write_command_info(reply, spec); });
-  return text;
+  for (const CommandSpec* spec : specs) {
+    std::string& text = texts.by_row[spec->name.data()][reply.resp() == 2 ? 0 : 1];
+    if (text.empty())
+      text = reply_text(reply.resp(), [&](Reply& kept) { write_command_info(kept, *spec); });
+    reply.output().append(text);
+  }
 }
 
 void reply_info(Context& cx, const CommandSpec* spec) {
   if (spec == nullptr) return cx.reply.null();
-  cx.reply.output().append(command_info_text(*spec, cx.reply.resp()));
+  reply_infos(cx.reply, {&spec, 1});
 }
 
 void cmd_command(Context& cx, Args) {
   const auto all = command_table().all();
   cx.reply.array(all.size());
-  for (const CommandSpec* spec : all) reply_info(cx, spec);
+  reply_infos(cx.reply, all);
 }
 
 void cmd_command_info(Context& cx, Args args) {
