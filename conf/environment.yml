@@ -1,6 +1,6 @@
 # The compiler, the tools and the libraries for `make run` and `make test`, from conda-forge. It needs no root.
 #     micromamba create -f conf/environment.yml && micromamba activate cobnut
-# docs/BUILDING.md says which optional libraries it lacks.
+# docs/start/build.md says which optional libraries it lacks.
 name: cobnut
 channels:
   - conda-forge

@@ -1,4 +1,4 @@
-# One server of Cobnut with a volume, for Kubernetes without Helm. KUBERNETES.md says how to use it.
+# One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
 # `make docs` generates this file from conf/chart: edit a copy. Sum of both: a79522e8de916c3f
 ---
 apiVersion: v1

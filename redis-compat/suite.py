@@ -38,7 +38,7 @@ SKIPPED_IN_SPAWN = [
     "Shutting down master waits for replica then fails",
     "WAITAOF local if AOFRW was postponed",
     # Only `--tls` runs the unit of this one in spawn mode.
-    "MULTI / EXEC with REPLICAOF",  # docs/REPLICAS.md, Limits
+    "MULTI / EXEC with REPLICAOF",  # docs/cluster/replicas.md, Limits
 ]
 
 PASSED = re.compile(r"[.W]*\[ok\]: (.*) \(\d+ ms\)$")  # some tests print their progress first

@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md explains these values. values.schema.json refuses wrong ones.
+# docs/operating/kubernetes.md explains these values. values.schema.json refuses wrong ones.
 # `helm upgrade --reuse-values` leaves out the values that an older chart lacked, so the templates work without them.
 # The values in comments have no default here. An upgrade must name them to switch them off, so it loses none by mistake.
 

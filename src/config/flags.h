@@ -41,10 +41,10 @@ struct CommandLine {
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
-    kPrintCommandTable,     // --print-command-table: for docs/COMMANDS.md
+    kPrintCommandTable,     // --print-command-table: for docs/reference/commands.md
     kPrintManPage,          // --print-man-page
     kPrintCompletion,       // --print-bash-completion
-    kPrintWithoutEffect,    // --print-options-without-effect: for docs/REDIS_OPTIONS.md
+    kPrintWithoutEffect,    // --print-options-without-effect: for docs/reference/options.md
   };
   Action action = Action::kRun;
   std::string path;    // of kCheckLog and kDumpLog

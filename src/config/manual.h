@@ -7,6 +7,6 @@ namespace cobnut {
 
 std::string manual_page();             // conf/cobnut.1, troff
 std::string bash_completion();         // conf/cobnut.bash
-std::string options_without_effect();  // the table of docs/REDIS_OPTIONS.md, Markdown
+std::string options_without_effect();  // the table of docs/reference/options.md, Markdown
 
 }  // namespace cobnut

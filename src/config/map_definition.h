@@ -1,4 +1,4 @@
-// A map as the operator defines it: a group of keys with a policy of its own (docs/MAPS.md).
+// A map as the operator defines it: a group of keys with a policy of its own (docs/caching/maps.md).
 // map_fields.h reads and writes its fields, and server_state/maps.h puts definitions into force.
 #pragma once
 
@@ -30,7 +30,7 @@ enum class StoreValueType : uint8_t { kString, kJson };
 enum class SqlTimeZone : uint8_t { kUtc, kDatabase };
 enum class StoreOnError : uint8_t { kError, kMiss };
 
-// Where the rows of a map are (docs/STORES.md). Another source is another store.
+// Where the rows of a map are (docs/databases/read.md). Another source is another store.
 struct StoreSource {
   std::string kind;  // "postgres", "mysql", "sqlite", "http" or "unix:PATH"; empty: no store
   std::string address, password_file, ca_file, headers;
@@ -41,7 +41,7 @@ struct StoreSource {
   bool strips_prefix = false;
   StoreValueType value_type = StoreValueType::kString;
   StoreWrite write = StoreWrite::kNone;
-  bool follows = false;  // the store reports its changes (docs/FOLLOW.md)
+  bool follows = false;  // the store reports its changes (docs/databases/follow.md)
   std::string follow_tables;
 
   bool is_sql() const { return kind == "postgres" || kind == "mysql" || kind == "sqlite"; }

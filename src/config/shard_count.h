@@ -9,7 +9,7 @@ namespace cobnut {
 
 constexpr size_t kShardsMax = 4096;  // four slots each
 
-// docs/MEMORY.md names these numbers, and the option's description some of them.
+// docs/caching/memory.md names these numbers, and the option's description some of them.
 constexpr size_t kShardsOfOneThread = 8;
 // With several threads, so that two batches seldom want the same shard.
 constexpr size_t kShardsPerThread = 64;

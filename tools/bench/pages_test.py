@@ -82,7 +82,7 @@ def marked(name: str, text: str = "old\n") -> str:
 class Pages(unittest.TestCase):
     def setUp(self) -> None:
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.root / "docs").mkdir()
+        (self.root / "docs/benchmarks").mkdir(parents=True)
         self.first, self.second = (self.root / name for name in pages.PAGES)
         self.first.write_text(f"before\n{marked('run')}between\n{marked('cpu')}{marked('cores run')}after\n",
                               encoding="utf-8")
@@ -106,7 +106,7 @@ class Pages(unittest.TestCase):
 
     def test_a_table_brings_its_own_plot(self) -> None:
         pages.write(COMPARISON._replace(tables=[Table("cpu", "µs", [], picture="<svg/>")], is_whole=False), self.root)
-        self.assertEqual(self.files()[self.root / "docs/cpu.svg"], "<svg/>")
+        self.assertEqual(self.files()[self.root / "docs/benchmarks/cpu.svg"], "<svg/>")
 
     def test_the_section_on_cores_is_written_alone(self) -> None:
         section = COMPARISON._replace(tables=[Table("cpu", "µs", [Figure("GET", [1, 2])])], is_whole=False)
@@ -150,13 +150,13 @@ class Search(unittest.TestCase):
 
     def test_each_row_is_written_alone_into_the_real_page(self) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (root / "docs").mkdir()
+        (root / "docs/benchmarks").mkdir(parents=True)
         shutil.copy(Path(ROOT, rows.PAGE), root / rows.PAGE)
         result = Result(COMPARISON.tables[1:], curves.draw("Recall", COMPARISON.servers, [self.CURVE] * 2))
         for written, row in enumerate(rows.ROWS, 1):
             rows.write(row, result, "a machine", "make it", root)
             self.assertEqual((root / rows.PAGE).read_text(encoding="utf-8").count("`make it`"), written)
-            self.assertEqual(len(ElementTree.parse(root / f"docs/{row}.svg").findall(f"{SVG}polyline")), 2)
+            self.assertEqual(len(ElementTree.parse(root / f"docs/benchmarks/{row}.svg").findall(f"{SVG}polyline")), 2)
 
 
 class Tier(unittest.TestCase):

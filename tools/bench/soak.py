@@ -93,7 +93,7 @@ def write_on(port: int, seed: int, until: float, results: Any) -> None:
 
 
 def bytes_of_clients(server: Metered) -> int:
-    """What MEMORY.md allows beside maxmemory and its overhead."""
+    """What docs/caching/memory.md allows beside maxmemory and its overhead."""
     return server.number("memory", "mem_clients_normal", "used_memory_scripts")
 
 

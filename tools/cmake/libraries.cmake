@@ -74,7 +74,7 @@ cobnut_take(lua_cjson)
 if(missing_required)
   list(JOIN missing_required "\n  " lines)
   message(FATAL_ERROR "These are missing:\n  ${lines}\n`tools/setup run test` installs or names their packages. "
-                      "docs/BUILDING.md has a way without root.")
+                      "docs/start/build.md has a way without root.")
 endif()
 
 # ---- Optional for the server

@@ -3,7 +3,7 @@
 // Values of one size leave gaps that values of another size cannot use. Background work gives these
 // back at a leisurely pace (defrag_pace.h, main/memory_trimmer.h), and clients can write
 // faster than that. So each loop looks at the resident memory between its turns. If that has grown,
-// and is close to what docs/MEMORY.md promises, the loop gives gaps back before it reads on. The
+// and is close to what docs/caching/memory.md promises, the loop gives gaps back before it reads on. The
 // work is proportional to the growth, so writers are slowed down to the pace at which memory comes
 // back.
 //
@@ -18,7 +18,7 @@
 
 namespace cobnut {
 
-// Each further thread may add 512 KiB to the process (docs/SIZING.md). It needs about half itself.
+// Each further thread may add 512 KiB to the process (docs/operating/sizing.md). It needs about half itself.
 inline size_t overhead_of_threads(const Server& server) {
   return server.loops.empty() ? 0 : (server.loops.size() - 1) * (256 << 10);
 }

@@ -1,4 +1,4 @@
-// Parses the query language, which docs/SEARCH_QUERIES.md describes. Errors have Redis's texts.
+// Parses the query language, which docs/data/queries.md describes. Errors have Redis's texts.
 // Any thread. Time and memory are linear in the text and the parameters that it uses.
 #pragma once
 

@@ -85,7 +85,7 @@ SELECT 0, format('%s is %s, so PostgreSQL cannot publish its changes', name, CAS
     WHEN 'r' THEN 'unlogged' ELSE 'no table' END)
   FROM relations WHERE relkind NOT IN ('r', 'p') OR relkind = 'r' AND relpersistence = 'u'
 UNION SELECT 0, format('%s has no replica identity%s; it needs such a primary key, not DEFERRABLE, '
-    'or see "Replica identity" in the manual''s FOLLOW_POSTGRES.md', name,
+    'or see "Replica identity" in docs/databases/follow-postgres.md', name,
     ' that includes ' || nullif(array_to_string($2, ', '), '')) FROM leaves WHERE NOT has_key
 UNION SELECT 0, format('the replica identity of %s has an unpublished generated column, '
     'so a publication breaks its UPDATEs', name) FROM leaves JOIN pg_attribute ON attrelid = oid

@@ -1,4 +1,4 @@
-"""A full cache whose values change their size: the process stays within what docs/MEMORY.md promises."""
+"""A full cache whose values change their size: the process stays within what docs/caching/memory.md promises."""
 from tests.harness import Fixture, resp
 from tests.harness.capped import MB, Capped
 

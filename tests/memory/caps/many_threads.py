@@ -1,4 +1,4 @@
-"""A full cache with the threads of a large host: the process stays within what docs/SIZING.md promises."""
+"""A full cache with the threads of a large host: the process stays within what docs/operating/sizing.md promises."""
 import random
 
 from tests.harness import Fixture, until

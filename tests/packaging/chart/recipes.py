@@ -14,7 +14,7 @@ from .manifests import HELM, NAMESPACE, ROOT, yaml
 from .releases import CLUSTER, check_config_maps, check_refused
 
 
-def example(text: str, pages: str = "KUBERNETES*.md") -> str:
+def example(text: str, pages: str = "operating/kubernetes.md") -> str:
     """The only indented block of the pages that has this text."""
     blocks = [block for page in (ROOT / "docs").glob(pages)
               for block in re.findall(r"(?m)(?:^    .*\n)+", page.read_text(encoding="utf-8")) if text in block]
@@ -41,7 +41,7 @@ def helm_store(kube: RealKubernetes) -> None:
     """the manual's store reads and writes the manual's table"""
     kube.start()
     database = kube.endings.enter_context(Postgres())
-    database.sql(example("id bigint PRIMARY KEY", "STORES.md").splitlines()[0] + "INSERT INTO users VALUES (7, 'Ada')")
+    database.sql(example("id bigint PRIMARY KEY", "databases/read.md").splitlines()[0] + "INSERT INTO users VALUES (7, 'Ada')")
     kube.around.secrets["cobnut-stores"] = {"db": database.password.encode()}
     values = yaml().safe_load(example("store: postgres"))
     values["config"]["map"]["user:*"]["store-address"] = database.address()

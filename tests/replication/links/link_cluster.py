@@ -10,7 +10,7 @@ from tests.harness.slots import SLOTS
 from .fixture import LinkFixture, Linked
 
 CLUSTER = ["--cluster-enabled", "yes", "--cluster-node-timeout", "60000"]
-# The permissions that docs/USERS.md names for a replica.
+# The permissions that docs/operating/users.md names for a replica.
 WITH_USER = "--user copy on >pw +psync +replconf +ping --masteruser copy --masterauth pw".split()
 ALL_MESSAGES, NO_MESSAGES = -2, -1
 

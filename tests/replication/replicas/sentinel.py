@@ -1,4 +1,4 @@
-"""Real Sentinels supervise a Cobnut master with two Cobnut replicas, as docs/REPLICAS.md promises."""
+"""Real Sentinels supervise a Cobnut master with two Cobnut replicas, as docs/cluster/replicas.md promises."""
 from __future__ import annotations
 
 from tests.harness import HOST, WAIT_SECONDS, Fixture, Server, until

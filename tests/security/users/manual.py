@@ -1,4 +1,4 @@
-"""The commands of docs/USERS.md, as that page has them."""
+"""The commands of docs/operating/users.md, as that page has them."""
 import contextlib
 import pathlib
 import re
@@ -9,7 +9,7 @@ from tests.harness import ROOT, WAIT_SECONDS, Client, Fixture, Server, until
 
 from .rights import NO_KEY
 
-PAGE = pathlib.Path(ROOT, "docs/USERS.md")
+PAGE = pathlib.Path(ROOT, "docs/operating/users.md")
 PASSWORD = "SECRET"
 
 

@@ -14,8 +14,8 @@ from tests.harness.requests import script
 
 
 def test_manual(fixture: FollowFixture) -> None:
-    """the examples of docs/FOLLOW.md lead from a table to a followed map"""
-    page = pathlib.Path(ROOT, "docs/FOLLOW.md").read_text(encoding="utf-8")
+    """the examples of docs/databases/follow.md lead from a table to a followed map"""
+    page = pathlib.Path(ROOT, "docs/databases/follow.md").read_text(encoding="utf-8")
     toml, _, missing, *_ = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", page))
     postgres = fixture.endings.enter_context(Postgres())
     file = pathlib.Path(fixture.folder, "follow.toml")

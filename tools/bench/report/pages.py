@@ -14,8 +14,8 @@ from . import plot
 from .figures import Comparison, Figure, Limits, Table, rounded
 from .judged import verdict
 
-PAGES = ("docs/BENCHMARKS.md", "docs/BENCHMARKS_FEATURES.md")
-PLOT = "docs/comparison.svg"
+PAGES = ("docs/benchmarks/core.md", "docs/benchmarks/features.md")
+PLOT = "docs/benchmarks/comparison.svg"
 BEGIN, END = "<!-- figures: {} -->", "<!-- /figures -->"
 MARKED = re.compile(BEGIN.format("([a-z ]+)") + "(?:(?!<!--).)*" + END, re.DOTALL)
 COLUMNS = 130
@@ -111,7 +111,7 @@ def write(comparison: Comparison, root: Path) -> list[str]:
     texts = {name: filled(text, parts) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}
     if comparison.is_whole:
         texts[PLOT] = plot.draw(comparison)
-    texts |= {f"docs/{table.name.replace(' ', '_')}.svg": table.picture for table in comparison.tables if table.picture}
+    texts |= {f"docs/benchmarks/{table.name.replace(' ', '_')}.svg": table.picture for table in comparison.tables if table.picture}
     for name, text in texts.items():
         (root / name).write_text(text, encoding="utf-8")
     return list(texts)

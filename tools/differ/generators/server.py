@@ -159,7 +159,7 @@ def config_rule(words, ours, theirs):
     if len(words) > 1 and words[1].upper() == b"HELP":
         return True, *replies
     if all(isinstance(reply, resp.Error) and "must be between" in reply for reply in replies):
-        return True, *replies  # the limit of proto-max-bulk-len: see DEVIATIONS_SERVER.md
+        return True, *replies  # the limit of proto-max-bulk-len: see docs/reference/differences.md
     if not all(isinstance(reply, list) for reply in replies):
         return rules.same(words, *replies), *replies
     shared = ours.options.keys() & theirs.options.keys()

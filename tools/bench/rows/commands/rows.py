@@ -10,7 +10,7 @@ from . import table
 from .measure import Measured, measure
 
 NAME = "commands"
-PAGE, PLOT = "docs/BENCHMARKS_COMMANDS.md", "command_ratios.svg"
+PAGE, PLOT = "docs/benchmarks/commands.md", "command_ratios.svg"
 MEAN, WORST = Limits(0.52, 0.40, is_ratio=False), Limits(1.0, 0.8, is_ratio=False)
 
 

@@ -1,1 +1,1 @@
-"""How often a full cache misses: the rows `eviction` of `make bench`. docs/BENCHMARKS_EVICTION.md describes each."""
+"""How often a full cache misses: the rows `eviction` of `make bench`. docs/benchmarks/eviction.md describes each."""

@@ -1,4 +1,4 @@
-"""Reads the traces in a clone of github.com/ben-manes/caffeine. docs/BENCHMARKS_EVICTION.md credits their sources."""
+"""Reads the traces in a clone of github.com/ben-manes/caffeine. docs/benchmarks/eviction.md credits their sources."""
 import array
 import functools
 import itertools

@@ -5,7 +5,7 @@ from ...report.figures import Result
 from . import curve_rows, peer_rows, policy_rows
 from .setting import Setting
 
-PAGE = "docs/BENCHMARKS_EVICTION.md"
+PAGE = "docs/benchmarks/eviction.md"
 ROWS: dict[str, Callable[[Setting], Result]] = {
     "eviction_peers": peer_rows.plot,
     "eviction_traces": policy_rows.traces,

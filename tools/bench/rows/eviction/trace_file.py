@@ -1,4 +1,4 @@
-"""Reads a user's trace: a key on each line, with an optional size. docs/BENCHMARKS_EVICTION.md has the format."""
+"""Reads a user's trace: a key on each line, with an optional size. docs/benchmarks/eviction.md has the format."""
 import bz2
 import codecs
 import contextlib

@@ -5,7 +5,7 @@ from ...report.figures import Result
 from . import core_rows, shard_rows, thread_rows
 from .setting import Setting
 
-PAGE = "docs/LARGE_HOSTS.md"
+PAGE = "docs/benchmarks/large-hosts.md"
 ROWS: dict[str, Callable[[Setting], Result]] = {
     "hosts_peers": shard_rows.beside_peers,
     "hosts_commands": shard_rows.strings,

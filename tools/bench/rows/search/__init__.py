@@ -1,1 +1,1 @@
-"""What indexes cost: the rows `search` of `make bench`. docs/BENCHMARKS_SEARCH.md describes each."""
+"""What indexes cost: the rows `search` of `make bench`. docs/benchmarks/search.md describes each."""

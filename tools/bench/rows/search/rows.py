@@ -11,7 +11,7 @@ from ...report import pages, judged
 from . import close_rows, document_rows, growth_rows, native, pressure_rows, vector_rows
 from .setting import Result, Setting, on_core
 
-PAGE = "docs/BENCHMARKS_SEARCH.md"
+PAGE = "docs/benchmarks/search.md"
 ROWS: dict[str, Callable[[Setting], Result]] = {
     "search_others": document_rows.others,
     "search_tags": document_rows.tags,

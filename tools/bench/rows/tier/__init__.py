@@ -1,1 +1,1 @@
-"""What cold values cost: the rows `tier` of `make bench`. docs/BENCHMARKS_TIER.md describes each."""
+"""What cold values cost: the rows `tier` of `make bench`. docs/benchmarks/tier.md describes each."""

@@ -95,7 +95,7 @@ def cold_key_bytes(setting: Setting) -> float:
 
 
 def promised_mib(limit_mib: int) -> float:
-    """What docs/SIZING.md allows for the program and for late eviction, plus the tier's buffers and loads."""
+    """What docs/operating/sizing.md allows for the program and for late eviction, plus the tier's buffers and loads."""
     return limit_mib + max(0.05 * limit_mib, PROGRAM_MIB) + 0.01 * limit_mib + BUFFERS_MIB + 0.1 * limit_mib
 
 

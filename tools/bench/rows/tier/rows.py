@@ -5,7 +5,7 @@ from ...report.figures import Result
 from . import cost_rows, disk_rows
 from .setting import Setting
 
-PAGE = "docs/BENCHMARKS_TIER.md"
+PAGE = "docs/benchmarks/tier.md"
 ROWS: dict[str, Callable[[Setting], Result]] = {
     "tier_get": cost_rows.gets,
     "tier_set": cost_rows.sets,
