@@ -51,7 +51,7 @@ CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript&
 CommandHost::~CommandHost() {
   if (!script_replies.taken) script_replies.output.clear();
   if (cx_.keys.effects() != nullptr) cx_.keys.effects()->end_transaction();
-  if (is_busy_) cx_.server.slow_scripts.end(is_function());
+  if (running_.is_busy) cx_.server.slow_scripts.end(is_function());
   if (session_.client.db != db_) session_.select(db_);
 }
 
@@ -60,8 +60,8 @@ bool CommandHost::is_killed() {
   constexpr int64_t kSlowMs = 5000;  // if busy-reply-threshold is 0
   const int64_t now_ms = monotonic_clock_ms();
   is_slow_ = now_ms - running_.began_ms >= (threshold_ms_ > 0 ? threshold_ms_ : kSlowMs);
-  if (is_slow_ && !is_busy_ && threshold_ms_ > 0) {
-    is_busy_ = true;
+  if (is_slow_ && !running_.is_busy && threshold_ms_ > 0) {
+    running_.is_busy = true;
     cx_.server.slow_scripts.begin(is_function());
     cx_.server.refuse_queued();
     log::warning("script", "slow script detected: still in execution after %lld ms name=%s",

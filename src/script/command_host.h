@@ -53,7 +53,6 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
   int64_t served_ms_;                // monotonic: when the loop last served others
   bool is_slow_ = false;             // it has run for busy-reply-threshold, or 5 s if that is 0
-  bool is_busy_ = false;             // it is slow, and other clients get -BUSY
   std::vector<Position> positions_;  // where the keys of the called command are
   Position only_position_ = 0;  // instead, if that has one key: most scripts then allocate nothing
   char last_key_[64];           // the last key that was hashed, and its position

@@ -88,7 +88,8 @@ Bytes RunningScripts::kill(RunningScript::Kind kind) {
   });
   bool killed = false, found = false, other = false;
   for_each([&](RunningScript& script) {
-    if (now_ms - script.began_ms < std::min(longest_ms / 2, kShortMs)) return;
+    const bool is_young = now_ms - script.began_ms < std::min(longest_ms / 2, kShortMs);
+    if (is_young && !script.is_busy) return;
     (script.kind == kind ? found : other) = true;
     if (script.kind != kind || script.wrote.load(std::memory_order_relaxed)) return;
     script.killed.store(true, std::memory_order_relaxed);

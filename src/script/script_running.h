@@ -25,7 +25,8 @@ struct RunningScript {
   const Args args;         // for FUNCTION STATS
   const int64_t began_ms;  // monotonic
   std::atomic<bool> killed{false};
-  std::atomic<bool> wrote{false};  // it can't be killed any more
+  std::atomic<bool> wrote{false};    // it can't be killed any more
+  std::atomic<bool> is_busy{false};  // other clients get BUSY because of it
 
   // A kill may come from another thread during the first write. It is then too late.
   bool must_end() const {
@@ -42,7 +43,8 @@ class RunningScripts {
   void begin_walk(std::atomic<bool>& is_killed);
   void end_walk(std::atomic<bool>& is_killed);
   // Ends all of this kind that have written nothing yet. An error if that is none; empty: done.
-  // A script that has only just begun beside a slower one is not meant, and does not count.
+  // A script that has only just begun beside a slower one is not meant, and does not count,
+  // unless it is busy.
   Bytes kill(RunningScript::Kind kind);
   // Shows the function that runs longest. False: none runs.
   bool with_function(const std::function<void(const RunningScript&)>& show);

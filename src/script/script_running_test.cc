@@ -27,5 +27,19 @@ TEST_CASE("SCRIPT KILL means the slow scripts, and not one that has just begun")
   CHECK(!writer.must_end());
 }
 
+TEST_CASE("SCRIPT KILL ends the script that BUSY names, also beside a much older function") {
+  const std::string name = "name";
+  const int64_t now_ms = monotonic_clock_ms();
+  RunningScript function{RunningScript::Kind::kFunction, name, {}, now_ms - 5000};
+  RunningScript script{RunningScript::Kind::kScript, name, {}, now_ms + 3'600'000};
+  script.is_busy = true;
+  RunningScripts running;
+  running.begin(function);
+  running.begin(script);
+  CHECK(running.kill(RunningScript::Kind::kScript).empty());
+  CHECK(script.must_end());
+  CHECK(!function.must_end());
+}
+
 }  // namespace
 }  // namespace cobnut
