@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: a79522e8de916c3f
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: e40bbe3649890b80
 ---
 apiVersion: v1
 kind: ConfigMap
