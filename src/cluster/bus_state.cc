@@ -259,8 +259,9 @@ void BusState::Parts::take(const input::Publish& publish) {
 
 void BusState::Parts::take(const input::Saved& saved) {
   if (std::exchange(bus.can_save, saved.ok) == saved.ok) return;
-  bus.warn(saved.ok ? "The table of nodes is saved again"
-                    : "This node takes no part in elections until it can save its table of nodes");
+  bus.warn(saved.ok
+               ? "The cluster-config-file can be saved again"
+               : "This node takes no part in elections until it can save its cluster-config-file");
 }
 
 // Draws the consequences of what the step has changed.

@@ -85,7 +85,7 @@ bool read_number(Bytes text, uint64_t max, Number* number) {
 }
 
 Error is_no(Bytes word, const char* what) {
-  return {"'" + printable(word, kQuotedBytesMax) + "' is no " + what};
+  return {"'" + printable(word, kQuotedBytesMax) + "' is not a valid " + what};
 }
 
 // ip:port[@bus port][,hostname[,name=value]...]
@@ -164,11 +164,12 @@ class ConfReader {
     const NodeView& myself = view_.myself();
     if (myself.id.empty()) return Error{"no line has the flag myself"};
     if (!myself.has(node_flag::kMaster) && !indexes_.contains(myself.master_id))
-      return Error{"this node is no master, and no line describes its master"};
+      return Error{"this node is not a master, and no line describes its master"};
     for (const auto& [slot, move] : moves_) {
       const auto other = indexes_.find(move.substr(kImports.size()));
       if (other == indexes_.end())
-        return Error{"slot " + to_text(slot) + " moves to or from a node that no line describes"};
+        return Error{"slot " + to_text(slot) +
+                     " is migrating to or from a node that no line describes"};
       view_.open_slots.push_back({slot, move.starts_with(kImports), other->second});
     }
     return std::move(view_);
@@ -179,9 +180,9 @@ class ConfReader {
     if (words.size() % 2 == 0) return Error{"a variable has no value"};
     for (size_t i = 1; i < words.size(); i += 2) {
       if (words[i] == "copy" && !read_copy(words[i + 1], &view_.copy))
-        return is_no(words[i + 1], "state of a copy");
+        return is_no(words[i + 1], "replication state");
       if (words[i] == "witness" && !read_witness(words[i + 1], &view_.witnessed.emplace_back()))
-        return is_no(words[i + 1], "state of a witness");
+        return is_no(words[i + 1], "witness state");
       if (words[i] != "currentEpoch" && words[i] != "lastVoteEpoch") continue;
       uint64_t* epoch = words[i] == "currentEpoch" ? &view_.current_epoch : &view_.last_vote_epoch;
       if (!read_number(words[i + 1], UINT64_MAX, epoch)) return is_no(words[i + 1], "epoch");
@@ -220,7 +221,7 @@ class ConfReader {
     uint16_t slot = 0;
     if (dash == Bytes::npos || !word.ends_with(']') ||
         !read_number(word.substr(1, dash - 1), kSlots - 1, &slot))
-      return is_no(word, "moving slot");
+      return is_no(word, "migrating slot");
     moves_[slot] = word.substr(dash, word.size() - dash - 1);
     return Ok{};
   }

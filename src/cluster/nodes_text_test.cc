@@ -32,16 +32,16 @@ TEST_CASE("nodes.conf: an error names the line and the fault") {
   CHECK(read_nodes_conf(line + "\r\n\nvars future 1")->myself().ip == "::1");
   CHECK(error("") == "no line has the flag myself");
   CHECK(error(id + " :0@0") == "line 1: a node needs at least 8 fields");
-  CHECK(error(line + " 5-16384") == "line 1: '5-16384' is no range of slots");
-  CHECK(error(line + " 5-4") == "line 1: '5-4' is no range of slots");
+  CHECK(error(line + " 5-16384") == "line 1: '5-16384' is not a valid range of slots");
+  CHECK(error(line + " 5-4") == "line 1: '5-4' is not a valid range of slots");
   CHECK(error(line + " 1-5 5") == "line 1: slot 5 has an owner already");
-  CHECK(error(line + " [5->-") == "line 1: '[5->-' is no moving slot");
-  CHECK(error(line + " [5->-b]") == "slot 5 moves to or from a node that no line describes");
+  CHECK(error(line + " [5->-") == "line 1: '[5->-' is not a valid migrating slot");
+  CHECK(error(line + " [5->-b]") == "slot 5 is migrating to or from a node that no line describes");
   CHECK(error(line + "\n" + line) == "line 2: a second node has the flag myself");
-  CHECK(error(line + "\nvars currentEpoch x") == "line 2: 'x' is no epoch");
-  CHECK(error(line + "\nvars copy x,1,1") == "line 2: 'x,1,1' is no state of a copy");
-  CHECK(error(line + "\nvars copy " + id + ",1,3").ends_with("is no state of a copy"));
-  CHECK(error(line + "\nvars witness " + id + ",1,1").ends_with("is no state of a witness"));
+  CHECK(error(line + "\nvars currentEpoch x") == "line 2: 'x' is not a valid epoch");
+  CHECK(error(line + "\nvars copy x,1,1") == "line 2: 'x,1,1' is not a valid replication state");
+  CHECK(error(line + "\nvars copy " + id + ",1,3").ends_with("is not a valid replication state"));
+  CHECK(error(line + "\nvars witness " + id + ",1,1").ends_with("is not a valid witness state"));
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ std::string default_instead(const Option& option, Setting::Syntax syntax) {
 // Texts that look as if somebody else should have changed them before.
 std::string trap_in(Bytes text) {
   if (text.find("${") != Bytes::npos || text.find("$(") != Bytes::npos)
-    return "${NAME} is not replaced by a variable here: the value holds it as it stands";
+    return "${NAME} is not expanded here: it is taken literally";
   for (const Bytes quote : kTypographicQuotes) {
     if (text.starts_with(quote) || text.ends_with(quote))
       return "typographic quotes are part of the value: type \" or ' instead";
@@ -152,8 +152,8 @@ bool ConfigLoader::names(const Option& option) const {
 void ConfigLoader::add_redis_save() {
   if (syntax != Setting::Syntax::kRedisConf || names(*find_option("save"))) return;
   options.save = kRedisSave;
-  notes.push_back(std::string("there is no save line, so Redis's save points hold: ") + kRedisSave +
-                  "; write save \"\" to have none");
+  notes.push_back(std::string("there is no save line, so Redis's save points apply: ") +
+                  kRedisSave + "; write save \"\" to have none");
 }
 
 void ConfigLoader::finish() {

@@ -138,7 +138,8 @@ class ArgvParser {
     } else if (arg.empty()) {
       problems.emplace_back("the name of the configuration file is empty");
     } else if (arg[0] == '-') {
-      problems.push_back("'" + std::string(arg) + "' is no option: they begin with two dashes");
+      problems.push_back("'" + std::string(arg) +
+                         "' is not an option: options begin with two dashes");
     } else {
       problems.push_back("'" + std::string(arg) + "': there is a configuration file already, " +
                          file);
@@ -171,7 +172,7 @@ void check_whole(ConfigLoader& loader) {
   if (options.dir.empty()) return;
   const bool found = stat(loader.path(options.dir).c_str(), &about) == 0;
   if (!found || !S_ISDIR(about.st_mode)) {
-    loader.refuse("dir", found ? "is no folder" : strerror(errno));
+    loader.refuse("dir", found ? "is not a directory" : strerror(errno));
   }
 }
 
@@ -216,10 +217,10 @@ void read_trial_flag(const Flag& flag, ClusterTrial& trial, ConfigLoader& loader
     trial.first_port = number_of(flag, 1, kFirstPortMax, loader);
   } else if (name == "dir") {
     trial.dir = flag.values.size() == 1 ? flag.values[0] : "";
-    if (trial.dir.empty()) loader.problems.emplace_back("--dir: name one folder after it");
+    if (trial.dir.empty()) loader.problems.emplace_back("--dir: needs one directory");
   } else if (std::ranges::any_of(kNotInTrials,
                                  [&](Bytes pattern) { return glob_match(pattern, name); })) {
-    loader.problems.push_back("--" + name + " does not go with --try-cluster");
+    loader.problems.push_back("--" + name + " cannot be used with --try-cluster");
   } else {
     read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
     trial.node_args.push_back("--" + flag.name);
@@ -235,8 +236,7 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   if (!sorted.file.empty() || sorted.from_stdin)
     loader.problems.emplace_back("--try-cluster takes flags, and no configuration file");
   for (const Flag& flag : sorted.flags) read_trial_flag(flag, line.trial, loader);
-  if (line.trial.masters == 0)
-    loader.problems.emplace_back("--replicas only goes with --try-cluster");
+  if (line.trial.masters == 0) loader.problems.emplace_back("--replicas needs --try-cluster");
   if (line.trial.nodes() > ClusterTrial::kNodesMax) {
     loader.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
                               " nodes, and these would be " + to_text(line.trial.nodes()));
@@ -262,9 +262,9 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
   line.action = sorted.action.value_or(Action::kRun);
   line.path = sorted.file;
   if (line.action == Action::kCheckLog && line.path.empty())
-    return Error{"--check-log: name the folder of the data log after it"};
+    return Error{"--check-log: needs the AOF directory"};
   if (line.action == Action::kDumpLog && line.path.empty())
-    return Error{"--dump-log: name a file of the data log after it"};
+    return Error{"--dump-log: needs an AOF file"};
   if (line.action != Action::kRun && line.action != Action::kCheckConfig) return line;
   if (std::ranges::any_of(sorted.flags, asks_for_trial)) return parse_trial(sorted);
   ConfigLoader loader;

@@ -82,7 +82,7 @@ TEST_CASE("a redis.conf without a save line has Redis's save points") {
   auto line = parse({path});
   REQUIRE(line.ok());
   CHECK(line->options.save == redis);
-  CHECK(join(line->notes, "\n") == "there is no save line, so Redis's save points hold: " + redis +
+  CHECK(join(line->notes, "\n") == "there is no save line, so Redis's save points apply: " + redis +
                                        "; write save \"\" to have none");
   CHECK(parse({path, "--save", ""})->options.save == "");
   CHECK(parse({path, "--save", ""})->notes.empty());
@@ -124,7 +124,7 @@ TEST_CASE("bad flags") {
         "cannot read the configuration file '/nonexistent/x.toml': No such file or directory");
   CHECK(flag_error({"/"}) == "cannot read the configuration file '/': Is a directory");
   CHECK(flag_error({"--dir", "/nonexistent"}) == "--dir /nonexistent: No such file or directory");
-  CHECK(flag_error({"--dir", "/dev/null"}) == "--dir /dev/null: is no folder");
+  CHECK(flag_error({"--dir", "/dev/null"}) == "--dir /dev/null: is not a directory");
   CHECK(flag_error({"--rename-command", "KEYS"}) ==
         "--rename-command: takes two values: a command and its new name, or \"\"");
   CHECK(flag_error({"--test-memory", "100"}) ==
@@ -195,13 +195,13 @@ TEST_CASE("a trial cluster keeps its own flags, and hands the others to its node
 
 TEST_CASE("a trial cluster that cannot work is refused") {
   CHECK(flag_error({"--try-cluster"}) == "--try-cluster: must be a whole number from 1 to 100");
-  CHECK(flag_error({"--replicas", "1"}) == "--replicas only goes with --try-cluster");
+  CHECK(flag_error({"--replicas", "1"}) == "--replicas needs --try-cluster");
   CHECK(flag_error({"--try-cluster", "60", "--replicas", "1"}) ==
         "--try-cluster starts at most 100 nodes, and these would be 120");
   CHECK(flag_error({"--try-cluster", "3", "--port", "60000"}) ==
         "--port 60000: must be a whole number from 1 to 55435");
   CHECK(flag_error({"--try-cluster", "3", "--bind", "*"}) ==
-        "--bind does not go with --try-cluster");
+        "--bind cannot be used with --try-cluster");
   CHECK(flag_error({"a.toml", "--try-cluster", "3"}) ==
         "--try-cluster takes flags, and no configuration file");
   CHECK(flag_error({"--try-cluster", "3", "--prot", "1"}) ==

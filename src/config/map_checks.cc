@@ -110,7 +110,9 @@ void add_warnings(const MapDefinition& map, const Options& options,
   if (!options.appendonly && (!map.persistence || map.appendfsync))
     warning("persistence and appendfsync have no effect while appendonly is no");
   if (map.backup_count > 0 && map.backup_count < options.backup_count)
-    warning("its replies wait for as many backups as the server's: only backup-count 0 waits less");
+    warning(
+        "its replies wait for as many synchronous replicas as the server's: only backup-count 0 "
+        "waits less");
   if (map.store.kind.empty() && (map.store != StoreSource{} || map.store_tuning != StoreTuning{}))
     warning("the fields of a store have no effect, since it has no store");
   if (!map.store.kind.empty() && !map.store.follows &&

@@ -125,7 +125,7 @@ TEST_CASE("warnings about maps are notes") {
   auto line = parse_command_line(std::vector{"--map", "${APP}:* ttl-on write"});
   REQUIRE(line.ok());
   REQUIRE(line->notes.size() == 2);
-  CHECK(line->notes[0].starts_with("--map '${APP}:*': ${NAME} is not replaced"));
+  CHECK(line->notes[0].starts_with("--map '${APP}:*': ${NAME} is not expanded"));
   CHECK(line->notes[1] == "map '${APP}:*': ttl-on has no effect without a ttl");
 }
 

@@ -153,8 +153,7 @@ TEST_CASE("options without effect take one line for each reason, and none for a 
 }
 
 TEST_CASE("what may not do what its writer thinks is noted") {
-  const std::string variable =
-      ": ${NAME} is not replaced by a variable here: the value holds it as it stands";
+  const std::string variable = ": ${NAME} is not expanded here: it is taken literally";
   const std::string quotes = ": typographic quotes are part of the value: type \" or ' instead";
   CHECK(notes("requirepass ${PASSWORD}\n") == "r.conf:1: requirepass (hidden)" + variable);
   CHECK(notes("requirepass \"$(cat /secret)\"\n") == "r.conf:1: requirepass (hidden)" + variable);

@@ -77,7 +77,7 @@ std::string remove_stale_socket(int fd, const sockaddr_un& address) {
   const char* path = address.sun_path;
   struct stat status;
   if (stat(path, &status) != 0) return {};  // bind() tells what is wrong with the path
-  if (!S_ISSOCK(status.st_mode)) return "a file that is no socket is there";
+  if (!S_ISSOCK(status.st_mode)) return "the file exists and is not a socket";
   if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 ||
       errno == EAGAIN) {  // its queue of connections is full
     return "a server listens there";
@@ -153,7 +153,7 @@ Result<int> listen_unix(const std::string& path, int64_t mode, const std::string
   if (bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     const int error = errno;
     return Error{socket_error(what, fd, error).message +
-                 (error == ENOENT ? "; make its folder first" : "")};
+                 (error == ENOENT ? "; create its directory first" : "")};
   }
   if (const std::string wrong = give_to_group(path, group); !wrong.empty()) {
     ::close(fd);

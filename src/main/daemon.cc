@@ -66,7 +66,7 @@ void notify(const std::string& path, Bytes state) {
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
   if (fd < 0 || sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,
                        reinterpret_cast<sockaddr*>(&address), size) < 0) {
-    log::warning("server", "cannot tell systemd at %s: %s", path.c_str(), strerror(errno));
+    log::warning("server", "cannot notify systemd at %s: %s", path.c_str(), strerror(errno));
   }
   if (fd >= 0) close(fd);
 }
@@ -89,7 +89,8 @@ Daemon::Daemon(const Options& options)
       pidfile_(pidfile_path(options, fork_)),
       notify_path_(notify_path(options)) {
   if (options.supervised == Supervised::kSystemd && !supervised_)
-    log::warning("server", "supervised is systemd, but NOTIFY_SOCKET is not set: nobody to tell");
+    log::warning("server",
+                 "supervised is systemd, but NOTIFY_SOCKET is not set, so systemd is not notified");
 }
 
 Status Daemon::start() {

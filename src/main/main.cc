@@ -46,7 +46,7 @@ void note_warnings_of_users(CommandLine& line, const acl::UserList& users) {
   const std::string& password = line.options.requirepass;
   const acl::User& user = *users.find(acl::kDefaultUser)->second;
   if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
-    line.notes.emplace_back("the aclfile defines no user with a password: everybody is let in");
+    line.notes.emplace_back("the aclfile defines no user with a password: anyone can log in");
   if (password.empty() || (user.needs_password() && user.accepts(acl::password_hash(password))))
     return;
   line.notes.emplace_back(

@@ -106,7 +106,7 @@ Status try_unixsocket(const Options& options) {
   if (const int error = error_of_creating(path); error != 0) return Error{what + strerror(error)};
   struct stat about {};
   if (stat(path.c_str(), &about) == 0 && !S_ISSOCK(about.st_mode))
-    return Error{what + "a file that is no socket is there"};
+    return Error{what + "the file exists and is not a socket"};
   if (!options.unixsocketgroup.empty() && getgrnam(options.unixsocketgroup.c_str()) == nullptr)
     return Error{what + "there is no group " + options.unixsocketgroup};
   return Ok{};
@@ -128,7 +128,7 @@ Status try_nodes_file(const Options& options) {
   if (text->empty()) return Ok{};
   const auto view = cluster::read_nodes_conf(*text);
   if (view.ok()) return Ok{};
-  return Error{path + ": " + view.error() + ". Mend the file, or remove it to start a new node"};
+  return Error{path + ": " + view.error() + ". Fix the file, or remove it to start a new node"};
 }
 
 Status try_log_directory(const Options& options) {

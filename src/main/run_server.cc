@@ -124,8 +124,8 @@ void explain_threads(const Options& options, size_t threads, size_t cpus) {
   }
   if (threads <= cpus) return;
   log::warning("server",
-               "threads=%zu is more than the %zu CPUs there are: a loop that is put aside while it "
-               "holds a shard holds up the others",
+               "threads=%zu is more than the %zu CPUs available: a thread that is preempted while "
+               "it holds a lock stripe blocks the others",
                threads, cpus);
 }
 
@@ -263,7 +263,7 @@ void print_start(const Options& options, const Server& server, size_t threads) {
       "\n  Cobnut %s, speaking the Redis protocol (as Redis %s)\n\n"
       "  listening   %s\n"
       "  PID: %d\n"
-      "  threads     %zu loops, %zu shards\n"
+      "  threads     %zu, with %zu lock stripes\n"
       "  memory      %s\n"
       "  to stop     Ctrl-C, or redis-cli shutdown\n\n",
       kCobnutVersion, redis_version().c_str(), printable(where).c_str(), static_cast<int>(getpid()),
@@ -314,7 +314,7 @@ class ServerCron {
     keeper_.tick();
     tls_.tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
-      log::info("server", "the system's clock was set by %+.3f s: keys expire by the new time",
+      log::info("server", "the system clock jumped by %+.3f s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
     }
     server_.pages.tick();
@@ -389,7 +389,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
 [[noreturn]] void end_amid_scripts(const Options& options, const Daemon& daemon, Loops loops,
                                    aof::AofManager& keeper) {
   constexpr int64_t kMostMs = 5000;  // one long step of a script keeps its loop from looking
-  log::warning("server", "scripts or transactions still run: nothing is kept of them");
+  log::warning("server", "scripts or transactions are still running: their changes are discarded");
   for (const auto& loop : loops) loop->begin_stop();
   await_stopped(loops, kMostMs);
   keeper.end();
@@ -438,7 +438,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
   server.stores.first_role_epoch = server.replication.role_epoch.load();
   if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
     log::warning("store",
-                 "%lld writes are set aside, since no map has their store now. Define the map "
+                 "%lld writes are dead-lettered, since no map has their store now. Define the map "
                  "again, and see MAP.STORE",
                  static_cast<long long>(keys));
   }

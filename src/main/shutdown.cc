@@ -51,8 +51,8 @@ void tell_of_lost_keys(const Server& server) {
   unsigned long long keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   log::warning("server",
-               "%llu keys are lost with this stop: they are in no file, and no other node of this "
-               "group is known to have them",
+               "%llu keys are lost with this shutdown: they are not on disk, and no other node of "
+               "this shard is known to have them",
                keys);
 }
 
@@ -207,8 +207,8 @@ Shutdown::Outcome Shutdown::try_to_end() {
     if (saved.ok()) return outcome;
   }
   log::warning("server",
-               "the keys can't be saved, so the server goes on: %s; to stop it all the "
-               "same, send SHUTDOWN NOSAVE FORCE",
+               "the keys can't be saved, so the server keeps running: %s; to stop it anyway, send "
+               "SHUTDOWN NOSAVE FORCE",
                saved.error().c_str());
   return Outcome::kGoesOn;
 }
@@ -253,7 +253,7 @@ void Shutdown::await_outbox(int64_t most_ms, bool waits_for_absent_store) {
   const auto has_unsent = [&] {
     return stores.unsent_keys() > 0 && !server_.replication.is_replica.load();
   };
-  if (has_unsent()) log::info("server", "the stop waits until the stores have all writes");
+  if (has_unsent()) log::info("server", "the shutdown waits until the stores have all writes");
   while (has_unsent() && monotonic_clock_ms() < until_ms && server_.lifecycle.shutdown_may_wait() &&
          (waits_for_absent_store || std::ranges::none_of(stores.all(), is_away))) {
     stores.wake_all();
@@ -266,7 +266,7 @@ Status Shutdown::check_outbox() {
   const int64_t keys = server_.stores.outbox_keys();
   if (keys == 0 || server_.aof.on.load() || server_.replication.is_replica.load()) return Ok{};
   const std::string lack =
-      "the stores lack " + std::to_string(keys) + " writes, and no log has them";
+      "the stores lack " + std::to_string(keys) + " writes, and no AOF has them";
   const MutexLock lock(mutex_);
   if (server_.stores.unsent_keys() > 0 && !flags_.force && !flags_.nosave &&
       !server_.lifecycle.hurries())
@@ -306,15 +306,15 @@ Shutdown::Outcome Shutdown::await_shards() {
     }
     if (!told && now_ms - began_ms >= kTellAfterMs) {
       log::info("server",
-                "the stop waits for a script or a transaction; SHUTDOWN NOSAVE or a second Ctrl-C "
-                "ends the server without it");
+                "the shutdown waits for a script or a transaction; SHUTDOWN NOSAVE or a second "
+                "Ctrl-C ends the server without it");
       told = true;
     }
   }
   const MutexLock lock(mutex_);  // abort() looks at the state under it
   if (life.is_aborted()) return Outcome::kGoesOn;
   life.set_phase(Phase::kLastSave);
-  log::info("server", "the last save begins: commands that need a key wait");
+  log::info("server", "starting the final save: commands that need a key wait");
   return Outcome::kEnds;
 }
 
@@ -334,7 +334,8 @@ Status Shutdown::save() {
   const OptionsReadGuard reads(server_.options);
   replicator_.note_end();
   Status saved = keeper_.settle();
-  if (!saved.ok()) log::warning("log", "at the end: %s", saved.error().c_str());
+  if (!saved.ok())
+    log::warning("log", "cannot flush the AOF at shutdown: %s", saved.error().c_str());
   const bool is_logged = saved.ok() && keeper_.is_whole() && !server_.aof.lacks_keys.load();
   const bool saves = flags.save || !server_.options.current().save.empty();
   if ((saved.ok() || flags.force) && saves && !flags.nosave && !server_.lifecycle.hurries()) {

@@ -29,9 +29,9 @@ bool is_hangup(int signal) {
   if (signal != SIGHUP) return false;
   const Status opened = log::reopen_file();
   if (opened.ok())
-    log::info("server", "SIGHUP: the log file is open again");
+    log::info("server", "SIGHUP: reopened the log file");
   else
-    log::warning("server", "SIGHUP: %s; the old one stays", opened.error().c_str());
+    log::warning("server", "SIGHUP: %s; still using the old file", opened.error().c_str());
   return true;
 }
 
@@ -80,7 +80,8 @@ LoadingSignalHandler::LoadingSignalHandler(const sigset_t& signals, std::functio
   if (started.ok())
     thread_ = std::move(*started);
   else
-    log::warning("server", "%s: a stop waits until the keys are loaded", started.error().c_str());
+    log::warning("server", "%s: the shutdown waits until the keys are loaded",
+                 started.error().c_str());
 }
 
 LoadingSignalHandler::~LoadingSignalHandler() {
@@ -94,7 +95,7 @@ void LoadingSignalHandler::run() {
     const int signal = sigwaitinfo(&signals_, nullptr);
     if (signal == kLoaded) return;
     if (signal < 0 || is_hangup(signal)) continue;
-    log::info("server", "asked to stop while keys are loaded: stopped, bye");
+    log::info("server", "asked to stop while loading keys: stopped, bye");
     clean_up_();
     _exit(0);
   }

@@ -62,7 +62,8 @@ Status TrialNode::start(const std::vector<std::string>& flags) {
   if (!program) return Error{program.error()};
   std::error_code error;
   std::filesystem::create_directories(directory_, error);
-  if (error) return Error{"cannot make the folder " + directory_.string() + ": " + error.message()};
+  if (error)
+    return Error{"cannot create the directory " + directory_.string() + ": " + error.message()};
   const std::string log = directory_ / kLogName;
   const int log_fd = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (log_fd < 0) return Error{"cannot write " + log + ": " + strerror(errno)};

@@ -35,7 +35,7 @@ class FileParser {
 
  private:
   Result<FileInfo> read() {
-    if (!read_header()) return Error{"it does not begin as a dump.rdb does"};
+    if (!read_header()) return Error{"it is not an RDB file"};
     if (!readable_version(version_))
       return Error{"it has version " + std::to_string(version_) + ", which is not known here"};
     if (follows_ == Follows::kNothing) {
@@ -47,7 +47,7 @@ class FileParser {
       if (code == static_cast<uint8_t>(Opcode::kEnd) && !in_.failed()) return end();
       const Status read = code < kTypesEnd ? key(code) : other(code);
       if (!read.ok()) return Error{read.error()};
-      if (in_.failed()) return Error{"it is damaged or cut at byte " + std::to_string(at)};
+      if (in_.failed()) return Error{"it is damaged or truncated at byte " + std::to_string(at)};
     }
   }
 
@@ -75,7 +75,7 @@ class FileParser {
   // The sum is the end of the first `size` bytes. 0: the writer did not sum.
   Status check_sum(size_t size) {
     if (version_ < kVersionWithSum) return Ok{};
-    if (size < kFileHeaderBytes + 1 + sizeof(uint64_t)) return Error{"it is cut"};
+    if (size < kFileHeaderBytes + 1 + sizeof(uint64_t)) return Error{"it is truncated"};
     const size_t end = size - sizeof(uint64_t);
     uint64_t stored = 0, sum = 0;
     bool good = file_.copy(end, reinterpret_cast<char*>(&stored), sizeof stored);
@@ -87,12 +87,12 @@ class FileParser {
       sum = crc64(sum, piece);
     }
     return good && sum == stored ? Status(Ok{})
-                                 : Error{"its checksum is wrong: it is damaged or cut"};
+                                 : Error{"its checksum is wrong: it is damaged or truncated"};
   }
 
   Result<FileInfo> end() {
     if (version_ >= kVersionWithSum) in_.raw(sizeof(uint64_t));
-    if (in_.failed()) return Error{"it is cut"};
+    if (in_.failed()) return Error{"it is truncated"};
     info_.bytes = offset();
     if (follows_ == Follows::kOtherData) {
       if (Status summed = check_sum(info_.bytes); !summed.ok()) return Error{summed.error()};

@@ -170,7 +170,7 @@ TEST_CASE("file: damage, and what could not be kept, is told") {
   REQUIRE((*file)->finish().ok());
   REQUIRE((*file)->replace().ok());
   const std::string good = content_of(directory.path());
-  CHECK(read_keys("HELLO").find("does not begin") != std::string::npos);
+  CHECK(read_keys("HELLO").find("is not an RDB file") != std::string::npos);
   CHECK(read_keys("REDIS0099").find("version 99") != std::string::npos);
   for (size_t i = 9; i < good.size(); i++) {
     std::string bad = good;
@@ -199,7 +199,7 @@ TEST_CASE("file: the auxiliary data of a module are skipped, and the module is n
   CHECK(read_keys(head + fields + rest) == "0:k=v@-1 ");
   TestFile file(head + fields + "\xff");
   CHECK(read_file(file, {})->skipped_modules == std::set<std::string>{"vectorset"});
-  CHECK(read_keys(head + "\x06\x00"s + rest) == "error: it is damaged or cut at byte 9");
+  CHECK(read_keys(head + "\x06\x00"s + rest) == "error: it is damaged or truncated at byte 9");
   for (size_t size = 0; size < fields.size(); size++)
     CHECK(read_keys(head + fields.substr(0, size)).starts_with("error: "));
 }

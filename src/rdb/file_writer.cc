@@ -149,10 +149,11 @@ Status FileWriter::raise_version() {
 
 Status FileWriter::finish() {
   if (hashes_without_ttls_ > 0) {
-    log::warning("replication",
-                 "a snapshot leaves out the field TTLs of %llu hashes, because its reader has not "
-                 "said that it knows them. If it does, name it in repl-field-ttl-replicas",
-                 static_cast<unsigned long long>(hashes_without_ttls_));
+    log::warning(
+        "replication",
+        "a snapshot leaves out the field TTLs of %llu hashes, because its reader has not announced "
+        "support for them. If it supports them, list it in repl-field-ttl-replicas",
+        static_cast<unsigned long long>(hashes_without_ttls_));
   }
   out_.fixed(Opcode::kEnd);
   Status done = write_out(out_.written());

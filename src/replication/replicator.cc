@@ -96,7 +96,7 @@ void Replicator::end() {
     sender_.stop_syncs();
     link_.reset();
     next_role_.reset();
-    sender_.close_replicas("this server stops");
+    sender_.close_replicas("this server is shutting down");
     ends_ = true;
   });
   thread_.join();

@@ -32,7 +32,7 @@ void Replicator::take_over() {
   if (server_.lifecycle.phase() != Phase::kServing) return;
   if (link_->master().role_epoch != server_.replication.role_epoch.load())
     return;  // it has another master
-  log::info("replication", "Forced failover primary request accepted: the master stops");
+  log::info("replication", "Forced failover primary request accepted: the master is shutting down");
   using admin_request::Failover;
   server_.cluster.cluster->submit(
       Failover{Failover::How::kForce}, [](const Cluster::Answer& answer) {

@@ -99,7 +99,7 @@ void Replicator::rename_history(const std::string& id) {
     continue_history(id);
   }
   tell_history();
-  sender_.close_replicas("the history of the keys has a new id");
+  sender_.close_replicas("the replication id has changed");
 }
 
 // The server takes its role once more, which closes all links.

@@ -168,7 +168,7 @@ void Replicator::begin_link(MasterLink::Master master) {
 void Replicator::begin_leading(bool has_history) {
   link_.reset();
   tell_history();
-  sender_.close_replicas("the history of the keys has a new id");
+  sender_.close_replicas("the replication id has changed");
   sender_.lead(has_history);
 }
 
@@ -234,13 +234,14 @@ void Replicator::advance_failover(int64_t now_ms) {
       follow({.host = to.address, .port = to.port, .takes_over = true});
     });
   } else {
-    log::info("replication", "Failover aborted: no replica had everything in time");
+    log::info("replication", "Failover aborted: no replica caught up in time");
     post_with_all_shards(server_, [this] { abort_failover(); });
   }
 }
 
 void Replicator::handed_over(bool done) {
-  log::info("replication", done ? "Failover complete" : "Failover failed: this server goes on");
+  log::info("replication",
+            done ? "Failover complete" : "Failover failed: this server remains the master");
   if (done) {
     const MutexLock lock(mutex_);
     failover_.end();

@@ -69,7 +69,7 @@ Bytes push_text_field(lua_State* lua, int index, const char* name) {
 
 int panic(lua_State* lua) {
   const char* const text = lua_tostring(lua, -1);
-  log::warning("script", "an error of Lua outside of a protected call: %s",
+  log::warning("script", "Lua error outside of a protected call: %s",
                text != nullptr ? log::user_data(text, SIZE_MAX).c_str() : "no text");
   abort();
 }

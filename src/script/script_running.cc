@@ -196,7 +196,7 @@ InterpreterLease::InterpreterLease() {
 
 InterpreterLease::~InterpreterLease() {
   if (pooled_->interpreter.is_full()) {
-    log::warning("script", "the variables of functions take %zu MB, so they begin anew",
+    log::warning("script", "the variables of functions take %zu MB, so they are reset",
                  pooled_->interpreter.memory_bytes() >> 20);
     return;
   }

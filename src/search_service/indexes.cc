@@ -150,7 +150,7 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
   const bool stays = before.index != nullptr && before.entry->argv == entry.argv;
   Result<IndexSet::Named> after = stays ? before : begin(entry, before, cause);
   if (!after.ok()) {
-    log::warning("search", "the index '%s' is left out: %s", printable(name, 128).c_str(),
+    log::warning("search", "the index '%s' is skipped: %s", printable(name, 128).c_str(),
                  printable(after.error()).c_str());
     return {name, before, {}};
   }

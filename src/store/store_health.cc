@@ -16,7 +16,7 @@ void StoreHealth::note_success(Side side, Operation what) {
   logged_[side].reset();
   lock.unlock();
   log::info("store", "the store of map '%s' %s again", shown_name_.c_str(),
-            side == kLoads ? "answers" : "takes writes");
+            side == kLoads ? "is reachable" : "accepts writes");
 }
 
 // The cause of a failed request may quote a key or a value.
@@ -32,7 +32,7 @@ void StoreHealth::note_failure(Side side, Operation what, const std::string& cau
   if (counts) failures_in_a_row_[side].fetch_add(1);
   if (is_logged) return;
   log::warning("store", "the store of map '%s' %s: %s", shown_name_.c_str(),
-               side == kLoads ? "does not answer" : "takes no writes",
+               side == kLoads ? "is unreachable" : "does not accept writes",
                (what == Operation::kSession ? cause : log::user_data(cause, cause.size())).c_str());
 }
 

@@ -93,9 +93,9 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) 
         });
   }
   if (set_aside > 0) {
-    log::warning("store", "%zu writes of map '%s' are set aside, each since %s. See MAP.STORE",
-                 set_aside, printable(context.store.name).c_str(),
-                 std::string(how.stale_reason).c_str());
+    log::warning(
+        "store", "%zu writes of map '%s' are dead-lettered, each because %s. See MAP.STORE",
+        set_aside, printable(context.store.name).c_str(), std::string(how.stale_reason).c_str());
   }
   return may && (how.keeps_keys || drop_all_rows(context, role_epoch));
 }

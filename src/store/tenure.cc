@@ -53,7 +53,8 @@ Tenure::Tenure(Server& server, const Options& options)
   const std::optional<uint64_t> replicas = parse_uint(fields["replicas"]);
   const bool is_readable = fields["format"] == "1" && replicas;
   if (!is_readable)
-    log::warning("store", "%s cannot be read, so the outbox of the log is set aside", path.c_str());
+    log::warning("store", "%s cannot be read, so the outbox writes in the AOF are dead-lettered",
+                 path.c_str());
   has_moved_ = fields["owner"] != owner_;
   was_current_ = is_readable && fields["current"] == "yes";
   replicas_ = replicas.value_or(0);

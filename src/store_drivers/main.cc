@@ -71,7 +71,7 @@ Result<Invocation> parse_flags(std::span<const Bytes> arguments) {
       invocation.has_many_maps = true;
       continue;
     }
-    if (!arg.starts_with("--")) return Error{"an argument is no flag; are quotes missing?"};
+    if (!arg.starts_with("--")) return Error{"an argument is not a flag; are quotes missing?"};
     const size_t equals = arg.find('=');
     const std::string name(arg.substr(0, equals).substr(2));
     if (equals == Bytes::npos && ++i == arguments.size())
@@ -92,7 +92,7 @@ Result<Invocation> parse_flags(std::span<const Bytes> arguments) {
 Status append_settings_of_stdin(std::vector<std::string>& arguments) {
   std::string input;
   if (read_arguments(STDIN_FILENO, input, arguments)) return Ok{};
-  return Error{"stdin must bring one RESP array of names and values, of at most 1 MiB"};
+  return Error{"stdin must hold one RESP array of names and values, of at most 1 MiB"};
 }
 
 int fail(Bytes cause) {

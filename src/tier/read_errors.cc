@@ -73,7 +73,9 @@ void ReadErrors::note_witness(bool is_readable) {
   lock.unlock();
   if (was_away && is_readable) log::warning("tier", "reads work again");
   if (!was_away && !is_readable)
-    log::warning("tier", "the disk fails reads: cold keys stay, and get -TIER until it works");
+    log::warning(
+        "tier",
+        "disk reads are failing: cold keys are kept, and get -TIER until the disk recovers");
 }
 
 void ReadErrors::note_suspect(SuspectId id, bool is_readable) {

@@ -122,10 +122,10 @@ TEST_CASE("configuration: why it cannot listen, on the terminal and in the log")
   const std::string socket = directory.path + "/none/s";
   fails({"--port", "0", "--unixsocket", socket},
         "cannot listen on the unix socket " + socket +
-            ": No such file or directory; make its folder first");
+            ": No such file or directory; create its directory first");
   fails({"--port", "0", "--unixsocket", directory.path + "/\x1b[2J/s"},
         "cannot listen on the unix socket " + directory.path +
-            "/\\x1b[2J/s: No such file or directory; make its folder first");
+            "/\\x1b[2J/s: No such file or directory; create its directory first");
   fails(
       {"--port", "0", "--unixsocket", directory.path + "/s", "--unixsocketgroup", "no-such-group"},
       "cannot listen on the unix socket " + directory.path + "/s: there is no group no-such-group");

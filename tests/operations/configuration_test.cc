@@ -221,7 +221,7 @@ TEST_CASE("configuration: --check-config tells every problem and everything with
             ":2: unknown option maxmemoy: did you mean maxmemory?\n" + bad +
             ":3: rdma-port 1: there is no RDMA; write rdma-port 0\n"
             "unknown option --foo; --help all lists them\n"
-            "there is no save line, so Redis's save points hold: 3600 1 300 100 60 10000; write "
+            "there is no save line, so Redis's save points apply: 3600 1 300 100 60 10000; write "
             "save \"\" to have none\n");
   const std::string good =
       directory.write("good.conf", "timeout 1\naof-timestamp-enabled yes\nsave 900 1\n");

@@ -278,7 +278,7 @@ TEST_CASE("ending: a stop waits for a script or a transaction, and keeps all tha
       RawSocket stops(server.port()), late(server.port()), go(server.port());
       by_signal ? static_cast<void>(kill(server.pid(), SIGTERM))
                 : static_cast<void>(stops.send("SHUTDOWN\r\n"));
-      CHECK(says(server, "the stop waits for a script"));
+      CHECK(says(server, "the shutdown waits for a script"));
       expect_pongs(server.port());
       late.send("SET late 1\r\n");
       go.send("SUBSCRIBE go\r\n");
@@ -378,7 +378,7 @@ TEST_CASE("ending: once the last save has begun, no write gets a reply") {
   server.set(DiskFault::kHangs);
   kill(server->pid(), SIGTERM);
   CHECK(says(*server, "asked to stop"));
-  CHECK(says(*server, "the last save begins"));
+  CHECK(says(*server, "starting the final save"));
   late.send("RPUSH list late\r\n");
   expect_pongs(server->port());
   server.set(DiskFault::kNone);
@@ -428,7 +428,7 @@ TEST_CASE("ending: if the last save fails, all that waited is carried out") {
   CHECK(says(server, "asked to stop"));
   late.send("SET late 1\r\n");
   go.send("SUBSCRIBE go\r\n");
-  CHECK(says(server, "so the server goes on"));
+  CHECK(says(server, "so the server keeps running"));
   CHECK(late.read_line() == "+OK\r\n");
   const int64_t sum = counters.sum();
   CHECK(eventually([&] { return counters.sum() > sum; }));

@@ -242,7 +242,7 @@ TEST_CASE("log start: a newest file that is missing or empty is damage, here and
       if (is_there) directory.write(log + "/" + name, "");
       const Finished checked = check();
       CHECK(checked.status == 1);
-      CHECK(contains(checked.output, "no start: " + file + " is damaged at byte 0"));
+      CHECK(contains(checked.output, "cannot start: " + file + " is damaged at byte 0"));
     }
     const std::string why = refusal(directory.path);
     CHECK(contains(why, "3.log is damaged at byte 0"));
@@ -330,7 +330,7 @@ TEST_CASE("log start: files that Redis has written since are not passed over in 
     ServerProcess server(with_log(directory.path));
     REQUIRE(server.ok());
     CHECK(server.connect().run({"SAVE"}).text() == "OK");  // a dump.rdb of our own
-    return contains(server.output(), name + " is newer than the data log");
+    return contains(server.output(), name + " is newer than the AOF");
   };
   const auto make_newer = [](const std::string& path) {
     std::filesystem::last_write_time(

@@ -384,7 +384,7 @@ TEST_CASE("save: a server that can't save does not stop when it is asked to") {
   const std::string in_the_way = directory.path + "/temp-" + std::to_string(server.pid()) + ".rdb";
   std::filesystem::create_directory(in_the_way);
   REQUIRE(kill(server.pid(), SIGTERM) == 0);
-  CHECK(eventually([&] { return contains(server.output(), "so the server goes on"); }));
+  CHECK(eventually([&] { return contains(server.output(), "so the server keeps running"); }));
   CHECK(client.run({"GET", "a"}).text() == "1");
   CHECK(client.run({"SHUTDOWN"}).text() == "ERR Errors trying to SHUTDOWN. Check logs.");
   std::filesystem::remove(in_the_way);
@@ -403,7 +403,7 @@ TEST_CASE("save: a file that can't be read stops the start") {
   directory.write("dump.rdb", "not a dump");
   const Finished finished = start_in(directory, {});
   CHECK(finished.status == 1);
-  CHECK(contains(finished.output, "dump.rdb: it does not begin as a dump.rdb does; to start "));
+  CHECK(contains(finished.output, "dump.rdb: it is not an RDB file; to start "));
 }
 
 TEST_CASE("save: fewer databases than the keys use stop the start, which says how many it takes") {

@@ -107,7 +107,7 @@ def test_sigchld_ignored(fixture: StoreFixture) -> None:
     status, said = check_config(fixture, "store sqlite store-address none.db table t columns id,body", signal.SIG_IGN)
     assert status == 1 and "none.db" in said, said
     service.intercept = lambda _: Response(503)
-    assert "is away" in check_config(fixture, store, signal.SIG_IGN)[1]
+    assert "is unreachable" in check_config(fixture, store, signal.SIG_IGN)[1]
     service.intercept = lambda _: None
 
     before = signal.signal(signal.SIGCHLD, signal.SIG_IGN)

@@ -139,7 +139,7 @@ def test_innodb_read_only(fixture: StoreFixture, database: MysqlTable) -> None:
     node, client = fixture.serve(database, THROUGH)
     client.expect("GET m:1", "100")
     fixture.begin(node, "SET m:1 5")
-    node.await_log("takes no writes: the database is read-only")
+    node.await_log("does not accept writes: the database is read-only")
     database.server.settings = ()
     database.server.kill()
     database.server.start()

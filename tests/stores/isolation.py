@@ -90,7 +90,7 @@ def test_all_keys_fail(fixture: StoreFixture) -> None:
     assert "again" not in node.log()
     is_broken.clear()
     node.await_store(state="up", outbox_keys=0)
-    node.await_log("takes writes again")
+    node.await_log("accepts writes again")
 
 
 def test_key_is_always_away(fixture: StoreFixture) -> None:

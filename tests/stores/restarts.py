@@ -181,7 +181,7 @@ def test_start_without_map(fixture: StoreFixture) -> None:
     with store.away():
         change(client)
         node.restart(node.kill, {}).close()
-    node.await_log("103 writes are set aside")
+    node.await_log("103 writes are dead-lettered")
     node.compact()
     node.restart(node.terminate, maps).close()
     check_entries(node, set_aside=103)

@@ -126,7 +126,7 @@ def test_check_config(fixture: StoreFixture, database: AnyTable) -> None:
                   (good.replace(database.server.address(), database.server.address("elsewhere")), "elsewhere")]
         closed = fixture.free_port()
         status, said = check(database.fields_at(closed))
-        assert status == 0 and "is away" in said and str(closed) in said, said
+        assert status == 0 and "is unreachable" in said and str(closed) in said, said
     else:
         wrong.append((good.replace("app.db", "other.db"), "other.db"))
     for fields, name in wrong:

@@ -144,9 +144,10 @@ void Backups::report(BusContext& bus) {
     if (bus.myself().is_voter()) info.backups_missing = wanted - std::min(wanted, had);
   }
   if (info.other_backup_counts > reported_.other_backup_counts)
-    bus.warn("This node has backup-count " + std::to_string(bus.settings.backup_count) + ", and " +
-             std::to_string(info.other_backup_counts) +
-             " of the others have another. A group keeps only the promise of its present master");
+    bus.warn(
+        "This node has backup-count " + std::to_string(bus.settings.backup_count) + ", and " +
+        std::to_string(info.other_backup_counts) +
+        " of the other nodes have a different value. A shard uses the value of its current master");
   if (info != reported_) bus.actions->backups = reported_ = std::move(info);
 }
 

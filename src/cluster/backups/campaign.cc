@@ -140,7 +140,7 @@ void Campaign::begin(BusContext& bus) {
   give_promise(bus, epoch_);
   // A master is a candidate in place of voting, so that no replica wins the same epoch.
   if (bus.myself().is_master()) bus.last_vote_epoch = epoch_;
-  bus.note("Asking for promises in epoch " + std::to_string(epoch_));
+  bus.note("Starting an in-sync replica set election in epoch " + std::to_string(epoch_));
   stage_ = Stage::kStopsData;
   attempts_ = std::min(attempts_ + 1, kBackOffMax);
   asked_first_ms_ = bus.now_ms;
@@ -197,10 +197,10 @@ void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
   if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
   if (gives_up_)
     bus.warn("This node stops waiting for " + joined(waits_for_) +
-             ", as failover-after says. Answered writes may be lost");
+             ", because failover-after has elapsed. Acknowledged writes may be lost");
   waits_for_.clear();
   if (myself.is_master()) {
-    bus.note("This master goes on in epoch " + std::to_string(epoch_));
+    bus.note("This master was re-elected in epoch " + std::to_string(epoch_));
     myself.config_epoch = std::max(myself.config_epoch, epoch_);
     bus.announces = true;
     stage_ = Stage::kWaits;

@@ -35,11 +35,12 @@ bool asks_to_go(const BusContext& bus, const NodeId& copy) {
 
 std::string describe(const Roster& roster) {
   const CopyList& list = roster.lists.back();
-  return "Roster " + std::to_string(roster.version.epoch) + "." +
+  return "In-sync replica set " + std::to_string(roster.version.epoch) + "." +
          std::to_string(roster.version.serial) +
-         (roster.lists.size() > 1 ? " begins a change to " : " has ") + "the copies " +
-         joined(list.copies) + ", " + std::to_string(list.backups()) + " of them as backups, and " +
-         std::to_string(list.witnesses.size()) + " witnesses";
+         (roster.lists.size() > 1 ? " is changing to " : " has ") + "the nodes " +
+         joined(list.copies) + ", " + std::to_string(list.backups()) +
+         " of them as synchronous replicas, and " + std::to_string(list.witnesses.size()) +
+         " witnesses";
 }
 
 }  // namespace
@@ -110,7 +111,7 @@ void Leader::advance(BusContext& bus) {
   const CopyState& copy = bus.copy;
   const CopyInfo& info = bus.replication.copy;
   if (copy.term == 0) round_.reset();
-  if (copy.is_ruled && copy.term == 0) return depose(bus, "it has started, or has a new group");
+  if (copy.is_ruled && copy.term == 0) return depose(bus, "it has restarted, or is in a new shard");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
     if (bus.myself().is_voter() || !info.peers.empty()) begin_anew(bus);
@@ -159,7 +160,7 @@ Bytes Leader::reason_to_be_elected(BusContext& bus) {
       const Node* const node = bus.members.find(id.bytes());
       return contains(refused_by_, id) || node == nullptr || node->is_failing();
     });
-    if (round_->is_refused(helpers)) return "its witnesses have promised a later epoch";
+    if (round_->is_refused(helpers)) return "its witnesses have accepted a later epoch";
   }
   const bool is_ignored = std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
     const BackupMessage* const status = fresh_status(bus, entry.first);
@@ -173,7 +174,7 @@ Bytes Leader::reason_to_be_elected(BusContext& bus) {
   const bool all_live = std::ranges::all_of(roster.copies(), [&](const NodeId& id) {
     return id == bus.myself().id || fresh_status(bus, id) != nullptr;
   });
-  return all_live ? "a replica has promised a later epoch" : Bytes();
+  return all_live ? "a replica has accepted a later epoch" : Bytes();
 }
 
 void Leader::change_roster(BusContext& bus) {

@@ -62,10 +62,11 @@ bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Backu
   if (!takes_part || !bus.can_save) return false;
   const bool is_new = give_promise(bus, message.epoch);
   if (is_new) {
-    bus.note("Promising epoch " + std::to_string(message.epoch) + " to " + candidate.text());
+    bus.note("Accepting election epoch " + std::to_string(message.epoch) + " from " +
+             candidate.text());
     promised_to_ = candidate;
     promised_epoch_ = message.epoch;
-    if (is_master) depose(bus, "it has promised a later epoch");
+    if (is_master) depose(bus, "it has accepted a later epoch");
   }
   if (promised_to_ == candidate && promised_epoch_ == message.epoch &&
       bus.copy.promise.epoch() == message.epoch) {
@@ -134,7 +135,7 @@ void OwnCopy::follow_master(BusContext& bus) {
   if (copy.trust == Trust::kAll || copy.roster == nullptr || token_.empty() ||
       bus.replication.copy.tokens.find(token_) == std::string::npos)
     return;
-  bus.note("This copy has caught up with its master, and counts in elections");
+  bus.note("This node has caught up with its master, and counts in elections");
   copy.trust = Trust::kAll;
 }
 

@@ -91,7 +91,7 @@ bool MigrateLink::may_go_on(TlsSession::Outcome outcome) {
   if (outcome == kWantsRead) return await(POLLIN);
   if (outcome == kWantsWrite) return await(POLLOUT);
   if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty())
-    log::verbose("cluster", "the link for keys that move has failed: %s", tls_->why().c_str());
+    log::verbose("cluster", "the key migration link has failed: %s", tls_->why().c_str());
   return outcome == kDone;
 }
 

@@ -115,8 +115,9 @@ void Ownership::read_record(BusContext& bus, Origin origin) {
   bus.ownership.unknown_sources = record.importing;
   for (const auto& [group, slots] : record.migrating) {
     if (master_of_group(bus, group) != nullptr) continue;
-    bus.warn("Slots " + ranges_text(slots) + " were migrating to a group that this node does not " +
-             "know. They are not served until it is heard, or until CLUSTER SETSLOT STABLE");
+    bus.warn(
+        "Slots " + ranges_text(slots) + " were migrating to a shard that this node does not " +
+        "know. They are not served until that shard is reachable, or until CLUSTER SETSLOT STABLE");
   }
 }
 

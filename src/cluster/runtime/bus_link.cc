@@ -65,7 +65,7 @@ size_t BusLink::read_messages(Bytes input) {
     const Bytes left = input.substr(used);
     const std::optional<size_t> length = message_bytes(left);
     if (!length || *length > home_.message_bytes_max()) {
-      fail(length ? "a message is too long" : "the peer is no node of a cluster");
+      fail(length ? "a message is too long" : "the peer is not a cluster node");
       break;
     }
     if (*length == 0 || *length > left.size()) break;

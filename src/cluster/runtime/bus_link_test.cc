@@ -65,7 +65,7 @@ TEST_CASE("a link finds the messages, however their bytes arrive") {
 TEST_CASE("a link closes when a client or a message that is too long comes") {
   LinkedPeer client, greedy;
   client.sockets.write("*1\r\n$4\r\nPING\r\n");
-  CHECK(client.end() == "the peer is no node of a cluster");
+  CHECK(client.end() == "the peer is not a cluster node");
   greedy.sockets.write(publication_of(kLongest).substr(0, 100));
   CHECK(greedy.end() == "a message is too long");
 }

@@ -40,7 +40,7 @@ Status BusSockets::listen(const Options& options) {
     if (!fd.ok()) return Error{"the cluster bus (cluster-port): " + fd.error()};
     if (*fd) listeners_.push_back(std::make_unique<Listener>(owner, **fd, false));
   }
-  if (listeners_.empty()) return Error{"the cluster bus cannot listen: no address of bind exists"};
+  if (listeners_.empty()) return Error{"the cluster bus cannot listen: no bind address exists"};
   return Ok{};
 }
 
@@ -94,7 +94,7 @@ void BusSockets::connect(const action::Connect& to) {
   const ConnectOptions place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
   if (is_address(to.ip)) return add_outgoing(to, begin_connecting(place));
   if (lookups_.size() == kLookupsMax)
-    return add_outgoing(to, Error{"too many names are looked up"});
+    return add_outgoing(to, Error{"too many DNS lookups are pending"});
   const auto done = [this, to](Result<int> fd) {
     Lookup& lookup = lookups_.at(to.link);
     lookup.has_ended = true;
@@ -138,7 +138,7 @@ void BusSockets::fail(LinkId id, const char* why) {
 
 void BusSockets::on_broken(BusLink& link, const char* why) {
   const bool warns = Bytes(why).starts_with("TLS") && may_warn();  // a wrong certificate stays so
-  (warns ? log::warning : log::debug)("cluster", "the link with %s ends: %s",
+  (warns ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                       link.peer_address().c_str(), why);
   state_.step(input::Closed{link.id()});
   stats_changed_ = true;
@@ -162,9 +162,9 @@ void BusSockets::on_message(BusLink& link, Bytes raw) {
 bool BusSockets::take(BusLink& link, Bytes raw) {
   BusMessage message;
   const ReadError error = read_message(raw, &message);
-  if (error == ReadError::kNotABus) link.fail("the peer is no node of a cluster");
+  if (error == ReadError::kNotABus) link.fail("the peer is not a cluster node");
   if (error == ReadError::kBroken && may_warn())
-    log::warning("cluster", "a malformed message of %s is skipped", link.peer_address().c_str());
+    log::warning("cluster", "skipped a malformed message from %s", link.peer_address().c_str());
   if (error != ReadError::kNone) return true;
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;

@@ -157,7 +157,8 @@ void BusThread::post_job(std::function<void(Effects*)> job) {
 
 void BusThread::follow_options(const Options& before, const Options& after) {
   if (after.bind != before.bind)
-    log::warning("cluster", "the bus listens on the old addresses of bind until the next start");
+    log::warning("cluster",
+                 "the cluster bus listens on the old bind addresses until the next restart");
   slot_migrator_.follow_options(after);
   state_.set_settings(settings_of(after, bus_port_));
   copy_.follow_options(after);
@@ -316,7 +317,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   if (const Status begun =
           actions.slot_export ? slot_migrator_.start({*actions.slot_export}) : Ok{};
       !begun.ok())
-    log::warning("cluster", "the slots cannot move: %s", begun.error().c_str());
+    log::warning("cluster", "cannot start the slot migration: %s", begun.error().c_str());
   if (actions.may_stop) {
     is_last_copy_.store(actions.is_last_copy);
     may_stop_.store(true);

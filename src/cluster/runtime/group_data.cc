@@ -23,7 +23,7 @@ bool has_group_data(const Server& server) {
 void drop_all_keys(Server& server, Effects* effects) {
   const Bytes argv[] = {"flushdb"};
   const Result<std::string> ran = Replay(server).run_request(argv, 0, effects);
-  if (!ran.ok()) log::warning("cluster", "the keys stay: %s", ran.error().c_str());
+  if (!ran.ok()) log::warning("cluster", "cannot delete the keys: %s", ran.error().c_str());
   advance_clocks(server.shards.all());
 }
 
@@ -33,7 +33,7 @@ void drop_all_keys(Server& server, Effects* effects) {
 // records of the new group go there at once, and must come after these.
 void drop_group_data(Server& server, Effects* outer) {
   if (!has_group_data(server)) return;
-  log::info("cluster", "This node is no longer in its group, so it drops the group's data");
+  log::info("cluster", "This node is no longer in its shard, so it drops the shard's data");
   ShardGuard guard(server, server.shards.all(), {.keeps_time = true});
   drop_all_keys(server, guard.effects());
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
@@ -46,7 +46,7 @@ void drop_group_data(Server& server, Effects* outer) {
   }
   if (server.aof.log == nullptr) return;
   if (const Status settled = server.aof.log->settle(); !settled.ok()) {
-    log::warning("cluster", "the log may still hold the data of the former group: %s",
+    log::warning("cluster", "the AOF may still hold the data of the former shard: %s",
                  settled.error().c_str());
   }
 }

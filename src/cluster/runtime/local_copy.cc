@@ -348,10 +348,11 @@ bool LocalCopy::set_fate(Fate fate) {
   server_.write_guards.set(WriteGuard::kBackups, fate == Fate::kInDoubt);
   server_.backups.unanswered.store(fate);
   if (fate == Fate::kWaits) {
-    log::info("cluster", "replies no longer wait in vain for backups");
+    log::info("cluster", "the synchronous replicas no longer hold up replies");
   } else {
-    log::warning("cluster", "the backups have not confirmed changes for 5 s, so %s",
-                 fate == Fate::kInDoubt ? "writes are refused" : "replies leave without them");
+    log::warning("cluster", "the synchronous replicas have not acknowledged changes for 5 s, so %s",
+                 fate == Fate::kInDoubt ? "writes are refused"
+                                        : "replies are sent without waiting for them");
   }
   return true;
 }

@@ -58,7 +58,7 @@ Result<std::optional<ClusterView>> NodesFile::open() {
   if (text->empty()) return Saved();
   Result<ClusterView> view = read_nodes_conf(*text);
   if (!view.ok()) {
-    return Error{path_ + ": " + view.error() + ". Mend the file, or remove it to start a new node"};
+    return Error{path_ + ": " + view.error() + ". Fix the file, or remove it to start a new node"};
   }
   return Saved(std::move(*view));
 }

@@ -15,7 +15,7 @@ int64_t unix_seconds() { return wall_clock_ms() / 1000; }
 
 std::string title_of(const MigrationStats& migration) {
   constexpr size_t kSlotsShown = 200;  // bytes
-  return "Move " + migration.name + " of slots " + printable(migration.slots, kSlotsShown) +
+  return "Migration " + migration.name + " of slots " + printable(migration.slots, kSlotsShown) +
          (migration.is_import ? " from " + migration.source : " to " + migration.target);
 }
 

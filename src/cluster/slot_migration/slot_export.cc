@@ -286,7 +286,7 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
   const NodeView* const target = peer_master(view, record_);
   if (target == nullptr && !std::exchange(has_warned_of_lost_target_, true))
     log::warning("cluster",
-                 "The target group of slot migration %s has no node. If it is gone for good, take "
+                 "The target shard of slot migration %s has no node. If it is gone for good, take "
                  "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
                  name().c_str());
   is_abandoned_ |= context_.status.take_cancel(name()) && target == nullptr;

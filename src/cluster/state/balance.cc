@@ -93,7 +93,7 @@ void begin_gift(BusContext& bus, const SlotTransfer& slot_export) {
     count++;
   }
   if (ranges.empty()) return;
-  bus.note("Giving " + to_text(count) + " slots to " + slot_export.taker->label());
+  bus.note("Migrating " + to_text(count) + " slots to " + slot_export.taker->label());
   bus.actions->slot_export = ExportRequest{std::move(ranges), slot_export.taker->id.text()};
 }
 
@@ -144,7 +144,7 @@ void Balance::review_migration(BusContext& bus) {
       has_failed ? std::clamp(2 * pause_ms_, kMigrationPauseMsMin, kMigrationPauseMsMax) : 0;
   resumes_ms_ = bus.now_ms + pause_ms_;
   if (has_failed)
-    bus.warn("The slots have not moved, so the next attempt waits for " + to_text(pause_ms_) +
+    bus.warn("The slot migration has failed. The next attempt is in " + to_text(pause_ms_) +
              " ms. CLUSTER GETSLOTMIGRATIONS tells why");
 }
 
@@ -159,7 +159,7 @@ void Balance::tick(BusContext& bus) {
   const SlotTransfer slot_export = next_gift(bus, emptying_master(bus));
   const bool waits = slot_export.taker != nullptr && !bus.members.failing().empty();
   if (!std::exchange(waits_for_failing_node_, waits) && waits)
-    bus.warn("No slots move while node " + bus.members.failing().front()->label() +
+    bus.warn("No slots are migrated while node " + bus.members.failing().front()->label() +
              " is failing. If it is gone for good, remove it with CLUSTER FORGET");
   if (slot_export.taker == nullptr || waits || bus.now_ms < resumes_ms_ || !is_calm(bus)) return;
   began_ms_ = bus.now_ms;

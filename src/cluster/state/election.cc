@@ -21,7 +21,7 @@ constexpr int64_t kRetryMs = 100, kEarlyRetryMs = 20;
 // Empty: this master may vote.
 Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMessage& request) {
   const Node* master = candidate.master;
-  if (!bus.can_save) return "the table of nodes cannot be saved";
+  if (!bus.can_save) return "the cluster-config-file cannot be saved";
   if (request.current_epoch < bus.current_epoch) return "a newer epoch has begun";
   if (request.current_epoch <= bus.last_vote_epoch) return "this node has voted in that epoch";
   if (master == nullptr || master->id.bytes() != request.master)
@@ -29,11 +29,11 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
   if ((request.message_flags & message_flag::kForced) != 0) return {};
   if (master->is_master() && master->lacks_data) return {};
   if (bypasses_witness(bus, candidate, request.current_epoch))
-    return "its group has backups, and it may lack answered writes";
+    return "its shard has synchronous replicas, and it may lack acknowledged writes";
   if (!master->is_failed()) return "its master has not failed";
   // The lease of that master may rest on an answer of this node.
   if (bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms())
-    return "its master was heard within the node timeout";
+    return "its master was reachable within the node timeout";
   return {};
 }
 
@@ -81,7 +81,7 @@ void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
   if (!bus.myself().is_voter()) return;
   Bytes reason = reason_to_refuse(bus, candidate, request);
   if (correct_claim(bus, candidate, link, request))
-    reason = "its slots have an owner of a newer epoch";
+    reason = "its slots have an owner with a newer epoch";
   const std::string subject =
       candidate.label() + " in epoch " + std::to_string(request.current_epoch);
   if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
@@ -126,7 +126,7 @@ void Election::poll_masters(BusContext& bus) {
 }
 
 bool Election::may_run(BusContext& bus) {
-  const Bytes obstacle = bus.since(cut_off_ms_) < kAfterCutMs ? "most masters do not answer"
+  const Bytes obstacle = bus.since(cut_off_ms_) < kAfterCutMs ? "most masters are unreachable"
                                                               : obstacle_to_running(bus);
   if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
     bus.warn("This replica does not replace its failed master: " + std::string(obstacle));

@@ -48,7 +48,7 @@ void suspect_silent_nodes(BusContext& bus) {
     Node& node = *entry;
     if (node.awaited_ms == kNever || node.is_failing() || node.has(node_flag::kHandshake)) continue;
     if (!bus.is_due(std::max(node.awaited_ms, node.heard_ms) + bus.timeout_ms())) continue;
-    bus.note("Node " + node.label() + " does not answer");
+    bus.note("Node " + node.label() + " is unreachable");
     bus.members.set_health(node, node_flag::kSuspected);
     bus.changed_view();
     count_reports(bus, node);
@@ -76,7 +76,7 @@ void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_fail
 void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
   Node* node = bus.members.find(failed_id);
   if (node == nullptr || node->has(node_flag::kMyself | node_flag::kFailed)) return;
-  bus.note("Node " + node->label() + " has failed, says " + sender.label());
+  bus.note("Node " + node->label() + " has failed, as reported by " + sender.label());
   mark_failed(bus, *node);
 }
 
@@ -89,7 +89,7 @@ void take_answer(BusContext& bus, Node& node) {
   if (node.is_failed() && node.is_voter() &&
       bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms())
     return;
-  bus.note("Node " + node.label() + " answers again");
+  bus.note("Node " + node.label() + " is reachable again");
   bus.members.set_health(node, 0);
   bus.changed_view();
 }

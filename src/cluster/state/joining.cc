@@ -187,7 +187,7 @@ void Joining::tick(BusContext& bus) {
 }
 
 void Joining::fill(BusContext& bus, Node& master) {
-  bus.note("This node joins the group of " + master.label());
+  bus.note("This node joins the shard of " + master.label());
   lacking_.reset();
   follow(bus, master);
 }

@@ -24,10 +24,10 @@ Bytes obstacle_to_leaving(BusContext& bus) {
   if (myself.is_voter() || myself.shows(scaling_flag::kMigrates)) return "it has slots";
   if (bus.wants_to_lead) return "its manual failover has not ended";
   if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
-  if (myself.is_master() && !may_end_group(bus)) return "slots may be on their way to it";
+  if (myself.is_master() && !may_end_group(bus)) return "slots may be migrating to it";
   if (std::ranges::any_of(bus.members.others(), follows)) return "it has replicas";
   if (!may_leave_group(bus, Safeguard::kReleaseBeforeLeave))
-    return "its master has not taken it off the roster";
+    return "its master has not removed it from the in-sync replica set";
   return {};
 }
 
@@ -80,7 +80,7 @@ bool Leaving::advance(BusContext& bus) {
   if (!myself.shows(scaling_flag::kHasLeft) || myself.is_voter()) {
     const Bytes obstacle = obstacle_to_leaving(bus);
     if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
-      bus.note("This node does not leave yet, because " + std::string(obstacle));
+      bus.note("This node cannot leave yet, because " + std::string(obstacle));
     free_ms_ = obstacle.empty() ? std::min(free_ms_, bus.now_ms) : kForever;
     const bool has_left = obstacle.empty() && bus.since(free_ms_) >= kFarewellMs;
     bus.show(scaling_flag::kHasLeft, has_left);

@@ -122,7 +122,7 @@ void Scaling::warn_of_one_zone(const BusContext& bus) {
   if (!std::exchange(was_confined_, is_confined) && is_confined)
     bus.warn(
         "All replicas of this master are in its own zone. Exchange one for a replica of another "
-        "group with CLUSTER REPLICATE");
+        "shard with CLUSTER REPLICATE");
 }
 
 // An empty master offers itself as a replica or for slots. It cannot while it has stray keys,

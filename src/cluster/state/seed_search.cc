@@ -51,7 +51,7 @@ void SeedSearch::tick(BusContext& bus) {
   if (bus.settings.seeds.empty() || bus.since(round_ms_) < kSearchRoundMs) return;
   if (std::exchange(round_ms_, bus.now_ms) == kNever && is_new(bus))
     bus.note(
-        "This node waits for a seed whose cluster is up. To begin a cluster, give out its slots "
+        "This node waits for a seed whose cluster is up. To create a cluster, assign its slots "
         "with CLUSTER ADDSLOTSRANGE 0 16383 at one node");
   const std::vector<const Node*> lost = lost_nodes(bus);
   if (lost.empty() && !is_new(bus)) return;

@@ -80,7 +80,7 @@ void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
   }
   resumes_ms_ = std::min(resumes_ms_, bus.now_ms + bus.timeout_ms() / 4);
   if (!bus.is_due(resumes_ms_)) return;
-  bus.note("Most masters answer, so this master serves");
+  bus.note("Most masters are reachable, so this master serves commands");
   lapsed_ms_ = kNever;
   resumes_ms_ = kForever;
 }
@@ -131,8 +131,9 @@ Bytes Serving::reason_to_be_down(const BusContext& bus) {
     return "At least one hash slot is not served by any available node";
   if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
   if (bus.copy.is_deposed() && bus.since(bus.copy.deposed_ms) >= bus.timeout_ms())
-    return "This master may lack answered writes, and waits for an election";
-  if (bus.now_ms < down_until_ms_) return "This master waits for news of its slots";
+    return "This master may lack acknowledged writes, and waits for an election";
+  if (bus.now_ms < down_until_ms_)
+    return "This master is waiting to learn whether it still owns its slots";
   return {};
 }
 

@@ -74,7 +74,7 @@ void Stopping::advance(BusContext& bus, Handover& handover) {
     if (!is_last_copy(bus)) {
       ask_copies(bus);
     } else if (!std::exchange(has_told_, true)) {
-      bus.note("This node has the only copy of its keys, so the stop waits for another node");
+      bus.note("This node has the only copy of its keys, so the shutdown waits for another node");
     }
     copied_ms_ = handed_ms_ = bus.now_ms;
   } else if (bus.since(copied_ms_) < bus.settings.manual_failover_timeout_ms &&

@@ -109,7 +109,7 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
     if (Status applied = server.apply(before, options); !applied.ok()) {
       Options again = before;
       if (options.dir != before.dir && !enter_directory(again).ok())
-        log::warning("config", "cannot go back to dir %s", before.dir.c_str());
+        log::warning("config", "cannot change back to dir %s", before.dir.c_str());
       return applied;
     }
   }
@@ -190,7 +190,7 @@ void cmd_config_rewrite(Context& cx, Args) {
   const Status written =
       rewrite_config_file(source, options, options.aclfile.empty() ? &users : nullptr);
   if (written.ok()) {
-    log::info("config", "CONFIG REWRITE: %s is written", source.path.c_str());
+    log::info("config", "CONFIG REWRITE: wrote %s", source.path.c_str());
     return cx.reply.ok();
   }
   log::warning("config", "CONFIG REWRITE of %s failed: %s", source.path.c_str(),
@@ -233,8 +233,8 @@ bool aof_is_whole(const Server& server) {
   const AppendOnlyLogState& aof = server.aof;
   if (!server.lifecycle.has_data() || !aof.on.load() || aof.log->is_whole()) return true;
   log::warning("server",
-               "SHUTDOWN is refused, since the data log does not hold all keys yet: try again when "
-               "INFO shows aof_rewrite_in_progress:0; SHUTDOWN FORCE would lose keys");
+               "SHUTDOWN is refused, since the AOF does not hold all keys yet: try again when INFO "
+               "shows aof_rewrite_in_progress:0; SHUTDOWN FORCE would lose keys");
   return false;
 }
 

@@ -47,7 +47,7 @@ void warn_of_full_tier() {
   static std::atomic<int64_t> next_ms{0};
   if (monotonic_clock_ms() < next_ms.load()) return;
   next_ms.store(monotonic_clock_ms() + kPeriodMs);
-  log::warning("tier", "the tier is full or failing, so loading goes on above the memory limit");
+  log::warning("tier", "the tier is full or failing, so loading continues above the memory limit");
 }
 
 }  // namespace

@@ -154,8 +154,8 @@ void AofManager::unmark_snapshot() {
 Status AofManager::load_dump_instead(const Options& options, DumpSaver& saver,
                                      std::unique_ptr<LogDirectory> directory) {
   log::info("log",
-            "%s was saved after the data log in %s had been turned off, so it is read instead of "
-            "the log, and a new log begins",
+            "%s was saved after the AOF in %s was turned off, so it is loaded instead, and a new "
+            "AOF is started",
             options.dbfilename.c_str(), directory->path().c_str());
   if (Status loaded = saver.load_at_start(&checkpoint_); !loaded.ok()) return loaded;
   auto number = directory->next_number();
@@ -168,24 +168,22 @@ std::string AofManager::warn_of_unread(const Options& options) {
   if (unread.empty()) return unread;
   log::warning(
       "log",
-      "%s is newer than %s, and is not read, since appendonly is no. To have its keys, stop "
-      "this server and start it with appendonly yes; CONFIG SET appendonly yes replaces "
-      "them",
+      "%s is newer than %s, and is not read, since appendonly is no. To load its keys, stop this "
+      "server and start it with appendonly yes; CONFIG SET appendonly yes replaces them",
       unread.c_str(), options.dbfilename.c_str());
   return unread;
 }
 
 void AofManager::warn_of(const std::string& newer) const {
-  log::warning(
-      "log",
-      "%s is newer than the data log in %s, which was read. To take what Redis has written, "
-      "stop this server, move that folder away and start again",
-      newer.c_str(), path().c_str());
+  log::warning("log",
+               "%s is newer than the AOF in %s, which was loaded. To load what Redis has written, "
+               "stop this server, move that directory away and start again",
+               newer.c_str(), path().c_str());
 }
 
 // The damage goes with its files. Until then, a start with log-corrupt stop would find it again.
 void AofManager::write_anew() {
-  log::info("log", "parts of the data log were left out, so all keys are written once more");
+  log::info("log", "parts of the AOF were skipped, so it is being rewritten");
   compactor_.hurry();
   compactor_.begin();
 }
@@ -240,9 +238,9 @@ Status AofManager::finish_first_compaction() {
   if (is_wanted() && !has_all()) compactor_.hurry();
   while (is_wanted() && !has_all()) {
     if (!server_.aof.write_ok.load())
-      return Error{path() + ": the data log cannot be written; make room on its disk"};
+      return Error{path() + ": the AOF cannot be written; free some space on its disk"};
     if (const std::string obstacle = compactor_.obstacle(); !obstacle.empty())
-      return Error{path() + ": the data log does not hold all keys yet: " + obstacle};
+      return Error{path() + ": the AOF does not hold all keys yet: " + obstacle};
     std::this_thread::sleep_for(kPoll);
   }
   return Ok{};
@@ -328,7 +326,7 @@ void AofManager::tick() {
 void AofManager::forget_unlogged_keys(const MapTable& maps) {
   feed_.write_for_log(clear_records(maps), kSecondFormat);
   if (const Status settled = settle(); !settled.ok()) {
-    log::warning("log", "the log may still hold keys of a map without persistence: %s",
+    log::warning("log", "the AOF may still hold keys of a map without persistence: %s",
                  settled.error().c_str());
   }
 }
@@ -406,10 +404,10 @@ Status AofManager::change_directory(const Options& options) {
   Status begun = begin_beside_data(after);
   compactor_.begin();  // also after an error, which has ended the one that ran
   if (!begun.ok()) return config_set_failed("dir", begun.error());
-  log::info("log",
-            "the data log goes on in %s; when INFO shows aof_rewrite_in_progress:0, %s is not "
-            "needed any more",
-            after.c_str(), before.c_str());
+  log::info(
+      "log",
+      "the AOF continues in %s; when INFO shows aof_rewrite_in_progress:0, %s is no longer needed",
+      after.c_str(), before.c_str());
   return Ok{};
 }
 

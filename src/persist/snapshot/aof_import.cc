@@ -203,10 +203,10 @@ class Importer {
 
   // A transaction without its end is left out, too.
   Status note_torn_end(bool is_last) {
-    if (!is_last) return Error{"it is cut short, and other files follow it"};
+    if (!is_last) return Error{"it is truncated, and other files follow it"};
     if (!how_.cuts_torn_end)
-      return Error{"it is cut short; to start without its end, set aof-load-truncated to yes"};
-    log::warning("log", "the append-only file is cut short: its last command is left out");
+      return Error{"it is truncated; to start without its end, set aof-load-truncated to yes"};
+    log::warning("log", "the append-only file is truncated: its last command is skipped");
     return Ok{};
   }
 
@@ -268,7 +268,7 @@ class Importer {
           argv.size() > 1 ? " (" + in_quotes(argv[1].substr(0, kNameShown)) + ")" : "";
       return Error{failed.error() + key +
                    ". If this server has no such type, delete the key on the server that wrote the "
-                   "file. Then let it write the file anew: BGREWRITEAOF"};
+                   "file. Then run BGREWRITEAOF there"};
     }
     if (!failed->empty() && failures_++ == 0) first_failure_ = *failed;
     return Ok{};
@@ -372,7 +372,7 @@ Result<bool> import_aof(Server& server, const std::string& directory, const AofI
                  static_cast<unsigned long long>(importer.failures()),
                  importer.first_failure().c_str());
   }
-  log::info("log", "Redis's append-only file is read files=%zu ms=%lld", parts.size(),
+  log::info("log", "Redis's append-only file is loaded files=%zu ms=%lld", parts.size(),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
   return true;
 }

@@ -65,7 +65,7 @@ struct Empties {
   void note(Bytes key) {
     constexpr uint64_t kNamed = 10;
     if (++count <= kNamed) {
-      log::warning("save", "a key whose value has no elements is left out: %s",
+      log::warning("save", "a key whose value has no elements is skipped: %s",
                    log::user_data(key, 128).c_str());
     } else if (count == kNamed + 1) {
       log::warning("save", "there are more such keys");
@@ -204,8 +204,8 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
   if (!info.ok()) return info;
   for (const std::string& module : info->skipped_modules) {
     log::warning("save",
-                 "the auxiliary data of the module type %s are left out, because this "
-                 "server lacks the module",
+                 "the auxiliary data of the module type %s are skipped, because this server lacks "
+                 "the module",
                  module.c_str());
   }
   server.compression.end_loading();

@@ -262,7 +262,8 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
       },
       ThreadKind::kSave);
   if (!started.ok()) {
-    log::warning("replication", "no thread for a full sync: %s", started.error().c_str());
+    log::warning("replication", "cannot start a thread for a full sync: %s",
+                 started.error().c_str());
     return nullptr;
   }
   thread_ = std::move(*started);

@@ -116,7 +116,7 @@ bool Backlog::move_to_file() {
   Result<uint32_t> file_block = file_.store(block.bytes.get(), limits_.reserve);
   if (!file_block.ok()) {
     if (!std::exchange(file_failed_, true))
-      log::warning("replication", "%s: what slow replicas need stays in memory",
+      log::warning("replication", "%s: the backlog for slow replicas stays in memory",
                    file_block.error().c_str());
     return false;
   }
@@ -131,7 +131,7 @@ bool Backlog::give_up_slowest() {
   Reader* const last = slowest();
   if (last == nullptr || last->behind() <= limits_.size) return false;
   log::warning("replication",
-               "a replica that is %llu MB behind is given up, because of "
+               "a replica that is %llu MB behind is disconnected, because of "
                "client-output-buffer-limit and repl-backlog-disk-limit memory_mb=%llu file_mb=%llu",
                static_cast<unsigned long long>(last->behind() >> 20),
                static_cast<unsigned long long>(memory() >> 20),
@@ -196,7 +196,7 @@ void Backlog::spare_disk(uint64_t least) {
   Reader* const last = slowest();
   if (last == nullptr || block_of(last->at_) >= on_file_) return;
   log::warning("replication",
-               "the disk is nearly full: a replica that needs %llu MB there is given up",
+               "the disk is nearly full: a replica that needs %llu MB there is disconnected",
                static_cast<unsigned long long>(file_.bytes() >> 20));
   last->is_lost_ = true;
   drop_unneeded();

@@ -277,7 +277,7 @@ void ChangeSender::drop_begun() {
 }
 
 void ChangeSender::restart(int64_t offset) {
-  replicas_.close_all("this server has got other keys");
+  replicas_.close_all("this server's data has been replaced");
   drop_begun();  // a snapshot of the old ones
   backlog_.restart(static_cast<uint64_t>(offset));
   counts_ = true;

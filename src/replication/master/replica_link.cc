@@ -253,7 +253,7 @@ void ReplicaLink::tick(int64_t timeout_ms) {
   const int64_t now_ms = loop_->now_ms();
   const bool is_sent_to = state_ == State::kReceives;
   if (is_sent_to && text_at_ < text_.size() && now_ms - wrote_ms_ > timeout_ms)
-    return close("Disconnecting timedout replica (full sync): it takes nothing more");
+    return close("Disconnecting timedout replica (full sync): it has stopped reading");
   if (!by_sync_ && state_ >= State::kConfirms && now_ms - heard_ms_ > timeout_ms)
     return close("Disconnecting timedout replica (streaming sync): it was silent");
   if (state_ == State::kWaits && text_at_ == text_.size()) {

@@ -187,8 +187,8 @@ void Translator::warn_of_fallback() {
 void Translator::warn_of_lost_ttls() {
   if (std::exchange(has_warned_, true)) return;
   log::warning("replication",
-               "replica %s gets no TTLs of hash fields, because it has not said that it knows "
-               "them. If it does, as Redis 7.4, name it in repl-field-ttl-replicas",
+               "replica %s gets no TTLs of hash fields, because it has not announced support for "
+               "them. If it supports them, as Redis 7.4 does, list it in repl-field-ttl-replicas",
                target_.name.c_str());
 }
 

@@ -288,7 +288,7 @@ void Applier::failed(std::span<const Bytes> argv, Bytes reply) {
   if (options.propagation_error_behavior != PropagationErrors::kIgnore &&
       options.replica_read_only) {
     tell_failure(failure);
-    log::warning("replication", "the process ends, as propagation-error-behavior asks");
+    log::warning("replication", "exiting, as propagation-error-behavior requires");
     _exit(1);
   }
   if (told_.size() < kToldMax) told_.push_back(std::move(failure));

@@ -28,23 +28,23 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_
   if (line.starts_with(kMarkPrefix)) {
     mark_ = line.substr(kMarkPrefix.size());
     if (mark_.size() != kMarkBytes)
-      return Error{"the mark at the end of its keys has a wrong size"};
+      return Error{"the end marker of its snapshot has the wrong size"};
   } else {
     const auto size = line.starts_with('$') ? parse_int(line.substr(1)) : std::nullopt;
-    if (!size || *size < 0)
-      return Error{"it was to send its keys, and sent " + printable(line, 128)};
+    if (!size || *size < 0) return Error{"expected its snapshot, but got " + printable(line, 128)};
     size_ = *size;
     whole_ = size_ == 0;
   }
   file_ = open_unnamed_file(directory);
   if (file_ >= 0) return Ok{};
   log::warning("replication",
-               "cannot make a file in %s: %s; the master's snapshot is kept in memory",
+               "cannot create a file in %s: %s; the master's snapshot is kept in memory",
                directory.c_str(), strerror(errno));
   file_ = memfd_create("snapshot", MFD_CLOEXEC);
   bytes_max_ = memory_max;
   reserve_ = {};
-  if (file_ < 0) return Error{std::string("cannot make a file for its keys: ") + strerror(errno)};
+  if (file_ < 0)
+    return Error{std::string("cannot create a file for its snapshot: ") + strerror(errno)};
   return Ok{};
 }
 
@@ -66,14 +66,15 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
   whole_ = true;
   received_ -= kMarkBytes;
   if (ftruncate(file_, received_) != 0)
-    return Error{std::string("cannot cut the file with its keys: ") + strerror(errno)};
+    return Error{std::string("cannot truncate its snapshot file: ") + strerror(errno)};
   return bytes.size();
 }
 
 Status IncomingSnapshot::write(Bytes bytes) {
   const Status room = reserve_.admit(file_, static_cast<uint64_t>(received_), bytes.size());
   if (room.ok() && write_all(file_, bytes)) return Ok{};
-  return Error{"cannot write its keys to a file: " + (room.ok() ? strerror(errno) : room.error())};
+  return Error{"cannot write its snapshot to a file: " +
+               (room.ok() ? strerror(errno) : room.error())};
 }
 
 int IncomingSnapshot::release_file() { return std::exchange(file_, -1); }

@@ -49,7 +49,7 @@ void IncomingStream::parse() {
     if (outcome == RequestParser::Outcome::kError) {
       problem_ = parser_.error();
     } else if (!note(parser_.argv())) {
-      problem_ = "a request that is no array of bulk strings";
+      problem_ = "a request that is not an array of bulk strings";
     }
     arena_.reset();
   }

@@ -108,7 +108,7 @@ void MasterLink::watch_log() {
   const bool waits = home_.is_log_full() && !home_.aof().write_ok.load();
   if (std::exchange(waits_for_disk_, waits) || !waits) return;
   log::warning("replication",
-               "the data log cannot be written, so this replica takes no changes from its master "
+               "the AOF cannot be written, so this replica accepts no changes from its master "
                "until the disk works again");
 }
 
@@ -278,7 +278,7 @@ void MasterLink::answered(const std::string& line) {
     case Stage::kPing:
       if (is("+") || is("-NOAUTH") || is("-NOPERM") || is("-ERR operation not permitted"))
         return ask(Stage::kAuth);
-      return fail("it answered PING by " + line);
+      return fail("it answered PING with " + line);
     case Stage::kAuth:
       if (is("+")) return ask(Stage::kPort);
       return fail("Unable to AUTH to MASTER: " + line);
@@ -312,7 +312,7 @@ void MasterLink::id_answered(const std::string& line) {
   if (line.starts_with('$')) return;  // the id is in the next line
   if (!line.starts_with('-')) return check_id(line);
   log::info("replication",
-            "%s:%lld does not tell its node id, so the sync waits until node %s answers there on "
+            "%s:%lld does not report its node id, so the sync waits until node %s answers there on "
             "the cluster bus: %s",
             master_.host.c_str(), static_cast<long long>(master_.port), master_.id.c_str(),
             printable(line, 128).c_str());
@@ -330,7 +330,7 @@ void MasterLink::check_id(Bytes reached_id) {
 
 void MasterLink::psync_answered(const std::string& line) {
   std::vector<std::string> argv = split_words(line);
-  if (argv.empty()) return fail("it answered PSYNC by blanks");
+  if (argv.empty()) return fail("it answered PSYNC with a blank line");
   if (line.starts_with('+')) {
     const bool names_make = argv.back() == kRedisMake || argv.back() == kValkeyMake;
     home_.applier().set_speaks_valkey(names_make ? argv.back() == kValkeyMake : takes_version_);
@@ -359,7 +359,7 @@ void MasterLink::psync_answered(const std::string& line) {
     sync_offset_ = 0;
     ask(Stage::kSync);
   } else {
-    fail("it answered PSYNC by " + line);
+    fail("it answered PSYNC with " + line);
   }
 }
 
@@ -396,7 +396,7 @@ Bytes MasterLink::read_lines(Bytes bytes) {
 }
 
 void MasterLink::begin_snapshot(const std::string& line) {
-  if (line.starts_with('-')) return fail("it can't send its keys: " + line);
+  if (line.starts_with('-')) return fail("it can't send its snapshot: " + line);
   snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
   const Status begun = snapshot_->begin(line, options_.dir, available_memory() / kSnapshotShare);
   if (!begun.ok()) return fail(begun.error());
@@ -421,7 +421,7 @@ Bytes MasterLink::read_snapshot(Bytes bytes) {
 void MasterLink::begin_loading() {
   stage_ = Stage::kLoading;
   stream_.begin(sync_offset_);
-  log::info("replication", "the keys of the master have arrived bytes=%lld",
+  log::info("replication", "received the master's snapshot bytes=%lld",
             static_cast<long long>(snapshot_->received()));
   const int file = snapshot_->release_file();
   snapshot_.reset();
@@ -432,7 +432,7 @@ void MasterLink::begin_loading() {
 void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
   if (outcome != SnapshotLoader::Outcome::kLoaded) {
     wait_longer();
-    return fail("its keys can't be loaded: " + why);
+    return fail("its snapshot can't be loaded: " + why);
   }
   wait_ms_ = 0;
   follows_ = true;

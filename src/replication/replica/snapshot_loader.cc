@@ -165,7 +165,7 @@ Status SnapshotLoader::load_keys(int file) {
   if (!keys.ok()) return Error{keys.error()};
   // A master that is a replica itself goes on without a SELECT.
   checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
-  log::info("replication", "the keys of the master are loaded keys=%llu ms=%lld",
+  log::info("replication", "loaded the master's snapshot keys=%llu ms=%lld",
             static_cast<unsigned long long>(*keys),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
   return Ok{};

@@ -147,8 +147,8 @@ void warn_of_hidden_triggers(std::span<const CheckedMap> maps, std::vector<std::
       continue;
     warnings.push_back(
         map_in_words(deleter.map) +
-        ": its user cannot see triggers, so a delete waits for the earlier writes of all maps,"
-        " and is set aside or refused with any of them; GRANT TRIGGER on the whole database");
+        ": its user cannot see triggers, so a delete waits for the earlier writes of all maps, and "
+        "is dead-lettered or refused with any of them; GRANT TRIGGER on the whole database");
   }
 }
 
@@ -166,7 +166,7 @@ StoresVerdict check_all_stores(std::span<const MapDefinition> maps, bool is_clus
     if (check.outcome == StoreCheck::Outcome::kWrong)
       verdict.problems.push_back(about + " cannot work: " + check.cause);
     if (check.outcome == StoreCheck::Outcome::kUnavailable)
-      verdict.absences.push_back(about + " is away, so it is not checked: " + check.cause);
+      verdict.absences.push_back(about + " is unreachable, so it is not checked: " + check.cause);
     for (const std::string& warning : check.all(report_tag::kWarning))
       verdict.warnings.push_back(map_in_words(map) + ": " + warning);
     checked.push_back({map, std::move(check)});

@@ -140,7 +140,7 @@ def test_without_a_limit_only_the_client_ends(fixture: Fixture) -> None:
         expect_closed(server, MGET)
         expect_closed(server, ["SRANDMEMBER", "short", -10**12])
         expect_whole_transactions(server)
-        assert "get no more memory" in server.log()
+        assert "cannot be buffered for lack of memory" in server.log()
         for index in range(64):  # the memory of the replies is there for keys again
             server.ok("SETRANGE", f"key:{index}", 2 * MB, "x")
         assert server.client().call(*MGET[:21]) == [VALUE] * 20

@@ -40,7 +40,7 @@ def like_a_start(kube: Kubernetes) -> None:
         ([*tls, "--tls-cert-file", "other.crt"], "tls.key"), ([*tls, "--tls-key-file", "text"], "text"),
         ([*tls, "--tls-ciphers", "NONSENSE"], "tls-ciphers"), ([*tls, "--tls-port", port], "are the same"),
         (["--logfile", "none/server.log"], "none/server.log"), (["--logfile", "image-0"], "Is a directory"),
-        (["--unixsocket", "none/socket"], "none/socket"), (["--unixsocket", "text"], "no socket"),
+        (["--unixsocket", "none/socket"], "none/socket"), (["--unixsocket", "text"], "not a socket"),
         (["--unixsocket", "socket", "--unixsocketgroup", "no-such-group"], "no-such-group"),
         (["--bind", "192.0.2.1"], "192.0.2.1"), (["--bind", "127.0.0.1", "127.0.0.1"], "127.0.0.1"),
         ([*cluster, "--cluster-port", port], "cluster-port"), ([*cluster, "--cluster-config-file", "text"], "text"),

@@ -133,7 +133,7 @@ def snapshot_of_redis_810(fixture: PeerFixture) -> None:
     send([["RESTORE", "b", 0, b"\x1f\x01" + names + b"\x012\x03Bob\x0f\x00" + bytes(8)]])
     assert replica.ask("HGETALL", "a") == b"id 1 name Ann".split()
     assert replica.ask("HGETALL", "b") == b"id 2 name Bob".split()
-    assert replica.log().count("auxiliary data of the module type vectorset are left out") == 1
+    assert replica.log().count("auxiliary data of the module type vectorset are skipped") == 1
 
 
 def field_ttls_for_each_kind(fixture: PeerFixture) -> None:

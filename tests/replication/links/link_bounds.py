@@ -61,7 +61,7 @@ def test_full_log(fixture: LinkFixture) -> str:
     capped.disk.set(DISK_FULL)
     client = fixture.connect(master)
     write_megabytes(client, 200)
-    until("the replica stands still", lambda: "takes no changes from its master" in replica.log())
+    until("the replica stands still", lambda: "accepts no changes from its master" in replica.log())
     assert client.call("WAIT", 1, 200) == 0
     assert replica.number("mem_aof_buffer") <= (64 + 8) * MB
     note = capped.check_peak()

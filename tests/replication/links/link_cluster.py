@@ -38,7 +38,7 @@ def replace_master(fixture: LinkFixture, peer: str, flags: list[str]) -> None:
     seen = len(replica.log())
     master.kill()
     stranger = fixture.start("stranger", *flags, program=peer, port=master.port)
-    endings = (f"node {stranger.id} listens there", "does not tell its node id", "Finished with success")
+    endings = (f"node {stranger.id} listens there", "does not report its node id", "Finished with success")
     until("the replica has reached the stranger", lambda: any(text in replica.log()[seen:] for text in endings))
     assert replica.ask("DBSIZE") == 1, "the last copy is gone"
     drop_on_bus(replica, NO_MESSAGES)

@@ -76,7 +76,7 @@ def test_command_line(fixture: SqliteFixture) -> None:
     good = ["sqlite", *flags_of(fixture.settings)]
     assert "usage" in fixture.run()[1]
     for cause, words in [("postgres, mysql, sqlite or http", ["oracle", "--check"]), ("exactly one", good),
-                         ("needs a value", [*good, "--listen"]), ("no flag", [*good, "secret"]),
+                         ("needs a value", [*good, "--listen"]), ("not a flag", [*good, "secret"]),
                          ("no setting password", [*good, "--check", "--password=secret"]),
                          ("listening socket", [*good, "--listen-fd", "0"]), ("107", [*good, "--listen", "x" * 200])]:
         status, told = fixture.run(*words)

@@ -157,11 +157,11 @@ Status LogReader::damaged(uint32_t number, uint64_t offset, Bytes what) {
                    directory_ + "` shows what each would keep"};
     case OnCorruption::kCut:
       cut_ = true;
-      notes_.push_back(text + "; it and all that follows is left out");
+      notes_.push_back(text + "; it and all that follows is skipped");
       return Ok{};
     case OnCorruption::kSkip:
       skipped_ = true;
-      notes_.push_back(text + "; this part is left out");
+      notes_.push_back(text + "; this part is skipped");
   }
   return Ok{};
 }
@@ -241,7 +241,7 @@ void LogReader::leave_out_newest_log(std::vector<StoredFile>* there) {
   std::string note = "the log from " + path_of(first->number) +
                      " on does not count: the server ended before it held all keys";
   if (how_.may_fall_back && std::any_of(there->begin(), first, is_readable)) {
-    note += ". The log before it is read, which ends with " + file_name((first - 1)->number);
+    note += ". Loading the previous AOF, which ends with " + file_name((first - 1)->number);
   } else {
     first = there->begin();
   }
@@ -399,7 +399,7 @@ Status LogReader::note_torn_end(const StoredFile& file, Bytes problem) {
                  " bytes, set aof-load-truncated to yes"};
   }
   torn_ = true;
-  notes_.push_back(text + "; its last " + std::to_string(lost) + " bytes are left out");
+  notes_.push_back(text + "; its last " + std::to_string(lost) + " bytes are skipped");
   return Ok{};
 }
 

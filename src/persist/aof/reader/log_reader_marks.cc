@@ -118,7 +118,7 @@ Status LogReader::older_damaged(const std::string& path, uint64_t offset, Bytes 
         "start with log-corrupt = \"skip\", which leaves out the damaged part"};
   }
   skipped_ = true;
-  notes_.push_back(text + "; this part is left out");
+  notes_.push_back(text + "; this part is skipped");
   return Ok{};
 }
 

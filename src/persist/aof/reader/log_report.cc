@@ -126,7 +126,7 @@ struct Counts {
 
 void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
   if (reader.files().empty()) {
-    fprintf(out, "  no log that counts\n");
+    fprintf(out, "  no usable AOF\n");
   } else {
     uint64_t bytes = 0;
     for (const StoredFile& file : reader.files()) bytes += file.bytes;
@@ -135,7 +135,7 @@ void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
             file_name(reader.files().back().number).c_str(), static_cast<Count>(bytes),
             static_cast<Count>(counts.frames), static_cast<Count>(counts.records));
     if (reader.older_files() > 0) {
-      fprintf(out, "  and %zu older files with %llu records that count\n", reader.older_files(),
+      fprintf(out, "  and %zu older files with %llu live records\n", reader.older_files(),
               static_cast<Count>(reader.marked_records()));
     }
   }
@@ -144,7 +144,7 @@ void print_found(const LogReader& reader, const Counts& counts, FILE* out) {
     fprintf(out, "  %llu frames have malformed records\n", static_cast<Count>(counts.malformed));
   for (const std::string& note : reader.notes()) fprintf(out, "  %s\n", printable(note).c_str());
   for (const uint32_t number : reader.left_out())
-    fprintf(out, "  %s does not count\n", file_name(number).c_str());
+    fprintf(out, "  %s is ignored\n", file_name(number).c_str());
 }
 
 bool has_log(const std::string& directory) {
@@ -173,7 +173,7 @@ bool fits_its_marks(const CheckedFile& file) {
 // False: it cannot be read like this.
 bool check_with(const std::string& directory, const ReadOptions& how, FILE* out) {
   const auto fail = [&](const std::string& why) {
-    fprintf(out, "  no start: %s\n", printable(why).c_str());
+    fprintf(out, "  cannot start: %s\n", printable(why).c_str());
     return false;
   };
   auto reader = LogReader::open(directory, how);
@@ -242,11 +242,11 @@ bool check_log(const std::string& directory, FILE* out) {
       stat(below.c_str(), &file_stat) == 0 && S_ISDIR(file_stat.st_mode) ? below : directory;
   fprintf(out, "%s\n", printable(place).c_str());
   if (stat(place.c_str(), &file_stat) != 0 || !S_ISDIR(file_stat.st_mode)) {
-    fprintf(out, "  there is no such folder\n");
+    fprintf(out, "  there is no such directory\n");
     return false;
   }
   if (!has_log(place)) {
-    fprintf(out, "  there is no data log in this folder\n");
+    fprintf(out, "  there is no AOF in this directory\n");
     return false;
   }
   if (read_off_mark(place).last != 0) {

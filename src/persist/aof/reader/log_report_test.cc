@@ -69,7 +69,7 @@ TEST_CASE("check-log says what a start would find, and changes nothing") {
   log.damage(log.middle - 1);
   const std::string before = testing::read_file(log.path(1));
   const std::string text = printed(false, check);
-  CHECK(text.find("no start: " + log.path(1) + " is damaged at byte 128") != std::string::npos);
+  CHECK(text.find("cannot start: " + log.path(1) + " is damaged at byte 128") != std::string::npos);
   CHECK(text.find("with log-corrupt = \"skip\"\n  files 1.log to 1.log") != std::string::npos);
   CHECK(testing::read_file(log.path(1)) == before);
   CHECK(log.names() == std::vector<std::string>{"1.log"});

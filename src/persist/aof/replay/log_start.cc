@@ -54,7 +54,7 @@ Status tidy(const std::string& directory, const LogReader& reader) {
   for (const uint32_t number : left_out) {
     const std::string path = reader.path_of(number);
     if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return start_error("rename", path);
-    log::warning("log", "%s does not count: it is now %s.dropped", path.c_str(), path.c_str());
+    log::warning("log", "%s is ignored, and was renamed to %s.dropped", path.c_str(), path.c_str());
   }
   if (!left_out.empty()) {
     errno = sync_directory(directory);
@@ -115,13 +115,13 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
   if (Status applied = replay.finish(); !applied.ok()) return applied;
   for (const std::string& note : reader.notes()) log::warning("log", "%s", note.c_str());
   if (replay.failures() > 0) {
-    log::warning("log", "%llu records could not be applied, and are left out",
+    log::warning("log", "%llu records could not be applied, and are skipped",
                  static_cast<unsigned long long>(replay.failures()));
   }
   uint64_t keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   if (!reader.files().empty()) {
-    log::info("log", "the data log is loaded files=%zu keys=%llu ms=%lld",
+    log::info("log", "the AOF is loaded files=%zu keys=%llu ms=%lld",
               reader.files().size() + reader.older_files(), static_cast<unsigned long long>(keys),
               static_cast<long long>(monotonic_clock_ms() - began_ms));
   }

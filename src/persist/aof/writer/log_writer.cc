@@ -131,7 +131,7 @@ void LogWriter::run() {
       if (stop_by_ms == INT64_MAX) stop_by_ms = monotonic_clock_ms() + kGiveUpMs;
       if (monotonic_clock_ms() >= stop_by_ms) {
         log::warning(
-            "log", "the disk does not take the last changes: bytes=%llu are lost",
+            "log", "cannot write the last changes to disk: bytes=%llu are lost",
             static_cast<unsigned long long>(stream_.appended() - server_.aof.durable.load()));
         return;
       }
@@ -229,7 +229,7 @@ void LogWriter::seal(const Chunk& chunk) {
 bool LogWriter::next_file(uint8_t flags) {
   if (file_ != nullptr && !sync()) return false;
   const int error = make_file(flags);
-  if (error != 0) is_full(error) ? disk_is_full() : disk_failed("begin a file", error);
+  if (error != 0) is_full(error) ? disk_is_full() : disk_failed("create a file", error);
   return error == 0;
 }
 

@@ -75,7 +75,7 @@ void LogWriter::finish_compaction() {
   if (file_ == nullptr || sealed_) return;  // sealed_: a part of a chunk is at its end
   const uint32_t from = files_.number_of(ended.from);
   const uint32_t marks = ended.marks == 0 ? 0 : files_.number_of(ended.marks);
-  if (!has_files(from, ended.marked)) return disk_failed("find what a cycle has written", ENOENT);
+  if (!has_files(from, ended.marked)) return disk_failed("find the files of a compaction", ENOENT);
   if (!write_compaction_end(from, marks)) return;
   for (const auto& [number, bytes] : ended.kept)
     files_.add({FileHeader::Kind::kKept, number}, {.bytes = bytes});

@@ -33,7 +33,7 @@ void LogWriter::disk_is_full() {
 void LogWriter::disk_has_room() {
   disk_full_ = false;
   server_.aof.write_ok.store(!server_.aof.failed.load());
-  log::info("log", "the disk has room again: the data log is written on");
+  log::info("log", "the disk has room again: AOF writes have resumed");
 }
 
 void LogWriter::check_free_space() {

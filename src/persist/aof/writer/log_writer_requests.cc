@@ -146,8 +146,8 @@ void LogWriter::end_log(const std::string& dump) {
   if (is_whole()) pending_off_mark_ = {.last = next_.number - 1, .dump = dump};
   if (const int error = write_pending_off_mark(); error != 0) {
     log::warning("log",
-                 "cannot write into %s: %s; until that succeeds, a start with appendonly yes reads "
-                 "this log, even if dump.rdb is newer",
+                 "cannot write to %s: %s; until that succeeds, a start with appendonly yes loads "
+                 "this AOF, even if dump.rdb is newer",
                  directory_->path().c_str(), strerror(error));
   }
 }
