@@ -1,5 +1,5 @@
 // The errors that clients get, in the words of Redis 7.0.15. The first word is the code, by which
-// clients tell errors apart.
+// clients tell errors apart. An error that is not the client's fault needs a row in error_kind.cc.
 #pragma once
 
 #include "base/bytes.h"
@@ -59,6 +59,7 @@ constexpr Bytes kMonitorInMulti = "ERR MONITOR isn't allowed for DENY BLOCKING c
 constexpr Bytes kExecWithoutMulti = "ERR EXEC without MULTI";
 constexpr Bytes kDiscardWithoutMulti = "ERR DISCARD without MULTI";
 constexpr Bytes kExecAbort = "EXECABORT Transaction discarded because of previous errors.";
+constexpr Bytes kExecRefused = "EXECABORT Transaction discarded because of: ";  // and a refusal
 
 // hashes
 constexpr Bytes kHashNotInteger = "ERR hash value is not an integer";
@@ -499,6 +500,9 @@ constexpr Bytes kStoreDrains =
 constexpr Bytes kStoreQueueFull = "STORE too many writes are waiting for the store: see MAP.STORE";
 constexpr Bytes kStoreNotRun = "STORE timeout: the command was not run";
 constexpr Bytes kStoreMayHappen = "STORE timeout: the write may still happen";
+// The endings of the error for a row that the store has refused.
+constexpr Bytes kRowNotStored = "' is not stored";
+constexpr Bytes kOtherRowsMayBeStored = "' is not stored, but the request's other keys may be";
 constexpr Bytes kStoreCannotScan = "ERR an HTTP store cannot list its keys";
 constexpr Bytes kFillRuns = "ERR MAP.LOAD is already running for this map";
 constexpr Bytes kSwapdbWithStore =

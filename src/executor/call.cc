@@ -241,7 +241,7 @@ Outcome Call::serve(const KeyTaker& taker, size_t key) {
 void Call::account(CommandClock& clock, bool in_script) const {
   clock.account(request_, {.outcome = outcome_,
                            .ns = took_ns_,
-                           .error_code = reply.error_code(),
+                           .error_tag = reply.error_tag(),
                            .in_script = in_script});
 }
 

@@ -277,7 +277,7 @@ void Executor::run_transaction(const Request& exec) {
 // A refusal shows no key, so it does not wait. A client must learn that its write has not happened.
 [[gnu::cold, gnu::noinline]] void Executor::note_not_run(const Request& request, Outcome outcome,
                                                          const Reply& reply) {
-  if (shows_absent_key(reply.error_code())) {
+  if (shows_absent_key(reply.error_tag())) {
     need_outbox_removals(*request.session, server_);
   } else if (home_.locks.effects() != nullptr) {
     refused_.push_back(&request);

@@ -500,6 +500,7 @@ bool Executor::lock_until(size_t end) {
   log::verbose("net", "protocol error from client %s: %s", session.info().address.c_str(),
                text.c_str());
   home_.counters.errors.add();
+  home_.counters.count_error(ErrorKind::kClient);
   server_.stats[home_.index].errors.add("ERR");  // "ERR Protocol error: ..."
   session.close_after_reply();
 }

@@ -14,7 +14,7 @@ HomeLoop::HomeLoop(Server& its_server, size_t loop_index, Mailbox& its_mailbox, 
       clock(server, index),
       locks(server, mailbox, counters),
       postponed(server, sessions),
-      gate(server, mailbox, sessions, flusher),
+      gate(server, mailbox, sessions, flusher, counters),
       blocked(server, mailbox, sessions, clock, counters) {}
 
 void HomeLoop::complete(Session& session, Output& reply) {

@@ -34,19 +34,19 @@ class ServedMessage final : public Message {
     call.serve(wait_->taker, key);
     if (held.effects != nullptr) awaits_ = held.effects->take_awaits(request);
     took_ns_ = call.took_ns();
-    error_code_ = call.reply.error_code();
+    error_tag_ = call.reply.error_tag();
     output_.close();
   }
   void refuse(Bytes error) {
     output_.open(nullptr);
     Reply reply(output_, wait_->client.resp);
     reply.error(error);
-    error_code_ = reply.error_code();
+    error_tag_ = reply.error_tag();
     output_.close();
   }
   void deliver() override {
     if (lease_losses_) wait_->home->gate.check(*wait_->info->session, *lease_losses_);
-    wait_->home->blocked.served(*wait_, output_, took_ns_, error_code_, awaits_);
+    wait_->home->blocked.served(*wait_, output_, took_ns_, error_tag_, awaits_);
     delete this;
   }
 
@@ -54,7 +54,7 @@ class ServedMessage final : public Message {
   const std::shared_ptr<KeyWait> wait_;
   Output output_;
   uint64_t took_ns_ = 0;
-  std::string error_code_;
+  std::string error_tag_;
   Awaits awaits_ = kAwaitsBoth;
   std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (reply_gate.h)
 };

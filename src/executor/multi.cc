@@ -76,7 +76,7 @@ void refuse_to_queue(const Request& request, Bytes error, Output& output, HomeLo
   Reply reply(output, request.session->client.resp);
   reply.error(error);
   request.session->transaction->fail();
-  home.clock.account(request, {refused_outcome(request), 0, reply.error_code()});
+  home.clock.account(request, {refused_outcome(request), 0, reply.error_tag()});
 }
 
 void queue_or_refuse(const Request& request, Output& output, HomeLoop& home) {
@@ -94,7 +94,7 @@ void note_refusal(Session& session, const Request& request, Server& server) {
 void refuse_request(const Request& request, Bytes error, Output& output, HomeLoop& home) {
   Reply reply(output, request.session->client.resp);
   reply_refusal(request, error, reply);
-  home.clock.account(request, {refused_outcome(request), 0, reply.error_code()});
+  home.clock.account(request, {refused_outcome(request), 0, reply.error_tag()});
   note_refusal(*request.session, request, home.server);
 }
 

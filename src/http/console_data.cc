@@ -9,7 +9,6 @@
 #include "base/version.h"
 #include "command_api/table.h"
 #include "config/options.h"
-#include "http/diagnosis.h"
 #include "http/json.h"
 #include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
@@ -224,17 +223,10 @@ Json backups_json(const ServerStats& stats, const BackupStats& backups, const Op
 }  // namespace
 
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const LoopWatchdog& watch) {
+              const Diagnosis& diagnosis) {
   const Options& options = server.options.current();
   const std::optional<uint64_t> free_disk = free_disk_bytes(options);
   const auto cluster = server.cluster.enabled() ? server.cluster.cluster->view() : nullptr;
-  const Diagnosis diagnosis =
-      diagnose({.stats = stats,
-                .history = history,
-                .cluster = cluster.get(),
-                .readiness = readiness_of(server),
-                .is_stalled = watch.stalled_loop().has_value(),
-                .lacks_disk = free_disk && *free_disk < options.min_free_disk});
   const auto mark = [](const Annotation& each) {
     return Json::object({{"time", each.time_ms}, {"text", each.text}});
   };

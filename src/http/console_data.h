@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "http/big_keys_scan.h"
-#include "http/health.h"
+#include "http/diagnosis/diagnosis.h"
 #include "http/hottest_keys.h"
 #include "http/json.h"
 #include "http/sample_history.h"
@@ -17,7 +17,7 @@ namespace cobnut::http {
 
 // All that is no plot. REQUIRES: the thread may read the options.
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const LoopWatchdog& watch);
+              const Diagnosis& diagnosis);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
 Json keys_json(const BigKeysScan& walk);
 Json hottest_json(const HottestKeys& hottest);

@@ -78,6 +78,7 @@ int64_t HttpRouter::work() {
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms >= sample_due_ms_) {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
+    clients_.look(server_, now_ms);
     sampler_.sample(now_ms);
     server_.hot_keys.set_reading(HotKeyState::kSamples,
                                  server_.options.current().http_console != AllowFrom::kNo);
@@ -111,7 +112,9 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request) {
   if (request.path == "/") return answer_file("index.html");
   const Bytes name = Bytes(request.path).substr(kConsoleDirectory.size());
   if (name == "now.json") {
-    const Json now = now_json(server_, sampler_.stats(), history_, watch_);
+    const Diagnosis diagnosis =
+        diagnose_server(server_, sampler_.stats(), history_, watch_, clients_);
+    const Json now = now_json(server_, sampler_.stats(), history_, diagnosis);
     return {.body = now.text(), .type = kJson};
   }
   if (name == "seconds.json" || name == "minutes.json") {

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "http/big_keys_scan.h"
+#include "http/diagnosis/client_watch.h"
 #include "http/health.h"
 #include "http/hottest_keys.h"
 #include "http/http_message.h"
@@ -31,6 +32,7 @@ class HttpRouter {
 
   Server& server_;
   LoopWatchdog watch_;
+  ClientWatch clients_;
   SampleHistory history_;
   Sampler sampler_;
   BigKeysScan walk_;

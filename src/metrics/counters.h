@@ -7,6 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/error_kind.h"
+#include "metrics/wait_kind.h"
+
 namespace cobnut {
 
 class Counter {
@@ -65,6 +68,13 @@ struct alignas(64) LoopCounters {
   ReaderCounters readers;
   Counter proven_script_calls;
   Counter unproven_script_calls;  // functions too
+
+  // What clients experience, for the console (http/diagnosis/client_watch.h).
+  std::array<Counter, kErrorKinds> errors_by_kind;  // refused connections too; never cleared
+  std::array<Counter, kWaitKinds> long_waits;       // as of the last census
+  Counter tick_due_ms;  // monotonic: the loop's next tick; 0: it has had none yet
+
+  void count_error(ErrorKind kind) { errors_by_kind[static_cast<size_t>(kind)].add(); }
 };
 
 }  // namespace cobnut

@@ -35,14 +35,12 @@ std::string percent(uint64_t a, uint64_t b) { return fixed_point_text(ratio(a, b
 uint64_t living_log_bytes(const Stats& stats) {
   constexpr uint64_t kBeyondEntry = 8;  // bytes that a record takes more than the entry in memory
   if (!stats.log_on) return 0;
-  uint64_t bytes = stats.entry_bytes + stats.compression.saved_bytes + stats.tier.cold_bytes;
   if (stats.log_base_entry_bytes != 0) {
-    const double growth = ratio(bytes, stats.log_base_entry_bytes);
+    const double growth = ratio(stats.logged_bytes, stats.log_base_entry_bytes);
     return std::min(static_cast<uint64_t>(growth * static_cast<double>(stats.log_base_bytes)),
                     stats.log_bytes);
   }
-  for (const Stats::Database& database : stats.databases) bytes += database.keys * kBeyondEntry;
-  return std::min(bytes, stats.log_bytes);
+  return std::min(stats.logged_bytes + stats.logged_keys * kBeyondEntry, stats.log_bytes);
 }
 
 // As Redis: 1 while too little is known.

@@ -114,6 +114,7 @@ struct ServerStats {
   // the AOF, and its compactions, which write all keys anew
   bool log_on = false, log_write_ok = true;
   uint64_t log_bytes = 0, log_base_bytes = 0, log_base_entry_bytes = 0, log_waiting_bytes = 0;
+  uint64_t logged_keys = 0, logged_bytes = 0;  // Sums::logged()
   uint64_t log_files = 0, log_kept_files = 0, log_slow_syncs = 0;
   uint64_t log_written = 0, log_copied = 0, log_compaction_copied = 0;  // bytes since the start
   bool log_compaction_runs = false, log_compaction_scheduled = false, log_compaction_ok = true;
@@ -132,6 +133,7 @@ struct ServerStats {
     int64_t priority = 0;
     bool read_only = true, announced = true;
     uint64_t link_errors = 0;
+    bool has_diverged = false;  // a command of the master has failed since the last full sync
   };
   std::optional<Replica> replica;
   uint64_t master_commands_failed = 0;  // it stays after a promotion

@@ -93,8 +93,8 @@ TEST_CASE("INFO tells what the data log holds and costs") {
   ServerStats stats;
   stats.log_on = true;
   stats.log_bytes = 1000;
-  stats.entry_bytes = 300;
-  stats.databases = {{5, 0}, {0, 0}, {7, 0}};
+  stats.logged_bytes = 300;
+  stats.logged_keys = 12;
   stats.log_written = 3000;
   stats.log_copied = 1000;
   std::string text = persistence(stats);

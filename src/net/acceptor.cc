@@ -212,8 +212,10 @@ void Acceptor::admit(int fd, bool unix_socket, bool tls) {
     total += loop->connections();
     if (loop->connections() < least->connections()) least = loop.get();
   }
-  if (total >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd))
+  if (total >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd)) {
+    server_.counters[0].count_error(ErrorKind::kConnections);
     return refuse(fd, tls ? "" : kTooManyText);
+  }
   SocketAddresses peer = peer_of(fd, unix_socket);
   const bool is_denied =
       !peer.loopback && options.protected_mode && !server_.users.default_needs_password();
@@ -238,6 +240,7 @@ void Acceptor::admit(int fd, bool unix_socket, bool tls) {
 
 void Acceptor::on_accept_error(int error) {
   server_.counters[0].accepts_failed.add();
+  server_.counters[0].count_error(ErrorKind::kConnections);
   log::warning("net", "cannot accept a connection: %s; trying again in a moment", strerror(error));
   paused_ = true;
   for (auto& listener : listeners_) listener->pause();

@@ -127,10 +127,11 @@ void LoopThread::on_timer() {
   const int64_t work_ms = background_.on_timer(now_ms());
   if (index_ == 0) metadata_.look(server_, now_ms());
   if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) check_idleness();
+  if (now_ms() - census_ms_ >= kWaitCensusMs) take_wait_census();
   for (const std::function<void()>& call : on_tick_) call();
   const int64_t wait_ms = std::min(work_ms, dormant_ms_max());
   ticked_ms_ = now_ms();
-  tick_due_ms_ = ticked_ms_ + wait_ms;
+  home().counters.tick_due_ms.set(static_cast<uint64_t>(ticked_ms_ + wait_ms));
   is_dormant_.store(wait_ms > kLoopTickMs);
   loop_.set_timer(wait_ms);
 }
@@ -150,7 +151,8 @@ void LoopThread::wake_loops_with_new_work() {
 }
 
 int64_t LoopThread::dormant_ms_max() {
-  if (index_ == 0 || stopping_ || !executor_.deferred().empty()) return kLoopTickMs;
+  if (index_ == 0 || stopping_ || has_waiting_requests() || had_waiting_requests_)
+    return kLoopTickMs;
   const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
   const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;
   return checks ? idle_checked_ms_ + kIdleCheckMs - now_ms() : kLoopDormantMsMax;
@@ -159,8 +161,27 @@ int64_t LoopThread::dormant_ms_max() {
 // A timer that is due fires in this turn by itself.
 [[gnu::noinline]] void LoopThread::end_dormancy() {
   is_dormant_.store(false);
-  if (now_ms() < tick_due_ms_)
-    loop_.set_timer(std::max<int64_t>(ticked_ms_ + kLoopTickMs - now_ms(), 1));
+  Counter& due_ms = home().counters.tick_due_ms;
+  if (now_ms() >= static_cast<int64_t>(due_ms.get())) return;
+  const int64_t wait_ms = std::max<int64_t>(ticked_ms_ + kLoopTickMs - now_ms(), 1);
+  due_ms.set(static_cast<uint64_t>(now_ms() + wait_ms));
+  loop_.set_timer(wait_ms);
+}
+
+bool LoopThread::has_waiting_requests() {
+  return !executor_.deferred().empty() || !home().postponed.empty() || !home().gate.empty();
+}
+
+// Blocked clients have asked for their wait, and so have those of a DeferredReply.
+void LoopThread::take_wait_census() {
+  const bool has_some = has_waiting_requests();
+  if (!std::exchange(had_waiting_requests_, has_some) && !has_some) return;
+  census_ms_ = now_ms();
+  WaitCounts counts{};
+  executor_.deferred().count_long_waits(counts);
+  home().postponed.count_long_waits(counts);
+  home().gate.count_long_waits(counts);
+  for (size_t i = 0; i < kWaitKinds; i++) home().counters.long_waits[i].set(counts[i]);
 }
 
 uint64_t LoopThread::traffic() const {

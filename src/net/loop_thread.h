@@ -3,7 +3,8 @@
 //
 // A turn of the loop (io/loop.h):
 //
-//   on_timer      background work; closes connections that are idle for too long
+//   on_timer      background work; closes connections that are idle for too long; counts
+//                 the requests that wait
 //   before_poll   submits the reads of cold values, sets the alarm for clients that wait, and lets
 //                 the loop sleep if nothing is left to do
 //   poll          connections read their sockets, and tell the executor that they have input
@@ -90,6 +91,8 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   int64_t dormant_ms_max();
   void end_dormancy();
   uint64_t traffic() const;
+  bool has_waiting_requests();
+  void take_wait_census();
   void check_idleness();
   void close_idle();
   void close_killed();
@@ -115,12 +118,13 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   Connection* last_ = nullptr;
   int64_t last_work_us_ = 0;  // monotonic: for busy-poll-us
   int64_t ticked_ms_ = 0;     // monotonic, as are the next three
-  int64_t tick_due_ms_ = 0;
+  int64_t census_ms_ = 0;
   int64_t watched_ms_ = 0;
   int64_t idle_checked_ms_ = 0;
   uint64_t checked_traffic_ = 0;   // traffic() then
   uint64_t released_traffic_ = 0;  // and when the buffers were last given back
   bool has_slow_readers_ = false;
+  bool had_waiting_requests_ = false;  // at the last census
   bool stopping_ = false;
   bool ends_ = false;
   std::vector<std::function<void()>> on_tick_;

@@ -59,16 +59,17 @@ char* Reply::put_digits(char* to, uint64_t value) {
 }
 
 // As Redis: the first word, if it is not too long for a code.
-void Reply::keep_error_code(Bytes text) {
+void Reply::keep_error_tag(Bytes text) {
   failed_ = true;
-  const size_t blank = text.substr(0, sizeof error_code_).find(' ');
+  const size_t blank = text.substr(0, sizeof error_tag_).find(' ');
   const Bytes code = blank == Bytes::npos ? Bytes("ERR") : text.substr(0, blank);
-  memcpy(error_code_, code.data(), code.size());
-  error_code_size_ = static_cast<uint8_t>(code.size());
+  error_tag_[0] = static_cast<char>(kind_of_error(text));
+  memcpy(error_tag_ + 1, code.data(), code.size());
+  error_tag_size_ = static_cast<uint8_t>(code.empty() ? 0 : 1 + code.size());
 }
 
 [[gnu::noinline]] void Reply::error(Bytes text) {
-  keep_error_code(text);
+  keep_error_tag(text);
   char* to = out_.reserve(text.size() + 3);
   if (to == nullptr) return;
   *to++ = '-';

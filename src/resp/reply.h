@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "base/error_kind.h"
 #include "memory/loan.h"
 #include "resp/output.h"
 
@@ -29,12 +30,17 @@ class Reply {
   void ok() { simple("OK"); }
   void error(Bytes text);  // -text, where text starts with its code: "ERR ...", "WRONGTYPE ..."
                            // (base/errors.h)
+  // The same for an error that a script has made up. It is no outage, whatever its text is.
+  void script_error(Bytes text) {
+    error(text);
+    error_tag_[0] = static_cast<char>(ErrorKind::kClient);
+  }
   // The same for an error that a script hands on: it counts for the script, but not once more for
   // INFO errorstats.
   void error_again(Bytes text) {
     error(text);
-    error_code_[0] = kCountedBefore;
-    error_code_size_ = 1;
+    error_tag_[1] = kCountedBefore;
+    error_tag_size_ = 2;
   }
   static constexpr char kCountedBefore = '-';
   // Formats like printf; line breaks in client data become spaces, as Redis does.
@@ -82,10 +88,9 @@ class Reply {
   void real_text(Bytes text);                          // as real(), of a number in text
   void verbatim(Bytes text, const char extension[3]);  // bulk or =txt:
   void big_number(Bytes digits);                       // bulk or (
-  // Whether there was an error, and the code of the last one ("ERR", "WRONGTYPE"), for INFO
-  // errorstats.
+  // Whether there was an error, and the tag of the last one (base/error_kind.h).
   bool failed() const { return failed_; }
-  Bytes error_code() const { return {error_code_, failed_ ? size_t{error_code_size_} : size_t{0}}; }
+  Bytes error_tag() const { return {error_tag_, failed_ ? size_t{error_tag_size_} : size_t{0}}; }
 
  private:
   static constexpr size_t kDigitsMax = 20;  // "-9223372036854775808", "18446744073709551615"
@@ -124,13 +129,13 @@ class Reply {
     out_.commit(line_end(put_unsigned(to, count)));
   }
 
-  void keep_error_code(Bytes text);
+  void keep_error_tag(Bytes text);
 
   Output& out_;
   int resp_;
   bool failed_ = false;
-  uint8_t error_code_size_;  // this and the next: only when failed_
-  char error_code_[32];
+  uint8_t error_tag_size_;  // this and the next: only when failed_
+  char error_tag_[32];
 };
 
 }  // namespace cobnut

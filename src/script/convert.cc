@@ -155,6 +155,7 @@ class ReplySizer {
   void bulk(Bytes text) { add(text.size()); }
   void simple(Bytes text) { add(text.size()); }
   void error(Bytes text) { add(text.size() + kTable); }  // in the place of a table
+  void script_error(Bytes text) { error(text); }
   void error_again(Bytes text) { add(text.size()); }
   void big_number(Bytes digits) { add(digits.size()); }
   void verbatim(Bytes text, const char*) { add(text.size()); }
@@ -281,7 +282,7 @@ class ReplyConverter {
     const bool counted = push_field(lua_, kCountedField, LUA_TBOOLEAN);
     lua_pop(lua_, counted ? 2 : 1);
     const std::string line = without_line_breaks(text);
-    counted ? reply_.error_again(line) : reply_.error(line);
+    counted ? reply_.error_again(line) : reply_.script_error(line);
   }
 
   [[gnu::noinline]] void write_status() { reply_.simple(without_line_breaks(text_at(lua_, -1))); }

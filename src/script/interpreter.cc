@@ -256,7 +256,7 @@ void Interpreter::write_error(Run& run) {
   for (char& c : text) {
     if (c == '\r' || c == '\n') c = ' ';
   }
-  counted ? run.reply.error_again(text) : run.reply.error(text);
+  counted ? run.reply.error_again(text) : run.reply.script_error(text);
 }
 
 void Interpreter::end(Run& run, const Status& status) {

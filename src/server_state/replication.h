@@ -82,6 +82,7 @@ struct ReplicationStats {
   int64_t sync_silent_s = -1;    // since a part of it came
   uint64_t link_errors = 0;      // attempts that failed, and links that broke
   uint64_t failed_commands = 0;  // commands of the master that failed here
+  bool has_diverged = false;     // one of them has failed since the last full sync
 };
 
 // For INFO stats. The replication thread adds, and CONFIG RESETSTAT clears.

@@ -2,9 +2,11 @@
 
 #include <map>
 
+#include "base/numbers.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/maps/shard_maps.h"
+#include "keyspace/table/segment.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "keyspace/values/entry_store.h"
@@ -129,6 +131,18 @@ CompressionStats Sums::compressed(std::optional<MapNumber> map) const {
     sum.stored_bytes += counts.stored_bytes.get();
     sum.saved_bytes += counts.saved_bytes.get();
   });
+}
+
+Sums::Logged Sums::logged(const MapTable& maps) const {
+  const Sizes all = sizes();
+  Logged rest{all.keys, all.entry_bytes + all.cold_bytes + compressed(std::nullopt).saved_bytes};
+  for_maps(maps.sets().unlogged, [&](MapNumber map) {
+    const Map sum = of_map(map);
+    const uint64_t entry_bytes = beyond(sum.bytes, sum.keys * kPlaceBytes);
+    rest.keys = beyond(rest.keys, sum.keys);
+    rest.bytes = beyond(rest.bytes, entry_bytes + sum.cold_bytes + compressed(map).saved_bytes);
+  });
+  return rest;
 }
 
 }  // namespace cobnut

@@ -39,6 +39,10 @@ class Sums {
     uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
     uint64_t cold_keys = 0, cold_bytes = 0, tierable_bytes = 0;
   };
+  struct Logged {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;  // A compressed or cold value counts with its plain size.
+  };
 
   explicit Sums(const ShardMap& shards);
   ~Sums();
@@ -52,6 +56,7 @@ class Sums {
   Map of_map(MapNumber map) const;
   // Without a map, it sums over all keys. The dictionaries are not counted.
   CompressionStats compressed(std::optional<MapNumber> map) const;
+  Logged logged(const MapTable& maps) const;  // all keys except those of maps without persistence
 
   ShardVersions& versions() const;
 

@@ -118,6 +118,12 @@ void gather_log(const AppendOnlyLogState& aof, ServerStats& stats) {
   }
 }
 
+void gather_logged_keys(const Server& server, ServerStats& stats) {
+  const Sums::Logged logged = server.sums.logged(*server.maps.table());
+  stats.logged_keys = logged.keys;
+  stats.logged_bytes = logged.bytes;
+}
+
 void gather_replication(const Server& server, ServerStats& stats) {
   if (server.replication.replication == nullptr) return;
   const ReplicationStats now = server.replication.replication->stats();
@@ -169,7 +175,8 @@ void gather_replication(const Server& server, ServerStats& stats) {
                    .priority = options.replica_priority,
                    .read_only = options.replica_read_only,
                    .announced = options.replica_announced,
-                   .link_errors = now.link_errors};
+                   .link_errors = now.link_errors,
+                   .has_diverged = now.has_diverged};
 }
 
 void gather_backups(const Server& server, ServerStats::Cluster& node) {
@@ -447,10 +454,10 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kCpu)) gather_cpu(stats);
   if (shown(in::kClients | in::kMemory | in::kStats)) gather_activity(server, stats);
   if (shown(in::kMemory | in::kPersistence | in::kTier)) gather_sizes(server, stats);
-  if (shown(in::kPersistence | in::kKeyspace)) gather_databases(server, stats);
+  if (shown(in::kKeyspace)) gather_databases(server, stats);
   if (shown(in::kMaps)) gather_maps(server.maps, stats);
   if (shown(in::kSearch)) stats.indexes = server.search->stats();
-  if (shown(in::kMemory | in::kPersistence)) stats.compression = server.compression.stats();
+  if (shown(in::kMemory)) stats.compression = server.compression.stats();
   if (shown(in::kMemory)) gather_memory(server, stats);
   if (shown(in::kMemory)) gather_query_memory(server, stats);
   if (shown(in::kTier)) gather_tier(server, stats.tier);
@@ -466,6 +473,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kStats)) gather_samples(server.samples, stats);
   if (shown(in::kMemory | in::kPersistence)) gather_saving(server.saving, stats);
   if (shown(in::kMemory | in::kPersistence)) gather_log(server.aof, stats);
+  if (shown(in::kPersistence) && stats.log_on) gather_logged_keys(server, stats);
   if (shown(in::kServer | in::kMemory | in::kStats | in::kReplication))
     gather_replication(server, stats);
   if (shown(in::kMemory | in::kStats)) gather_scripts(stats);

@@ -465,7 +465,7 @@ void reply_refusal(const Request& request, Bytes error, Reply& reply) {
     return reply.error(error);
   constexpr Bytes kPrefix = "ERR ";
   if (error.starts_with(kPrefix)) error.remove_prefix(kPrefix.size());
-  reply.error("EXECABORT Transaction discarded because of: " + std::string(error));
+  reply.error(std::string(err::kExecRefused).append(error));
 }
 
 Outcome refused_outcome(const Request& request) {

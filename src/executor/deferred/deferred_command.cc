@@ -86,9 +86,7 @@ void DeferredCommands::queue_script(const Request& request, RequestWait wait) {
 void DeferredCommands::park(const Request& request, RequestWait wait) {
   await_reply(request);
   Signal& signal = *wait.signals.back();
-  const int64_t until_ms = wait.until_ms;
-  auto* const parked = new DeferredCommand(*this, request, std::move(wait));
-  home_.signals.add(signal, until_ms, [parked] { parked->try_again(); });
+  (new DeferredCommand(*this, request, std::move(wait)))->park(signal);
 }
 
 void DeferredCommands::refuse_queued() {
@@ -119,6 +117,10 @@ void DeferredCommands::drop_queued() {
   home_.postponed.resume();
 }
 
+void DeferredCommands::count_long_waits(WaitCounts& counts) {
+  for (DeferredCommand* const command : all_) command->count_long_wait(counts);
+}
+
 // ---- one command
 
 DeferredCommand::DeferredCommand(DeferredCommands& owner, const Request& request, RequestWait wait)
@@ -131,6 +133,31 @@ DeferredCommand::DeferredCommand(DeferredCommands& owner, const Request& request
       place_(owner.all_.insert(owner.all_.end(), this)),
       request_wait_(std::move(wait)) {
   output_.set_limit(reply_bytes_max(session_, home_.server.options.current()));
+}
+
+bool DeferredCommand::withdraw() {
+  if (taken_.exchange(true)) return false;
+  awaited_ = Awaited::kUncounted;
+  return true;
+}
+
+void DeferredCommand::park(Signal& signal) {
+  awaited_ = request_wait_.cold.empty() || !request_wait_.fetches.empty() ? Awaited::kStore
+                                                                          : Awaited::kTier;
+  home_.signals.add(signal, request_wait_.until_ms, [this] { try_again(); });
+}
+
+void DeferredCommand::count_long_wait(WaitCounts& counts) {
+  if (awaited_ == Awaited::kUncounted || !age_.advance()) return;
+  WaitKind kind = WaitKind::kStripe;
+  if (awaited_ == Awaited::kStore || !map_name_.empty()) {
+    kind = WaitKind::kStore;
+  } else if (awaited_ == Awaited::kTier) {
+    kind = WaitKind::kTier;
+  } else if (stage_ == DispatchStage::kSlice && taken_.load()) {
+    kind = WaitKind::kScript;
+  }
+  counts[static_cast<size_t>(kind)]++;
 }
 
 std::vector<uint32_t> DeferredCommand::missing(const Server& server,
@@ -169,7 +196,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   if (began_up && outcome_ == Outcome::kRan && depends_on_lease(*spec_))
     count_lease_loss(server.cluster);
   took_ns_ = call.took_ns();
-  error_code_ = call.reply.error_code();
+  error_tag_ = call.reply.error_tag();
   output_.close();
   for (Shard* shard : shards.all()) shard->publish_memory();
   Effects& effects = shards.effects();
@@ -199,6 +226,7 @@ void DeferredCommand::try_again() {
     if (const auto reason = pause_reason(DispatchStage::kSlice, request(), home_.server, now_ms)) {
       // Other holds may last, and other requests need that memory.
       if (!kMemoryPauses.has(*reason)) request_wait_.forget_cold();
+      awaited_ = Awaited::kUncounted;
       return home_.postponed.add([this] { try_again(); }, *reason);
     }
     if (awaits_values()) return;
@@ -213,7 +241,7 @@ bool DeferredCommand::awaits_values() {
   Signal* const signal = request_wait_.next_signal(monotonic_clock_ms());
   if (signal == nullptr) return false;
   session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
-  home_.signals.add(*signal, request_wait_.until_ms, [this] { try_again(); });
+  park(*signal);
   return true;
 }
 
@@ -223,6 +251,7 @@ bool DeferredCommand::awaits_write_through() {
   if (next_ != nullptr && !request_wait_.tickets.empty())
     request_wait_.tickets.back()->awaited_until_ms.store(request_wait_.tickets_until_ms);
   if (ticket != nullptr && !session_.closing) {
+    awaited_ = Awaited::kStore;
     home_.signals.add(*ticket, request_wait_.tickets_until_ms, [this] { reply_when_stored(); });
     return true;
   }
@@ -232,7 +261,7 @@ bool DeferredCommand::awaits_write_through() {
   output_.open(nullptr);
   Reply reply(output_, session_.client.resp);
   reply.error(error);
-  error_code_ = reply.error_code();
+  error_tag_ = reply.error_tag();
   output_.close();
   return false;
 }
@@ -264,14 +293,14 @@ void DeferredCommand::reply() {
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
   if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
-                                : shows_absent_key(error_code_))
+                                : shows_absent_key(error_tag_))
     session_.reply_needs.add_positions(log_needs_);
-  if (outcome_ != Outcome::kRan && shows_absent_key(error_code_))
+  if (outcome_ != Outcome::kRan && shows_absent_key(error_tag_))
     need_outbox_removals(session_, home_.server);
   // The reply gate may have dropped the replies before this one.
   if (session_.closing && (next_ != nullptr || request_wait_.after != nullptr)) output_.clear();
   const bool checks_lease = home_.server.cluster.enabled() && depends_on_lease(*spec_);
-  send_deferred_reply(home_, request, {outcome_, took_ns_, error_code_}, output_,
+  send_deferred_reply(home_, request, {outcome_, took_ns_, error_tag_}, output_,
                       checks_lease ? &lease_losses_ : nullptr, next_ != nullptr);
   delete this;
 }

@@ -49,6 +49,7 @@ class DeferredCommands {
   // The process ends. Those that still wait never run, and get no reply. A command in slices ends
   // too. REQUIRES: the connections are closing.
   void drop_queued();
+  void count_long_waits(WaitCounts& counts);  // for the census (metrics/wait_kind.h)
 
  private:
   friend class DeferredCommand;
@@ -69,7 +70,7 @@ class DeferredCommand final : public Message {
   Request request() const { return {&session_, spec_, owned_args_.args()}; }
   // Cancels the command. The connection's loop calls this, and then answers the client itself.
   // False: the command runs already.
-  bool withdraw() { return !taken_.exchange(true); }
+  bool withdraw();
   // Returns the further shards that it needs to serve blocked clients (key_waits.h). REQUIRES:
   // `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
@@ -82,8 +83,13 @@ class DeferredCommand final : public Message {
   // It has not run, since it found a reason to wait (pause_reason.h). Queues it anew if that is
   // over, else parks it.
   void try_again();
+  void park(Signal& signal);  // It tries again when the signal fires, or its wait times out.
+  void count_long_wait(WaitCounts& counts);
 
  private:
+  // kUncounted: it is withdrawn, or PostponedRequests counts it.
+  enum class Awaited : uint8_t { kShards, kStore, kTier, kUncounted };
+
   void post() { replies_ != nullptr ? replies_->push_back(this) : home_.mailbox.post(this); }
   void reply();
   bool awaits_values();
@@ -108,12 +114,14 @@ class DeferredCommand final : public Message {
   std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
+  Awaited awaited_ = Awaited::kShards;  // Only the connection's loop uses this and the next.
+  WaitAge age_;
   uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
   Output output_;
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
   AwaitedPositions log_needs_;  // what the reply depends on
-  std::string error_code_;
+  std::string error_tag_;
   RequestWait request_wait_;
   DeferredCommand* next_ = nullptr;  // the next write of its pipeline, which has run already
   std::string map_name_;             // only such a write has it

@@ -22,13 +22,13 @@ void DeferredReply::send(const Write& write) {
   Reply reply(output, session_.client.resp);
   write(reply);
   output.close();
-  send(output, reply.error_code());
+  send(output, reply.error_tag());
 }
 
-void DeferredReply::send(Output& output, Bytes error_code) {
+void DeferredReply::send(Output& output, Bytes error_tag) {
   home_->clock.begin_batch();  // The options may have changed since the last batch.
   send_deferred_reply(*home_, request(),
-                      {.ns = work_ns_, .error_code = error_code, .after_wait = true}, output,
+                      {.ns = work_ns_, .error_tag = error_tag, .after_wait = true}, output,
                       lease_losses_ ? &*lease_losses_ : nullptr);
 }
 

@@ -58,7 +58,7 @@ class DeferredReply : public std::enable_shared_from_this<DeferredReply> {
   // REQUIRES: the function of the command has returned.
   using Write = std::function<void(Reply&)>;
   void send(const Write& write);
-  void send(Output& output, Bytes error_code = {});
+  void send(Output& output, Bytes error_tag = {});
   void post(Write write);  // Any thread, at any time. The loop of the client calls send().
 
  private:

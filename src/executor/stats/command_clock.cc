@@ -77,7 +77,7 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
     const uint64_t ns = std::min(call.ns, DurationHistogram::kMostNs);
     stats_.ran(request.spec->number, ns, track_latency_);
   }
-  if (call.ns >= observed_ns_ || !call.error_code.empty()) [[unlikely]]
+  if (call.ns >= observed_ns_ || !call.error_tag.empty()) [[unlikely]]
     observe(request, call);
 }
 
@@ -123,7 +123,7 @@ uint64_t CommandClock::lap_ns() {
 
 // The commands of a run share its time, unless it is so long that the last one must have taken
 // nearly all of it: the others ended within a step of the coarse clock.
-void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_code) {
+void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_tag) {
   constexpr uint64_t kQuickNs = 1000;
   const uint64_t length = std::exchange(run_length_, 0);
   const uint64_t ns = lap_ns();
@@ -131,20 +131,22 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_cod
   const uint64_t others = ns < 2 * coarse_step_ns_ ? mean : std::min(mean, kQuickNs);
   if (length > 1) stats_.ran(last.spec->number, others, track_latency_, length - 1);
   if (coarse_ns_ != kTimeEach) coarse_ns_ = coarse_clock_ns();
-  account(last, {outcome, ns - others * (length - 1), error_code});
+  account(last, {outcome, ns - others * (length - 1), error_tag});
 }
 
 // Reads the options again: CONFIG SET is observed according to what it has set, as on Redis.
 [[gnu::noinline]] void CommandClock::observe(const Request& request, const CallStats& call) {
-  if (!call.error_code.empty() && call.error_code[0] != Reply::kCountedBefore) {
+  const Bytes code = code_of_error_tag(call.error_tag);
+  if (!code.empty() && code[0] != Reply::kCountedBefore) {
     counters_.errors.add();
-    stats_.errors.add(call.error_code);
+    counters_.count_error(kind_of_error_tag(call.error_tag));
+    stats_.errors.add(code);
   }
   if (call.outcome != Outcome::kRan && call.outcome != Outcome::kRejected) return;
   const CommandSpec& spec = *request.spec;
   CommandStats& stats = stats_.command(spec.number);
   if (call.outcome == Outcome::kRejected) return stats.rejected.add();
-  if (!call.error_code.empty()) stats.failed.add();
+  if (!call.error_tag.empty()) stats.failed.add();
   const bool has_slots = counts_slots_ && server_.cluster.enabled();
   has_slots ? slots_.count_time(request, call.ns, call.in_script) : slots_.stop();
   took_ns_ = call.ns;

@@ -23,7 +23,7 @@ namespace cobnut {
 struct CallStats {
   Outcome outcome = Outcome::kRan;
   uint64_t ns = 0;          // how long it took
-  Bytes error_code;         // empty: the reply is no error
+  Bytes error_tag;          // empty: the reply is no error
   bool after_wait = false;  // MONITOR has seen it when it began to wait
   bool in_script = false;   // a script has called it
 };
@@ -48,11 +48,11 @@ class CommandClock {
     const bool usual = !(static_cast<bool>(outcome) | reply.failed());
     if (usual && coarse_clock_ns() == coarse_ns_) [[likely]]
       return;
-    end_run(request, outcome, reply.error_code());
+    end_run(request, outcome, reply.error_tag());
   }
   bool in_run() const { return run_length_ > 0; }
   // Ends the run and counts its time. The argument is its last command. REQUIRES: in_run().
-  void end_run(const Request& last, Outcome outcome = Outcome::kRan, Bytes error_code = {});
+  void end_run(const Request& last, Outcome outcome = Outcome::kRan, Bytes error_tag = {});
 
   // Counts a command of one of this loop's sessions that was executed, here or elsewhere, and shows
   // it to SLOWLOG, LATENCY and MONITOR where they want to see it.

@@ -60,18 +60,18 @@ void BlockedClients::wake(uint64_t client, UnblockReason how) {
     if (session->blocked->keys == nullptr) counters_.errors.add();
   }
   output.close();
-  Bytes error_code = reply.error_code();
+  Bytes error_tag = reply.error_tag();
   if (const auto keys = session->blocked->keys) {
     forget_keys(server_, keys, mailbox_);
     if (how == UnblockReason::kRoleChanged) {  // it counts as rejected, and not as failed
       clock_.account({session, &keys->spec, keys->owned_args.args()},
-                     {Outcome::kRejected, 0, std::exchange(error_code, {})});
+                     {Outcome::kRejected, 0, std::exchange(error_tag, {})});
     }
   }
-  end_wait(*session, output, 0, error_code);
+  end_wait(*session, output, 0, error_tag);
 }
 
-void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code,
+void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_tag,
                             Awaits awaits) {
   Session* session = blocked_.take(wait.info->id);
   ASSERT(session != nullptr);  // B4
@@ -80,16 +80,17 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
   if (wait.sources > 1) forget_keys(server_, session->blocked->keys, mailbox_);
   // The log has what the reply shows since before the message was posted.
   need_all_changes(*session, server_, awaits);
-  end_wait(*session, reply, took_ns, error_code);
+  end_wait(*session, reply, took_ns, error_tag);
 }
 
-void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code) {
+void BlockedClients::end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_tag) {
   if (const auto keys = std::exchange(session.blocked->keys, nullptr)) {
     const Request request{&session, &keys->spec, keys->owned_args.args()};
-    const Outcome outcome = error_code == "NOPERM" ? Outcome::kRejected : Outcome::kRan;
+    const Outcome outcome =
+        code_of_error_tag(error_tag) == "NOPERM" ? Outcome::kRejected : Outcome::kRan;
     clock_.account(request, {.outcome = outcome,
                              .ns = keys->took_ns + took_ns,
-                             .error_code = error_code,
+                             .error_tag = error_tag,
                              .after_wait = true});
     clock_.count_usage(request, outcome, reply.bytes());
   }

@@ -26,8 +26,7 @@ class BlockedClients {
   void wake(uint64_t client, UnblockReason how);
   void post_wake(uint64_t client, UnblockReason how);  // the same on any thread
   // The same for one that got something from a key that it waited for.
-  void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_code,
-              Awaits awaits);
+  void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_tag, Awaits awaits);
 
   // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
   int64_t next_wake_ms() const { return blocked_.next_ms(); }
@@ -39,7 +38,7 @@ class BlockedClients {
 
  private:
   void unblock(Session& session);
-  void end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_code);
+  void end_wait(Session& session, Output& reply, uint64_t took_ns, Bytes error_tag);
   void wake_fsync_waiters();
 
   Server& server_;

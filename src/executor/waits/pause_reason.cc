@@ -103,23 +103,24 @@ constexpr uint8_t kFromInput = wait_stages(
 
 struct PauseRule {
   PauseReason reason;
+  WaitKind kind;
   bool (*stops)(const PauseCandidate&);  // asked only while the hold is set
   uint8_t stages = kEveryStage;
 };
 constexpr PauseRule kWaitRules[] = {
-    {PauseReason::kClientPause, is_paused, kFromInput},
-    {PauseReason::kLogBehind, may_write, kFromInput},
-    {PauseReason::kReplicasBehind, may_write, kFromInput},
-    {PauseReason::kSaverBehind, may_write, kFromInput},
-    {PauseReason::kFailover, needs_master, kFromInput},
-    {PauseReason::kClusterFailover, may_write, kFromInput},
-    {PauseReason::kEvictionBehind, may_need_memory, kFromInput},
-    {PauseReason::kMapBehind, may_grow_tiered_map, kFromInput},
-    {PauseReason::kIndexBehind, may_feed_slow_index, kFromInput},
-    {PauseReason::kTargetBehind, may_feed_slow_target, kFromInput},
-    {PauseReason::kClosedSlots, meets_closed_slot},
-    {PauseReason::kLeaseLapsed, lacks_lease},
-    {PauseReason::kSubscribersBehind, may_publish,
+    {PauseReason::kClientPause, WaitKind::kPause, is_paused, kFromInput},
+    {PauseReason::kLogBehind, WaitKind::kDisk, may_write, kFromInput},
+    {PauseReason::kReplicasBehind, WaitKind::kReplicas, may_write, kFromInput},
+    {PauseReason::kSaverBehind, WaitKind::kDisk, may_write, kFromInput},
+    {PauseReason::kFailover, WaitKind::kFailover, needs_master, kFromInput},
+    {PauseReason::kClusterFailover, WaitKind::kFailover, may_write, kFromInput},
+    {PauseReason::kEvictionBehind, WaitKind::kMemory, may_need_memory, kFromInput},
+    {PauseReason::kMapBehind, WaitKind::kMemory, may_grow_tiered_map, kFromInput},
+    {PauseReason::kIndexBehind, WaitKind::kIndex, may_feed_slow_index, kFromInput},
+    {PauseReason::kTargetBehind, WaitKind::kMigration, may_feed_slow_target, kFromInput},
+    {PauseReason::kClosedSlots, WaitKind::kMigration, meets_closed_slot},
+    {PauseReason::kLeaseLapsed, WaitKind::kLease, lacks_lease},
+    {PauseReason::kSubscribersBehind, WaitKind::kSubscribers, may_publish,
      wait_stages({DispatchStage::kSolo, DispatchStage::kSlice})},
 };
 
@@ -133,6 +134,8 @@ constexpr bool has_row_for_each_reason() {
 static_assert(has_row_for_each_reason(), "each reason to wait needs a row, in the order of Hold");
 
 }  // namespace
+
+WaitKind wait_kind_of(PauseReason reason) { return kWaitRules[static_cast<size_t>(reason)].kind; }
 
 std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet pauses,
                                               const Request& request, Server& server,

@@ -54,4 +54,6 @@ std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet paus
   return first_pause_reason(stage, pauses, request, server, now_ms);
 }
 
+WaitKind wait_kind_of(PauseReason reason);  // REQUIRES: it is a reason for which requests wait
+
 }  // namespace cobnut

@@ -2,8 +2,10 @@
 // loop's thread.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
+#include <utility>
 #include <vector>
 
 #include "clients/pauses.h"
@@ -22,19 +24,26 @@ class PostponedRequests {
   void add(std::function<void()> goes_on, PauseReason reason);
   void resume();  // all try again, in the order in which they came, and may have to wait again
   void forget(Session& session);
+  bool empty() const { return postponed_.empty() && others_.empty(); }
+  void count_long_waits(WaitCounts& counts);  // for the census (metrics/wait_kind.h)
 
   // When resume() is due without a message, monotonic ms; INT64_MAX: not at all.
   int64_t next_wake_ms() const { return empty() ? INT64_MAX : first_end_ms(); }
 
  private:
-  bool empty() const { return postponed_.empty() && others_.empty(); }
+  template <typename Request>
+  using WithReasons = std::vector<std::pair<Request, PauseReason>>;
+
+  PauseSet pauses_now() const;
   int64_t first_end_ms() const;
 
   Server& server_;
   ReadySessions& sessions_;
-  std::vector<Session*> postponed_;
-  std::vector<std::function<void()>> others_;  // requests that have left the input
+  WithReasons<Session*> postponed_;
+  WithReasons<std::function<void()>> others_;  // requests that have left the input
   PauseSet reasons_;                           // why they wait
+  // For each reason, how long it has kept requests waiting without a break.
+  std::array<WaitAge, kPostponingReasons> ages_;
 };
 
 }  // namespace cobnut

@@ -1,6 +1,7 @@
 #include "executor/waits/reply_gate.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/clock.h"
@@ -61,6 +62,13 @@ bool has_lapsed(const ClusterState& cluster) {
   return now_ms >= cluster.serves_until_ms.load() && !cluster.is_down.load();
 }
 
+std::optional<WaitKind> unmet_need(const Server& server, const ReplyNeeds& needs) {
+  if (needs.lease && has_lapsed(server.cluster)) return WaitKind::kLease;
+  if (standing_of(server, needs.positions).is != ConditionState::Is::kPending) return std::nullopt;
+  const bool lacks_disk = disk_has(server, needs.positions).is == ConditionState::Is::kPending;
+  return lacks_disk ? WaitKind::kDisk : WaitKind::kReplicas;
+}
+
 // `error` replaces all that the client is owed; empty: nothing does.
 void drop_replies(Session& session, Bytes error) {
   session.output.clear();
@@ -104,6 +112,7 @@ bool ReplyGate::waits_for_lease(Session& session) {
                  "client %s is closed without its replies: this node may have lost its slots "
                  "before they were made",
                  session.info().address.c_str());
+    counters_.count_error(ErrorKind::kClusterDown);
     drop_replies(session, {});
   } else if (lapsed) {
     return true;
@@ -122,7 +131,10 @@ bool ReplyGate::waits_for_position(Session& session) {
     if (session.state() == Session::State::kIdle) session.await_disk();
     return true;
   }
-  if (standing.is == ConditionState::Is::kLost) drop_replies(session, standing.error);
+  if (standing.is == ConditionState::Is::kLost) {
+    counters_.count_error(kind_of_error(standing.error));
+    drop_replies(session, standing.error);
+  }
   if (standing.is == ConditionState::Is::kMetWithoutBackup)
     server_.backups.replies_without_backup.fetch_add(1, std::memory_order_relaxed);
   return false;
@@ -149,6 +161,18 @@ void ReplyGate::look() {
 
 void ReplyGate::forget(Session& session) {
   if (std::exchange(session.output_withheld, false)) std::erase(withheld_, &session);
+}
+
+// A busy server always withholds some replies, but not the same ones. So they count only while the
+// needs of one old reply stay unmet.
+void ReplyGate::count_long_waits(WaitCounts& counts) {
+  if (empty() || !unmet_need(server_, oldest_needs_)) {
+    oldest_needs_ = empty() ? ReplyNeeds() : withheld_.front()->reply_needs;
+    oldest_age_ = {};
+  }
+  if (!oldest_age_.advance()) return;
+  if (const std::optional<WaitKind> kind = unmet_need(server_, oldest_needs_))
+    counts[static_cast<size_t>(*kind)] += withheld_.size();
 }
 
 // ---- the lease

@@ -27,10 +27,12 @@ namespace cobnut {
 
 class ReplyGate {
  public:
-  ReplyGate(Server& server, Mailbox& mailbox, ReadySessions& sessions, Flusher& flusher)
+  ReplyGate(Server& server, Mailbox& mailbox, ReadySessions& sessions, Flusher& flusher,
+            LoopCounters& counters)
       : server_(server),
         sessions_(sessions),
         flusher_(flusher),
+        counters_(counters),
         bell_(mailbox, [this] { look(); }) {}
 
   // Whether the session's output has to stay here for now. The gate flushes the session when that
@@ -39,6 +41,8 @@ class ReplyGate {
   void look();  // a condition may be met or lost now
   void positions_moved() { bell_.ring(); }
   void forget(Session& session);
+  bool empty() const { return withheld_.empty(); }
+  void count_long_waits(WaitCounts& counts);  // for the census (metrics/wait_kind.h)
 
   // -- the lease, in cluster mode
   // If the lease has run out, commands with keys wait from here on.
@@ -58,10 +62,13 @@ class ReplyGate {
   Server& server_;
   ReadySessions& sessions_;
   Flusher& flusher_;
+  LoopCounters& counters_;
   Doorbell bell_;
   std::vector<Session*> withheld_;
   int64_t lease_until_ms_ = INT64_MAX;  // under which this turn runs; INT64_MAX: none to check
   uint32_t lease_losses_ = 0;           // when the turn began
+  ReplyNeeds oldest_needs_;             // of the oldest reply that a census has met
+  WaitAge oldest_age_;
 };
 
 // Whether a reply tells of keys, so that it waits for their changes. Operators get their answers
@@ -75,7 +82,7 @@ inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
 
 // The one refusal that waits. ASK sends a client to the target, so the successor of this master
 // must know that the key has gone there.
-inline bool shows_absent_key(Bytes error_code) { return error_code == "ASK"; }
+inline bool shows_absent_key(Bytes error_tag) { return code_of_error_tag(error_tag) == "ASK"; }
 
 // A reply or a push shows changes of any shard, so it waits for all that were made until now.
 void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsBoth);

@@ -11,7 +11,7 @@ std::string error_of_ticket(const WriteTicket& ticket, bool has_other_keys) {
   constexpr size_t kKeyShown = 200;  // bytes
   const std::string head = "STORE " + ticket.error + "; '" + printable(ticket.key, kKeyShown);
   if (!ticket.is_refused) return head + "' may or may not be stored";
-  return head + "' is not stored" + (has_other_keys ? ", but the request's other keys may be" : "");
+  return head + std::string(has_other_keys ? err::kOtherRowsMayBeStored : err::kRowNotStored);
 }
 
 void RequestWait::note_written(Bytes key) {

@@ -56,6 +56,7 @@ Status Applier::start() {
 }
 
 void Applier::begin(int64_t offset, int db) {
+  has_diverged_.store(false);
   offset_.store(offset);
   db_ = db;
   in_transaction_ = gives_map_ttl_ = false;
@@ -278,6 +279,7 @@ void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_m
 void Applier::failed(std::span<const Bytes> argv, Bytes reply) {
   constexpr size_t kShown = 128;  // bytes
   if (reply.starts_with('-')) reply.remove_prefix(1);
+  has_diverged_.store(true);
   failures_.fetch_add(1, std::memory_order_relaxed);
   error_code_ = reply.substr(0, std::min(reply.find(' '), ErrorStats::kCodeMax));
   const std::string key = argv.size() > 1 ? " " + in_quotes(argv[1].substr(0, kShown)) : "";

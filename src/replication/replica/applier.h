@@ -63,6 +63,7 @@ class Applier final : private MultiShardJob {
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
+  bool has_diverged() const { return has_diverged_.load(); }  // a command has failed since begin()
   // Why the rest of the part cannot be applied. offset() is that before it.
   struct Problem {
     enum class Remedy : uint8_t {
@@ -156,6 +157,7 @@ class Applier final : private MultiShardJob {
   // any thread reads
   std::atomic<int64_t> offset_{0};
   std::atomic<uint64_t> failures_{0};
+  std::atomic<bool> has_diverged_{false};
 };
 
 }  // namespace cobnut::replication

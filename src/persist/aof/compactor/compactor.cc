@@ -7,14 +7,11 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "persist/plain_bytes.h"
 
 namespace cobnut::aof {
 
 uint64_t entry_bytes(const Server& server) {
-  uint64_t bytes = bytes_spared(server);
-  for (const Shard* shard : server.shards) bytes += shard->entry_bytes.get();
-  return bytes;
+  return server.sums.logged(*server.maps.table()).bytes;
 }
 
 Compactor::Compactor(Server& server, ChangeFeed& feed, LogWriter& writer)

@@ -40,7 +40,7 @@
 
 namespace cobnut::aof {
 
-// The size of all keys and values. A compressed or cold value counts with its plain size.
+// The plain size of all keys and values that the AOF holds.
 uint64_t entry_bytes(const Server& server);
 
 class Compactor {

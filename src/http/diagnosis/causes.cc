@@ -1,0 +1,278 @@
+#include "http/diagnosis/causes.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace cobnut::http {
+namespace {
+
+std::string name_in_finding(const std::string& name) {
+  constexpr size_t kBytesShown = 40;
+  return "'" + printable(name, kBytesShown) + "'";
+}
+
+bool is_near_limit(uint64_t used, uint64_t limit) {
+  return limit > 0 && used >= limit - limit / 50;
+}
+
+// The map has refused writes, and has no room for two more keys of its mean size.
+bool is_refusing_map(const MapStats& map) {
+  if (map.refused == 0 || map.keys == 0) return false;
+  return is_near_limit(map.keys, map.max_keys) ||
+         is_near_limit(map.bytes + 2 * map.bytes / map.keys, map.max_bytes);
+}
+
+Cause cause_of_full_map(const MapStats& map) {
+  return {"The map " + name_in_finding(map.name) + " is full.",
+          "Raise its max-size, delete some of its keys, or let it evict."};
+}
+
+// A map that evicts or has a tier is always near its limit.
+MaybeCause risk_in_maps(const Symptoms& now) {
+  for (const MapStats& map : now.stats.maps) {
+    if (is_refusing_map(map) && map.evicted == 0 && !map.tier) return cause_of_full_map(map);
+  }
+  return std::nullopt;
+}
+
+MaybeCause risk_in_indexes(const Symptoms& now) {
+  const ServerStats& stats = now.stats;
+  if (stats.maxmemory == 0 || stats.keyspace_bytes <= stats.maxmemory) return std::nullopt;
+  const auto index = std::ranges::find_if(stats.indexes, &SearchIndexStats::backfilling);
+  if (index == stats.indexes.end()) return std::nullopt;
+  return Cause{"The index " + name_in_finding(index->name) + " is being built at the memory limit.",
+               "Searches fail if it does not fit. Raise maxmemory, or drop the index."};
+}
+
+MaybeCause risk_in_durability(const Symptoms& now) {
+  for (const MapStats& map : now.stats.maps) {
+    if (map.store && map.store->set_aside > 0) {
+      return Cause{"The map " + name_in_finding(map.name) + " has dead-lettered writes.",
+                   "Its store has refused them. MAP.STORE lists and retries them."};
+    }
+  }
+  if (now.history.last_minute("cluster_replies_without_backup") > 0) {
+    return Cause{"Writes were acknowledged without a synchronous replica in the last minute.",
+                 "They are lost if this node fails before a replica has them. Bring one back."};
+  }
+  const uint64_t missing = now.stats.cluster.backups_missing;
+  if (missing == 0) return std::nullopt;
+  return Cause{count_in_words(missing, "replica is", "replicas are") + " missing.",
+               "Give this master another replica, or lower backup-count and async-backup-count."};
+}
+
+MaybeCause risk_in_limits(const Symptoms& now) {
+  if (now.stats.tier.state == TierState::kFull) {
+    return Cause{
+        "The tier is full.",
+        "The memory limit evicts keys or refuses writes. Delete keys, or raise tier-size."};
+  }
+  if (now.history.last_minute("rejected_connections") > 0) {
+    return Cause{"Connections were refused in the last minute.",
+                 "Either maxclients was reached, or protected mode keeps other machines out."};
+  }
+  if (now.history.last_minute("aof_delayed_fsync") > 0)
+    return Cause{"The disk is slow.", "A sync of the AOF took more than a second."};
+  return std::nullopt;
+}
+
+// The hit ratio that the limit at this point adds to today's. 0: one of the two is not known.
+double gain_in_hits(const CurveStats& curve, size_t point) {
+  const std::optional<double> today = curve.points[kMeasuredPoint].hit_ratio;
+  const std::optional<double> then = curve.points[point].hit_ratio;
+  return today && then ? *then - *today : 0;
+}
+
+std::string advice_of_curve(const CurveStats& curve, size_t point) {
+  const auto percent = [&](size_t at) {
+    return fixed_point_text(100 * curve.points[at].hit_ratio.value_or(0), 0) + " %";
+  };
+  const CurvePoint& then = curve.points[point];
+  const std::string limit =
+      curve.limits_keys ? count_in_words(then.keys, "key", "keys") : human_bytes(then.bytes);
+  const std::string change =
+      curve.map.empty() ? "A maxmemory of " + limit + " would raise the hit ratio"
+                        : "A max-size of " + limit + " would raise the hit ratio of the map " +
+                              name_in_finding(curve.map);
+  return change + " from " + percent(kMeasuredPoint) + " to about " + percent(point) + ".";
+}
+
+}  // namespace
+
+std::string count_in_words(uint64_t count, const char* one, const char* many) {
+  std::string digits = std::to_string(count);
+  for (size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, 1, ',');
+  return digits + " " + (count == 1 ? one : many);
+}
+
+MaybeCause cause_in_cluster(const Symptoms& now) {
+  if (now.cluster == nullptr) return std::nullopt;
+  if (!now.stats.cluster.waits_for.empty()) {
+    return Cause{
+        "This node waits for others before it takes over.",
+        "They may have writes that it lacks. Start them again: the cluster view names them."};
+  }
+  if (!now.cluster->is_down) {
+    if (now.stats.cluster.serves) return std::nullopt;
+    return Cause{"This node cannot be sure that it still is a master.",
+                 "Commands with keys wait. Check whether it reaches the other nodes."};
+  }
+  if (const size_t ownerless = kSlots - now.cluster->slots_assigned; ownerless > 0) {
+    return Cause{"The cluster is down: " + count_in_words(ownerless, "slot has", "slots have") +
+                     " no owner.",
+                 "Form the cluster, or run redis-cli --cluster fix."};
+  }
+  return Cause{"The cluster is down.",
+               "A master has failed, or this node does not reach most masters. Bring them back."};
+}
+
+MaybeCause cause_in_nodes(const Symptoms& now) {
+  if (now.cluster == nullptr) return std::nullopt;
+  const auto silent = std::ranges::count_if(now.cluster->nodes, [](const NodeView& node) {
+    return node.has(node_flag::kFailed | node_flag::kSuspected);
+  });
+  if (silent == 0) return std::nullopt;
+  return Cause{
+      count_in_words(static_cast<uint64_t>(silent), "node does", "nodes do") + " not answer.",
+      "Start such a node again, or remove it with CLUSTER FORGET."};
+}
+
+MaybeCause cause_in_disk(const Symptoms& now) {
+  if (now.stats.log_on && (now.lacks_disk || !now.stats.log_write_ok)) {
+    return Cause{"The disk of the AOF is full, or has failed.",
+                 "Writes are refused. Free some space, and read the server log."};
+  }
+  if (now.stats.last_save_ok) return std::nullopt;
+  return Cause{"The last save has failed.", "The server log says why. Fix that, and run BGSAVE."};
+}
+
+MaybeCause cause_in_tier(const Symptoms& now) {
+  constexpr const char* kReadsFail =
+      "Commands that need a cold value get the error TIER. Check the drive.";
+  const TierStats& tier = now.stats.tier;
+  if (tier.state == TierState::kReadTimeout)
+    return Cause{"The disk of the tier does not answer.", kReadsFail};
+  if (tier.state == TierState::kReadError) return Cause{"Reads from the tier fail.", kReadsFail};
+  if (tier.state == TierState::kWriteError) {
+    return Cause{"Writes to the tier fail.",
+                 "The memory limit evicts keys or refuses writes meanwhile. Check the drive."};
+  }
+  if (tier.read_errors > 0 && now.stats.log_on && !now.stats.log_compaction_ok) {
+    return Cause{"The AOF cannot be compacted, so it grows.",
+                 "If the server log names a key whose cold value is lost, set or delete that key."};
+  }
+  if (now.history.last_minute("tier_read_errors") <= 0) return std::nullopt;
+  return Cause{"Cold reads have failed in the last minute.",
+               "A key whose value is lost is evicted, or gives the error TIER. Check the drive."};
+}
+
+MaybeCause cause_in_replication(const Symptoms& now) {
+  const std::optional<ServerStats::Replica>& replica = now.stats.replica;
+  if (!replica) {
+    if (now.stats.replicas_good >= now.stats.replicas_wanted) return std::nullopt;
+    return Cause{"Too few replicas follow this master.",
+                 "Writes are refused. Start a replica, or lower min-replicas-to-write."};
+  }
+  if (replica->syncs)
+    return Cause{"A full sync from the master is running.", "The data is stale until it ends."};
+  if (!replica->link_is_up) {
+    return Cause{
+        "This replica has no link to its master.",
+        "Its data is getting stale. Check whether the master runs, and read the server log."};
+  }
+  if (!replica->has_diverged) return std::nullopt;
+  return Cause{"Commands from the master have failed on this replica, so its data may differ.",
+               "The server log names them. Fix the cause, then restart the replica without its AOF "
+               "and snapshot, so that it makes a full sync."};
+}
+
+MaybeCause cause_in_stores(const Symptoms& now) {
+  MaybeCause cause;
+  for (const MapStats& map : now.stats.maps) {
+    if (!map.store) continue;
+    const std::string name = name_in_finding(map.name);
+    if (map.store->is_fenced) {
+      return Cause{"Another server has fenced the store of the map " + name + ".",
+                   "It gets no writes from here. See MAP.STORE."};
+    }
+    if (!map.store->is_up) {
+      return Cause{"The store of the map " + name + " is unreachable.",
+                   "Loads fail, and writes wait or fail. MAP.STORE has the cause."};
+    }
+    if (map.store->follow && !map.store->follow->has_stream && !now.stats.replica) {
+      cause = Cause{"The map " + name + " has no change stream.",
+                    "Reads may be as old as max-stale, and more of them go to the database. "
+                    "MAP.STORE has the cause."};
+    }
+  }
+  return cause;
+}
+
+MaybeCause cause_in_memory(const Symptoms& now) {
+  const ServerStats& stats = now.stats;
+  // A map with an eviction of its own, or with values for the tier, makes room under any policy.
+  const auto makes_room = [&](const MapStats& map) {
+    return (map.evicted > 0 && map.keys > 0) ||
+           (stats.tier.state == TierState::kOk && map.tier && map.tier->tierable_bytes > 0);
+  };
+  if (!is_near_limit(stats.keyspace_bytes, stats.maxmemory) ||
+      std::ranges::any_of(stats.maps, makes_room))
+    return std::nullopt;
+  if (stats.maxmemory_policy.starts_with("volatile-") &&
+      std::ranges::none_of(stats.databases, &ServerStats::Database::expiring)) {
+    return Cause{"The memory is full, and no key has a TTL.",
+                 "The policy " + stats.maxmemory_policy +
+                     " evicts only keys with a TTL. Raise maxmemory, or choose an allkeys policy."};
+  }
+  if (stats.maxmemory_policy != "noeviction") return std::nullopt;
+  if (stats.tier.state == TierState::kFull) {
+    return Cause{"The memory and the tier are full.",
+                 "Writes are refused at the limit. Raise tier-size, or choose a maxmemory-policy."};
+  }
+  return Cause{"The memory is full.",
+               "Writes are refused at the limit. Raise maxmemory, or choose a maxmemory-policy."};
+}
+
+MaybeCause cause_in_maps(const Symptoms& now) {
+  if (MaybeCause cause = risk_in_maps(now)) return cause;
+  const auto map = std::ranges::find_if(now.stats.maps, is_refusing_map);
+  return map == now.stats.maps.end() ? MaybeCause() : cause_of_full_map(*map);
+}
+
+MaybeCause cause_in_pause(const Symptoms& now) {
+  if (now.stats.pause_left_ms <= 0) return std::nullopt;
+  const auto left_s = static_cast<uint64_t>(now.stats.pause_left_ms + 999) / 1000;
+  const std::string end = "The pause ends in " + count_in_words(left_s, "second", "seconds");
+  if (now.stats.paused_actions == "all") return Cause{"All commands are paused.", end + "."};
+  return Cause{"Writes are paused.", end + ", or with CLIENT UNPAUSE."};
+}
+
+MaybeCause gravest_risk(const Symptoms& now) {
+  for (const auto find : {cause_in_cluster, cause_in_disk, cause_in_tier, cause_in_replication,
+                          cause_in_stores, cause_in_pause, cause_in_memory, risk_in_maps,
+                          risk_in_indexes, risk_in_durability, risk_in_limits, cause_in_nodes}) {
+    if (MaybeCause cause = find(now)) return cause;
+  }
+  return std::nullopt;
+}
+
+bool may_want_memory(const SampleHistory& history) {
+  constexpr double kMissesLeast = 100;  // fewer are not worth any memory
+  return history.last_minute("evicted_keys") > 0 &&
+         history.last_minute("keyspace_misses") >= kMissesLeast;
+}
+
+// It names the smallest step that is worth it, and for this step the curve that gains most.
+std::string memory_advice(const Symptoms& now) {
+  constexpr double kGainLeast = 0.05;  // a smaller one may be the error of the estimate
+  if (now.curves.empty() || !may_want_memory(now.history)) return {};
+  for (size_t point = kMeasuredPoint + 1; point < kCurvePoints; point++) {
+    const auto gain = [point](const CurveStats& curve) { return gain_in_hits(curve, point); };
+    const CurveStats& best = *std::ranges::max_element(now.curves, {}, gain);
+    if (gain(best) >= kGainLeast) return advice_of_curve(best, point);
+  }
+  return {};
+}
+
+}  // namespace cobnut::http

@@ -1,0 +1,26 @@
+// The first line of the console. It is bad if clients get errors that are not their own fault, or
+// if their requests wait. A known cause (causes.h) only explains that, and is a warning while no
+// client feels it. No state.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "http/diagnosis/symptoms.h"
+
+namespace cobnut::http {
+
+struct Diagnosis {
+  enum class Level : uint8_t { kGood, kWarning, kBad };
+  Level level = Level::kGood;
+  std::string finding = "Healthy.";
+  std::string advice;
+};
+
+Diagnosis diagnose(const Symptoms& symptoms);
+
+// Gathers the symptoms first. REQUIRES: the thread may read the options.
+Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
+                          const LoopWatchdog& watch, const ClientWatch& clients);
+
+}  // namespace cobnut::http

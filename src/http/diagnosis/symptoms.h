@@ -1,0 +1,26 @@
+// All that the console's first line is made from.
+#pragma once
+
+#include <span>
+
+#include "http/diagnosis/client_watch.h"
+#include "http/health.h"
+#include "http/sample_history.h"
+#include "metrics/curve_stats.h"
+#include "metrics/metric_table.h"
+#include "server_state/cluster_view.h"
+
+namespace cobnut::http {
+
+struct Symptoms {
+  const ServerStats& stats;
+  const SampleHistory& history;
+  const ClusterView* cluster = nullptr;  // nullptr: this is no cluster
+  Readiness readiness = Readiness::kReady;
+  bool is_stalled = false;
+  bool lacks_disk = false;  // less than min-free-disk is left for the AOF
+  ClientImpact clients;
+  std::span<const CurveStats> curves;
+};
+
+}  // namespace cobnut::http
