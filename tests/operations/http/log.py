@@ -33,3 +33,19 @@ def log_figures(fixture: HttpFixture) -> None:
     metrics = parse_metrics(server.get("/metrics").body.decode())
     assert agree([metrics[name, frozenset()] for name in FIGURES]), metrics
     until(f"the console's last sample has {figures}", last_sample_agrees)
+
+
+def unlogged_map(fixture: HttpFixture) -> None:
+    """a map without persistence adds nothing to the live data of the AOF, before and after a rewrite"""
+    server = fixture.server("--appendonly", "yes", "--appendfsync", "always", "--min-free-disk", "0",
+                            "--map", "cache:* persistence no")
+    client = fixture.connect(server)
+    for rewrites in range(2):
+        client.call_all([("SET", f"cache:{rewrites}:{number}", "x" * 10 * number) for number in range(400)])
+        client.call_all([("SET", f"key:{number % 100}", "x" * 1000) for number in range(300)])
+        info = server.info("persistence")
+        living, dead = (int(info[name]) for name in FIGURES[:2])
+        assert 100_000 <= living < 130_000 and dead > 150_000, info
+        if rewrites == 0:
+            client.call("BGREWRITEAOF")
+            until("the AOF is rewritten", lambda: server.info("persistence")["aof_rewrites"] == "1")
