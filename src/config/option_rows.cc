@@ -531,6 +531,12 @@ const Option kTable[] = {
      .doc = "Whether the console, which shows keys and clients, may be opened from everywhere or "
             "from this machine only."},
     {.table = "monitoring",
+     .name = "http-console-values",
+     .field = &Options::http_console_values,
+     .runtime = true,
+     .ours = true,
+     .doc = "Whether the console shows the beginning of a key's value to users who may read it."},
+    {.table = "monitoring",
      .name = "http-hosts",
      .field = &Options::http_hosts,
      .runtime = true,

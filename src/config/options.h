@@ -258,6 +258,7 @@ struct Options {
   int64_t http_port = 0;  // 0: none
   std::vector<std::string> http_bind = {"127.0.0.1", "-::1"};
   AllowFrom http_console = AllowFrom::kLocal;
+  bool http_console_values = false;
   std::vector<std::string> http_hosts;
 
   // log

@@ -19,7 +19,7 @@
 namespace cobnut::http {
 namespace {
 
-constexpr size_t kSlowCommandsShown = 20, kClientsShown = 20, kPrefixesShown = 8;
+constexpr size_t kSlowCommandsShown = 20, kClientsShown = 20;
 
 Json slow_commands_json(const Server& server) {
   const auto convert = [](const LoggedCommand& command) {
@@ -143,19 +143,6 @@ Json sample_json(const Sample& sample) {
                        {"durations", Json::array(sample.durations, row)}});
 }
 
-Json prefix_json(const PrefixNode& prefix) {
-  std::vector<const PrefixNode*> children;
-  children.reserve(prefix.children.size());
-  for (const PrefixNode& child : prefix.children) children.push_back(&child);
-  std::ranges::stable_sort(children, std::greater(), &PrefixNode::bytes);
-  children.resize(std::min(children.size(), kPrefixesShown));
-  const auto convert = [](const PrefixNode* child) { return prefix_json(*child); };
-  return Json::object({{"name", prefix.name},
-                       {"keys", prefix.keys},
-                       {"bytes", prefix.bytes},
-                       {"children", Json::array(children, convert)}});
-}
-
 // ---- the panel of nodes: the cluster, and the copies of this server
 
 std::string endpoint_text(const std::string& host, int64_t port) {
@@ -258,27 +245,6 @@ Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {
   }
   return Json::object(
       {{"series", Json::array(kSeries, std::identity())}, {"samples", Json::array(converted)}});
-}
-
-Json hottest_json(const HottestKeys& hottest) {
-  const auto convert = [](const CountedKey& key) {
-    return Json::object({{"name", key.name}, {"db", key.db}, {"uses", key.amount}});
-  };
-  return Json::object({{"seconds", hottest.seconds()},
-                       {"uses", hottest.uses()},
-                       {"keys", Json::array(hottest.list(), convert)}});
-}
-
-Json keys_json(const BigKeysScan& walk) {
-  constexpr const char* kStates[] = {"none", "runs", "done", "given up"};
-  const auto convert = [](const SizedKey& key) {
-    return Json::object(
-        {{"name", key.name}, {"db", key.db}, {"type", key.type}, {"bytes", key.bytes}});
-  };
-  return Json::object({{"state", kStates[static_cast<size_t>(walk.state())]},
-                       {"expected", walk.keys_at_start()},
-                       {"largest", Json::array(walk.found().largest(), convert)},
-                       {"all", prefix_json(walk.found().all())}});
 }
 
 }  // namespace cobnut::http

@@ -5,9 +5,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "http/big_keys_scan.h"
 #include "http/diagnosis/diagnosis.h"
-#include "http/hottest_keys.h"
 #include "http/json.h"
 #include "http/sample_history.h"
 #include "metrics/metric_table.h"
@@ -19,7 +17,5 @@ namespace cobnut::http {
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
               const Diagnosis& diagnosis);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
-Json keys_json(const BigKeysScan& walk);
-Json hottest_json(const HottestKeys& hottest);
 
 }  // namespace cobnut::http

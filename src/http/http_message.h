@@ -24,6 +24,7 @@ struct HttpRequest {
 
 enum class HttpStatus : unsigned {
   kOk = 200,
+  kBadRequest = 400,
   kUnauthorized = 401,
   kForbidden = 403,
   kNotFound = 404,

@@ -17,12 +17,15 @@ Json::Json(float value) {
 }
 
 // printable() leaves no control character, so only two characters need an escape.
-Json::Json(Bytes text) : text_("\"") {
-  for (const char c : printable(text, kTextMax)) {
-    if (c == '"' || c == '\\') text_ += '\\';
-    text_ += c;
+Json Json::long_text(Bytes text, size_t bytes_max) {
+  Json json;
+  json.text_ = '"';
+  for (const char c : printable(text, bytes_max)) {
+    if (c == '"' || c == '\\') json.text_ += '\\';
+    json.text_ += c;
   }
-  text_ += '"';
+  json.text_ += '"';
+  return json;
 }
 
 Json Json::object(const Members& members) {

@@ -22,9 +22,10 @@ class Json {
   template <typename Integer, typename = std::enable_if_t<std::is_integral_v<Integer>>>
   Json(Integer value) : text_(std::to_string(value)) {}
   // Any bytes. What is no UTF-8, and what nobody would see, is spelled out: see printable().
-  Json(Bytes text);
+  Json(Bytes text) : Json(long_text(text, kTextMax)) {}
   Json(const char* text) : Json(Bytes(text)) {}
   Json(const std::string& text) : Json(Bytes(text)) {}
+  static Json long_text(Bytes text, size_t bytes_max);
 
   using Members = std::vector<std::pair<const char*, Json>>;
   static Json object(const Members& members);

@@ -50,11 +50,11 @@ std::optional<HttpResponse> refuse_console(const HttpRequest& request, const Opt
                            "http-console.\n");
   }
   if (!is_known_host(request.host, options)) return unknown_host();
-  if (!users.needs_login) {
-    if (request.is_local || !options.protected_mode) return std::nullopt;
+  if (!users.needs_login && !request.is_local && options.protected_mode)
     return forbidden("Protected mode keeps other machines out until the server has a password.\n");
-  }
-  if (request.credentials && users.admits(*request.credentials)) return std::nullopt;
+  // A login counts even if none is needed, since the user decides which keys are shown.
+  const bool has_logged_in = request.credentials && users.admits(*request.credentials);
+  if (has_logged_in || !users.needs_login) return std::nullopt;
   return HttpResponse{HttpStatus::kUnauthorized, "The console needs a user and a password.\n"};
 }
 

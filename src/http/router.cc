@@ -39,10 +39,18 @@ bool may_see_console(Users& users, const acl::UserPointer& user) {
   return user != nullptr && users.may_run(*user, {"info", "slowlog|get", "client|list", "scan"});
 }
 
-ConsoleUsers console_users(Users& users) {
-  return {!users.default_is_open() || !may_see_console(users, users.find(acl::kDefaultUser)),
-          [&users](const Credentials& given) {
-            return may_see_console(users, users.verify(given.user, given.password, "the console"));
+// Sets `user` to `default`, and later to the user whom it admits.
+ConsoleUsers console_users(Users& users, acl::UserPointer& user) {
+  user = users.find(acl::kDefaultUser);
+  const bool needs_login =
+      !may_see_console(users, user) || !user->is_on() || user->needs_password();
+  return {needs_login, [&users, &user, needs_login](const Credentials& given) {
+            // A proxy may pass on a login of its own, which must not fill ACL LOG.
+            if (!needs_login && users.find(given.user) == nullptr) return false;
+            acl::UserPointer verified = users.verify(given.user, given.password, "the console");
+            if (!may_see_console(users, verified)) return false;
+            user = std::move(verified);
+            return true;
           }};
 }
 
@@ -87,7 +95,7 @@ int64_t HttpRouter::work() {
     sample_due_ms_ += kSamplePeriodMs;
     if (sample_due_ms_ < now_ms + kSamplePeriodMs / 2) sample_due_ms_ = now_ms + kSamplePeriodMs;
   }
-  return std::min(sample_due_ms_, walk_.work(now_ms));
+  return std::min(sample_due_ms_, keys_.work(now_ms));
 }
 
 HttpResponse HttpRouter::answer(const HttpRequest& request) {
@@ -103,12 +111,13 @@ HttpResponse HttpRouter::answer(const HttpRequest& request) {
     return refusal ? *refusal : answer_metrics(server_);
   }
   if (request.path != "/" && !request.path.starts_with(kConsoleDirectory)) return not_found();
+  acl::UserPointer user;
   const std::optional<HttpResponse> refusal =
-      refuse_console(request, options, console_users(server_.users));
-  return refusal ? *refusal : answer_console(request);
+      refuse_console(request, options, console_users(server_.users, user));
+  return refusal ? *refusal : answer_console(request, user);
 }
 
-HttpResponse HttpRouter::answer_console(const HttpRequest& request) {
+HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::UserPointer& user) {
   if (request.path == "/") return answer_file("index.html");
   const Bytes name = Bytes(request.path).substr(kConsoleDirectory.size());
   if (name == "now.json") {
@@ -124,12 +133,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request) {
     const auto& samples = name == "seconds.json" ? history_.seconds() : history_.minutes();
     return {.body = samples_json(samples, serial).text(), .type = kJson};
   }
-  if (name == "hottest.json") return {.body = hottest_json(hottest_).text(), .type = kJson};
-  if (name == "keys.json") {
-    if (request.query.contains("start")) walk_.start();
-    walk_.note_look(monotonic_clock_ms());
-    return {.body = keys_json(walk_).text(), .type = kJson};
-  }
+  if (std::optional<HttpResponse> found = keys_.answer(name, request, user))
+    return std::move(*found);
   return answer_file(name);
 }
 

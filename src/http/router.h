@@ -4,11 +4,10 @@
 
 #include <cstdint>
 
-#include "http/big_keys_scan.h"
 #include "http/diagnosis/client_watch.h"
 #include "http/health.h"
-#include "http/hottest_keys.h"
 #include "http/http_message.h"
+#include "http/keys/key_routes.h"
 #include "http/sample_history.h"
 #include "http/sampler.h"
 #include "server_state/server.h"
@@ -19,24 +18,23 @@ inline bool only_reads(Bytes method) { return method == "GET" || method == "HEAD
 
 class HttpRouter {
  public:
-  explicit HttpRouter(Server& server)
-      : server_(server), sampler_(server, history_), walk_(server) {}
+  explicit HttpRouter(Server& server) : server_(server), sampler_(server, history_) {}
 
-  // Takes the sample of this second, and goes on with the walk. Returns the monotonic time, in
+  // Takes the sample of this second, and goes on with the scans. Returns the monotonic time, in
   // milliseconds, of the next call.
   int64_t work();
   HttpResponse answer(const HttpRequest& request);  // REQUIRES: work() was called before
 
  private:
-  HttpResponse answer_console(const HttpRequest& request);
+  HttpResponse answer_console(const HttpRequest& request, const acl::UserPointer& user);
 
   Server& server_;
   LoopWatchdog watch_;
   ClientWatch clients_;
   SampleHistory history_;
   Sampler sampler_;
-  BigKeysScan walk_;
   HottestKeys hottest_;
+  KeyRoutes keys_{server_, hottest_};
   int64_t sample_due_ms_ = 0;  // monotonic
 };
 

@@ -5,7 +5,8 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "http/json.h"
-#include "http/key_sizes.h"
+#include "http/keys/key_names.h"
+#include "http/keys/key_sizes.h"
 #include "http/permission.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -15,6 +16,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto refusal =
       http::refuse_console({.host = std::string(bytes), .is_local = true}, options, {});
   ASSERT(!refusal || refusal->status == http::HttpStatus::kForbidden);
+
+  const std::string link = http::link_of_key(bytes);
+  ASSERT(printable(link) == link && http::key_of_link(link) == bytes);
+  ASSERT(http::key_of_link(bytes).size() <= size);
 
   http::KeySizes sizes;
   sizes.add(bytes, 0, "string", 1);

@@ -85,4 +85,10 @@ bool lock_after_readers(ShardLock& lock) {
   return true;
 }
 
+bool lock_within_spin(ShardLock& lock) {
+  SpinBackoff backoff;
+  return lock.try_lock() ||
+         await(lock, LockMode::kExclusive, {}, nullptr, backoff) == LockResult::kLocked;
+}
+
 }  // namespace cobnut

@@ -48,5 +48,7 @@ LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailb
 // new ones out and waits until the others have ended their batches.
 // REQUIRES: the thread holds and shares no shard.
 bool lock_after_readers(ShardLock& lock);
+// The same for a thread that must not wait for a slow reader. It gives up after a short spin.
+bool lock_within_spin(ShardLock& lock);
 
 }  // namespace cobnut

@@ -1,62 +1,45 @@
-// The biggest keys, and the memory of each prefix. The server walks on only while the page keeps asking.
+// The view of keys: the browser, one key, and the hottest and the biggest keys.
 
-import {fill, meter, note, subtitle, table} from "./dom.js";
-import * as format from "./format.js";
+import {BiggestKeys} from "./biggest.js";
+import {element, link, panel} from "./dom.js";
+import {showHottest} from "./hottest.js";
+import {showKey} from "./key_details.js";
+import {PacedRequest, keyRequest} from "./key_links.js";
+import {KeyList} from "./key_list.js";
 import {ask} from "./samples.js";
 
-// The tree as rows. What no child accounts for gets a row of its own at the top level.
-function prefixRows(prefix, path = "", depth = 0) {
-  const rows = prefix.children.flatMap((child) => {
-    const name = `${path}${child.name}:`;
-    if (child.children[0]?.keys === child.keys) return prefixRows(child, name, depth);  // its child says it all
-    return [{...child, name: "  ".repeat(depth) + name}, ...prefixRows(child, name, depth + 1)];
-  });
-  const rest = (field) => prefix.children.reduce((left, child) => left - child[field], prefix[field]);
-  if (path === "" && rest("keys") > 0) rows.push({name: "(other keys)", keys: rest("keys"), bytes: rest("bytes")});
-  return rows;
-}
-
-function progressText({state, expected, all}) {
-  const seen = `${format.amount(all.keys, "key")} with ${format.bytes(all.bytes)}`;
-  if (state === "runs") return `${format.count(all.keys)} of about ${format.amount(expected, "key")}`;
-  return {none: "", done: `of ${seen}`, "given up": `of the first ${seen}: the search ended when nobody looked`}[state];
-}
-
-export class KeysPanel {
-  constructor(section) {
-    this.section = section;
-    this.button = section.querySelector("button");
-    this.progress = section.querySelector("progress");
-    this.state = null;
-    // If that fails, the first line of the page soon says why.
-    this.button.addEventListener("click", () => ask("keys.json?start").then((walk) => this.show(walk), () => {}));
+export class KeysView {
+  constructor(root) {
+    this.list = new KeyList();
+    this.biggest = new BiggestKeys();
+    this.key = new PacedRequest();
+    this.details = Object.assign(panel("Key", "key-details"), {hidden: true});
+    this.close = this.details.querySelector("h2").appendChild(element("a", "close", "Close"));
+    this.hottestPanel = panel("Hottest keys", "hottest");
+    root.append(this.list.section, this.details, this.hottestPanel, this.biggest.section);
+    this.shownKey = null;
   }
 
-  async refresh() {
-    if (this.state === null || this.state === "runs") this.show(await ask("keys.json"));
+  async refresh(params, now) {
+    this.hottest = await ask("hottest.json");
+    // The lists begin again after a restart of the server, and after a change of the user's permissions.
+    const session = `${now.server.run} ${this.hottest.rules}`;
+    await this.list.refresh(params, session);
+    await this.biggest.refresh(session);
+    if (params.has("key")) await this.key.refresh(keyRequest(params));
   }
 
-  show(walk) {
-    const {state, expected, largest, all} = walk;
-    this.state = state;
-    this.button.disabled = state === "runs";
-    this.progress.hidden = state !== "runs";
-    this.progress.value = all.keys / Math.max(expected, 1);
-    subtitle(this.section, progressText(walk));
-    if (state === "none")
-      return fill(this.section, note("The search takes about 1 % of one core, and counts no key as used."));
-    if (largest.length === 0) return fill(this.section, note(state === "runs" ? "Searching." : "There are no keys."));
-    const size = {title: "size", classes: "number", cell: ({bytes}) => format.bytes(bytes)};
-    fill(this.section, table([
-      {title: "key", classes: "text", cell: ({name}) => name},
-      {title: "type", classes: "faint", cell: ({type, db}) => db === 0 ? type : `${type}, db ${db}`},
-      size,
-      {title: "", classes: "extra", cell: ({bytes}) => meter(bytes / largest[0].bytes, "blue")},
-    ], largest), table([
-      {title: "prefix", classes: "text", cell: ({name}) => name},
-      {title: "keys", classes: "number faint", cell: ({keys}) => format.count(keys)},
-      size,
-      {title: "", classes: "extra", cell: ({bytes}) => meter(bytes / all.bytes, "green")},
-    ], prefixRows(all)));
+  show(params) {
+    const key = params.get("key");
+    this.list.show(params);
+    showHottest(this.hottestPanel, this.hottest);
+    this.details.hidden = key === null;
+    this.hottestPanel.className = key === null ? "hottest" : "hottest wide single";
+    if (key !== null) {
+      this.close.href = link("keys", this.list.wanted).href;
+      showKey(this.details, this.key, params);
+      if (key !== this.shownKey) this.details.querySelector("h2").scrollIntoView({block: "nearest"});
+    }
+    this.shownKey = key;
   }
 }

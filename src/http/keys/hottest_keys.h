@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <vector>
 
 #include "server_state/hot_keys/samples.h"
@@ -21,7 +22,7 @@ class HottestKeys {
   void add_second(KeySamples::Taken taken);
 
   // The amounts are estimated uses in the window. The hottest key comes first.
-  std::vector<CountedKey> list() const;
+  std::vector<CountedKey> list(const std::function<bool(const CountedKey&)>& is_hidden = {}) const;
   uint64_t uses() const { return samples_ * KeySamples::kRatio; }  // of all keys
   size_t seconds() const { return seconds_.size(); }
 

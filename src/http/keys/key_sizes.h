@@ -1,4 +1,4 @@
-// What a walk has found: the largest keys, and the memory of each prefix. Its own size is limited,
+// What a scan has found: the largest keys, and the memory of each prefix. Its own size is limited,
 // however many keys it sees. No thread of its own.
 #pragma once
 

@@ -1,4 +1,4 @@
-#include "http/hottest_keys.h"
+#include "http/keys/hottest_keys.h"
 
 #include <utility>
 
@@ -20,12 +20,14 @@ void HottestKeys::add_second(KeySamples::Taken taken) {
   }
 }
 
-std::vector<CountedKey> HottestKeys::list() const {
+std::vector<CountedKey> HottestKeys::list(
+    const std::function<bool(const CountedKey&)>& is_hidden) const {
   constexpr size_t kShown = 10;
   constexpr uint64_t kSamplesLeast = 5;  // any key may get fewer by chance
   std::vector<CountedKey> keys;
   for (const KeySamples::Taken& second : seconds_)
     keys.insert(keys.end(), second.hottest.begin(), second.hottest.end());
+  if (is_hidden) std::erase_if(keys, is_hidden);
   keys = largest_sums(std::move(keys), kShown);
   std::erase_if(keys, [](const CountedKey& key) { return key.amount < kSamplesLeast; });
   for (CountedKey& key : keys) key.amount *= KeySamples::kRatio;

@@ -1,9 +1,10 @@
-#include "http/key_sizes.h"
+#include "http/keys/key_sizes.h"
 
 #include <algorithm>
 #include <functional>
 
 #include "http/json.h"
+#include "http/keys/key_names.h"
 
 namespace cobnut::http {
 namespace {
@@ -22,11 +23,10 @@ bool looks_like_id(Bytes part) {
 }  // namespace
 
 void KeySizes::add(Bytes key, int db, Bytes type, uint64_t bytes) {
-  key = key.substr(0, kKeyNameBytesMax);
-  add_to_prefixes(key, bytes);
+  add_to_prefixes(key.substr(0, kKeyNameBytesMax), bytes);
   if (largest_.size() == kLargestMax && bytes <= largest_.back().bytes) return;
   largest_.insert(std::ranges::upper_bound(largest_, bytes, std::greater(), &SizedKey::bytes),
-                  {std::string(key), db, type, bytes});
+                  {std::string(truncate_name(key)), db, type, bytes});
   if (largest_.size() > kLargestMax) largest_.pop_back();
 }
 

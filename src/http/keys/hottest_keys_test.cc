@@ -1,4 +1,4 @@
-#include "http/hottest_keys.h"
+#include "http/keys/hottest_keys.h"
 
 #include <doctest/doctest.h>
 

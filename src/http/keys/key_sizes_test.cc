@@ -1,4 +1,4 @@
-#include "http/key_sizes.h"
+#include "http/keys/key_sizes.h"
 
 #include <doctest/doctest.h>
 
