@@ -15,6 +15,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/console_address.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 
@@ -188,8 +189,10 @@ constexpr Bytes kNotInTrials[] = {"aclfile",
                                   "logfile",
                                   "pidfile",
                                   "rename-command",
+                                  "replica-announce-port",
                                   "replicaof",
                                   "requirepass",
+                                  "slave-announce-port",
                                   "slaveof",
                                   "tls-*",
                                   "unixsocket",
@@ -228,6 +231,22 @@ void read_trial_flag(const Flag& flag, ClusterTrial& trial, ConfigLoader& loader
   }
 }
 
+void read_trial_http_ports(ClusterTrial& trial, ConfigLoader& loader) {
+  const int64_t first = loader.options.http_port, last = first + trial.nodes() - 1;
+  if (first == 0) return;
+  trial.first_http_port = first;
+  trial.http_bind = loader.options.http_bind;
+  trial.console_ip = console_ip(loader.options);
+  const auto overlaps = [&](int64_t other) {
+    return other <= last && first < other + trial.nodes();
+  };
+  const std::string needed =
+      "--http-port: the nodes need the ports " + to_text(first) + " to " + to_text(last);
+  if (last > UINT16_MAX) loader.problems.push_back(needed + ", and the highest port is 65535");
+  if (overlaps(trial.first_port) || overlaps(trial.first_port + ClusterTrial::kBusPortAbove))
+    loader.problems.push_back(needed + ", which overlap their client or bus ports");
+}
+
 Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   CommandLine line;
   line.action = sorted.action.value_or(Action::kTryCluster);
@@ -241,6 +260,7 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
     loader.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
                               " nodes, and these would be " + to_text(line.trial.nodes()));
   }
+  read_trial_http_ports(line.trial, loader);
   loader.options.cluster_enabled = true;  // as on each node
   loader.finish();
   if (!loader.problems.empty()) return Error{loader.problem_text()};

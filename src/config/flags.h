@@ -26,6 +26,9 @@ struct ClusterTrial {
   int64_t first_port = 7001;
   std::string dir;                     // empty: nothing is kept
   std::vector<std::string> node_args;  // the other flags, which each node gets
+  int64_t first_http_port = 0;         // 0: the nodes have none
+  std::vector<std::string> http_bind;
+  std::string console_ip;  // see console_address.h
 
   int64_t nodes() const { return masters * (1 + replicas); }
 };

@@ -200,6 +200,12 @@ TEST_CASE("a trial cluster that cannot work is refused") {
         "--try-cluster starts at most 100 nodes, and these would be 120");
   CHECK(flag_error({"--try-cluster", "3", "--port", "60000"}) ==
         "--port 60000: must be a whole number from 1 to 55435");
+  CHECK(flag_error({"--try-cluster", "3", "--http-port", "7004"}).empty());
+  CHECK(flag_error({"--try-cluster", "3", "--http-port", "6999"}).ends_with("client or bus ports"));
+  CHECK(flag_error({"--try-cluster", "3", "--http-port", "17003"}).ends_with("or bus ports"));
+  CHECK(flag_error({"--try-cluster", "3", "--http-port", "65534"}).ends_with("port is 65535"));
+  CHECK(flag_error({"--try-cluster", "3", "--replica-announce-port", "1"}) ==
+        "--replica-announce-port does not go with --try-cluster");
   CHECK(flag_error({"--try-cluster", "3", "--bind", "*"}) ==
         "--bind cannot be used with --try-cluster");
   CHECK(flag_error({"a.toml", "--try-cluster", "3"}) ==

@@ -18,6 +18,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/console_address.h"
 #include "io/sockets.h"
 #include "main/signals.h"
 #include "main/trial_node.h"
@@ -48,13 +49,26 @@ std::string end_text(const TrialNode& node, int status) {
 
 void complain(const std::string& text) { fprintf(stderr, "cobnut: %s\n", text.c_str()); }
 
+Status check_trial_ports(const std::string& address, int64_t first, int64_t count,
+                         const char* flag) {
+  for (int64_t port = first; port < first + count; port++) {
+    Result<std::optional<int>> listener = listen_tcp(address, port, 1);
+    if (!listener)
+      return Error{listener.error() + "\n" + flag + " moves the cluster to other ports"};
+    if (const std::optional<int> fd = *listener) close(*fd);
+  }
+  return Ok{};
+}
+
 Status check_ports(const ClusterTrial& asked) {
-  for (int64_t port = asked.first_port; port < asked.first_port + asked.nodes(); port++) {
-    for (const int64_t used : {port, port + ClusterTrial::kBusPortAbove}) {
-      Result<std::optional<int>> listener = listen_tcp(TrialNode::kHost, used, 1);
-      if (!listener) return Error{listener.error() + "\n--port moves the cluster to other ports"};
-      if (const std::optional<int> fd = *listener) close(*fd);
-    }
+  for (const int64_t first : {asked.first_port, asked.first_port + ClusterTrial::kBusPortAbove}) {
+    Status checked = check_trial_ports(TrialNode::kHost, first, asked.nodes(), "--port");
+    if (!checked) return checked;
+  }
+  for (const std::string& address : asked.http_bind) {
+    Status checked =
+        check_trial_ports(address, asked.first_http_port, asked.nodes(), "--http-port");
+    if (!checked) return checked;
   }
   return Ok{};
 }
@@ -101,8 +115,9 @@ class Trial {
   void show() const {
     printf("The cluster is ready:\n\n");
     for (const TrialNode& node : nodes_) {
-      printf("  %s:%s  %-7s  pid %d\n", TrialNode::kHost, to_text(node.port()).c_str(),
-             node.says("INFO replication", "role:master") ? "master" : "replica", node.pid());
+      printf("  %s:%s  %-7s  pid %d%s\n", TrialNode::kHost, to_text(node.port()).c_str(),
+             node.says("INFO replication", "role:master") ? "master" : "replica", node.pid(),
+             http_text(node).c_str());
     }
     printf("\nEach node logs to %s.\n", (directory_ / "PORT" / TrialNode::kLogName).c_str());
     printf("Ctrl-C ends them. %s\n", asked_.dir.empty()
@@ -151,6 +166,19 @@ class Trial {
   }
 
  private:
+  int64_t http_port_of(const TrialNode& node) const {
+    return asked_.first_http_port == 0 ? 0
+                                       : asked_.first_http_port + node.port() - asked_.first_port;
+  }
+
+  std::string http_text(const TrialNode& node) const {
+    const int64_t port = http_port_of(node);
+    if (port == 0) return "";
+    const std::string url =
+        console_url(asked_.console_ip, port, asked_.console_ip == "::" ? "::1" : TrialNode::kHost);
+    return url.empty() ? "  HTTP port " + to_text(port) : "  console " + url;
+  }
+
   std::string shape() const {
     return "--try-cluster " + to_text(asked_.masters) + " --replicas " + to_text(asked_.replicas) +
            " --port " + to_text(asked_.first_port);
@@ -195,7 +223,9 @@ class Trial {
                                       asked_.dir.empty() ? "no" : "yes"};
     flags.insert(flags.end(), asked_.node_args.begin(), asked_.node_args.end());
     for (TrialNode& node : nodes_) {
-      if (Status started = node.start(flags); !started) return started;
+      std::vector<std::string> own = flags;
+      own.insert(own.end(), {"--http-port", to_text(http_port_of(node))});
+      if (Status started = node.start(own); !started) return started;
     }
     for (const TrialNode& node : nodes_) {
       // Another server may have taken the port meanwhile. It must not get our orders.
