@@ -251,6 +251,7 @@ Status HttpPort::open(const Options& options) {
   Result<Thread> started = start_thread("http", [this] { daemon_->run(); });
   if (!started.ok()) return Error{"cannot start a thread: " + started.error()};
   thread_ = std::move(*started);
+  server_.has_http_port.store(true);
   return Ok{};
 }
 

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "commands/cluster/view_commands.h"
 #include "commands/server/server_stats.h"
+#include "http/cluster/cluster_data.h"
 #include "http/console_data.h"
 #include "http/console_files.h"
 #include "http/permission.h"
@@ -91,6 +92,7 @@ int64_t HttpRouter::work() {
     server_.hot_keys.set_reading(HotKeyState::kSamples,
                                  server_.options.current().http_console != AllowFrom::kNo);
     hottest_.add_second(server_.hot_keys.samples->take());
+    survey_.expire(now_ms);
     // The beat stays the same, unless the thread has missed one.
     sample_due_ms_ += kSamplePeriodMs;
     if (sample_due_ms_ < now_ms + kSamplePeriodMs / 2) sample_due_ms_ = now_ms + kSamplePeriodMs;
@@ -126,6 +128,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
     const Json now = now_json(server_, sampler_.stats(), history_, diagnosis);
     return {.body = now.text(), .type = kJson};
   }
+  if (name == "cluster.json")
+    return {.body = cluster_view_json(server_, sampler_.stats(), survey_).text(), .type = kJson};
   if (name == "seconds.json" || name == "minutes.json") {
     const auto after = request.query.find("after");
     const uint64_t serial =

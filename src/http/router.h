@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "http/cluster/survey.h"
 #include "http/diagnosis/client_watch.h"
 #include "http/health.h"
 #include "http/http_message.h"
@@ -36,6 +37,7 @@ class HttpRouter {
   HottestKeys hottest_;
   KeyRoutes keys_{server_, hottest_};
   int64_t sample_due_ms_ = 0;  // monotonic
+  ClusterSurvey survey_{server_};
 };
 
 }  // namespace cobnut::http

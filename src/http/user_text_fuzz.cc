@@ -1,9 +1,10 @@
-// Any bytes as the header Host, and as a key on its way into the console's JSON.
+// Any bytes as the header Host, as a node's INFO, and as a key on its way into the console's JSON.
 #include <cstddef>
 #include <cstdint>
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "http/cluster/node_report.h"
 #include "http/json.h"
 #include "http/keys/key_names.h"
 #include "http/keys/key_sizes.h"
@@ -31,5 +32,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     i++;
     ASSERT(i + 1 < text.size() && (text[i] == '"' || text[i] == '\\'));
   }
+
+  ASSERT(http::parse_node_report(bytes).console_ip.size() <= http::NodeReport::kTextBytesMax);
   return 0;
 }

@@ -514,6 +514,10 @@ const Metric kMetricTable[] = {
      "the nodes without which this node cannot become a master"},
     {"Cluster", "cluster_moves_active", kGauge, of_node<&NodeStats::moves>,
      "moves of whole slots from and to this node"},
+    {"Cluster", "cobnut_console_port", kInfo, of_node<&NodeStats::console_port>,
+     "the port of this node's console, for links from other consoles; 0: it has none"},
+    {"Cluster", "cobnut_console_ip", kInfo, of_node<&NodeStats::console_ip>,
+     "the address of that console; 0.0.0.0 or :: stands for all addresses"},
     // -- Maps
     {"Maps", "maps", kGauge, [](const Stats& f) -> Value { return uint64_t{f.maps.size()}; },
      "maps that are defined on this node"},

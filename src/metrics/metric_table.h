@@ -73,6 +73,8 @@ struct ServerStats {
     std::string copies_behind, roster, waits_for;
     uint64_t backups_missing = 0, other_backup_counts = 0, replies_without_backup = 0, moves = 0;
     bool is_settled = false, is_whole = false, serves = false;
+    std::string console_ip;
+    uint64_t console_port = 0;
   } cluster;
   uint64_t client_input_most = 0, client_output_most = 0;
   std::string maxmemory_policy, allocator;

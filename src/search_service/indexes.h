@@ -100,7 +100,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
 
  public:
   Cursors cursors{server_.query_budget};
-  Links links;
+  Links links{"search links"};
   PrivateSnapshots private_snapshots{server_};
   // The role epoch in which this master last pulled the catalog.
   std::atomic<uint64_t> pulled_epoch{UINT64_MAX};

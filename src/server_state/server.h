@@ -186,6 +186,7 @@ struct Server {
   Users users{*this, options.current()};
   ClusterState cluster;  // late, since it is large
   QueryBudget query_budget;
+  std::atomic<bool> has_http_port{false};  // http-port is set, and could be opened
   std::unique_ptr<SearchIndexes> search = std::make_unique<SearchIndexes>();
   Stores stores{*this};  // last, since its threads use all the others
 

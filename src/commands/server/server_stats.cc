@@ -14,6 +14,7 @@
 #include "cluster/key_migration/key_migrator.h"
 #include "command_api/table.h"
 #include "commands/server/memory_sample.h"
+#include "config/console_address.h"
 #include "config/option_table.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/upkeep.h"
@@ -206,6 +207,10 @@ void gather_cluster(const Server& server, ServerStats& stats) {
   gather_backups(server, stats.cluster);
   if (const SlotMigrations* slot_migrator = server.cluster.cluster->slot_migrator())
     stats.cluster.moves = slot_migrator->active();
+  const Options& options = server.options.current();
+  if (server.has_http_port.load()) stats.cluster.console_ip = console_ip(options);
+  if (!stats.cluster.console_ip.empty())
+    stats.cluster.console_port = static_cast<uint64_t>(options.http_port);
 }
 
 void gather_channels(Server& server, ServerStats& stats) {

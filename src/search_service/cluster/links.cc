@@ -4,7 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/key_migration/key_migrator.h"
 #include "search/budget.h"
+#include "server_state/cluster_view.h"
+#include "server_state/server.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -25,6 +28,13 @@ std::optional<Response> read_node_response(RespClient& client) {
 }
 
 }  // namespace
+
+NodeRoute route_to(const NodeView& node, Server& server) {
+  const Options& options = server.options.current();
+  const std::shared_ptr<const TlsContext> tls = server.tls.get().cluster;
+  const uint16_t port = node.port_for(tls != nullptr);
+  return {node.id, node.ip, options.bind_source_addr, port, tls, login_of_node(options)};
+}
 
 Exchange::Responses Exchange::end() {
   const MutexLock lock(mutex_);
@@ -78,7 +88,7 @@ Status Links::start() {
   if (has_stopped_) return Error{"the server stops"};
   if (thread_.joinable()) return Ok{};
   if (loop_ == nullptr) loop_ = std::make_unique<Loop>(static_cast<Loop::Hooks&>(*this));
-  Result<Thread> started = start_thread("search links", [this] { loop_->run(); });
+  Result<Thread> started = start_thread(thread_name_, [this] { loop_->run(); });
   if (!started.ok()) return Error{started.error()};
   thread_ = std::move(*started);
   return Ok{};

@@ -1,5 +1,5 @@
 // The thread that carries the requests of queries to other nodes. It starts with the first request,
-// and keeps its links for the next ones. It locks no shard.
+// and keeps its links for the next ones. It locks no shard. The console has one of its own.
 //
 // A node gets at most kLinksMax links, and further requests wait for one of them. A request has
 // no time limit here: its query ends it.
@@ -21,6 +21,11 @@
 #include "shard/mailbox.h"
 #include "shard/signal.h"
 
+namespace cobnut {
+struct NodeView;
+struct Server;
+}  // namespace cobnut
+
 namespace cobnut::search_service {
 
 // Where a node listens, and how to log in there.
@@ -33,6 +38,7 @@ struct NodeRoute {
 
   bool operator==(const NodeRoute&) const = default;
 };
+NodeRoute route_to(const NodeView& node, Server& server);  // It reads the options (I21).
 
 // The result of a request to one node.
 struct Response {
@@ -84,7 +90,7 @@ class Exchange {
 
 class Links final : private Mailbox, private Loop::Hooks {
  public:
-  Links() = default;
+  explicit Links(const char* thread_name) : thread_name_(thread_name) {}
   ~Links() override;
 
   // Any thread that holds no shard. Each route gives the exchange one response.
@@ -127,6 +133,7 @@ class Links final : private Mailbox, private Loop::Hooks {
   void collect(Peer& peer);
   void dispatch(Peer& peer);
 
+  const char* const thread_name_;
   Mutex start_mutex_;
   bool has_stopped_ GUARDED_BY(start_mutex_) = false;
   std::unique_ptr<Loop> loop_;

@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "cluster/key_migration/key_migrator.h"
 #include "resp/request_encoder.h"
 #include "search_service/cluster/own_answer.h"
 #include "search_service/search_task.h"
@@ -89,13 +88,9 @@ Status Masters::choose_nodes() {
 
 // nullptr: no other node is asked, or the task has failed.
 std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
-  const Options& options = task_.server.options.current();
-  const std::shared_ptr<const TlsContext> tls = task_.server.tls.get().cluster;
   std::vector<NodeRoute> routes;
   for (const NodeView* node : asked_) {
-    if (node == &view_->myself()) continue;
-    routes.push_back({node->id, node->ip, options.bind_source_addr, node->port_for(tls != nullptr),
-                      tls, login_of_node(options)});
+    if (node != &view_->myself()) routes.push_back(route_to(*node, task_.server));
   }
   if (routes.empty()) return nullptr;
   if (!task_.may_yield())

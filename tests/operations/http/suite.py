@@ -12,10 +12,11 @@ from tests.harness.fixtures.http import HttpFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import console, exporter, log, maps, port, readiness
+from . import browser_cluster, cluster_view, console, exporter, log, maps, port, readiness
 
 SCENARIOS = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures,
-                   log.log_figures, readiness.cluster_probes, exporter.prometheus, console.browser])
+                   log.log_figures, readiness.cluster_probes, exporter.prometheus, console.browser,
+                   cluster_view.cluster_view, browser_cluster.browser_cluster])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS)
 
 
