@@ -1,6 +1,6 @@
 // The panel of the hit ratio over memory: a plot for maxmemory, and one for each map with a limit.
 
-import {colourOf, element, fill, penOf} from "./dom.js";
+import {colourOf, element, fill, penOf, subtitle} from "./dom.js";
 import * as format from "./format.js";
 
 const MEASURED = 2;  // the point at the limit
@@ -48,6 +48,7 @@ function draw(canvas, {points}) {
 
 export function showCurves(section, {curves}) {
   section.hidden = curves.length === 0;
+  subtitle(section, "measured at the limit, and estimated for other limits");
   const figures = curves.map(figureOf);
   fill(section, ...figures);
   figures.forEach((figure, i) => draw(figure.querySelector("canvas"), curves[i]));

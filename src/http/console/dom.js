@@ -8,6 +8,37 @@ export function element(tag, className, ...children) {
 }
 
 export const note = (text) => element("p", "note", text);
+export const badIf = (isBad, text) => element("span", isBad ? "bad" : "", text);
+
+export const panel = (title, classes) =>
+  element("section", classes, element("h2", "", title, " ", element("small")), element("div", "content"));
+
+// A link to a view of this page.
+export function link(view, params, ...children) {
+  const query = String(new URLSearchParams(params));
+  return Object.assign(element("a", "", ...children), {href: `#${view}${query && "?"}${query}`});
+}
+
+// A list of pairs of a label and its value.
+export const facts = (pairs) => element("dl", "facts", ...pairs.map(
+  ([label, value]) => element("div", "", element("dt", "", label), element("dd", "", value))));
+
+// The line above one item of a view, which leads back to all items.
+export class Trail {
+  constructor(root, view, title) {
+    this.name = element("code");
+    this.remark = element("span", "faint");
+    this.line = root.appendChild(element("p", "wide trail", link(view, {}, title), " / ", this.name, " ", this.remark));
+    this.line.hidden = true;
+  }
+
+  // The name null hides it.
+  show(name, remark) {
+    this.line.hidden = name === null;
+    if (this.name.textContent !== name) this.name.textContent = name;
+    this.remark.textContent = remark;
+  }
+}
 
 // `colour` names a variable of console.css.
 function painted(made, colour) {
@@ -23,28 +54,35 @@ export function meter(share, colour) {
   return element("span", "meter", filled);
 }
 
-// A column has a `title`, `cell(row)`, and perhaps classes: `text`, `number`, `faint`, or `extra`, which a phone
-// leaves out.
+// A column has a `title`, `cell(row)`, and perhaps classes: `text`, `number`, `faint`, `wraps`, or `extra`, which a
+// phone leaves out.
 export function table(columns, rows) {
   const cell = (column, row) => {
     const made = element("td", column.classes, column.cell(row));
-    if (made.matches(".text")) made.title = made.textContent;
+    if (!made.matches(".text")) return made;
+    made.title = made.textContent;
+    made.append(element("div", "clipped", element("div", "", ...made.childNodes)));
     return made;
   };
   const head = element("tr", "", ...columns.map((column) => element("th", column.classes, column.title)));
   const body = rows.map((row) => element("tr", "", ...columns.map((column) => cell(column, row))));
   const made = element("table", "", element("thead", "", head), element("tbody", "", ...body));
+  made.style.setProperty("--columns", columns.length);
   return element("div", "scrolls", made);
 }
 
-// Replaces what a panel shows. Its tables stay scrolled, and text that somebody selects stays where it is.
+// Replaces what a panel shows. Its tables stay scrolled, and a link keeps the focus. Nothing changes while somebody
+// selects text or clicks a link in it.
 export function fill(section, ...children) {
   const content = section.querySelector(".content");
   const selection = getSelection();
   if (!selection.isCollapsed && content.contains(selection.anchorNode)) return;
+  if (content.querySelector("a:active")) return;
+  const focused = content.querySelector("a:focus")?.href;
   const scrolled = [...content.querySelectorAll(".scrolls")].map((each) => each.scrollTop);
   content.replaceChildren(...children);
   content.querySelectorAll(".scrolls").forEach((each, i) => each.scrollTop = scrolled[i] ?? 0);
+  if (focused) [...content.querySelectorAll("a")].find(({href}) => href === focused)?.focus({preventScroll: true});
 }
 
 export function subtitle(section, text) {

@@ -1,61 +1,58 @@
-// The console. It asks the server once a second, and rests while its tab is hidden.
+// The console. It asks the server once a second for the first line and the open view, unless its tab is hidden.
+//
+// The link names the view and its parameters, as in #maps?name=user:*. A view is a class whose methods are optional:
+//   constructor(root)                    builds its panels in an empty element
+//   refresh(params, now, spanMinutes)    fetches what now.json lacks
+//   show(params, now, recentSamples)     fills its panels, after refresh() has succeeded for these parameters
+//   draw(frame)                          draws its plots, also when the pointer moves
 
-import {showCurves} from "./curves.js";
+import {ClusterView} from "./cluster.js";
+import {element, link} from "./dom.js";
 import * as format from "./format.js";
-import {showHottest} from "./hottest.js";
-import {showIndexes} from "./indexes.js";
-import {KeysPanel} from "./keys.js";
-import {showMaps} from "./maps.js";
-import {showNodes} from "./nodes.js";
-import {Plot} from "./plot.js";
-import * as painters from "./plots.js";
-import {Samples, ask, hitRatio, percentile, sum} from "./samples.js";
-import {showClients, showSlowCommands} from "./tables.js";
-import {showTier} from "./tier.js";
+import {SearchView} from "./indexes.js";
+import {KeysView} from "./keys.js";
+import {MapsView} from "./map_view.js";
+import {Timeline, ask, hitRatio, percentile, sum} from "./samples.js";
+import {StreamsView} from "./streams.js";
+import {ClientsView, DiskView, MemoryView, Overview, TrafficView} from "./views.js";
 
 const PERIOD_MS = 1000;
 const MINUTE_MS = 60000;
-const SENTENCE_SAMPLES = 10;  // the first line and the tier tell of so many seconds
+const RECENT_SAMPLES = 10;  // the first line and the tier tell of so many seconds
+const VIEWS = {
+  Overview, Traffic: TrafficView, Memory: MemoryView, Disk: DiskView, Maps: MapsView, Keys: KeysView,
+  Streams: StreamsView, Search: SearchView, Clients: ClientsView, Cluster: ClusterView,
+};
 
 const byId = (id) => document.getElementById(id);
-const seconds = new Samples("seconds", 600);
-const minutes = new Samples("minutes", 1440);
-const keys = new KeysPanel(byId("keys"));
-const plots = Object.entries(painters).map(([id, paint]) => new Plot(byId(id), paint, movePointer));
+const timeline = new Timeline();
+const recentSamples = () => timeline.seconds.all.slice(-RECENT_SAMPLES);
+const tabs = Object.entries(VIEWS).map(([title, View]) => {
+  const name = title.toLowerCase();
+  const root = Object.assign(element("div", "view"), {id: `view-${name}`, hidden: true});
+  document.querySelector("main").append(root);
+  return {name, title, root, view: new View(root), anchor: byId("views").appendChild(link(name, {}, title))};
+});
 
 let now = null;  // the last answer of now.json
-let hottest = null;  // of hottest.json
+let route = null;  // the open tab, with its `params`, and with `now` once it has its data
 let spanMinutes = 10;
 let pointer = null;  // the time that all plots show
 let isDrawDue = false;
 
-// A long span shows minutes, and after the last whole one the seconds since.
-function samplesOfSpan() {
-  if (spanMinutes <= 10) return seconds.all;
-  const last = minutes.all.at(-1)?.serial ?? 0;
-  return [...minutes.all, ...seconds.all.filter(({serial}) => serial > last)];
-}
-
 function drawPlots() {
   isDrawDue = false;
-  if (now === null) return;
-  const to = seconds.all.at(-1)?.time ?? now.time;
+  if (!route.now) return;
+  const to = timeline.seconds.all.at(-1)?.time ?? now.time;
   // A young server fills the width with what it has.
   const from = to - Math.min(spanMinutes * MINUTE_MS, Math.max(now.server.uptime * 1000, MINUTE_MS));
-  const isShown = ({time}) => time > from && time <= to;
-  const view = {from, to, pointer, now, samples: samplesOfSpan().filter(isShown), marks: now.marks.filter(isShown)};
-  for (const plot of plots) plot.draw(view);
-  showCurves(byId("curves"), now);
+  const marks = now.marks.filter(({time}) => time > from && time <= to);
+  route.view.draw?.({from, to, pointer, now, marks, samples: timeline.between(from, to)});
 }
 
 function drawSoon() {
   if (!isDrawDue) requestAnimationFrame(drawPlots);
   isDrawDue = true;
-}
-
-function movePointer(time) {
-  pointer = time;
-  drawSoon();
 }
 
 function figuresOf({memory, maxmemory}, samples) {
@@ -75,51 +72,82 @@ function showVerdict({level, finding, advice}, figures) {
   if (byId("finding").textContent !== finding) byId("finding").textContent = finding;
   byId("figures").textContent = figures;
   byId("advice").textContent = advice;
-  document.title = `${finding} Cobnut ${now?.server.port ?? ""}`;
+  document.title = `${finding} Cobnut ${now?.server.port ?? ""} · ${route.title}`;
 }
 
-function showAll() {
+function showServer() {
   const {server} = now;
+  byId("role").textContent = `${server.role} on port ${server.port}`;
   byId("server").textContent = [
-    `${server.role} on port ${server.port}`, format.amount(server.keys, "key"), server.policy,
-    format.amount(server.threads, "thread"), `up ${format.span(server.uptime)}`, `version ${server.version}`,
+    format.amount(server.keys, "key"), server.policy, format.amount(server.threads, "thread"),
+    `up ${format.span(server.uptime)}`, `version ${server.version}`,
   ].join(" · ");
-  showVerdict(now.verdict, figuresOf(server, seconds.all.slice(-SENTENCE_SAMPLES)));
-  showMaps(byId("maps"), now);
-  showTier(byId("tier"), now, seconds.all.slice(-SENTENCE_SAMPLES));
-  showIndexes(byId("indexes"), now);
-  showSlowCommands(byId("slow"), now);
-  showClients(byId("clients"), now);
-  showHottest(byId("hottest"), hottest);
-  showNodes(byId("nodes"), now);
+  showVerdict(now.verdict, figuresOf(server, recentSamples()));
+}
+
+function showOutage(error) {
+  const since = now ? `The page shows it as it was at ${format.clock(now.time)}, and keeps asking.` : "";
+  const advice = error.name === "Error" ? error.message : since;  // a plain Error is the server's refusal
+  showVerdict({level: "bad", finding: "The server does not answer.", advice}, "");
+}
+
+function showView() {
+  const {view, params, root} = route;
+  if (!route.now) return;
+  view.show?.(params, route.now, recentSamples());
+  byId("spans").classList.toggle("unused", !(view.hasPlots ?? view.draw));
   drawPlots();
+  root.setAttribute("aria-busy", false);
 }
 
-async function fetchAll() {
-  const fresh = await ask("now.json");
-  if (fresh.server.run !== now?.server.run) {  // the server has started again
-    seconds.all = [];
-    minutes.all = [];
-    keys.state = null;
+// Resolves to what `work` throws, or to null.
+const failureOf = (work) => work().then(() => null, (error) => error);
+
+async function update() {
+  const asked = route;
+  const outage = await failureOf(async () => {
+    now = await ask(`now.json?view=${asked.name}`);
+    await timeline.refresh(now, spanMinutes);
+  });
+  document.body.classList.toggle("stale", outage !== null);
+  if (outage) {
+    showOutage(outage);
+    asked.now ??= asked.view.refresh ? null : now;  // the last samples may explain the outage
+    return showView();
   }
-  now = fresh;
-  [hottest] = await Promise.all(
-    [ask("hottest.json"), seconds.refresh(), spanMinutes > 10 && minutes.refresh(), keys.refresh()]);
+  showServer();
+  const failure = await failureOf(async () => asked.view.refresh?.(asked.params, now, spanMinutes));
+  if (asked !== route) return;
+  Object.assign(byId("failure"), {hidden: failure === null, textContent: failure?.message ?? ""});
+  if (failure) return route.root.setAttribute("aria-busy", true);
+  route.now = now;
+  showView();
 }
 
-// Each refresh waits for the one before, so that no sample is fetched twice.
+// Each refresh waits for the one before, so that no sample is fetched twice. At most one waits.
 let refreshed = Promise.resolve();
+let isRefreshQueued = false;
 function refresh() {
-  refreshed = refreshed.then(fetchAll).then(() => {
-    document.body.classList.remove("stale");
-    showAll();
-  }, (error) => {
-    document.body.classList.add("stale");
-    const since = now ? `The page shows it as it was at ${format.clock(now.time)}, and keeps asking.` : "";
-    const advice = error.name === "Error" ? error.message : since;  // a plain Error is the server's refusal
-    showVerdict({level: "bad", finding: "The server does not answer.", advice}, "");
-  }).catch(reportError);
+  if (!isRefreshQueued) refreshed = refreshed.then(() => isRefreshQueued = false).then(update).catch(reportError);
+  isRefreshQueued = true;
   return refreshed;
+}
+
+function followLink() {
+  const [, name, query] = location.hash.match(/^#?([^?]*)(.*)/);
+  const open = tabs.find((tab) => tab.name === name) ?? tabs[0];
+  if (open.name !== route?.name) scrollTo(0, 0);
+  if (!getSelection().isCollapsed) getSelection().removeAllRanges();  // fill() would keep the old content
+  route = {...open, params: new URLSearchParams(query), now: null};
+  pointer = null;
+  for (const tab of tabs) {
+    tab.root.hidden = tab !== open;
+    tab.anchor.setAttribute("aria-current", tab === open && "page");
+  }
+  open.root.setAttribute("aria-busy", true);
+  document.body.dataset.view = open.name;
+  byId("failure").hidden = true;
+  refresh();
 }
 
 async function keepAsking() {
@@ -135,6 +163,12 @@ for (const button of byId("spans").children) {
     refresh();
   });
 }
-addEventListener("resize", drawSoon);
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawSoon);
+addEventListener("hashchange", followLink);
+addEventListener("plotpointer", ({detail: time}) => {
+  pointer = time;
+  drawSoon();
+});
+addEventListener("resize", showView);
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", showView);
+followLink();
 keepAsking();

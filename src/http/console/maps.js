@@ -1,12 +1,14 @@
-// The panel of maps. A map has the figures of metrics/map_figures.cc, under their names there.
+// The tables of maps. A map has the metrics of metrics/map_metrics.cc, under their names there.
 
-import {element, fill, meter, note, subtitle, table} from "./dom.js";
+import {badIf, element, fill, link, meter, note, panel, subtitle, table} from "./dom.js";
 import * as format from "./format.js";
 
 const DIFFER = "The maps of this replica differ from its master's, so a failover would change how keys behave. " +
                "Compare MAP.LIST and MAP.GET on both.";
-const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are set aside.";
-const NO_STREAM = "A map has no stream of changes, so its keys last at most max-stale. MAP.STORE shows the cause.";
+const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are dead-lettered.";
+const NO_STREAM = "A map has no change stream, so its keys last at most max-stale. MAP.STORE shows the cause.";
+
+export const linkToMap = ({name, isSum}) => isSum ? name : link("maps", {name}, name);
 
 // The size in the unit of the limit.
 function sizeOf({keys, bytes, max_keys, max_bytes}) {
@@ -21,7 +23,7 @@ function meterOf({keys, bytes, max_keys, max_bytes, refused}) {
 }
 
 const hitRatioOf = ({hits, misses}) => hits + misses > 0 ? format.percent(hits / (hits + misses)) : "–";
-const badIfAny = (count) => element("span", count > 0 ? "bad" : "", format.short(count));
+const badIfAny = (count) => badIf(count > 0, format.short(count));
 
 function subtitleOf({keys_to_sort}) {
   if (keys_to_sort > 0) return `${format.amount(keys_to_sort, "key")} still to be sorted into them`;
@@ -29,7 +31,7 @@ function subtitleOf({keys_to_sort}) {
 }
 
 const COLUMNS = [
-  {title: "map", classes: "text", cell: ({name}) => name},
+  {title: "map", classes: "text", cell: linkToMap},
   {title: "size", classes: "number", cell: sizeOf},
   {title: "", classes: "extra", cell: meterOf},
   {title: "keys", classes: "number faint extra", cell: ({keys}) => format.short(keys)},
@@ -40,35 +42,35 @@ const COLUMNS = [
 ];
 
 function stateOf({store_up, store_fenced}) {
-  const state = store_fenced ? "fenced" : store_up ? "up" : "away";
-  return element("span", state === "up" ? "" : "bad", state);
+  const state = store_fenced ? "fenced" : store_up ? "up" : "unreachable";
+  return badIf(state !== "up", state);
 }
 
 const outboxOf = ({outbox_keys, outbox_bytes}) =>
     outbox_keys > 0 ? `${format.amount(outbox_keys, "key")}, ${format.bytes(outbox_bytes)}` : "empty";
 
 const STORE_COLUMNS = [
-  {title: "store of", classes: "text", cell: ({name}) => name},
+  {title: "map", classes: "text", cell: linkToMap},
   {title: "state", classes: "number", cell: stateOf},
   {title: "loads", classes: "number extra", cell: ({store_loads}) => format.short(store_loads)},
   {title: "written", classes: "number extra", cell: ({store_rows_written}) => format.short(store_rows_written)},
   {title: "refused", classes: "number extra", cell: ({store_rows_refused}) => badIfAny(store_rows_refused)},
   {title: "outbox", classes: "number", cell: outboxOf},
-  {title: "set aside", classes: "number", cell: ({outbox_set_aside}) => badIfAny(outbox_set_aside)},
+  {title: "dead-lettered", classes: "number", cell: ({outbox_set_aside}) => badIfAny(outbox_set_aside)},
 ];
 
 function storesOf(maps) {
   const stores = maps.filter((map) => "store_up" in map);
   if (stores.length === 0) return [];
   const needsHelp = stores.some((map) => !map.store_up || map.store_fenced || map.outbox_set_aside > 0);
-  return [element("div", "stores", table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : [])];
+  return [table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : []];
 }
 
 const streamOf = ({store_following}) => store_following ? "up" : element("span", "bad", "none");
 
 const FOLLOW_COLUMNS = [
-  {title: "changes of", classes: "text", cell: ({name}) => name},
-  {title: "stream", classes: "number", cell: streamOf},
+  {title: "map", classes: "text", cell: linkToMap},
+  {title: "change stream", classes: "number", cell: streamOf},
   {title: "stale", classes: "number", cell: ({store_stale_ms}) => `≤ ${format.count(store_stale_ms)} ms`},
   {title: "invalidations", classes: "number extra", cell: (map) => format.short(map.store_invalidations)},
   {title: "resets", classes: "number", cell: ({store_resets}) => format.short(store_resets)},
@@ -80,11 +82,11 @@ function followersOf(maps, {role}) {
   const rows = maps.filter((map) => "store_following" in map);
   if (rows.length === 0 || role !== "master") return [];
   const warning = rows.every((map) => map.store_following) ? [] : [element("p", "notice", NO_STREAM)];
-  return [element("div", "followers", ...warning, table(FOLLOW_COLUMNS, rows))];
+  return [...warning, table(FOLLOW_COLUMNS, rows)];
 }
 
 const COMPRESSION_COLUMNS = [
-  {title: "compression of", classes: "text", cell: ({name}) => name},
+  {title: "map", classes: "text", cell: linkToMap},
   {title: "values", classes: "number extra", cell: ({compressed_values}) => format.short(compressed_values)},
   {title: "size", classes: "number", cell: ({compressed_bytes}) => format.bytes(compressed_bytes)},
   {title: "ratio", classes: "number", cell: (map) => format.factor(map.compression_ratio_percent / 100)},
@@ -92,20 +94,41 @@ const COMPRESSION_COLUMNS = [
   {title: "dictionaries", classes: "number faint extra", cell: (map) => format.count(map.compression_dictionaries)},
 ];
 
-// `all` has the sums of the server. It gets a row if keys outside of maps have a dictionary.
+// `all` has the sums of the server, or is null. It gets a row if keys outside of maps have a dictionary.
 function compressionOf(maps, all) {
   const rows = maps.filter((map) => "compressed_values" in map);
   const ofMaps = rows.reduce((sum, map) => sum + map.compression_dictionaries, 0);
-  if (all.compression_dictionaries > ofMaps) rows.push(all);
-  return rows.length === 0 ? [] : [element("div", "compression", table(COMPRESSION_COLUMNS, rows))];
+  if (all?.compression_dictionaries > ofMaps) rows.push({...all, isSum: true});
+  return rows.length === 0 ? [] : [table(COMPRESSION_COLUMNS, rows)];
 }
 
-// A replica without maps shows the panel too, if its master has some.
-export function showMaps(section, {maps, mapsDiffer, compression, server}) {
-  const compressed = compressionOf(maps, compression);
-  section.hidden = maps.length === 0 && !mapsDiffer && compressed.length === 0;
-  subtitle(section, maps.length > 0 ? subtitleOf(maps[0]) : "");
-  fill(section, ...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
-       ...maps.length > 0 ? [table(COLUMNS, maps)] : [], ...compressed, ...storesOf(maps),
-       ...followersOf(maps, server));
+export class MapTables {
+  constructor(root) {
+    const add = (title, name) => Object.assign(root.appendChild(panel(title, `wide single ${name}`)), {hidden: true});
+    this.sizes = add("Size and use", "maps");
+    this.stores = add("Stores", "stores");
+    this.followers = add("Followed changes", "followers");
+    this.compression = add("Compression", "compression");
+  }
+
+  // Shows the map with this name, or all maps for null.
+  show({maps: all, mapsDiffer, compression, server}, name) {
+    const showIfAny = (section, children) => {
+      section.hidden = children.length === 0;
+      fill(section, ...children);
+    };
+    const maps = all.filter((map) => name === null || map.name === name);
+    const none = name === null ? [note("This server has no map. MAP.SET gives the keys of a prefix their own rules.")] : [];
+    subtitle(this.sizes, maps.length > 0 ? subtitleOf(maps[0]) : "");
+    showIfAny(this.sizes, [...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
+                           ...maps.length > 0 ? [table(COLUMNS, maps)] : none]);
+    showIfAny(this.stores, storesOf(maps));
+    showIfAny(this.followers, followersOf(maps, server));
+    showIfAny(this.compression, compressionOf(maps, name === null ? compression : null));
+  }
+}
+
+export function showMapSummary(section, maps) {
+  const [name, size, share, , hits] = COLUMNS;
+  fill(section, table([name, size, share, hits], maps));
 }

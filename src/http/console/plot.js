@@ -1,8 +1,8 @@
 // One plot over time: its axes, its marks, its pointer and its legend. plots.js says what is drawn into it.
 //
-// All plots get the same `view`: {from, to, samples, marks, pointer, now}. Times are Unix milliseconds.
+// All plots get the same `frame`: {from, to, samples, marks, pointer, now}. Times are Unix milliseconds.
 
-import {colourOf, element, penOf, swatch} from "./dom.js";
+import {colourOf, element, panel, penOf, subtitle, swatch} from "./dom.js";
 import * as format from "./format.js";
 
 const MARGIN = {left: 52, right: 4, top: 7, bottom: 19};
@@ -20,9 +20,12 @@ export function roundUp(value, base = 10) {
 }
 
 export class Plot {
-  // `paint(plot, view)` draws, and returns the legend: entries with `label`, `colour`, `value(sample)` and `format`.
-  // `onPointer(time)` gets null when the pointer leaves.
-  constructor(section, paint, onPointer) {
+  // `paint(plot, frame)` draws, and returns the legend: entries with `label`, `colour`, `value(sample)` and `format`.
+  // The name of `paint` becomes a class of the panel. The event `plotpointer` has the time under the pointer, or null.
+  constructor(parent, paint, title, remark) {
+    const section = this.section = parent.appendChild(panel(title, `plot ${paint.name}`));
+    const onPointer = (time) => dispatchEvent(new CustomEvent("plotpointer", {detail: time}));
+    subtitle(section, remark);
     this.paint = paint;
     this.canvas = element("canvas");
     this.canvas.setAttribute("aria-hidden", "true");  // the legend has the numbers as text
@@ -35,29 +38,37 @@ export class Plot {
     this.canvas.addEventListener("pointerleave", () => onPointer(null));
   }
 
-  draw(view) {
+  // A legend that gains a line may take it from the canvas, which then needs another pass.
+  draw(frame) {
+    if (this.section.hidden) return;
+    const height = this.canvas.clientHeight;
+    this.drawOnce(frame);
+    if (this.canvas.clientHeight !== height) this.drawOnce(frame);
+  }
+
+  drawOnce(frame) {
     const {pen, width, height} = penOf(this.canvas);
-    Object.assign(this, {view, pen, left: MARGIN.left, right: width - MARGIN.right});
+    Object.assign(this, {frame, pen, left: MARGIN.left, right: width - MARGIN.right});
     Object.assign(this, {top: MARGIN.top, bottom: height - MARGIN.bottom, isEmpty: false});
     pen.font = "11px system-ui, sans-serif";
     pen.lineJoin = "round";
     this.timeAxis();
-    const entries = this.paint(this, view);
-    for (const mark of this.isEmpty ? [] : view.marks) this.upright(mark.time, "faint", [2, 3]);
-    const pointed = view.pointer === null ? null : view.samples.find((sample) => sample.time >= view.pointer);
+    const entries = this.paint(this, frame);
+    for (const mark of this.isEmpty ? [] : frame.marks) this.upright(mark.time, "faint", [2, 3]);
+    const pointed = frame.pointer === null ? null : frame.samples.find((sample) => sample.time >= frame.pointer);
     if (pointed) this.upright(this.middleOf(pointed), "ink", []);
     this.writeMoment(pointed);
-    this.writeLegend(entries, pointed ?? view.samples.at(-1));
+    this.writeLegend(entries, pointed ?? frame.samples.at(-1));
   }
 
   x(time) {
-    const {from, to} = this.view;
+    const {from, to} = this.frame;
     return this.left + Math.max(time - from, 0) / (to - from) * (this.right - this.left);
   }
 
   timeAt(x) {
-    if (!this.view || x < this.left) return null;
-    return this.view.from + (x - this.left) / (this.right - this.left) * (this.view.to - this.view.from);
+    if (!this.frame || x < this.left) return null;
+    return this.frame.from + (x - this.left) / (this.right - this.left) * (this.frame.to - this.frame.from);
   }
 
   middleOf(sample) {
@@ -81,7 +92,7 @@ export class Plot {
   }
 
   timeAxis() {
-    const {from, to} = this.view;
+    const {from, to} = this.frame;
     const least = (to - from) / 1000 * TIME_LABEL_WIDTH / (this.right - this.left);
     const step = 1000 * (TIME_STEPS_S.find((seconds) => seconds >= least) ?? TIME_STEPS_S.at(-1));
     const zone = new Date(to).getTimezoneOffset() * 60000;
@@ -95,7 +106,7 @@ export class Plot {
   // -- shapes. An entry has `colour` and `value(sample)`, which may give null.
 
   areas(y, entries) {
-    const {pen, view: {samples}} = this;
+    const {pen, frame: {samples}} = this;
     let below = samples.map(() => 0);
     for (const entry of entries) {
       const above = samples.map((sample, i) => below[i] + entry.value(sample));
@@ -111,7 +122,7 @@ export class Plot {
     const {pen} = this;
     pen.beginPath();
     let isDown = false;
-    for (const [x, value] of this.points(this.view.samples.map(entry.value))) {
+    for (const [x, value] of this.points(this.frame.samples.map(entry.value))) {
       if (value !== null) pen[isDown ? "lineTo" : "moveTo"](x, y(value));
       isDown = value !== null;
     }
@@ -124,7 +135,7 @@ export class Plot {
   bars(y, entry, alpha = 0.85) {
     this.withColour(entry.colour, alpha, () => {
       this.pen.beginPath();
-      for (const sample of this.view.samples) this.cell(sample, y(0), y(entry.value(sample)));
+      for (const sample of this.frame.samples) this.cell(sample, y(0), y(entry.value(sample)));
       this.pen.fill();
     });
   }
@@ -139,7 +150,7 @@ export class Plot {
 
   // Pairs of x and a value. Each stands in the middle of its sample, and the outer ones reach to the edges.
   points(values) {
-    const {samples} = this.view;
+    const {samples} = this.frame;
     if (samples.length === 0) return [];
     return [[this.x(samples[0].time - samples[0].seconds * 1000), values[0]],
             ...samples.map((sample, i) => [this.x(this.middleOf(sample)), values[i]]),
@@ -181,8 +192,8 @@ export class Plot {
   // -- text
 
   writeMoment(sample) {
-    const isNear = (mark) => Math.abs(this.x(mark.time) - this.x(this.view.pointer)) <= MARK_REACH;
-    const parts = sample ? [format.clock(sample.time), ...this.view.marks.filter(isNear).map(({text}) => text)] : [];
+    const isNear = (mark) => Math.abs(this.x(mark.time) - this.x(this.frame.pointer)) <= MARK_REACH;
+    const parts = sample ? [format.clock(sample.time), ...this.frame.marks.filter(isNear).map(({text}) => text)] : [];
     this.moment.textContent = parts.join(" · ");
   }
 

@@ -5,22 +5,86 @@ import {roundUp} from "./plot.js";
 import {hitRatio, most, percentile, rowStart, sum} from "./samples.js";
 
 const COMMAND_COLOURS = ["blue", "orange", "green", "purple", "pink"];
+const TROUBLE_COLOURS = ["bad", "orange", "purple", "pink", "blue"];
+const HARMLESS_ERRORS = {"client errors": "grey", "redirects": "pale"};  // these kinds are no outage
 
 const entry = (label, colour, write, value) => ({label, colour, format: write, value});
 const lineEntry = (...parts) => ({...entry(...parts), isLine: true});
 const highestStack = (samples, entries) => most(samples, (sample) => sum(entries, ({value}) => value(sample)));
 
-// A command keeps its colour for as long as it is among the busiest.
-let coloured = [];
-function busiestCommands(samples) {
-  const calls = new Map();
-  for (const sample of samples)
-    for (const [name, rate] of sample.commands) calls.set(name, (calls.get(name) ?? 0) + rate);
-  const names = [...calls.keys()].sort((a, b) => calls.get(b) - calls.get(a)).slice(0, COMMAND_COLOURS.length);
-  const newcomers = names.filter((name) => !coloured.includes(name));
-  coloured = COMMAND_COLOURS.map((_, i) => names.includes(coloured[i]) ? coloured[i] : newcomers.shift());
-  return names.map((name) => entry(format.command(name), COMMAND_COLOURS[coloured.indexOf(name)],
-                                   format.rate, (sample) => sample.commands.get(name) ?? 0));
+// Returns a function that gives entries for the largest series in a Map of the samples, as many as there are colours.
+// A series keeps its colour for as long as it is among them.
+function largestOf(field, colours, labelOf = String) {
+  let coloured = [];
+  return (samples, except = []) => {
+    const totals = new Map();
+    for (const sample of samples)
+      for (const [name, rate] of sample[field]) totals.set(name, (totals.get(name) ?? 0) + rate * sample.seconds);
+    for (const name of except) totals.delete(name);
+    const names = [...totals.keys()].sort((a, b) => totals.get(b) - totals.get(a)).slice(0, colours.length);
+    const newcomers = names.filter((name) => !coloured.includes(name));
+    coloured = colours.map((_, i) => names.includes(coloured[i]) ? coloured[i] : newcomers.shift());
+    return names.map((name) => entry(labelOf(name), colours[coloured.indexOf(name)], format.rate,
+                                     (sample) => sample[field].get(name) ?? 0));
+  };
+}
+
+const busiestCommands = largestOf("commands", COMMAND_COLOURS, format.command);
+const commonestErrors = largestOf("errors", TROUBLE_COLOURS);
+const commonestWaits = largestOf("waiting", TROUBLE_COLOURS);
+
+// Stacks those entries that occur, and the kinds that have no entry. The label of an entry is its kind.
+function stackKinds(plot, samples, field, named, textIfNone) {
+  const others = entry("others", "faint", format.rate, (sample) =>
+    sum([...sample[field]], ([kind, value]) => named.some(({label}) => label === kind) ? 0 : value));
+  const entries = [...named, others].filter(({value}) => most(samples, value) > 0);
+  if (entries.length === 0) plot.say(textIfNone);
+  else plot.areas(plot.scaleFromZero(roundUp(highestStack(samples, entries)), format.short), entries);
+  return entries;
+}
+
+function drawLines(plot, samples, lines, label, base) {
+  const y = plot.scaleFromZero(roundUp(most(lines, ({value}) => most(samples, value)), base), label);
+  for (const line of lines) plot.line(y, line);
+  return lines;
+}
+
+// A limit far above would press the areas flat. Then only the legend has it.
+function drawBelowLimit(plot, samples, parts, limit, base) {
+  const limitUpTo = (top) => (sample) => limit.value(sample) <= top ? limit.value(sample) : null;
+  const used = highestStack(samples, parts);
+  const high = roundUp(Math.max(used, most(samples, limitUpTo(4 * used))), base);
+  const y = plot.scaleFromZero(high, limit.format);
+  plot.areas(y, parts);
+  plot.line(y, {...limit, value: limitUpTo(high * 1.001)}, [5, 4]);
+  return most(samples, limit.value) > 0 ? [...parts, limit] : parts;
+}
+
+export function errors(plot, {samples}) {
+  const harmless = Object.entries(HARMLESS_ERRORS).map(
+    ([kind, colour]) => entry(kind, colour, format.rate, (sample) => sample.errors.get(kind) ?? 0));
+  const named = [...commonestErrors(samples, Object.keys(HARMLESS_ERRORS)), ...harmless];
+  return [...stackKinds(plot, samples, "errors", named, "No client got an error."),
+          entry("waiting requests", null, format.rate, (sample) => sum([...sample.waiting.values()], Number))];
+}
+
+export function waiting(plot, {samples}) {
+  return stackKinds(plot, samples, "waiting", commonestWaits(samples), "No request had to wait.");
+}
+
+export function cpu(plot, {samples, now}) {
+  const parts = [entry("user", "blue", format.percent, (sample) => sample.used_cpu_user),
+                 entry("system", "orange", format.percent, (sample) => sample.used_cpu_sys)];
+  plot.areas(plot.scaleFromZero(roundUp(100 * highestStack(samples, parts)) / 100, format.percent), parts);
+  return [...parts, entry("threads", null, format.count, () => now.server.threads)];
+}
+
+export function network(plot, {samples}) {
+  const replication = [lineEntry("from the master", "purple", format.bytes, (s) => s.total_net_repl_input_bytes),
+                       lineEntry("to replicas", "orange", format.bytes, (s) => s.total_net_repl_output_bytes)];
+  return drawLines(plot, samples, [lineEntry("from clients", "green", format.bytes, (s) => s.total_net_input_bytes),
+                                   lineEntry("to clients", "blue", format.bytes, (s) => s.total_net_output_bytes),
+                                   ...replication.filter(({value}) => most(samples, value) > 0)], format.bytes, 1024);
 }
 
 export function operations(plot, {samples}) {
@@ -77,13 +141,7 @@ export function memory(plot, {samples}) {
     entry("free pages", "grey", format.bytes, (s) => s.allocator_frag_bytes + s.allocator_rss_bytes),
   ];
   const limit = lineEntry("maxmemory", "ink", format.bytes, (s) => s.maxmemory || null);
-  // A limit far above would press the areas flat. Then only the legend has it.
-  const used = highestStack(samples, parts);
-  const high = roundUp(Math.max(used, most(samples, (s) => s.maxmemory < 4 * used ? s.maxmemory : 0)), 1024);
-  const y = plot.scaleFromZero(high, format.bytes);
-  plot.areas(y, parts);
-  plot.line(y, {...limit, value: (s) => s.maxmemory > 0 && s.maxmemory <= high * 1.001 ? s.maxmemory : null}, [5, 4]);
-  return most(samples, limit.value) > 0 ? [...parts, limit] : parts;
+  return drawBelowLimit(plot, samples, parts, limit, 1024);
 }
 
 export function hits(plot, {samples}) {
@@ -115,29 +173,52 @@ export function removals(plot, {samples}) {
   return [evicted, expired];
 }
 
-export function log(plot, {samples, now: {disk}}) {
+export function aof(plot, {samples, now: {disk}}) {
   const parts = [entry("live data", "blue", format.bytes, (sample) => sample.cobnut_log_living_bytes),
                  entry("garbage", "grey", format.bytes, (sample) => sample.cobnut_log_dead_bytes)];
   const free = entry("free disk", null, format.bytes, () => disk.free);
   const size = highestStack(samples, parts);
   if (!disk.hasLog && size === 0) {
-    plot.say("There is no log: appendonly is off.");
+    plot.say("There is no AOF: appendonly is off.");
     return [entry("last save", null, format.clock, () => disk.saved),
             entry("changes since", null, format.count, () => disk.unsaved), free];
   }
   const high = roundUp(size, 1024);
   const y = plot.scaleFromZero(high, format.bytes);
-  const rewrite = entry("rewrite", "green", (on) => on ? "runs" : "no", (s) => s.aof_rewrite_in_progress ? high : 0);
+  const rewrite = entry("rewrite", "green", (on) => on ? "running" : "no", (s) => s.aof_rewrite_in_progress ? high : 0);
   const written = entry("written per byte changed", null, format.factor, (s) => s.cobnut_log_write_amplification);
   plot.bars(y, rewrite, 0.25);
   plot.areas(y, parts);
-  return [...parts, rewrite, written, entry("waiting", null, format.bytes, (sample) => sample.mem_aof_buffer), free];
+  return [...parts, rewrite, written, entry("queued", null, format.bytes, (sample) => sample.mem_aof_buffer), free];
 }
 
 export function clients(plot, {samples}) {
   const lines = [lineEntry("connected", "blue", format.count, (sample) => sample.connected_clients),
                  lineEntry("blocked", "orange", format.count, (sample) => sample.blocked_clients)];
-  const y = plot.scaleFromZero(roundUp(most(samples, lines[0].value)), format.short);
-  for (const line of lines) plot.line(y, line);
-  return lines;
+  return drawLines(plot, samples, lines, format.short);
+}
+
+// -- The frame of these plots has a `map`, and its samples.
+
+// The size is drawn in the unit of the limit.
+export function mapSize(plot, {samples, map}) {
+  const keys = entry("keys", null, format.short, (sample) => sample.keys);
+  const bytes = entry("memory", null, format.bytes, (sample) => sample.bytes);
+  const [size, other, base, series] = map.max_keys > 0 ? [keys, bytes, 10, "max_keys"] : [bytes, keys, 1024, "max_bytes"];
+  const area = {...size, colour: "blue"};
+  const limit = lineEntry("max-size", "ink", size.format, (sample) => sample[series] || null);
+  return [...drawBelowLimit(plot, samples, [area], limit, base), other];
+}
+
+export function mapRefusals(plot, {samples}) {
+  const refused = entry("refused", "bad", format.rate, (sample) => sample.refused);
+  plot.bars(plot.scaleFromZero(roundUp(most(samples, refused.value)), format.short), refused);
+  return [refused];
+}
+
+export function mapStore(plot, {samples}) {
+  const lines = [lineEntry("loaded", "blue", format.rate, (sample) => sample.store_loads),
+                 lineEntry("written", "green", format.rate, (sample) => sample.store_rows_written)];
+  return [...drawLines(plot, samples, lines, format.short),
+          entry("in the outbox", null, format.count, (sample) => sample.outbox_keys)];
 }

@@ -1,6 +1,7 @@
 // Asks the server, and keeps the samples of the plots.
 
 const TIMEOUT_MS = 5000;
+const SECONDS_KEPT = 600, MINUTES_KEPT = 1440;
 
 export async function ask(name) {
   // Without user and password, which the page's address may hold and fetch() refuses.
@@ -11,20 +12,47 @@ export async function ask(name) {
 }
 
 // A sample has a field for each series of the server, by its name in INFO. Counters are rates a second.
-export class Samples {
+class Samples {
   constructor(name, most) {
     this.name = name;
     this.most = most;
     this.all = [];
   }
 
-  async refresh() {
-    const {series, samples} = await ask(`${this.name}.json?after=${this.all.at(-1)?.serial ?? 0}`);
-    for (const {values, commands, ...sample} of samples) {
+  async refresh(query) {
+    const {series, samples} = await ask(`${this.name}.json?after=${this.all.at(-1)?.serial ?? 0}${query}`);
+    for (const {values, commands, errors, waiting, ...sample} of samples) {
       series.forEach((name, i) => sample[name] = values[i]);
-      this.all.push({...sample, commands: new Map(commands)});
+      this.all.push({...sample, commands: new Map(commands), errors: new Map(errors), waiting: new Map(waiting)});
     }
     this.all = this.all.slice(-this.most);
+  }
+}
+
+// The samples of the server, or of the map that `query` names.
+export class Timeline {
+  constructor(query = "") {
+    this.query = query;
+    this.seconds = new Samples("seconds", SECONDS_KEPT);
+    this.minutes = new Samples("minutes", MINUTES_KEPT);
+  }
+
+  async refresh({server}, spanMinutes) {
+    if (server.run !== this.run) [this.seconds.all, this.minutes.all] = [[], []];  // the server has restarted
+    this.run = server.run;
+    await this.seconds.refresh(this.query);
+    if (spanMinutes * 60 > SECONDS_KEPT) await this.minutes.refresh(this.query);
+  }
+
+  lastMinute() {
+    return this.minutes.all.at(-1)?.serial ?? 0;
+  }
+
+  // A long span has minutes, and after the last complete one the seconds since.
+  between(from, to) {
+    const all = to - from <= SECONDS_KEPT * 1000 ? this.seconds.all :
+        [...this.minutes.all, ...this.seconds.all.filter(({serial}) => serial > this.lastMinute())];
+    return all.filter(({time}) => time > from && time <= to);
   }
 }
 

@@ -1,4 +1,4 @@
-// The tables of slow commands and of clients.
+// The tables of slow commands and of clients. now.json has their rows only if their view has asked for it.
 
 import {element, fill, meter, note, subtitle, table} from "./dom.js";
 import * as format from "./format.js";
@@ -7,6 +7,7 @@ import {most} from "./samples.js";
 const nameOf = ({address, name, peer}) => [address, name, peer && `(${peer})`].filter(Boolean).join(" ");
 
 export function showSlowCommands(section, {slow, server}) {
+  if (!slow) return;
   const limit = format.nanoseconds(server.slowUs * 1000);
   subtitle(section, server.slowUs < 0 ? "" : `above ${limit}, newest first`);
   if (slow.length === 0)
@@ -22,6 +23,7 @@ export function showSlowCommands(section, {slow, server}) {
 }
 
 export function showClients(section, {clients}) {
+  if (!clients) return;
   if (clients.length === 0) return fill(section, note("Nobody is connected."));
   fill(section, table([
     {title: "largest buffers first", classes: "text", cell: nameOf},

@@ -1,10 +1,10 @@
 // The panel of the tier: its state, the work of its disk, and the cold values of each map.
 
-import {element, fill, subtitle, table} from "./dom.js";
+import {badIf, fill, note, subtitle, table} from "./dom.js";
 import * as format from "./format.js";
+import {linkToMap} from "./maps.js";
 import {sum} from "./samples.js";
 
-const badIf = (isBad, text) => element("span", isBad ? "bad" : "", text);
 const rateOf = (samples, series) => sum(samples, (sample) => sample[series]) / Math.max(samples.length, 1);
 const rateCell = (series, write) => ({samples}) => `${write(rateOf(samples, series))}/s`;
 
@@ -24,16 +24,16 @@ const COLUMNS = [
 ];
 
 const MAP_COLUMNS = [
-  {title: "map", classes: "text", cell: ({name}) => name},
+  {title: "map", classes: "text", cell: linkToMap},
   {title: "cold keys", classes: "number", cell: (map) => `${format.short(map.cold_keys)} of ${format.short(map.keys)}`},
   {title: "cold values", classes: "number", cell: ({cold_bytes}) => format.bytes(cold_bytes)},
-  {title: "hot values", classes: "number faint extra", cell: ({tierable_bytes}) => format.bytes(tierable_bytes)},
+  {title: "in memory", classes: "number faint extra", cell: ({tierable_bytes}) => format.bytes(tierable_bytes)},
 ];
 
 // The rates are the means of `samples`.
 export function showTier(section, {tier, maps}, samples) {
-  section.hidden = tier === null;
-  if (tier === null) return;
+  subtitle(section, "");
+  if (tier === null) return fill(section, note("All values are in memory: tier-dir is not set."));
   const tiered = maps.filter((map) => "cold_keys" in map);
   const used = `${format.bytes(tier.live)} of ${format.bytes(tier.size)}`;
   subtitle(section, `${format.amount(tier.keys, "cold key")}, ${used}`);
