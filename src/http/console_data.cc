@@ -10,6 +10,7 @@
 #include "command_api/table.h"
 #include "config/options.h"
 #include "http/json.h"
+#include "http/sampler.h"
 #include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
 
@@ -125,6 +126,12 @@ Json verdict_json(const Diagnosis& diagnosis) {
                        {"advice", diagnosis.advice}});
 }
 
+Json kinds_json(const Sample::Calls& kinds, std::span<const std::string_view> names) {
+  return Json::array(kinds, [&](const Sample::Calls::value_type& kind) {
+    return Json::array({names[kind.first], kind.second});
+  });
+}
+
 Json sample_json(const Sample& sample) {
   const auto command = [](const Sample::Calls::value_type& calls) {
     return Json::array({command_table().rows()[calls.first].name, calls.second});
@@ -136,6 +143,8 @@ Json sample_json(const Sample& sample) {
                        {"time", sample.time_ms},
                        {"seconds", sample.seconds},
                        {"values", Json::array(sample.values, std::identity())},
+                       {"errors", kinds_json(sample.errors, kErrorKindNames)},
+                       {"waiting", kinds_json(sample.waiting, kWaitKindNames)},
                        {"commands", Json::array(sample.commands, command)},
                        {"durations", Json::array(sample.durations, row)}});
 }
@@ -166,6 +175,20 @@ Json now_json(Server& server, const ServerStats& stats, const SampleHistory& his
                               {"free", free_disk ? Json(*free_disk) : Json()},
                               {"saved", stats.saves > 0 ? Json(stats.last_save_s * 1000) : Json()},
                               {"unsaved", stats.changes_since_save}})}});
+}
+
+Json map_samples_json(const std::deque<Sample>& samples, uint64_t after_serial, uint64_t map_id) {
+  std::vector<Json> converted;
+  for (const Sample& sample : samples) {
+    const MapSample* const map = sample.serial > after_serial ? sample.find_map(map_id) : nullptr;
+    if (map == nullptr) continue;
+    converted.push_back(Json::object({{"serial", sample.serial},
+                                      {"time", sample.time_ms},
+                                      {"seconds", sample.seconds},
+                                      {"values", Json::array(map->values, std::identity())}}));
+  }
+  return Json::object(
+      {{"series", Json::array(kMapSeries, std::identity())}, {"samples", Json::array(converted)}});
 }
 
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial) {

@@ -13,6 +13,7 @@
 
 namespace cobnut::http {
 
+Json map_samples_json(const std::deque<Sample>& samples, uint64_t after_serial, uint64_t map_id);
 // All that is no plot. REQUIRES: the thread may read the options.
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
               const Diagnosis& diagnosis);

@@ -88,7 +88,7 @@ int64_t HttpRouter::work() {
   if (now_ms >= sample_due_ms_) {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
     clients_.look(server_, now_ms);
-    sampler_.sample(now_ms);
+    sampler_.sample(now_ms, clients_.latest());
     server_.hot_keys.set_reading(HotKeyState::kSamples,
                                  server_.options.current().http_console != AllowFrom::kNo);
     hottest_.add_second(server_.hot_keys.samples->take());

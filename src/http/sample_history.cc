@@ -21,7 +21,39 @@ void keep_busiest(Sample::Calls& commands) {
   commands.shrink_to_fit();
 }
 
+using SampleCursor = std::deque<Sample>::const_iterator;
+
+Sample::Calls mean_of_calls(SampleCursor sample, const SampleCursor& end,
+                            Sample::Calls Sample::*field, float seconds) {
+  std::map<uint16_t, float> means;
+  for (; sample != end; ++sample) {
+    for (const auto& [number, calls] : (*sample).*field)
+      means[number] += calls * sample->seconds / seconds;
+  }
+  return {means.begin(), means.end()};
+}
+
+// The mean covers the time in which the map has existed. REQUIRES: a sample has the map.
+MapSample mean_of_map(SampleCursor sample, const SampleCursor& end, uint64_t id) {
+  MapSample mean{.id = id};
+  float seconds = 0;
+  for (; sample != end; ++sample) {
+    const MapSample* const map = sample->find_map(id);
+    if (map == nullptr) continue;
+    seconds += sample->seconds;
+    for (size_t i = 0; i < kMapSeries.size(); i++)
+      mean.values[i] += map->values[i] * sample->seconds;
+  }
+  for (float& value : mean.values) value /= seconds;
+  return mean;
+}
+
 }  // namespace
+
+const MapSample* Sample::find_map(uint64_t id) const {
+  const auto map = std::ranges::find(maps, id, &MapSample::id);
+  return map == maps.end() ? nullptr : &*map;
+}
 
 void SampleHistory::add(Sample second) {
   second.serial = ++serial_;
@@ -36,15 +68,15 @@ Sample SampleHistory::mean_of_last_minute() const {
   Sample mean{.serial = serial_, .time_ms = seconds_.back().time_ms};
   const auto first = seconds_.end() - kSamplesPerMinute;
   for (auto sample = first; sample != seconds_.end(); ++sample) mean.seconds += sample->seconds;
-  std::map<uint16_t, float> commands, durations;
   for (auto sample = first; sample != seconds_.end(); ++sample) {
     const float weight = sample->seconds / mean.seconds;
     for (size_t i = 0; i < kSeries.size(); i++) mean.values[i] += sample->values[i] * weight;
-    for (const auto& [number, calls] : sample->commands) commands[number] += calls * weight;
-    for (const auto& [row, calls] : sample->durations) durations[row] += calls * weight;
   }
-  mean.commands.assign(commands.begin(), commands.end());
-  mean.durations.assign(durations.begin(), durations.end());
+  for (const auto field :
+       {&Sample::commands, &Sample::durations, &Sample::errors, &Sample::waiting})
+    mean.*field = mean_of_calls(first, seconds_.end(), field, mean.seconds);
+  mean.maps = seconds_.back().maps;
+  for (MapSample& map : mean.maps) map = mean_of_map(first, seconds_.end(), map.id);
   keep_busiest(mean.commands);
   return mean;
 }

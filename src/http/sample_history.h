@@ -1,5 +1,5 @@
 // What the console plots: 10 minutes with a sample a second, and 24 hours with one a minute. A
-// sample takes about 600 bytes. Owner: the thread of the HTTP port.
+// sample takes less than 2 KB, and 56 bytes for each map. Owner: the thread of the HTTP port.
 #pragma once
 
 #include <array>
@@ -28,7 +28,6 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "keyspace_misses",
     "evicted_keys",
     "expired_keys",
-    "cobnut_returned_keys",
     "connected_clients",
     "blocked_clients",
     "rejected_connections",
@@ -45,7 +44,23 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "tier_written_bytes",
     "tier_copied_bytes",
     "tier_read_errors",
+    "used_cpu_user",
+    "used_cpu_sys",
+    "total_net_input_bytes",
+    "total_net_output_bytes",
+    "total_net_repl_input_bytes",
+    "total_net_repl_output_bytes",
 });
+
+// The same for the metrics of each map.
+constexpr auto kMapSeries = std::to_array<std::string_view>(
+    {"keys", "bytes", "max_keys", "max_bytes", "hits", "misses", "evicted", "expired", "refused",
+     "store_loads", "store_rows_written", "outbox_keys"});
+
+struct MapSample {
+  uint64_t id = 0;  // a map that returns after it was missing from a sample gets a new one
+  std::array<float, kMapSeries.size()> values{};
+};
 
 // A row of the heat map is so many buckets of DurationHistogram: four rows for a power of two.
 constexpr size_t kBucketsPerRow = 4;
@@ -59,8 +74,13 @@ struct Sample {
   int64_t time_ms = 0;  // Unix time of its end
   float seconds = 0;    // that it covers
   std::array<float, kSeries.size()> values{};
-  Calls commands;   // by the number of the command
-  Calls durations;  // by the row of the heat map, ascending
+  Calls commands;               // by the number of the command
+  Calls durations;              // by the row of the heat map, ascending
+  Calls errors;                 // by the index in kErrorKindNames
+  Calls waiting;                // requests, by the index in kWaitKindNames
+  std::vector<MapSample> maps;  // those that exist at its end, so at most kMapsMax
+
+  const MapSample* find_map(uint64_t id) const;  // nullptr: it has none
 };
 
 // Something that explains a bend in the plots.

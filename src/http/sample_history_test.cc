@@ -19,6 +19,19 @@ TEST_CASE("history: a minute is the mean of its seconds, by their lengths") {
   CHECK(history.last_minute(kSeries[0]) == doctest::Approx(5100));
 }
 
+TEST_CASE("history: a minute has its errors, and the maps that exist at its end") {
+  SampleHistory history;
+  for (uint64_t id = 1; id <= 58; id++) history.add({.seconds = 1, .maps = {{.id = id}}});
+  history.add({.seconds = 1, .errors = {{2, 120}}, .maps = {{.id = 99, .values = {10}}}});
+  history.add({.seconds = 1, .waiting = {{1, 60}}, .maps = {{.id = 99, .values = {30}}}});
+  const Sample& minute = history.minutes().at(0);
+  CHECK(minute.errors.at(0).second == doctest::Approx(2));
+  CHECK(minute.waiting.at(0).second == doctest::Approx(1));
+  REQUIRE(minute.maps.size() == 1);
+  CHECK(minute.maps[0].id == 99);
+  CHECK(minute.maps[0].values[0] == doctest::Approx(20));
+}
+
 TEST_CASE("history: it keeps the newest samples and the busiest commands") {
   SampleHistory history;
   for (size_t i = 0; i < (SampleHistory::kMinutesMax + 1) * 60; i++) history.add({.seconds = 1});

@@ -1,6 +1,7 @@
 #include "http/sampler.h"
 
 #include <algorithm>
+#include <span>
 
 #include "commands/server/server_stats.h"
 #include "config/option_table.h"
@@ -19,8 +20,24 @@ float gauge(const MetricValue& value) {
   return ratio != nullptr ? static_cast<float>(*ratio) : static_cast<float>(whole_number(value));
 }
 
-// A counter that has shrunk began anew with CONFIG RESETSTAT.
+// A counter that has shrunk was cleared by CONFIG RESETSTAT.
 uint64_t growth(uint64_t before, uint64_t now) { return now >= before ? now - before : now; }
+
+float counter_growth(const MetricValue& before, const MetricValue& now) {
+  const auto* const first = std::get_if<double>(&before);
+  const auto* const last = std::get_if<double>(&now);
+  if (first != nullptr && last != nullptr) return static_cast<float>(std::max(*last - *first, 0.0));
+  return static_cast<float>(growth(whole_number(before), whole_number(now)));
+}
+
+// Pairs of an index and its count, divided by `divisor`, for the counts that are not 0.
+Sample::Calls sparse_counts(std::span<const uint64_t> counts, float divisor) {
+  Sample::Calls pairs;
+  for (size_t i = 0; i < counts.size(); i++) {
+    if (counts[i] > 0) pairs.emplace_back(i, static_cast<float>(counts[i]) / divisor);
+  }
+  return {pairs.begin(), pairs.end()};  // without spare capacity
+}
 
 }  // namespace
 
@@ -30,9 +47,15 @@ Sampler::Sampler(Server& server, SampleHistory& history) : server_(server), hist
     ASSERT(row != metric_table().end());
     metrics_[i] = &*row;
   }
+  for (size_t i = 0; i < kMapSeries.size(); i++) {
+    for (const MapMetric& metric : map_metrics()) {
+      if (metric.name == kMapSeries[i]) map_metrics_[i] = &metric;
+    }
+    ASSERT(map_metrics_[i] != nullptr);
+  }
 }
 
-void Sampler::sample(int64_t now_ms) {
+void Sampler::sample(int64_t now_ms, const ClientImpact& impact) {
   ServerStats now = gather_server_stats(server_, info_section::kDefault);
   Sample sample{.time_ms = now.wall_us / 1000,
                 .seconds = static_cast<float>(std::max<int64_t>(now_ms - last_ms_, 1)) / 1000};
@@ -40,13 +63,15 @@ void Sampler::sample(int64_t now_ms) {
     const Metric& metric = *metrics_[i];
     const MetricValue value = metric.get(now);
     if (metric.kind == MetricKind::kCounter) {
-      const uint64_t grown = growth(whole_number(metric.get(stats_)), whole_number(value));
-      sample.values[i] = static_cast<float>(grown) / sample.seconds;
+      sample.values[i] = counter_growth(metric.get(stats_), value) / sample.seconds;
     } else {
       sample.values[i] = gauge(value);
     }
   }
+  sample.errors = sparse_counts(impact.errors, impact.seconds);
+  sample.waiting = sparse_counts(impact.waiting, 1);
   add_commands(sample);
+  add_maps(now, sample);
   mark_events(now);
   if (last_ms_ != 0) history_.add(std::move(sample));
   stats_ = std::move(now);
@@ -79,11 +104,28 @@ void Sampler::add_commands(Sample& sample) {
       rows[row] += growth(std::exchange(before.rows[row], count), count);
     }
   }
-  for (size_t row = 0; row < kRows; row++) {
-    if (rows[row] > 0)
-      sample.durations.emplace_back(row, static_cast<float>(rows[row]) / sample.seconds);
+  sample.durations = sparse_counts(rows, sample.seconds);
+}
+
+void Sampler::add_maps(const ServerStats& now, Sample& sample) {
+  std::erase_if(map_ids_, [&](const auto& known) {
+    return std::ranges::find(now.maps, known.first, &MapStats::name) == now.maps.end();
+  });
+  sample.maps.reserve(now.maps.size());
+  for (const MapStats& map : now.maps) {
+    const auto before = std::ranges::find(stats_.maps, map.name, &MapStats::name);
+    const bool is_new = before == stats_.maps.end();
+    if (is_new) map_ids_[map.name] = ++last_map_id_;
+    MapSample& taken = sample.maps.emplace_back(MapSample{.id = id_of_map(map.name)});
+    for (size_t i = 0; i < kMapSeries.size(); i++) {
+      const MapMetric& metric = *map_metrics_[i];
+      const uint64_t value = metric.get(map).value_or(0);
+      const uint64_t earlier = is_new ? 0 : metric.get(*before).value_or(0);
+      taken.values[i] = metric.kind == MetricKind::kCounter
+                            ? static_cast<float>(growth(earlier, value)) / sample.seconds
+                            : static_cast<float>(value);
+    }
   }
-  sample.durations.shrink_to_fit();
 }
 
 void Sampler::mark_events(const ServerStats& now) {
@@ -92,7 +134,7 @@ void Sampler::mark_events(const ServerStats& now) {
   if (last_ms_ == 0) return mark("start");
   if (!options.empty()) mark("changed: " + options);
   if (now.saves > stats_.saves) mark("saved");
-  if (now.log_compactions > stats_.log_compactions) mark("log written anew");
+  if (now.log_compactions > stats_.log_compactions) mark("AOF rewritten");
   if (now.replica.has_value() != stats_.replica.has_value())
     mark(now.replica ? "became a replica" : "became a master");
 }

@@ -8,7 +8,9 @@
 #include <map>
 #include <string>
 
+#include "http/diagnosis/client_watch.h"
 #include "http/sample_history.h"
+#include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
 #include "server_state/server.h"
 
@@ -19,8 +21,10 @@ class Sampler {
   Sampler(Server& server, SampleHistory& history);
 
   // The first call only notes where the counters stand. REQUIRES: the thread may read the options.
-  void sample(int64_t now_ms);
+  void sample(int64_t now_ms, const ClientImpact& impact);
   const ServerStats& stats() const { return stats_; }  // of the last call
+  // Returns MapSample::id. REQUIRES: stats() has the map.
+  uint64_t id_of_map(const std::string& name) const { return map_ids_.at(name); }
 
  private:
   static constexpr size_t kRows = DurationHistogram::kBuckets / kBucketsPerRow;
@@ -30,12 +34,16 @@ class Sampler {
   };
 
   void add_commands(Sample& sample);
+  void add_maps(const ServerStats& now, Sample& sample);
   void mark_events(const ServerStats& now);
   std::string changed_options();
 
   Server& server_;
   SampleHistory& history_;
   std::array<const Metric*, kSeries.size()> metrics_{};
+  std::array<const MapMetric*, kMapSeries.size()> map_metrics_{};
+  std::map<std::string, uint64_t> map_ids_;  // by name; only the maps of stats_
+  uint64_t last_map_id_ = 0;
   int64_t last_ms_ = 0;  // monotonic; 0: there was no call yet
   ServerStats stats_;
   std::map<uint16_t, Counted> commands_;  // by number; only those that ran

@@ -17,8 +17,9 @@ from tests.harness.chromium import Chromium
 from .kinds import cobnut
 
 SECONDS = 62  # the console's shortest span is a minute
-WIDTH = 1200  # pixels
-LAST_PANEL = "#hits"  # the picture ends below it
+WIDTH, HEIGHT = 1366, 650  # pixels of a laptop's browser window
+MAPS = ["product:* max-size 96mb eviction lfu", "session:* max-size 5000 eviction lru",
+        "user:* max-size 8mb eviction lru", "requests:* ttl 1m"]
 PRODUCTS, USERS = 40_000, 3000
 VISITS_A_SECOND = 400  # on average
 PAGE = b"x" * 2000
@@ -30,7 +31,8 @@ def visit(client: Client, choose: random.Random) -> None:
     products = [f"product:{int(PRODUCTS ** choose.random())}:page" for _ in range(24)]
     pages = client.call_all([("GET", product) for product in products])
     client.call_all([*(("SET", product, PAGE, "EX", 3600) for product, page in zip(products, pages) if page is None),
-                     ("SET", f"session:{user}", "x" * 200, "EX", 10),
+                     ("GET", f"session:{user}"),
+                     ("SET", f"session:{user}", "x" * 200, "EX", 30),
                      ("INCR", f"requests:{user}"),
                      *(("HINCRBY", f"user:{user}:cart", product, 1) for product in products[:2]),
                      *(("ZINCRBY", "bestsellers", 1, product) for product in products[:3])])
@@ -52,16 +54,15 @@ def main() -> int:
     parser.add_argument("--output", default=os.path.join(ROOT, "docs", "console.png"))
     options = parser.parse_args()
     http_port = free_port()
-    flags = ["--http-port", str(http_port), "--maxmemory", "128mb", "--maxmemory-policy", "allkeys-lru"]
+    flags = ["--http-port", str(http_port), "--maxmemory", "128mb", "--maxmemory-policy", "allkeys-lru",
+             *(word for definition in MAPS for word in ("--map", definition))]
     with cobnut(options.binary).server(threads=2, options=flags) as server, server.connect() as client, \
             tempfile.TemporaryDirectory() as folder, contextlib.closing(Chromium(folder)) as tab:
-        tab.emulate(WIDTH, 800, "light")
+        tab.emulate(WIDTH, HEIGHT, "light")
         tab.call("Page.navigate", url=f"http://{HOST}:{http_port}/")
         until("the console shows figures", lambda: tab.evaluate("document.querySelector('#figures')?.textContent"))
         tab.evaluate("document.querySelector('[data-minutes=\"1\"]').click()")
         shop(client)
-        bottom = tab.evaluate(f"document.querySelector('{LAST_PANEL}').getBoundingClientRect().bottom")
-        tab.emulate(WIDTH, math.ceil(bottom) + 11, "light")
         tab.screenshot(options.output)
     return 0
 

@@ -38,8 +38,7 @@ function showSchema(section, schema) {
 
 function showLastError(section, error) {
   if (!error) return fill(section, note("This index has had no error on this node."));
-  const key = error.key === null ? "one that you may not read" : code(error.key);
-  fill(section, facts([["error", badIf(true, error.text)], ...error.key === "" ? [] : [["key", key]]]));
+  fill(section, facts([["error", badIf(true, error.text)], ...error.key === "" ? [] : [["key", code(error.key)]]]));
 }
 
 export class SearchView {

@@ -35,13 +35,19 @@ void add_vector(Argv& args, const VectorOptions& vector) {
 
 void add_field(Argv& args, const Field& field) {
   add_args(args, {field.identifier, "AS", field.name, name_of(field.type)});
+  for (std::string& option : canonical_options(field)) args.push_back(std::move(option));
+}
+
+}  // namespace
+
+std::vector<std::string> canonical_options(const Field& field) {
+  Argv args;
   if (field.type == FieldType::kVector) add_vector(args, field.vector);
   if (field.weight != 1) add_args(args, {"WEIGHT", format_double(field.weight)});
   if (field.separator != 0) add_args(args, {"SEPARATOR", Bytes(&field.separator, 1)});
   add_args(args, names_of_set(kFieldFlags, field));
+  return args;
 }
-
-}  // namespace
 
 std::vector<std::string> canonical_argv(const Definition& definition) {
   Argv args;

@@ -1,161 +1,106 @@
 """The console in a real browser, while clients use the server."""
 import contextlib
-import itertools
 import os
-import random
 import re
 import sqlite3
-import threading
-from collections.abc import Iterator
 
-from tests.harness import Client, compression, until
-from tests.harness.chromium import Chromium
-from tests.harness.fixtures.http import HTML_KEY, ODD_KEYS, HttpFixture, Observed
+from tests.harness import compression, until
+from tests.harness.fixtures.http import HTML_KEY, HttpFixture
 from tests.harness.marks import long
-from tests.harness.slots import tag_of
 
-PASSWORD = "a long random text"
-HTML_NAME = "<i>shop</i>"
-HTML_MAP = HTML_KEY.decode() + "*"
-PLOTS = ["operations", "latency", "memory", "hits", "removals", "log", "curves", "clients"]
-WIDTHS = {"phone": 390, "desk": 1360}
+from .page import HTML_MAP, HTML_NAME, Page, under_load
+
+# The panels of each view that have something to draw.
+PLOTS = {"traffic": [".operations", ".latency", ".cpu", ".network"], "memory": [".memory", ".hits", ".removals", ".curves"],
+         "disk": [".aof"], "clients": [".clients"], "overview": [".operations", ".latency", ".hits", ".memory", ".cpu"]}
 SECONDS_SHOWN = 12  # at least
-# How many pixels of a canvas have a colour. Axes and labels are grey.
-COLOURED = """((canvas) => {
-  const {data} = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
-  let count = 0;
-  for (let i = 0; i < data.length; i += 4) {
-    const [r, g, b, alpha] = data.subarray(i, i + 4);
-    count += alpha > 100 && Math.max(r, g, b) - Math.min(r, g, b) > 60;
-  }
-  return count;
-})(document.querySelector("#%s canvas"))"""
 
 
-def shop(client: Client, stopped: threading.Event) -> None:
-    """Reads products through a cache that is too small for them, and keeps carts and short sessions."""
-    choose = random.Random(1)
-    client.call("CLIENT", "SETNAME", HTML_NAME)
-    while not stopped.wait(0.01):
-        keys = [f"product:{int(20000 * choose.random() ** 3)}:page" for _ in range(choose.randrange(50, 150))]
-        values = client.call_all([("GET", key) for key in keys])
-        client.call_all([("SET", key, "x" * 1500, "EX", 3600) for key, value in zip(keys, values) if value is None] +
-                        [("SET", f"session:{choose.getrandbits(64):x}", "x", "PX", 500) for _ in range(8)] +
-                        [("HINCRBY", f"user:{choose.randrange(300)}:cart", key, 1) for key in keys[:12]] +
-                        [("ZINCRBY", "shop:ranking", 1, key) for key in keys[:6]])
-
-
-@contextlib.contextmanager
-def under_load(server: Observed) -> Iterator[None]:
-    stopped = threading.Event()
-    with server.connect() as client:
-        thread = threading.Thread(target=shop, args=(client, stopped))
-        thread.start()
-        try:
-            yield
-        finally:
-            stopped.set()
-            thread.join()
-
-
-def text_of(tab: Chromium, selector: str) -> str:
-    return str(tab.evaluate(f"document.querySelector('{selector}')?.textContent ?? ''"))
-
-
-def rows_of(tab: Chromium, selector: str) -> list[list[str]]:
-    return list(tab.evaluate(f"""[...document.querySelectorAll("{selector} tbody tr")]
-        .map((row) => [...row.cells].map((cell) => cell.textContent.replaceAll("\\xa0", " ")))"""))
-
-
-def shows_maps(tab: Chromium) -> bool:
-    return bool(tab.evaluate("document.querySelector('#maps').offsetHeight > 0"))
-
-
-def visit(tab: Chromium, url: str) -> None:
-    tab.call("Page.navigate", url="about:blank")
-    tab.events.clear()
-    tab.call("Page.navigate", url=url)
-
-
-def look_at(fixture: HttpFixture, tab: Chromium, name: str, canvases: list[str]) -> None:
-    for (device, width), scheme in itertools.product(WIDTHS.items(), ("light", "dark")):
-        tab.emulate(width, 800, scheme)
-        tab.emulate(width, tab.evaluate("document.body.scrollHeight"), scheme)
-        if fixture.screenshots:
-            tab.screenshot(os.path.join(fixture.screenshots, f"{name}-{device}-{scheme}.png"))
-        for canvas in canvases:
-            assert tab.evaluate(COLOURED % canvas) > 20, f"{canvas} is empty: {device}, {scheme}"
-        assert tab.evaluate("""[document.documentElement, ...document.querySelectorAll("section, .scrolls")]
-                               .every((each) => each.scrollWidth <= each.clientWidth)"""), f"too wide for a {device}"
-        is_dark = int(tab.evaluate("getComputedStyle(document.body).backgroundColor.match(/\\d+/)[0]")) < 128
-        assert is_dark == (scheme == "dark")
-
-
-def check_events(tab: Chromium, server: Observed) -> None:
-    assert not tab.told("Runtime.exceptionThrown"), tab.told("Runtime.exceptionThrown")
-    errors = [told["entry"] for told in tab.told("Log.entryAdded") if told["entry"]["level"] == "error"]
-    assert not errors, errors
-    asked = {told["request"]["url"].split("/")[2].split("@")[-1] for told in tab.told("Network.requestWillBeSent")}
-    assert asked == {f"127.0.0.1:{server.http_port}"}, asked
-    tab.events.clear()
-
-
-def one_server(fixture: HttpFixture, tab: Chromium) -> None:
+def one_server(fixture: HttpFixture, page: Page) -> None:
     server = fixture.server("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru", "--appendonly", "yes",
                             "--slowlog-log-slower-than", "20000")
-    replica = fixture.server("--replicaof", f"127.0.0.1 {server.port}")
-    for i, key in enumerate(ODD_KEYS):
-        server.order("SET", key, "x" * 30000 * (i + 1))
+    fixture.server("--replicaof", f"127.0.0.1 {server.port}")
     with under_load(server):
-        tab.call("Page.navigate", url=f"http://127.0.0.1:{server.http_port}/")
-        until("the page has its first line", lambda: "operations a second" in text_of(tab, "h1"))
+        page.visit(server)
+        until("the page has its first line", lambda: "operations a second" in page.text("h1"))
         until("keys are evicted", lambda: int(server.info("stats")["evicted_keys"]) > 1000)
         server.ask("BGREWRITEAOF")
         server.order("CONFIG", "SET", "slowlog-log-slower-than", 1000)
         server.ask("EVAL", "for i = 1, 1e6 do end", 1, HTML_KEY)
         server.order("CONFIG", "SET", "slowlog-log-slower-than", 500000)
-        tab.evaluate("document.querySelector('#keys button').click()")
-        until("the search is done", lambda: text_of(tab, "#keys small").startswith("of "))
         until("there is some history", lambda: len(server.json("/console/seconds.json")["samples"]) >= SECONDS_SHOWN)
-        look_at(fixture, tab, "server", PLOTS)
-        shown = tab.evaluate("[...document.querySelectorAll('#keys td.text')].map((cell) => cell.textContent)")
-        assert set(ODD_KEYS.values()) < set(shown) and "product:*:" in shown, shown
-        assert HTML_KEY.decode() in text_of(tab, "#slow") and HTML_NAME in text_of(tab, "#clients")
-        assert tab.evaluate("document.querySelectorAll('main img, main i, main script').length") == 0
-        assert replica.address in text_of(tab, "#nodes")
-        assert not shows_maps(tab)
+        for view, plots in PLOTS.items():
+            page.go(view)
+            page.look(view, plots)
+        assert page.fits_window() and page.count(".map-summary") == 0
+        page.go("clients")
+        assert HTML_KEY.decode() in page.text(".slow") and HTML_NAME in page.text(".clients")
+        page.go("traffic")
+        assert "to replicas" in page.text(".network")
+        page.go("disk")
         legend = r"live data\D*[1-9].*garbage\D*\d.*written per byte changed\D*[1-9]\d*\.\d\d"
-        assert re.search(legend, text_of(tab, "#log")), text_of(tab, "#log")
+        assert re.search(legend, page.text(".aof")), page.text(".aof")
 
-        x, y = tab.evaluate("(({right, top}) => [right - 20, top + 40])"
-                            "(document.querySelector('#hits canvas').getBoundingClientRect())")
-        tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
-        until("all plots show one moment", lambda: tab.evaluate("""((times) => times.size === 1 && !times.has(""))
-            (new Set([...document.querySelectorAll("h2 time")].map((time) => time.textContent)))"""))
-        tab.evaluate("document.querySelector('[data-minutes=\"1440\"]').click()")
-        until("the page asks for minutes", lambda: text_of(tab, "h1") and
-              any("minutes.json" in told["request"]["url"] for told in tab.told("Network.requestWillBeSent")))
-    check_events(tab, server)
+        page.go("overview")
+        x, y = page.tab.evaluate("(({right, top}) => [right - 20, top + 40])"
+                                 "(document.querySelector('.hits canvas').getBoundingClientRect())")
+        page.tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
+        until("all plots show one moment", lambda: page.tab.evaluate("""((times) => times.size === 1 && !times.has(""))
+            (new Set([...document.querySelectorAll("#view-overview time")].map((time) => time.textContent)))"""))
+        page.click('[data-minutes="1440"]')
+        until("the page asks for minutes", lambda: any("minutes.json" in url for url in page.requested()))
+    page.check(server)
     server.stop()
-    until("the page misses the server", lambda: "does not answer" in text_of(tab, "h1"))
+    until("the page misses the server", lambda: "does not answer" in page.text("h1"))
     server.start()
-    until("the page has it again", lambda: "does not answer" not in text_of(tab, "h1"))
+    until("the page has it again", lambda: "does not answer" not in page.text("h1"))
 
 
-def cluster_node(fixture: HttpFixture, tab: Chromium) -> None:
-    first, second, *_, replica = fixture.cluster(3)
-    first.order("SET", tag_of(100), "x")
-    first.order("CLUSTER", "SETSLOT", 2000, "MIGRATING", second.id)
-    first.order("CONFIG", "SET", "backup-count", 1, "async-backup-count", 1, "requirepass", PASSWORD)
-    visit(tab, f"http://default:{PASSWORD.replace(' ', '%20')}@127.0.0.1:{first.http_port}/")
-    until("the page has the nodes", lambda: "4 nodes, 1 slot on the move" in text_of(tab, "#nodes"))
-    assert second.address in text_of(tab, "#nodes") and replica.address in text_of(tab, "#nodes")
-    assert "backups that a write waits for1" in text_of(tab, "#nodes")
-    look_at(fixture, tab, "cluster", ["nodes"])
-    check_events(tab, first)
+def outage(fixture: HttpFixture, page: Page) -> None:
+    server = fixture.server("--map", "queue:* max-size 1 eviction none")
+    for number in range(30):
+        server.order("MAP.SET", f"a:map:with:a:rather:long:name:{number}:*")
+    page.visit(server, "traffic")
+    with under_load(server), server.connect() as client:
+        server.order("CLIENT", "PAUSE", 600_000, "WRITE")
+        until("a request waits", lambda: page.count(".waiting li") > 0)
+        server.order("CLIENT", "UNPAUSE")
+        writes = [("SET", f"queue:{number}", "x") for number in range(50)]
+        until("errors of two kinds", lambda: client.call_all([*writes, ("INCR", "queue:0")]) and
+              page.count(".errors .swatch") >= 2 and page.count("#verdict.good") == 0)
+        page.look("traffic-outage", [".errors", ".waiting"])
+        page.go("overview")
+        client.call_all(writes)
+        page.look("overview-outage", [".errors"])
+    assert len(page.rows(".map-summary")) == 31
+    assert page.tab.evaluate("""document.querySelector("#finding").textContent = "A long finding. ".repeat(7);
+                                document.querySelector("#advice").textContent = "Some long advice. ".repeat(18);
+                                document.documentElement.scrollHeight <= innerHeight""")
+    page.check(server)
 
 
-def maps_panel(fixture: HttpFixture, tab: Chromium) -> None:
+def links(fixture: HttpFixture, page: Page) -> None:
+    name = "a&name=b #?%41+\n" + HTML_MAP
+    server = fixture.server()
+    page.visit(server, "no-such-view")
+    assert page.text('[aria-current="page"]') == "Overview"
+    server.order("MAP.SET", name, "ttl", "5m")
+    until("the overview has the map", lambda: page.rows(".map-summary"))
+    page.click(".map-summary td a")
+    until("the map has its settings", lambda: "ttl5m" in page.text(".settings"))
+    page.tab.events.clear()
+    page.tab.call("Page.reload")
+    until("a reload keeps them", lambda: "ttl5m" in page.text(".settings") and page.tab.told("Page.loadEventFired"))
+    assert page.text(".trail code") == name.replace("\n", "\\n")
+    page.tab.evaluate("history.back()")
+    until("the overview is back", lambda: page.rows(".map-summary"))
+    assert server.ask("MAP.DEL", name) == 1
+    page.tab.evaluate("history.forward()")
+    until("the map is gone", lambda: "no such map" in page.text(".trail") and not page.text(".settings"))
+    page.check(server)
+
+
+def maps_panel(fixture: HttpFixture, page: Page) -> None:
     maps = [("product:*", "max-size", "2mb", "eviction", "lru"), ("session:*", "max-idle", "10m"),
             ("user:*", "max-size", 100, "eviction", "none"), (HTML_MAP, "max-size", 4)]
     server = fixture.server()
@@ -165,28 +110,34 @@ def maps_panel(fixture: HttpFixture, tab: Chromium) -> None:
     server.ask("MGET", HTML_KEY, HTML_KEY + b"missing")
 
     def rows() -> list[list[str]]:
-        return rows_of(tab, "#maps")
+        return page.rows(".maps")
 
     with under_load(server):
-        visit(tab, f"http://127.0.0.1:{server.http_port}/")
+        page.visit(server, "maps")
         until("products are evicted", lambda: rows() and rows()[0][5] != "0")
-        look_at(fixture, tab, "maps", ["curves"])
+        page.look("maps")
+        page.go("maps?name=product:*")
+        until("the map has its plots", lambda: "evicted" in page.text(".removals .legend"))
+        page.look("map", [".mapSize", ".hits", ".removals"])
+        page.go("memory")
+        page.look("memory-of-maps", [".curves"])
+        page.go("maps")
     assert [row[0] for row in rows()] == [words[0] for words in maps] and rows()[0][1].endswith(" of 2 MB"), rows()
     assert rows()[3] == [HTML_MAP, "1 of 4 keys", "", "1", "50 %", "0", "0", "0"], rows()
-    assert tab.evaluate("document.querySelectorAll('main img, #maps .notice, #maps .stores').length") == 0
-    check_events(tab, server)
+    assert page.count(".maps .notice, .stores") == 0
+    page.check(server)
 
     replica = fixture.server("--replicaof", f"127.0.0.1 {server.port}")
-    visit(tab, f"http://127.0.0.1:{replica.http_port}/")
-    until("a replica without maps warns", lambda: "differ" in text_of(tab, "#maps .notice") and shows_maps(tab))
-    look_at(fixture, tab, "maps-differ", [])
+    page.visit(replica, "maps")
+    until("a replica without maps warns", lambda: "differ" in page.text(".maps .notice"))
+    page.look("maps-differ")
     for words in maps:
         replica.order("MAP.SET", *words)
-    until("the notice is gone", lambda: len(rows()) == len(maps) and not text_of(tab, "#maps .notice"))
-    check_events(tab, replica)
+    until("the notice is gone", lambda: len(rows()) == len(maps) and not page.text(".maps .notice"))
+    page.check(replica)
 
 
-def stores_panel(fixture: HttpFixture, tab: Chromium) -> None:
+def stores_panel(fixture: HttpFixture, page: Page) -> None:
     file = os.path.join(fixture.folder, "app.db")
     with contextlib.closing(sqlite3.connect(file)) as database:
         database.execute("CREATE TABLE t (id TEXT PRIMARY KEY, body TEXT CHECK (body != 'bad'))")
@@ -198,85 +149,83 @@ def stores_panel(fixture: HttpFixture, tab: Chromium) -> None:
     server.order("MSET", "user:2", "good", "user:3", "bad")
 
     def rows() -> list[list[str]]:
-        return rows_of(tab, "#maps .stores")
+        return page.rows(".stores")
 
-    visit(tab, f"http://127.0.0.1:{server.http_port}/")
-    until("a write is set aside", lambda: [(row[1], row[6]) for row in rows()] == [("up", "1"), ("away", "0")])
+    page.visit(server, "maps")
+    until("a write is dead-lettered",
+          lambda: [(row[1], row[6]) for row in rows()] == [("up", "1"), ("unreachable", "0")])
     assert rows()[0][:5] == ["user:*", "up", "1", "1", "1"] and rows()[0][5].startswith("1 key, "), rows()
-    assert rows()[1] == [HTML_MAP, "away", "0", "0", "0", "empty", "0"], rows()
-    assert "MAP.STORE" in text_of(tab, "#maps .note") and tab.evaluate("!document.querySelector('main img')")
-    look_at(fixture, tab, "stores", [])
+    assert rows()[1] == [HTML_MAP, "unreachable", "0", "0", "0", "empty", "0"], rows()
+    assert "MAP.STORE" in page.text(".stores .note")
+    page.look("stores")
     assert server.ask("MAP.STORE", "user:*", "DROP", "user:3") == 1
     assert server.ask("MAP.DEL", HTML_MAP) == 1
-    until("all is well", lambda: [row[5:] for row in rows()] == [["empty", "0"]] and not text_of(tab, "#maps .note"))
+    until("all is well", lambda: [row[5:] for row in rows()] == [["empty", "0"]] and not page.text(".stores .note"))
 
     server.order("MAP.SET", "user:*", "follow", "yes")
     server.order("MAP.SET", "item:*", "store", f"unix:{fixture.folder}/nobody.sock", "follow", "yes")
-    until("one map follows", lambda: [row[1] for row in rows_of(tab, "#maps .followers")] == ["up", "none"])
-    assert "no stream" in text_of(tab, "#maps .followers .notice")
-    look_at(fixture, tab, "followers", [])
-    check_events(tab, server)
+    until("one map follows", lambda: [row[1] for row in page.rows(".followers")] == ["up", "none"])
+    assert "no stream" in page.text(".followers .notice")
+    page.look("followers")
+    page.go("maps?name=user:*")
+    assert "store-address(hidden)" in page.text(".settings")
+    page.look("map-with-store", [".mapStore"])
+    page.check(server)
 
 
-def compression_panel(fixture: HttpFixture, tab: Chromium) -> None:
+def compression_panel(fixture: HttpFixture, page: Page) -> None:
     server = fixture.server()
     compression.turn_on(server)
 
     def rows() -> list[list[str]]:
-        return rows_of(tab, "#maps .compression")
+        return page.rows(".compression")
 
-    visit(tab, f"http://127.0.0.1:{server.http_port}/")
-    until("the server has a row", lambda: [row[0] for row in rows()] == ["all keys"] and shows_maps(tab))
+    page.visit(server, "maps")
+    until("the server has a row", lambda: [row[0] for row in rows()] == ["all keys"])
     server.order("MAP.SET", HTML_MAP, "compression", "yes")
     for number in range(20):
         server.order("SET", HTML_KEY + b"%d" % number, compression.record(number))
     until("the map has one", lambda: [row[:2] for row in rows()] == [[HTML_MAP, "20"], ["all keys", "20"]])
     assert float(rows()[0][3]) > 1 and rows()[0][4].endswith("KB"), rows()
-    assert tab.evaluate("!document.querySelector('main img')")
-    look_at(fixture, tab, "compression", [])
-    check_events(tab, server)
+    page.look("compression")
+    page.check(server)
 
 
-def tier_panel(fixture: HttpFixture, tab: Chromium) -> None:
+def tier_panel(fixture: HttpFixture, page: Page) -> None:
     server = fixture.server("--tier-dir", ".", "--tier-size", "64mb", "--tier-segment-size", "256kb",
                             "--map", "product:* tier yes max-size 2mb eviction lru", "--map", "user:*")
     server.order("MAP.SET", HTML_MAP, "tier", "yes")
     with under_load(server):
-        visit(tab, f"http://127.0.0.1:{server.http_port}/")
-        until("reads have a latency", lambda: any(row[3].endswith("s") for row in rows_of(tab, "#tier")))
-        look_at(fixture, tab, "tier", [])
-    assert [row[0] for row in rows_of(tab, "#tier")] == ["ok", "product:*", HTML_MAP]
-    assert tab.evaluate("!document.querySelector('main img')")
-    check_events(tab, server)
+        page.visit(server, "disk")
+        until("reads have a latency", lambda: any(row[3].endswith("s") for row in page.rows(".tier")))
+        page.look("tier")
+    assert [row[0] for row in page.rows(".tier")] == ["ok", "product:*", HTML_MAP]
+    page.check(server)
 
 
-def indexes_and_hottest_keys(fixture: HttpFixture, tab: Chromium) -> None:
+def indexes(fixture: HttpFixture, page: Page) -> None:
     server = fixture.server()
-    visit(tab, f"http://127.0.0.1:{server.http_port}/")
-    until("no key is hot", lambda: "No key stands out" in text_of(tab, "#hottest"))
-    assert tab.evaluate("document.querySelector('#indexes').offsetHeight") == 0
-    server.order("FT.CREATE", HTML_NAME, "PREFIX", 1, "doc:", "SCHEMA", "price", "NUMERIC")
-    with under_load(server), server.connect() as client:
-        client.call_all([("HSET", f"doc:{price}", "price", price) for price in (1, 2, 3, "no number")])
-        for _ in range(2000):
-            client.call("GET", HTML_KEY)
-        until("the index has its row", lambda: [(row[0], row[1], row[3]) for row in rows_of(tab, "#indexes")] ==
-              [(HTML_NAME, "3", "1")])
-        until("ten keys are hot", lambda: len(rows_of(tab, "#hottest")) == 10)
-        look_at(fixture, tab, "indexes", [])
-    assert {HTML_KEY.decode(), "shop:ranking", "product:0:page"} < {row[0] for row in rows_of(tab, "#hottest")}
-    assert tab.evaluate("!document.querySelector('main img, main i')")
-    check_events(tab, server)
+    page.visit(server, "search")
+    assert "no index" in page.text(".indexes")
+    server.order("FT.CREATE", HTML_NAME, "PREFIX", 2, "doc:", HTML_KEY, "SCHEMA", "price", "AS", HTML_NAME, "NUMERIC",
+                 "title", "TEXT", "SORTABLE", "look", "VECTOR", "HNSW", 6, "TYPE", "FLOAT32", "DIM", 4,
+                 "DISTANCE_METRIC", "L2")
+    with server.connect() as client:
+        client.call_all([*(("HSET", f"doc:{price}", "price", price) for price in (1, 2, 3)),
+                         ("HSET", HTML_KEY, "price", "no number")])
+    until("the index has its row", lambda: [(row[0], row[1], row[3]) for row in page.rows(".indexes")] ==
+          [(HTML_NAME, "3", "1")])
+    assert page.text(".indexes .bad") == "1"
+    page.click(".indexes a")
+    until("the index has its error", lambda: HTML_KEY.decode() in page.text(".last-error"))
+    assert page.rows(".schema")[1] == ["title", "TEXT", "SORTABLE"], page.rows(".schema")
+    page.look("index")
+    page.check(server)
 
 
 @long
 def browser(fixture: HttpFixture) -> None:
-    """the console in Chromium, light and dark, for a phone and a desk"""
-    with contextlib.closing(Chromium(fixture.folder)) as tab:
-        one_server(fixture, tab)
-        cluster_node(fixture, tab)
-        maps_panel(fixture, tab)
-        stores_panel(fixture, tab)
-        compression_panel(fixture, tab)
-        tier_panel(fixture, tab)
-        indexes_and_hottest_keys(fixture, tab)
+    """the console in Chromium, light and dark, for a phone and a laptop"""
+    with Page(fixture) as page:
+        for part in (one_server, outage, links, maps_panel, stores_panel, compression_panel, tier_panel, indexes):
+            part(fixture, page)
