@@ -43,6 +43,9 @@ constexpr ActionFlag kActions[] = {
     {"--print-man-page", Action::kPrintManPage, {}},
     {"--print-bash-completion", Action::kPrintCompletion, {}},
     {"--print-options-without-effect", Action::kPrintWithoutEffect, {}},
+    {"--print-option-tables", Action::kPrintOptionTables, {}},
+    {"--print-metric-tables", Action::kPrintMetricTables, {}},
+    {"--print-command-syntax", Action::kPrintCommandSyntax, {}},
 };
 
 // The flags of kTryCluster have values, so they are sorted like options.

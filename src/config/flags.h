@@ -48,6 +48,9 @@ struct CommandLine {
     kPrintManPage,          // --print-man-page
     kPrintCompletion,       // --print-bash-completion
     kPrintWithoutEffect,    // --print-options-without-effect: for docs/reference/options.md
+    kPrintOptionTables,     // --print-option-tables: for the same page
+    kPrintMetricTables,     // --print-metric-tables: for docs/reference/metrics.md
+    kPrintCommandSyntax,    // --print-command-syntax: for docs/reference/own-commands.md
   };
   Action action = Action::kRun;
   std::string path;    // of kCheckLog and kDumpLog

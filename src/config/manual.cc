@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/markdown.h"
 #include "config/flags.h"
 #include "config/option_table.h"
 #include "config/reference.h"
@@ -50,6 +51,21 @@ std::string completion_of_maps() {
          "  while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done\n"
          "  [[ ${COMP_WORDS[flag]} == --map && \" --map $fields \" != *\" $previous \"* ]] && "
          "words=$fields\n";
+}
+
+bool has_effect(const Option& option) { return option.missing.empty() && option.refused.empty(); }
+
+std::string default_cell(const std::string& text) {
+  return text == "empty" ? "" : markdown_code(text);
+}
+
+std::string option_table_row(const Option& option) {
+  std::string doc(option.doc);
+  if (!option.names.empty()) doc += " Value: " + option_allowed(option) + ".";
+  if (!option.alias.empty()) doc += " Alias: " + markdown_code(option.alias) + ".";
+  const Bytes settable = option.guarded ? "protected" : "yes";
+  return markdown_row({markdown_code(option.name), default_cell(default_text(option)),
+                       option.runtime ? settable : "no", doc});
 }
 
 }  // namespace
@@ -135,6 +151,27 @@ std::string bash_completion() {
          "complete -o filenames -F _cobnut cobnut\n";
 }
 
+std::string option_tables_markdown() {
+  std::string out;
+  Bytes table;
+  for (const Option& option : option_table()) {
+    if (option.hidden || !has_effect(option)) continue;
+    if (option.table != table) {
+      out += markdown_table_head("`[" + std::string(option.table) + "]`",
+                                 {"option", "default", "`CONFIG SET`", "description"});
+    }
+    table = option.table;
+    out += option_table_row(option);
+  }
+  out += markdown_table_head("Map fields", {"field", "default", "`MAP.SET`", "description"});
+  for (const MapField& field : map_fields()) {
+    out += markdown_row({markdown_code(field.name), default_cell(default_text(field)),
+                         field.guarded ? "protected" : "yes",
+                         map_field_doc(field) + " Value: " + std::string(field.allowed) + "."});
+  }
+  return out;
+}
+
 std::string options_without_effect() {
   struct ReasonGroup {
     std::string why;
@@ -142,7 +179,7 @@ std::string options_without_effect() {
   };
   std::vector<ReasonGroup> rows;  // one for each reason
   for (const Option& option : option_table()) {
-    if (option.missing.empty() && option.refused.empty()) continue;
+    if (has_effect(option)) continue;
     const std::string why = option.refused.empty()
                                 ? "no effect: " + std::string(option.missing)
                                 : "only the default: " + std::string(option.refused);

@@ -16,6 +16,7 @@
 #include "main/preflight.h"
 #include "main/run_server.h"
 #include "main/try_cluster.h"
+#include "metrics/metric_reference.h"
 #include "persist/aof/reader/log_report.h"
 #include "server_state/user_sources.h"
 #include "store/check/all_stores.h"
@@ -109,6 +110,12 @@ int run(std::span<const char* const> arguments) {
       return print(reference_toml());
     case CommandLine::Action::kPrintCommandTable:
       return print(command_table_markdown());
+    case CommandLine::Action::kPrintOptionTables:
+      return print(option_tables_markdown());
+    case CommandLine::Action::kPrintMetricTables:
+      return print(metric_tables_markdown());
+    case CommandLine::Action::kPrintCommandSyntax:
+      return print(command_syntax_lines());
     case CommandLine::Action::kRun:
       break;
   }

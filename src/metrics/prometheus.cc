@@ -34,8 +34,12 @@ std::string labels_of(std::initializer_list<std::pair<Bytes, Bytes>> labels) {
 
 class Exposition {
  public:
+  // Each metric that is begun is added to `families`, even if it gets no sample.
+  explicit Exposition(std::vector<PrometheusFamily>* families) : families_(families) {}
+
   // The samples that follow belong to this metric. One without samples leaves no line.
   void begin(std::string name, Bytes type, Bytes help) {
+    if (families_ != nullptr) families_->push_back({name, std::string(type), std::string(help)});
     name_ = std::move(name);
     heading_ = "# HELP " + name_ + " ";
     for (const char c : help) heading_.append(c == '\\' ? 2 : 1, c);
@@ -60,6 +64,7 @@ class Exposition {
   std::string take() { return std::move(text_); }
 
  private:
+  std::vector<PrometheusFamily>* families_;  // may be null
   std::string text_, name_, heading_;
 };
 
@@ -102,14 +107,40 @@ void add_field(Exposition& out, const ServerStats& stats, const Metric& metric,
     out.gauge("redis_memory_fragmentation_ratio", "the same, as some dashboards call it", *number);
 }
 
+constexpr Metric cluster_info_metric(Bytes field, Bytes doc) {
+  const bool grows = field.starts_with("total_") || field.starts_with("cluster_stats_");
+  return {.name = field, .kind = grows ? MetricKind::kCounter : MetricKind::kGauge, .doc = doc};
+}
+
+constexpr Metric kClusterInfoMetrics[] = {
+    cluster_info_metric("cluster_state", "ok, or fail while the cluster is down"),
+    cluster_info_metric("cluster_slots_assigned", "slots that have a master"),
+    cluster_info_metric("cluster_slots_ok", "slots whose master works"),
+    cluster_info_metric("cluster_slots_pfail", "slots whose master this node cannot reach"),
+    cluster_info_metric("cluster_slots_fail",
+                        "slots whose master has failed, as a majority agrees"),
+    cluster_info_metric("cluster_known_nodes", "nodes that this node knows, including itself"),
+    cluster_info_metric("cluster_size", "masters that have slots"),
+    cluster_info_metric("cluster_current_epoch", "the highest epoch that this node has seen"),
+    cluster_info_metric("cluster_my_epoch", "the configuration epoch of this node"),
+    cluster_info_metric("cluster_stats_messages_sent",
+                        "messages sent on the cluster bus; each type also has a field, such as "
+                        "cluster_stats_messages_ping_sent"),
+    cluster_info_metric("cluster_stats_messages_received",
+                        "messages received on the cluster bus; each type also has a field"),
+    cluster_info_metric("total_cluster_links_buffer_limit_exceeded",
+                        "links closed for cluster-link-sendbuf-limit"),
+};
+
 // A field that INFO has too is there already.
 void add_cluster_info(Exposition& out, const ServerStats& stats, Bytes text) {
   for (size_t end = 0; (end = text.find("\r\n")) != Bytes::npos; text.remove_prefix(end + 2)) {
     const Bytes line = text.substr(0, end);
     const Bytes field = line.substr(0, line.find(':'));
     if (std::ranges::count(metric_table(), field, &Metric::name) > 0) continue;
-    const MetricKind kind = field.starts_with("total_") ? MetricKind::kCounter : MetricKind::kGauge;
-    add_field(out, stats, {.name = field, .kind = kind, .doc = "as in CLUSTER INFO"},
+    const Metric* row = std::ranges::find(kClusterInfoMetrics, field, &Metric::name);
+    const bool has_row = row != std::end(kClusterInfoMetrics);
+    add_field(out, stats, has_row ? *row : cluster_info_metric(field, "as in CLUSTER INFO"),
               std::string(line.substr(line.find(':') + 1)));
   }
 }
@@ -184,8 +215,8 @@ std::string map_label(Bytes map) {
 void add_maps(Exposition& out, const ServerStats& stats) {
   for (const MapMetric& metric : map_metrics()) {
     const bool is_counter = metric.kind == MetricKind::kCounter;
-    out.begin(std::string("cobnut_map_") + metric.name + (is_counter ? "_total" : ""),
-              is_counter ? "counter" : "gauge", metric.doc);
+    out.begin(prometheus_map_name(metric.name, metric.kind), is_counter ? "counter" : "gauge",
+              metric.doc);
     for (const MapStats& map : stats.maps) {
       if (const std::optional<uint64_t> value = metric.get(map))
         out.sample(*value, map_label(map.name));
@@ -300,6 +331,22 @@ void add_histograms(Exposition& out, const ServerStats& stats, const ScrapeStats
   }
 }
 
+void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStats& more) {
+  add_instance(out, stats);
+  for (const Metric& metric : metric_table()) add_field(out, stats, metric, metric.get(stats));
+  add_cluster_info(out, stats, more.cluster_info);
+  add_replicas(out, stats);
+  add_copies(out, more);
+  add_databases(out, stats);
+  add_maps(out, stats);
+  add_curves(out, more.curves);
+  add_tier_state(out, stats.tier);
+  add_errors(out, stats);
+  add_slow_events(out, more);
+  add_commands(out, stats);
+  add_histograms(out, stats, more);
+}
+
 }  // namespace
 
 // A bucket that lies on both sides of a limit counts as above it.
@@ -314,21 +361,21 @@ DurationSteps::DurationSteps(const DurationCounts& counts) : total(counts.total(
 }
 
 std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more) {
-  Exposition out;
-  add_instance(out, stats);
-  for (const Metric& metric : metric_table()) add_field(out, stats, metric, metric.get(stats));
-  add_cluster_info(out, stats, more.cluster_info);
-  add_replicas(out, stats);
-  add_copies(out, more);
-  add_databases(out, stats);
-  add_maps(out, stats);
-  add_curves(out, more.curves);
-  add_tier_state(out, stats.tier);
-  add_errors(out, stats);
-  add_slow_events(out, more);
-  add_commands(out, stats);
-  add_histograms(out, stats, more);
+  Exposition out(nullptr);
+  add_all_metrics(out, stats, more);
   return out.take();
 }
+
+std::vector<PrometheusFamily> prometheus_families() {
+  ServerStats stats;  // Only a replica with a tier begins all metrics.
+  stats.replica = ServerStats::Replica{};
+  stats.tier.state = TierState::kOk;
+  std::vector<PrometheusFamily> families;
+  Exposition out(&families);
+  add_all_metrics(out, stats, {});
+  return families;
+}
+
+std::span<const Metric> cluster_info_metrics() { return kClusterInfoMetrics; }
 
 }  // namespace cobnut

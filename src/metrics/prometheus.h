@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -44,5 +45,13 @@ struct ScrapeStats {
 };
 
 std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more);
+
+struct PrometheusFamily {
+  std::string name, type, help;
+};
+// For the manual. It includes every metric that has no row in a table.
+std::vector<PrometheusFamily> prometheus_families();
+
+std::span<const Metric> cluster_info_metrics();  // the fields of CLUSTER INFO, without `get`
 
 }  // namespace cobnut

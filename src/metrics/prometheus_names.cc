@@ -90,4 +90,8 @@ std::optional<PrometheusName> prometheus_name(std::string_view field, MetricKind
   return PrometheusName{.name = is_counter ? name + "_total" : name, .is_counter = is_counter};
 }
 
+std::string prometheus_map_name(std::string_view field, MetricKind kind) {
+  return "cobnut_map_" + std::string(field) + (kind == MetricKind::kCounter ? "_total" : "");
+}
+
 }  // namespace cobnut

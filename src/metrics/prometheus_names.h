@@ -19,5 +19,7 @@ struct PrometheusName {
 // The rule: `redis_` and the name in INFO, with `_total` for a counter. Our own fields keep their
 // `cobnut_`. The exceptions are those of redis_exporter. Nothing: the field is no metric.
 std::optional<PrometheusName> prometheus_name(std::string_view field, MetricKind kind);
+// The same for a field in the line of a map.
+std::string prometheus_map_name(std::string_view field, MetricKind kind);
 
 }  // namespace cobnut

@@ -19,15 +19,19 @@ struct SearchIndexStats {
 struct IndexMetric {
   const char* name;
   uint64_t SearchIndexStats::*field;
+  const char* doc;
 };
 
 inline constexpr IndexMetric kIndexMetrics[] = {
-    {"documents", &SearchIndexStats::documents},
-    {"bytes", &SearchIndexStats::bytes},
-    {"failures", &SearchIndexStats::failures},
-    {"queue_bytes", &SearchIndexStats::queue_bytes},
-    {"tail_vectors", &SearchIndexStats::tail_vectors},
-    {"backfilling", &SearchIndexStats::backfilling},
+    {"documents", &SearchIndexStats::documents, "keys in the index"},
+    {"bytes", &SearchIndexStats::bytes, "the index's part of used_memory, including its queue"},
+    {"failures", &SearchIndexStats::failures,
+     "writes that were not indexed because of a bad value; FT.INFO shows the last error"},
+    {"queue_bytes", &SearchIndexStats::queue_bytes,
+     "bytes of changes that wait to be indexed; if it stays high, raise search-threads"},
+    {"tail_vectors", &SearchIndexStats::tail_vectors,
+     "vectors that queries scan, because they are not in their HNSW graph yet"},
+    {"backfilling", &SearchIndexStats::backfilling, "1 while the index reads the existing keys"},
 };
 
 }  // namespace cobnut

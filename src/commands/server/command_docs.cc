@@ -128,6 +128,35 @@ std::string reference_of(const CommandSpec& spec) {
   return text + " (" + names + ")";
 }
 
+std::string written_arguments(std::span<const ArgumentDoc> arguments, Bytes separator);
+
+std::string written_argument(const ArgumentDoc& argument) {
+  const bool is_choice = argument.type == "oneof";
+  const std::string token(argument.token.value_or(""));
+  std::string value = argument.type == "pure-token" ? "" : argument.name;
+  if (!argument.arguments.empty())
+    value = written_arguments(argument.arguments, is_choice ? " | " : " ");
+  if (is_choice && (!argument.optional || argument.multiple || !token.empty()))
+    value = "<" + value + ">";
+  std::string text = token + (token.empty() || value.empty() ? "" : " ") + value;
+  if (argument.multiple) text += " [" + (argument.multiple_token ? text : value) + " ...]";
+  return argument.optional ? "[" + text + "]" : text;
+}
+
+std::string written_arguments(std::span<const ArgumentDoc> arguments, Bytes separator) {
+  std::string text;
+  for (const ArgumentDoc& argument : arguments)
+    text.append(text.empty() ? "" : separator).append(written_argument(argument));
+  return text;
+}
+
+std::string syntax_line(const CommandSpec& spec) {
+  Result<std::vector<ArgumentDoc>> arguments = parse_syntax(spec.syntax);
+  ASSERT(arguments.ok());  // a test reads all rows
+  return to_upper(spec.name) + "\t" + std::string(spec.since) + "\t" +
+         written_arguments(*arguments, " ") + "\n";
+}
+
 }  // namespace
 
 void reply_docs(Reply& reply, std::span<const CommandSpec* const> specs) {
@@ -150,6 +179,16 @@ std::string command_table_markdown() {
       text += reference_of(*spec);
     }
     text += " |\n";
+  }
+  return text;
+}
+
+std::string command_syntax_lines() {
+  const CommandTable table(command_families());
+  std::string text;
+  for (const CommandSpec* spec : table.all()) {
+    if (spec->run != nullptr) text += syntax_line(*spec);
+    for (const CommandSpec& subcommand : spec->subcommands) text += syntax_line(subcommand);
   }
   return text;
 }
