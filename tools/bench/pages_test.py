@@ -206,13 +206,13 @@ class Manual(unittest.TestCase):
         self.assertTrue(quoted)
         self.assertEqual([number for number in quoted if f"| {number} |" not in self.text], [])
 
-    def test_the_front_page_quotes_one_thread_and_the_default(self) -> None:
+    def test_the_front_page_quotes_the_right_rows(self) -> None:
         front = " ".join(Path(ROOT, "README.md").read_text(encoding="utf-8").split())
-        cases = {"On one thread": "GET, pipeline depth 16",
-                 "With the default of a thread on each core": "GET, pipeline depth 16: µs of server CPU"}
-        for threads, case in cases.items():
-            ours = re.findall(rf"\| {case} \| ([\d.]+) \|", self.text)[0]
-            self.assertRegex(front, rf"{threads}\D*{re.escape(ours)} µs")
+        claims = {"GET, pipeline depth 16": "On one thread it takes {} µs, against {} for Valkey 9.1 and {} for Redis",
+                  "bytes of resident memory per key": "{} bytes per key instead of {}."}
+        for row, claim in claims.items():
+            cells = re.findall(rf"\| {row} \| (\d.*) \|", self.text)[0].split(" | ")
+            self.assertIn(claim.format(*cells), front)
 
 
 if __name__ == "__main__":
