@@ -1,9 +1,8 @@
 """The recipes of the manual, with real Helm and a real control plane. Values and commands are read from its pages."""
 import contextlib
-import re
 import shlex
-import textwrap
 
+from tests.harness import manual
 from tests.harness.marks import long, needs
 from tests.harness.postgres import Postgres
 
@@ -17,9 +16,9 @@ from .releases import CLUSTER, check_config_maps, check_refused
 def example(text: str, pages: str = "operating/kubernetes.md") -> str:
     """The only indented block of the pages that has this text."""
     blocks = [block for page in (ROOT / "docs").glob(pages)
-              for block in re.findall(r"(?m)(?:^    .*\n)+", page.read_text(encoding="utf-8")) if text in block]
+              for block in manual.blocks(manual.read(page)) if text in block]
     assert len(blocks) == 1, f"{len(blocks)} examples have {text}"
-    return textwrap.dedent(blocks[0])
+    return blocks[0]
 
 
 def follow(kube: RealKubernetes, commands: str) -> None:
@@ -41,7 +40,8 @@ def helm_store(kube: RealKubernetes) -> None:
     """the manual's store reads and writes the manual's table"""
     kube.start()
     database = kube.endings.enter_context(Postgres())
-    database.sql(example("id bigint PRIMARY KEY", "databases/read.md").splitlines()[0] + "INSERT INTO users VALUES (7, 'Ada')")
+    database.sql(example("id bigint PRIMARY KEY", "databases/read.md").splitlines()[0]
+                 + "INSERT INTO users VALUES (7, 'Ada')")
     kube.around.secrets["cobnut-stores"] = {"db": database.password.encode()}
     values = yaml().safe_load(example("store: postgres"))
     values["config"]["map"]["user:*"]["store-address"] = database.address()

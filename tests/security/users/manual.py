@@ -1,22 +1,21 @@
 """The commands of docs/operating/users.md, as that page has them."""
 import contextlib
-import pathlib
 import re
 import subprocess
 from collections.abc import Iterator
 
-from tests.harness import ROOT, WAIT_SECONDS, Client, Fixture, Server, until
+from tests.harness import WAIT_SECONDS, Client, Fixture, Server, manual, until
 
 from .rights import NO_KEY
 
-PAGE = pathlib.Path(ROOT, "docs/operating/users.md")
+PAGE = "docs/operating/users.md"
 PASSWORD = "SECRET"
 
 
 @contextlib.contextmanager
 def set_up(fixture: Fixture, flags: str = "") -> Iterator[tuple[Server, Client]]:
     """A server that a shell has sent all commands of the page to, and its administrator."""
-    lines = re.findall(r"^ +redis-cli (.*)$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
+    lines = re.findall(r"^ *redis-cli (.*)$", "".join(manual.blocks(manual.read(PAGE))), re.MULTILINE)
     with fixture.running(["--shutdown-timeout", "0", *flags.split()]) as node:
         for line in sorted(lines, key=lambda line: "--user" in line):  # the one that turns `default` off comes last
             run = subprocess.run(["bash", "-c", f"redis-cli -p {node.port} {line}"], input=PASSWORD + "\n",

@@ -2,21 +2,20 @@
 import pathlib
 import re
 import subprocess
-import textwrap
 
-from tests.harness import HOST, until
+from tests.harness import HOST, manual, until
 from tests.harness.fixtures.follow import FOLLOW, SYNC, FollowFixture
 from tests.harness.fixtures.stores import MAP, THROUGH
 from tests.harness.marks import smoke
 from tests.harness.postgres import Postgres
-from tests.harness.programs import ROOT, program_of
+from tests.harness.programs import program_of
 from tests.harness.requests import script
 
 
 def test_manual(fixture: FollowFixture) -> None:
     """the examples of docs/databases/follow.md lead from a table to a followed map"""
-    page = pathlib.Path(ROOT, "docs/databases/follow.md").read_text(encoding="utf-8")
-    toml, _, missing, *_ = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", page))
+    page = manual.read("docs/databases/follow.md")
+    toml, _, missing, *_ = manual.blocks(page)
     postgres = fixture.endings.enter_context(Postgres())
     file = pathlib.Path(fixture.folder, "follow.toml")
     file.write_text(toml.replace("localhost", f"{HOST} port={postgres.port}") + 'store-timeout = "15s"\n', "utf-8")

@@ -1,0 +1,19 @@
+"""Reads the examples of the manual, so that tests run what users will copy."""
+from __future__ import annotations
+
+import pathlib
+import re
+import textwrap
+
+from .programs import ROOT
+
+
+def read(page: str | pathlib.Path) -> str:
+    """A relative path begins at the root of the repository."""
+    return pathlib.Path(ROOT, page).read_text(encoding="utf-8")
+
+
+def blocks(text: str) -> list[str]:
+    """The indented code blocks, without their indentation. An empty line ends a block."""
+    assert not re.search(r"(?m)^ *(```|~~~)", text), "a fenced block would go untested: indent it"
+    return [textwrap.dedent(block) for block in re.findall(r"(?m)(?:^    .*\n)+", text + "\n")]

@@ -1,0 +1,58 @@
+"""The examples of README.md and of the tutorial, as those pages have them. Only the ports are replaced."""
+import contextlib
+import os
+import pathlib
+import re
+import shlex
+import tempfile
+
+from tests.harness import Fixture, Runner, Suite, manual
+from tests.harness.marks import needs
+from tests.harness.needs import library, program
+from tests.harness.postgres import POSTGRES
+from tests.harness.runner import named
+
+from .terminal import Terminal
+
+
+@needs(program("redis-cli"))
+def readme(fixture: Fixture) -> None:
+    """the front page's map works in the configuration of `make run`"""
+    make, toml, *transcripts = manual.blocks(manual.read("README.md"))
+    assert shlex.split(make, comments=True) == ["make", "run", "make", "test"], make
+    assert transcripts
+    file = pathlib.Path(fixture.folder, "cobnut.toml")
+    file.write_text(manual.read("conf/cobnut.toml") + toml, encoding="utf-8")
+    with fixture.running(["--http-port", fixture.free_port()], file=str(file)) as server, \
+            contextlib.closing(Terminal(fixture.folder)) as terminal:
+        for block in transcripts:
+            terminal.play(block.replace("redis-cli", f"redis-cli -p {server.port}"))
+
+
+@needs(program("redis-cli"))
+@needs(library("postgres"))
+@needs(POSTGRES)
+def tutorial(fixture: Fixture) -> None:
+    """each command prints what the tutorial shows, and no job or file is left"""
+    first = fixture.free_port(8)
+    page = re.sub(r"\b740([0-7])\b", lambda port: str(first + int(port[1])), manual.read("docs/start/tutorial.md"))
+    for_root = manual.blocks(page.partition("Only if you are root")[2])[0]
+    # The user nobody could not enter the directory of the fixture.
+    with tempfile.TemporaryDirectory(prefix="cobnut-") as source, contextlib.closing(Terminal(source)) as terminal:
+        os.chmod(source, 0o711)
+        os.mkdir(f"{source}/build")
+        os.symlink(os.path.abspath(fixture.binary), f"{source}/build/cobnut")
+        for block in manual.blocks(page):
+            if block != for_root or os.geteuid() == 0:
+                terminal.play(block)
+        assert terminal.run("jobs -r\n") == ""
+        assert os.listdir(source) == ["build"]
+
+
+SUITE = Suite(__doc__, named([tutorial, readme]), jobs=2, seconds=10)
+
+
+def main() -> int:
+    runner = Runner(SUITE)
+    runner.parse()
+    return runner.run(runner.cases())
