@@ -57,7 +57,7 @@ class Host(NamedTuple):
 
     @property
     def name(self) -> str:
-        return f"{self.cores} core{'s' * (self.cores > 1)}, {self.shards:,} shards"
+        return f"{self.cores} core{'s' * (self.cores > 1)}, {self.shards:,} stripes"
 
     @property
     def measured(self) -> "Host":

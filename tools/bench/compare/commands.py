@@ -141,7 +141,4 @@ def with_tls(run: Run) -> list[Table]:
         figures = [Figure(f"GET, {case}: µs of server CPU", load.medians(
             sides, run.rounds, lambda side: tls.get_us(side, pipeline, operations, run.keys)))
             for case, pipeline, operations in (("no pipeline", 1, 50_000), ("pipeline depth 16", 16, 560_000))]
-        figures += [Figure(f"{case} per second of server CPU", load.medians(
-            sides, run.rounds, lambda side: tls.connections_a_second(side, run.at_most(40), resumes)))
-            for case, resumes in (("full handshakes", False), ("resumed handshakes", True))]
     return [Table("tls", "with TLS", figures)]

@@ -3,7 +3,7 @@ import contextlib
 import statistics
 
 from ..clients import load
-from ..report.figures import Figure, Table
+from ..report.figures import Figure, Table, relative
 from ..rows import compression, maps, stores
 from .run import Run
 
@@ -28,7 +28,7 @@ def compressed_values(run: Run) -> list[Table]:
 
 def with_maps(run: Run) -> list[Table]:
     ours, operations, hashes = run.ours, load.whole_rounds(run.amount(160_000), 16), run.keys // 5
-    figures = [Figure(f"{command} with 31 maps, pipeline depth 16: µs of server CPU", costs)
+    figures = [Figure(f"{command} with 31 maps, pipeline depth 16: relative server CPU", relative(costs))
                for command, costs in maps.get_and_set_us(ours, run.turns, run.keys, operations).items()]
     figures.append(Figure("SET that evicts, pipeline depth 16: µs of server CPU",
                           maps.evict_us(ours, run.turns, run.keys, operations)))
@@ -48,8 +48,8 @@ def flood(run: Run) -> list[Table]:
 def with_stores(run: Run) -> list[Table]:
     ours, rows, operations = run.ours, run.amount(40_000), load.whole_rounds(run.amount(160_000), 16)
     with stores.database_with(rows) as database:
-        figures = [Figure("GET that hits, pipeline depth 16: µs of server CPU",
-                          stores.hit_us(ours, database, run.turns, run.keys, operations)),
+        figures = [Figure("GET that hits, pipeline depth 16: relative server CPU",
+                          relative(stores.hit_us(ours, database, run.turns, run.keys, operations))),
                    Figure("misses per second",
                           stores.miss_rates(ours, database, run.client("store_misses"), run.rounds, rows)),
                    Figure("rows written per second", stores.write_rates(ours, database, run.rounds, 2 * operations))]

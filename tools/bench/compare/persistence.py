@@ -24,7 +24,8 @@ def log(run: Run) -> list[Table]:
     for name, case in LOG_ROWS.items():
         row = rows[name]
         cpu_us, per_second = zip(*(found[kind, row] for kind in run.kinds))
-        cpu.append(Figure(case, cpu_us, Limits(*row.added, is_ratio=False) if row.added else None))
+        if name != "log_always_p1":  # the row costs_fsync has its CPU
+            cpu.append(Figure(case, cpu_us, Limits(*row.added, is_ratio=False) if row.added else None))
         rates.append(Figure(case, per_second))
     return [Table("log cpu", "µs of server CPU that the AOF adds to a SET", cpu),
             Table("log throughput", "SETs per second with the AOF", rates)]

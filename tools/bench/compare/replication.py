@@ -1,4 +1,4 @@
-"""What replicas and synchronous backups cost, and how soon a cluster serves again."""
+"""What asynchronous and synchronous replicas cost, and how soon a cluster serves again."""
 import contextlib
 import statistics
 
@@ -47,7 +47,7 @@ def failovers(run: Run) -> list[Table]:
     return [Table("failover", heading, [
         Figure("a master dies", load.medians(run.kinds, run.rounds, cluster.failover_seconds)),
         Figure("a master dies, with `backup-count 1`", [backed, *peers]),
-        Figure("a master's only backup dies", [alone, *peers])])]
+        Figure("a master's only synchronous replica dies", [alone, *peers])])]
 
 
 def migration(run: Run) -> list[Table]:

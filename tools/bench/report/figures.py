@@ -55,6 +55,11 @@ class Comparison(NamedTuple):
     is_whole: bool = True  # False: it has only the tables of the section on several cores
 
 
+def relative(values: Sequence[float]) -> list[float]:
+    """Ratios to the last value. For a baseline, such as a plain GET, whose own cost stands in another table."""
+    return [value / values[-1] for value in values]
+
+
 def rounded(value: float) -> str:
     """Three significant digits and at most two decimals: more would show only noise."""
     if math.isnan(value):

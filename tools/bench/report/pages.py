@@ -111,7 +111,8 @@ def write(comparison: Comparison, root: Path) -> list[str]:
     texts = {name: filled(text, parts) for name, text in texts.items() if comparison.is_whole or name == PAGES[0]}
     if comparison.is_whole:
         texts[PLOT] = plot.draw(comparison)
-    texts |= {f"docs/benchmarks/{table.name.replace(' ', '_')}.svg": table.picture for table in comparison.tables if table.picture}
+    texts |= {f"docs/benchmarks/{table.name.replace(' ', '_')}.svg": table.picture
+              for table in comparison.tables if table.picture}
     for name, text in texts.items():
         (root / name).write_text(text, encoding="utf-8")
     return list(texts)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from ..clients import load
 from ..compare.run import VALUE_BYTES, Run
 from ..kinds import Metered, key
-from ..report.figures import LEAST, Figure, Limits, Table
+from ..report.figures import LEAST, Figure, Limits, Table, relative
 from . import memory
 
 ROW_NAMES = ["bloom_memory", "bloom_cpu"]
@@ -46,9 +46,9 @@ def cpu_table(run: Run) -> Table:
         for name, other in (("BF.EXISTS", ["GET", item]), ("BF.ADD", ["SET", item, "x" * VALUE_BYTES])):
             reserved, grown, plain = load.medians([[name, "reserved", item], [name, "grown", item], other],
                                                   run.turns, cost)
-            figures += [Figure(f"{name} and {other[0]}, reserved filter", [reserved, plain], CPU_LIMITS),
-                        Figure(f"{name} and {other[0]}, grown filter", [grown, plain])]
-    return Table("bloom cpu", f"µs of server CPU, pipeline depth {PIPELINE}", figures,
+            figures += [Figure(f"{name} and {other[0]}, reserved filter", relative([reserved, plain]), CPU_LIMITS),
+                        Figure(f"{name} and {other[0]}, grown filter", relative([grown, plain]))]
+    return Table("bloom cpu", f"relative server CPU, pipeline depth {PIPELINE}", figures,
                  [f"a filter of {run.keys:,} items", f"{run.keys:,} strings"])
 
 

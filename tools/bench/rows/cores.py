@@ -165,11 +165,10 @@ def cpu_of_threads(run: Run) -> Table:
             server.load_strings(run.keys, VALUE_BYTES)
         for command in (EVAL, MGET):
             one, *others = cpu_us(run, servers, command, None)
-            figures += [Figure(f"{command.case}: {threads} threads", [several / one, one, several],
+            figures += [Figure(f"{command.case}: {threads} threads", [several / one],
                                Limits(must, LEAST, is_ratio=False))
                         for (threads, must), several in zip(CPU_MUSTS.items(), others)]
-    return Table("cpu of threads", "µs of server CPU per operation", figures,
-                 ["against 1 thread", "1 thread", "these threads"])
+    return Table("cpu of threads", "server CPU per operation", figures, ["against 1 thread"])
 
 
 def short_scripts(run: Run) -> Table:

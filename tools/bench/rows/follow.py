@@ -126,4 +126,4 @@ def measure(wanted: Callable[[str], bool], run: Run) -> Table:
             if wanted(CHANGES):
                 figures += change_figures(server, sql, run.rounds, rows)
             assert (facts := stores.facts(server, MAP))["resets"] == resets, f"a reset: {facts['last-reset']}"
-    return Table("following", "Cobnut and PostgreSQL", figures, ["with one stream"])
+    return Table("following", "Cobnut and PostgreSQL", figures, ["with one change stream"])

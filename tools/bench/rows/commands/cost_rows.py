@@ -44,8 +44,7 @@ def fsync(run: Run) -> Result:
     # Noise can hide what a peer adds. Then there is no ratio to judge.
     limits = FSYNC_LIMITS if min(added[1:]) > 0 else None
     return beside(list(run.kinds), f"µs of server CPU per SET, {load.CLIENTS} clients, no pipeline", [
-        Figure("without the AOF", without), Figure("with `appendfsync always`", synced),
-        Figure("added", added, limits)])
+        Figure("added by `appendfsync always`", added, limits)])
 
 
 def handshakes(run: Run) -> Result:

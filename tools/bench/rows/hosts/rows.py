@@ -15,5 +15,4 @@ ROWS: dict[str, Callable[[Setting], Result]] = {
     "hosts_cache_small": thread_rows.small_cache,
     "hosts_cache_large": thread_rows.large_cache,
     "hosts_model": core_rows.model,
-    "hosts_threads": core_rows.second_thread,
 }

@@ -55,7 +55,7 @@ def against_few(costs: Costs, targets: Targets) -> Result:
         figures.append(Figure(case, [statistics.median(runs[0]), *ratios[1:]]))
         judged += [Figure(f"{case}: {label} against {FEW_SHARDS}", [ratios[counts.index(shards)]],
                           Limits(*limits, is_ratio=False)) for label, (shards, limits) in targets.items()]
-    columns = [f"µs with {FEW_SHARDS} shards", *(f"times that with {shards:,}" for shards in counts[1:])]
+    columns = [f"µs with {FEW_SHARDS} stripes", *(f"times that with {shards:,}" for shards in counts[1:])]
     return Result(Table("", "server CPU per operation", figures, columns), judged)
 
 
@@ -153,11 +153,11 @@ def features(setting: Setting) -> Result:
     return against_few(costs, targets)
 
 
-# ---- the front page
+# ---- against the peers
 
 
 def beside_peers(setting: Setting) -> Result:
-    """The figures of the front page's plot."""
+    """The figures of comparison.svg."""
     ours, *peers = setting.run.kinds
     many = Kind(ours.program, ours.default_shards(max(CORES)))
     run = setting.run._replace(kinds=[many, *peers])
@@ -167,6 +167,8 @@ def beside_peers(setting: Setting) -> Result:
     for size in footprint.VALUE_SIZES:
         say(case := f"{size:,}-byte value: bytes of resident memory per key")
         figures.append(Figure(case, [memory.bytes_per_key(kind, run.keys, size) for kind in run.kinds]))
-    columns = [f"{ours.name}, {many.shards:,} shards", *(peer.name for peer in peers)]
-    return Result(Table("", f"one thread, {run.keys:,} keys", figures, columns),
+    columns = [f"{ours.name}, {many.shards:,} stripes", *(f"ratio to {peer.name}" for peer in peers)]
+    shown = [Figure(each.case, [each.values[0], *(each.values[0] / its for its in each.values[1:])])
+             for each in figures]
+    return Result(Table("", f"one thread, {run.keys:,} keys", shown, columns),
                   [figure._replace(limits=Limits(1, LEAST)) for figure in figures])

@@ -114,7 +114,7 @@ def asking(setting: Setting) -> Result:
 
 
 def bound_mb(maxmemory_mb: int) -> float:
-    """What docs/operating/sizing.md allows for the program, fragmentation and late eviction, without the part of the threads."""
+    """What docs/operating/sizing.md allows for the program, fragmentation and late eviction, without the threads."""
     return round(1.01 * maxmemory_mb + max(32, 0.05 * maxmemory_mb))
 
 

@@ -14,7 +14,7 @@ from .native import FLOAT_BYTES, Vectors
 from .setting import INDEX, PREFIX, Result, Setting, bytes_per_document, settle
 
 DOCUMENTS, QUERIES, SCANS, EF = 10_000, 300, 30, 64
-COLUMNS = ["points of recall lost", "% recall", "hnswlib's", "µs for a walk", "hnswlib's", "µs for a scan", "hnswlib's",
+COLUMNS = ["points of recall lost", "% recall", "hnswlib's", "µs with HNSW", "hnswlib's", "µs with FLAT", "hnswlib's",
            "bytes per vector"]
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from ...clients import load
 from ...compare.run import VALUE_BYTES
 from ...kinds import Metered, key
-from ...report.figures import LEAST, Figure, Limits, Table, at_most
+from ...report.figures import LEAST, Figure, Limits, Table, at_most, relative
 from .setting import INDEX, PREFIX, Result, Setting, bytes_per_document, create_index, settle
 
 PIPELINE = 16
@@ -31,10 +31,11 @@ def others(setting: Setting) -> Result:
             def cost(server: Metered) -> float:
                 return load.cpu_us(server, load.benchmark(server, command, PIPELINE, operations, keys), operations)
 
-            return Figure(command[0], load.medians([indexed, plain], setting.run.turns, cost), Limits(1.15, LEAST))
+            costs = load.medians([indexed, plain], setting.run.turns, cost)
+            return Figure(command[0], relative(costs), Limits(1.15, LEAST))
 
         figures = [figure("GET", f"key:{load.R}"), figure("SET", f"key:{load.R}", "x" * VALUE_BYTES)]
-    return Result([Table("", f"µs of server CPU, pipeline depth {PIPELINE}, {keys:,} keys", figures,
+    return Result([Table("", f"relative server CPU, pipeline depth {PIPELINE}, {keys:,} keys", figures,
                          ["with an index of other keys", "without an index"])])
 
 

@@ -97,6 +97,6 @@ def overwrites(setting: Setting) -> Result:
     cases = list(MODEL)[:1] if setting.is_quick else list(MODEL)
     figures = [amplification(setting, order, live_percent) for order, live_percent in cases]
     columns = [setting.run.ours.name, "the model", "% live at the end"]
-    return Result(Table("", "bytes written for each byte demoted", figures, columns),
+    return Result(Table("", "bytes written for each byte that becomes cold", figures, columns),
                   [Figure(f"{each.case}, as a ratio to the model", [each.values[0] / each.values[1]], at_most(1.15))
                    for each in figures])
