@@ -1,7 +1,12 @@
 #!/usr/bin/env python3
-"""Checks the relative links of the manual: each leads to a file, and its #anchor to a heading of that page."""
+"""Checks that links and mentions lead to pages that exist, and that the manual is indexed and stays short.
+
+A link is relative to its page, and its #anchor names a heading. A mention is a page's name in any text file, such as
+in a comment, an error or the text of a link. It may leave out the first directories of the page's path.
+"""
 import os
 import re
+import subprocess
 import sys
 from collections.abc import Iterator
 
@@ -9,6 +14,11 @@ import files
 
 # Blocks of code first, so that brackets in them are no links.
 LINK = re.compile(r"^```.*?^```|`[^`\n]+`|\[[^\]\n]*\]\((?P<target>[^)\s]+)\)", re.MULTILINE | re.DOTALL)
+# URLs and the targets of links first, so that they are no mentions.
+MENTION = re.compile(r"\w+://\S+|\]\([^)\s]+\)|(?<![\w./*-])(?P<name>[\w./-]*\w\.md)\b(?:#(?P<anchor>[\w-]+))?")
+GENERATED = re.compile(r"<!-- ([\w-]+) -->.*?<!-- /\1 -->", re.DOTALL)  # by tools/docs
+INDEX = "docs/README.md"
+WORDS_MAX = 47_000  # of the front page and the manual, without benchmarks and generated parts
 
 
 def anchors(text: str) -> set[str]:
@@ -39,8 +49,38 @@ def dead_links(path: str) -> Iterator[str]:
             yield f"{where}: {page} has no heading #{anchor}"
 
 
+def dead_mentions(pages: list[str]) -> Iterator[str]:
+    found = subprocess.run(["git", "grep", "--untracked", "--no-color", "-InzF", ".md"], cwd=files.ROOT,
+                           stdout=subprocess.PIPE, check=True, encoding="utf-8", errors="replace")
+    for path, number, line in re.findall(r"(.*)\0(\d+)\0(.*)", found.stdout):
+        for name, anchor in MENTION.findall(line):
+            if not name:
+                continue
+            relative = os.path.normpath(os.path.join(os.path.dirname(path), name))
+            meant = [page for page in pages if page == relative or f"/{page}".endswith(f"/{name.lstrip('/')}")]
+            if not meant:
+                yield f"{path}:{number}: there is no page {name}"
+            elif anchor and not any(anchor in anchors(files.read(page)) for page in meant):
+                yield f"{path}:{number}: {name} has no heading #{anchor}"
+
+
+def unlisted(manual: list[str]) -> list[str]:
+    listed = {f"docs/{target.partition('#')[0]}" for target in LINK.findall(files.read(INDEX))}
+    return [f"{INDEX}: there is no link to {page}" for page in manual if page != INDEX and page not in listed]
+
+
+def written_words(manual: list[str]) -> int:
+    return sum(len(GENERATED.sub("", files.read(page)).split())
+               for page in ["README.md", *manual] if not page.startswith("docs/benchmarks/"))
+
+
 def main() -> int:
-    problems = [problem for path in files.ours("*.md") for problem in dead_links(path)]
+    pages = files.ours("*.md")
+    manual = [page for page in pages if page.startswith("docs/")]
+    problems = [problem for path in pages for problem in dead_links(path)]
+    problems += [*dead_mentions(pages), *unlisted(manual)]
+    if (words := written_words(manual)) > WORDS_MAX:
+        problems.append(f"README.md and docs/ have {words:,} written words, more than {WORDS_MAX:,}")
     print("\n".join(problems), end="\n" if problems else "")
     return 1 if problems else 0
 
