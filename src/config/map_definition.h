@@ -1,4 +1,4 @@
-// A map as the operator defines it: a group of keys with a policy of its own (docs/caching/maps.md).
+// A map as the operator defines it: a group of keys with its own policy (docs/caching/maps.md).
 // map_fields.h reads and writes its fields, and server_state/maps.h puts definitions into force.
 #pragma once
 

@@ -3,9 +3,9 @@
 // Values of one size leave gaps that values of another size cannot use. Background work gives these
 // back at a leisurely pace (defrag_pace.h, main/memory_trimmer.h), and clients can write
 // faster than that. So each loop looks at the resident memory between its turns. If that has grown,
-// and is close to what docs/caching/memory.md promises, the loop gives gaps back before it reads on. The
-// work is proportional to the growth, so writers are slowed down to the pace at which memory comes
-// back.
+// and is close to what docs/caching/memory.md promises, the loop gives gaps back before it reads
+// on. The work is proportional to the growth, so writers are slowed down to the pace at which
+// memory comes back.
 //
 // Owner: the loop's thread. Cost: nothing without a maxmemory. Otherwise one system call each
 // millisecond at most, and fewer while the process is far below the limit.
@@ -18,7 +18,8 @@
 
 namespace cobnut {
 
-// Each further thread may add 512 KiB to the process (docs/operating/sizing.md). It needs about half itself.
+// Each further thread may add 512 KiB to the process (docs/operating/sizing.md). It needs about
+// half itself.
 inline size_t overhead_of_threads(const Server& server) {
   return server.loops.empty() ? 0 : (server.loops.size() - 1) * (256 << 10);
 }

@@ -1,4 +1,4 @@
-"""A slow peer or a bad disk, with a cap on memory: the server lives, and stays within what docs/cluster/replicas.md says."""
+"""A slow peer or a bad disk, with a cap on memory: the server stays within what docs/cluster/replicas.md says."""
 import contextlib
 import glob
 import os
