@@ -181,7 +181,7 @@ format:         ## clang-format over all C++ files, in place
 	@git ls-files -co --exclude-standard -- 'src/*.h' 'src/*.cc' 'tests/*.h' 'tests/*.cc' | \
 	  xargs clang-format-14 -i
 
-docs: program   ## write the generated text again: conf/, the table of docs/reference/commands.md
+docs: program   ## write the generated text again: conf/, the lists in docs/reference/
 	@tools/docs build/cobnut
 	@tools/kubernetes_yaml
 

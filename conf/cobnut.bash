@@ -115,6 +115,7 @@ _cobnut_flags="
   --http-port
   --http-bind
   --http-console
+  --http-console-values
   --http-hosts
   --loglevel
   --log-format
@@ -399,6 +400,7 @@ _cobnut() {
     --latency-tracking) words="yes no" ;;
     --http-port) words="0" ;;
     --http-console) words="no local yes" ;;
+    --http-console-values) words="yes no" ;;
     --loglevel) words="debug verbose notice warning nothing" ;;
     --log-format) words="legacy logfmt json" ;;
     --log-timestamp-format) words="legacy iso8601 milliseconds" ;;

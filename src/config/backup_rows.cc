@@ -15,8 +15,9 @@ const Option kBackupRows[] = {
      .max = kBackupsMax,
      .runtime = true,
      .ours = true,
-     .doc = "In a cluster: how many replicas must have a write before it is answered. So many "
-            "nodes of a group may fail without the loss of an answered write."},
+     .doc =
+         "Synchronous replicas in a cluster: how many replicas must have a write before it is "
+         "acknowledged. This many nodes of a shard can fail without losing an acknowledged write."},
     {.table = "backups",
      .name = "async-backup-count",
      .field = &Options::async_backup_count,
@@ -30,8 +31,8 @@ const Option kBackupRows[] = {
      .field = &Options::fail_on_indeterminate,
      .runtime = true,
      .ours = true,
-     .doc = "After 5 seconds without enough backups, waiting replies become errors and writes are "
-            "refused. Off: they are answered without a backup."},
+     .doc = "After 5 seconds without confirmation from enough synchronous replicas, waiting "
+            "replies become errors and writes are refused. Off: they are acknowledged without it."},
     {.table = "backups",
      .name = "failover-after",
      .field = &Options::failover_after,
@@ -39,8 +40,8 @@ const Option kBackupRows[] = {
      .max = INT_MAX,
      .runtime = true,
      .ours = true,
-     .doc = "Milliseconds after which an election stops waiting for copies that do not answer, "
-            "which may lose answered writes; 0: never."},
+     .doc = "Milliseconds after which an election stops waiting for unreachable nodes, which may "
+            "lose acknowledged writes; 0: never."},
 };
 
 }  // namespace

@@ -71,8 +71,8 @@ const Option kClusterTable[] = {
      .max = INT_MAX,
      .runtime = true,
      .alias = "cluster-slave-validity-factor",
-     .doc = "A replica does not take over if it had lost its master for so many node timeouts; 0: "
-            "it always does."},
+     .doc = "A replica does not take over if it had lost its master for this many node timeouts; "
+            "0: it always does."},
     {.table = "redis",
      .name = "cluster-replica-no-failover",
      .field = &Options::cluster_replica_no_failover,
@@ -149,7 +149,7 @@ const Option kClusterTable[] = {
      .field = &Options::cluster_announce_human_nodename,
      .runtime = true,
      .check = check_nodename,
-     .doc = "Name of this node in the logs of other nodes; empty: none."},
+     .doc = "Name of this node in the server logs of other nodes; empty: none."},
     {.table = "redis",
      .name = "cluster-preferred-endpoint-type",
      .field = enum_field<&Options::cluster_preferred_endpoint_type>(),

@@ -61,7 +61,8 @@ std::string default_cell(const std::string& text) {
 
 std::string option_table_row(const Option& option) {
   std::string doc(option.doc);
-  if (!option.names.empty()) doc += " Value: " + option_allowed(option) + ".";
+  const bool is_bounded = option.is_number() && option.max < uint64_t{INT32_MAX};
+  if (is_bounded || !option.names.empty()) doc += " Value: " + option_allowed(option) + ".";
   if (!option.alias.empty()) doc += " Alias: " + markdown_code(option.alias) + ".";
   const Bytes settable = option.guarded ? "protected" : "yes";
   return markdown_row({markdown_code(option.name), default_cell(default_text(option)),
@@ -79,18 +80,19 @@ std::string manual_page() {
       ".SH DESCRIPTION\n"
       "\\fIFILE\\fR is TOML when its name ends in .toml or it begins with a table, and in the "
       "syntax\n"
-      "of redis.conf otherwise. \\fB\\-\\fR reads one from standard input. Flags go before "
+      "of redis.conf otherwise. \\fB\\-\\fR reads one from standard input. Flags override "
       "standard\n"
-      "input, that before the file, the file before the defaults. A flag that is given twice "
+      "input, which overrides the file. A flag that is given twice "
       "counts\n"
       "as last given. The server runs in the foreground unless \\fBdaemonize\\fR is set.\n"
       ".PP\n"
       "\\fBcobnut \\-\\-try\\-cluster 3\\fR starts three masters on 127.0.0.1, on the ports\n"
-      "from 7001 or \\fB\\-\\-port\\fR on. With \\fB\\-\\-dir\\fR their data stay in that folder\n"
+      "from 7001 or \\fB\\-\\-port\\fR on. With \\fB\\-\\-dir\\fR their data stay in that "
+      "directory\n"
       "for the next start. Each node gets the other flags.\n"
       ".SH SIGNALS\n"
-      ".TP\n.B SIGTERM, SIGINT\nStop: clients get the replies that they are owed.\n"
-      ".TP\n.B SIGHUP\nOpen the log file again, for log rotation.\n"
+      ".TP\n.B SIGTERM, SIGINT\nShut down gracefully, after sending pending replies.\n"
+      ".TP\n.B SIGHUP\nReopen the server log, for log rotation.\n"
       ".SH FLAGS\n";
   for (const ActionFlag& action : action_flags()) {
     if (action.doc.empty()) continue;
@@ -188,7 +190,7 @@ std::string options_without_effect() {
     for (const std::string& name : names_of(option))
       row->names += (row->names.empty() ? "`" : ", `") + name + "`";
   }
-  std::string out = "| options | here |\n|---|---|\n";
+  std::string out = "| options | in Cobnut |\n|---|---|\n";
   for (const ReasonGroup& row : rows) out += "| " + row.names + " | " + row.why + " |\n";
   return out;
 }

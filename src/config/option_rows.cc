@@ -38,9 +38,8 @@ const Option kTable[] = {
      .runtime = true,
      .is_multi_arg = true,
      .check = check_bind,
-     .doc = "Addresses to listen on, none or more; * is every IPv4 and ::* every IPv6 address. One "
-            "that begins "
-            "with '-' may be missing on this machine."},
+     .doc = "Addresses to listen on, none or more; * is every IPv4 and ::* every IPv6 address. An "
+            "address that begins with '-' is skipped if this machine does not have it."},
     {.table = "network",
      .name = "port",
      .field = &Options::port,
@@ -87,7 +86,7 @@ const Option kTable[] = {
      .min = 1,
      .max = UINT_MAX,
      .runtime = true,
-     .doc = "Connections at the same time; more are refused."},
+     .doc = "Maximum number of connections; more are refused."},
     {.table = "network",
      .name = "proto-max-bulk-len",
      .field = &Options::proto_max_bulk_len,
@@ -102,14 +101,14 @@ const Option kTable[] = {
      .unit = OptionUnit::kMemory,
      .min = kMegabyte,
      .runtime = true,
-     .doc = "A client that has sent more than this ahead of what was executed is disconnected."},
+     .doc = "A client is disconnected when its requests that wait to run exceed this size."},
     {.table = "network",
      .name = "client-output-buffer-limit",
      .field = OutputLimitField{},
      .runtime = true,
      .is_multi_arg = true,
-     .doc = "A client that is owed more than the hard limit, or more than the soft limit for the "
-            "given seconds, is disconnected; 0: no limit."},
+     .doc = "A client is disconnected when its unsent replies exceed the hard limit, or exceed the "
+            "soft limit for the given seconds; 0: no limit."},
     // -- security
     {.table = "security",
      .name = "protected-mode",
@@ -146,15 +145,15 @@ const Option kTable[] = {
      .field = &Options::threads,
      .max = kThreadsLimit,
      .ours = true,
-     .doc = "Loop threads, which serve connections; 0: as many as the CPU affinity and the cgroup "
-            "allow, but beyond 4 only one per 4 MiB of maxmemory."},
+     .doc = "Threads that serve connections; 0: as many as the CPU affinity and the cgroup allow, "
+            "but beyond 4 only one per 4 MiB of maxmemory."},
     {.table = "threads",
      .name = "shards",
      .field = &Options::shards,
      .max = kShardsMax,
      .ours = true,
-     .doc = "Parts of the keyspace that are locked separately, rounded up to a power of two; 0: 64 "
-            "per thread, but at most 2048, and fewer under a small maxmemory. A "
+     .doc = "Lock stripes: parts of the keyspace that are locked separately, rounded up to a power "
+            "of two; 0: 64 per thread, but at most 2048, and fewer under a small maxmemory. A "
             "single thread gets 8."},
     {.table = "threads",
      .name = "busy-poll-us",
@@ -162,8 +161,8 @@ const Option kTable[] = {
      .unit = OptionUnit::kMicroseconds,
      .max = kBusyPollMax,
      .runtime = true,
-     .doc = "Microseconds that a loop polls before it sleeps: shorter waits for more CPU. 20 to 50 "
-            "on dedicated cores, 0 elsewhere."},
+     .doc = "Microseconds that a thread polls before it sleeps, which trades CPU time for latency. "
+            "Use 20 to 50 on dedicated cores, and 0 elsewhere."},
     {.table = "threads",
      .name = "server-cpulist",
      .field = &Options::server_cpulist,
@@ -241,9 +240,8 @@ const Option kTable[] = {
      .name = "tracking-table-max-keys",
      .field = &Options::tracking_table_max_keys,
      .runtime = true,
-     .doc =
-         "Keys that are remembered for CLIENT TRACKING. Beyond, clients are told to forget others; "
-         "0: no limit."},
+     .doc = "Keys that are remembered for CLIENT TRACKING. Above this number, the server "
+            "invalidates keys that have not changed; 0: no limit."},
     // -- memory
     {.table = "memory",
      .name = "maxmemory",
@@ -259,10 +257,10 @@ const Option kTable[] = {
      .field = &Options::maxmemory_policy,
      .names = kPolicies,
      .runtime = true,
-     .doc =
-         "Which keys go when maxmemory is reached: the least recently used (lru), used (lfu) or "
-         "modified (lrm), any (random) or the next to expire (ttl), of all keys or of those that "
-         "expire (volatile). noeviction: none, and commands that need memory get an error."},
+     .doc = "Which keys are evicted at maxmemory: the least recently used (lru), least frequently "
+            "used (lfu) or least recently modified (lrm), any (random) or the next to expire "
+            "(ttl), among all keys or those with a TTL (volatile). With noeviction, commands that "
+            "need memory get an error."},
     {.table = "memory",
      .name = "maxmemory-clients",
      .field = &Options::maxmemory_clients,
@@ -306,14 +304,14 @@ const Option kTable[] = {
      .field = &Options::lfu_decay_time,
      .max = INT_MAX,
      .runtime = true,
-     .doc = "Minutes without a use after which OBJECT FREQ sinks by one; 0: never."},
+     .doc = "Minutes without a use after which OBJECT FREQ falls by one; 0: never."},
     {.table = "memory",
      .name = "allocator",
      .field = enum_field<&Options::allocator>(),
      .names = kAllocators,
      .ours = true,
-     .doc = "Where keys and values live. pooled: in pages of pools, which are compacted; standard: "
-            "in the ordinary allocator (jemalloc)."},
+     .doc = "Where keys and values are allocated. pooled: in pools, which can be defragmented; "
+            "standard: by the ordinary allocator (jemalloc)."},
     {.table = "memory",
      .name = "memory-page-size",
      .field = &Options::memory_page_size,
@@ -340,16 +338,15 @@ const Option kTable[] = {
      .max = 100,
      .runtime = true,
      .ours = true,
-     .doc =
-         "The log warns when tables, pools and timers take a larger share of maxmemory than this; "
-         "0: never."},
+     .doc = "The server logs a warning when tables, pools and timers take a larger share of "
+            "maxmemory than this; 0: never."},
     {.table = "memory",
      .name = "compression",
      .field = &Options::compression,
      .runtime = true,
      .ours = true,
      .doc = "Keep strings of 64 bytes to 1 MiB compressed in memory, with dictionaries that the "
-            "server learns. It holds for keys outside of maps; a map has a field of this name."},
+            "server learns. It applies to keys outside of maps; a map has a field of this name."},
     {.table = "memory",
      .name = "compression-sample",
      .field = &Options::compression_sample,
@@ -357,14 +354,12 @@ const Option kTable[] = {
      .max = 30000,
      .runtime = true,
      .ours = true,
-     .doc = "So many values, but at most 2 MiB, are collected to train a dictionary."},
+     .doc = "This many values, but at most 2 MiB, are collected to train a dictionary."},
     {.table = "memory",
      .name = "activedefrag",
      .field = &Options::activedefrag,
      .runtime = true,
-     .doc =
-         "Move entries together while the server serves, so that memory of deleted keys goes back "
-         "to the system."},
+     .doc = "Defragment in the background, to return the memory of deleted keys to the system."},
     {.table = "memory",
      .name = "active-defrag-ignore-bytes",
      .field = &Options::active_defrag_ignore_bytes,
@@ -372,40 +367,40 @@ const Option kTable[] = {
      .min = 1,
      .max = INT64_MAX,
      .runtime = true,
-     .doc = "Nothing is moved while the pools waste less than this."},
+     .doc = "Defragmentation does not run while the pools waste less than this."},
     {.table = "memory",
      .name = "active-defrag-threshold-lower",
      .field = &Options::active_defrag_threshold_lower,
      .max = 1000,
      .runtime = true,
-     .doc = "Nothing is moved while the pools waste less than this percentage of what is used."},
+     .doc = "Waste, in percent of the pools' used memory, at which defragmentation starts."},
     {.table = "memory",
      .name = "active-defrag-threshold-upper",
      .field = &Options::active_defrag_threshold_upper,
      .max = 1000,
      .runtime = true,
-     .doc = "Percentage of waste from which on active-defrag-cycle-max applies."},
+     .doc = "Percentage of waste at which active-defrag-cycle-max applies."},
     {.table = "memory",
      .name = "active-defrag-cycle-min",
      .field = &Options::active_defrag_cycle_min,
      .min = 1,
      .max = 99,
      .runtime = true,
-     .doc = "Percentage of its time that a thread moves entries at the lower threshold."},
+     .doc = "Percentage of a thread's time for defragmentation at the lower threshold."},
     {.table = "memory",
      .name = "active-defrag-cycle-max",
      .field = &Options::active_defrag_cycle_max,
      .min = 1,
      .max = 99,
      .runtime = true,
-     .doc = "Percentage of its time that a thread moves entries at the upper threshold, at most."},
+     .doc = "Percentage of a thread's time for defragmentation at the upper threshold."},
     {.table = "memory",
      .name = "active-defrag-cycle-us",
      .field = &Options::active_defrag_cycle_us,
      .unit = OptionUnit::kMicroseconds,
      .max = 100000,
      .runtime = true,
-     .doc = "Microseconds for which keys of a shard wait at most while entries are moved."},
+     .doc = "Microseconds for which defragmentation may hold a lock stripe."},
     // -- scripts
     {.table = "scripts",
      .name = "busy-reply-threshold",
@@ -413,15 +408,16 @@ const Option kTable[] = {
      .unit = OptionUnit::kMilliseconds,
      .runtime = true,
      .alias = "lua-time-limit",
-     .doc = "While a script runs for longer, others get -BUSY, and may end it; 0: they wait."},
+     .doc = "Milliseconds that a script may run before other clients get -BUSY and can kill it; 0: "
+            "they wait."},
     {.table = "scripts",
      .name = "script-keys",
      .field = enum_field<&Options::script_keys>(),
      .names = kScriptKeys,
      .runtime = true,
      .ours = true,
-     .doc = "Which keys a script may use; with declared only those in the slots of its KEYS, and "
-            "also functions and unproven scripts run in parallel."},
+     .doc = "Which keys a script may use. With declared, it may use only the slots of its KEYS, so "
+            "that functions and unproven scripts run in parallel too."},
     // -- process
     {.table = "process",
      .name = "daemonize",
@@ -430,8 +426,8 @@ const Option kTable[] = {
     {.table = "process",
      .name = "pidfile",
      .field = &Options::pidfile,
-     .doc = "File that holds the process's number while it runs; empty: none, or "
-            "/run/cobnut.pid with daemonize."},
+     .doc = "File that holds the process id while the server runs; empty: none, or /run/cobnut.pid "
+            "with daemonize."},
     {.table = "process",
      .name = "supervised",
      .field = enum_field<&Options::supervised>(),
@@ -449,7 +445,7 @@ const Option kTable[] = {
      .field = &Options::dir,
      .runtime = true,
      .guarded = true,
-     .doc = "Working folder; empty: the one that the server is started in."},
+     .doc = "Working directory; empty: the one that the server is started in."},
     // -- monitoring
     {.table = "monitoring",
      .name = "slowlog-log-slower-than",
@@ -458,7 +454,7 @@ const Option kTable[] = {
      .min = -1,
      .runtime = true,
      .alias = "commandlog-execution-slower-than",
-     .doc = "A command that took longer is kept for SLOWLOG; 0: every command, -1: none."},
+     .doc = "Microseconds above which SLOWLOG keeps a command; 0: every command, -1: none."},
     {.table = "monitoring",
      .name = "slowlog-max-len",
      .field = &Options::slowlog_max_len,
@@ -470,8 +466,7 @@ const Option kTable[] = {
      .field = &Options::commandlog_request_larger_than,
      .min = -1,
      .runtime = true,
-     .doc = "COMMANDLOG keeps a command whose request has so many bytes; 0: every command, -1: "
-            "none."},
+     .doc = "Request size in bytes at which COMMANDLOG keeps a command; 0: all, -1: none."},
     {.table = "monitoring",
      .name = "commandlog-large-request-max-len",
      .field = &Options::commandlog_large_request_max_len,
@@ -482,8 +477,7 @@ const Option kTable[] = {
      .field = &Options::commandlog_reply_larger_than,
      .min = -1,
      .runtime = true,
-     .doc = "COMMANDLOG keeps a command whose reply has so many bytes; 0: every command, -1: "
-            "none."},
+     .doc = "Reply size in bytes at which COMMANDLOG keeps a command; 0: all, -1: none."},
     {.table = "monitoring",
      .name = "commandlog-large-reply-max-len",
      .field = &Options::commandlog_large_reply_max_len,
@@ -494,7 +488,7 @@ const Option kTable[] = {
      .field = &Options::latency_monitor_threshold,
      .unit = OptionUnit::kMilliseconds,
      .runtime = true,
-     .doc = "An event that took at least as long is kept for LATENCY; 0: none."},
+     .doc = "LATENCY keeps an event that took at least this many milliseconds; 0: none."},
     {.table = "monitoring",
      .name = "latency-tracking",
      .field = &Options::latency_tracking,
@@ -543,7 +537,7 @@ const Option kTable[] = {
      .ours = true,
      .is_multi_arg = true,
      .check = check_hostnames,
-     .doc = "Names by which a browser may open the console, beside localhost and IP addresses."},
+     .doc = "Host names by which a browser may open the console, other than localhost."},
     // -- log
     {.table = "log",
      .name = "loglevel",
@@ -557,14 +551,14 @@ const Option kTable[] = {
      .names = kLogFormats,
      .runtime = true,
      .second_table = "redis",
-     .doc = "Lines of the log are plain text (legacy), key=value pairs or JSON objects."},
+     .doc = "Lines of the server log are plain text (legacy), key=value pairs or JSON objects."},
     {.table = "log",
      .name = "log-timestamp-format",
      .field = enum_field<&Options::log_timestamp_format>(),
      .names = kLogTimes,
      .runtime = true,
      .second_table = "redis",
-     .doc = "Times in the log are local (legacy), local with their offset, or Unix time."},
+     .doc = "Times in the server log are local (legacy), local with their offset, or Unix time."},
     {.table = "log",
      .name = "crash-log-enabled",
      .field = &Options::crash_log_enabled,
@@ -576,15 +570,15 @@ const Option kTable[] = {
      .field = &Options::hide_user_data_from_log,
      .runtime = true,
      .second_table = "redis",
-     .doc = "Leave keys, and errors of stores that may quote values, out of the log."},
+     .doc = "Leave keys, and errors of stores that may quote values, out of the server log."},
     {.table = "log",
      .name = "logfile",
      .field = &Options::logfile,
-     .doc = "File that the log is appended to; empty: standard output. SIGHUP opens it again."},
+     .doc = "File that the server log is appended to; empty: standard output. SIGHUP reopens it."},
     {.table = "log",
      .name = "syslog-enabled",
      .field = &Options::syslog_enabled,
-     .doc = "Send the log to syslog too."},
+     .doc = "Send the server log to syslog too."},
     {.table = "log",
      .name = "syslog-ident",
      .field = &Options::syslog_ident,

@@ -28,18 +28,17 @@ const Option kPersistenceTable[] = {
      .runtime = true,
      .guarded = true,
      .check = check_dbfilename,
-     .doc = "File in dir that keeps all keys. It is read at the start if it is there. Empty: none, "
-            "and "
+     .doc = "The RDB snapshot file in dir. It is read at startup if it exists. Empty: none, and "
             "SAVE fails."},
     {.table = "persistence",
      .name = "rdbcompression",
      .field = &Options::rdbcompression,
      .runtime = true,
-     .doc = "Compress long texts in this file."},
+     .doc = "Compress long strings in the RDB file."},
     {.table = "persistence",
      .name = "rdbchecksum",
      .field = &Options::rdbchecksum,
-     .doc = "End this file with a checksum, which the start then checks."},
+     .doc = "End the RDB file with a checksum, which is verified at startup."},
     {.table = "persistence",
      .name = "stop-writes-on-bgsave-error",
      .field = &Options::stop_writes_on_bgsave_error,
@@ -52,15 +51,14 @@ const Option kPersistenceTable[] = {
      .max = INT_MAX,
      .runtime = true,
      .hidden = true,
-     .doc = "For tests: the start waits so many microseconds before each key; negative: one "
-            "microsecond for so many keys."},
+     .doc = "For tests: the start waits this many microseconds before each key; negative: one "
+            "microsecond for this many keys."},
     {.table = "persistence",
      .name = "appendonly",
      .field = &Options::appendonly,
      .runtime = true,
-     .doc =
-         "Keep every change on disk. It goes to the data log, the folder `log` in dir, which the "
-         "start reads."},
+     .doc = "Keep every change on disk. It goes to the append-only log (AOF), the directory `log` "
+            "in dir, which is read at startup."},
     {.table = "persistence",
      .name = "appendfsync",
      .field = enum_field<&Options::appendfsync>(),
@@ -73,47 +71,47 @@ const Option kPersistenceTable[] = {
      .name = "appenddirname",
      .field = &Options::appenddirname,
      .check = check_appenddirname,
-     .doc =
-         "Folder in dir with the append-only files of Redis, which the first start with appendonly "
-         "reads."},
+     .doc = "Directory in dir with the append-only files of Redis, which the first start with "
+            "appendonly imports."},
     {.table = "persistence",
      .name = "appendfilename",
      .field = &Options::appendfilename,
      .check = check_appendfilename,
-     .doc = "What the names of these files begin with."},
+     .doc = "The prefix of the file names in appenddirname."},
     {.table = "persistence",
      .name = "auto-aof-rewrite-min-size",
      .field = &Options::auto_aof_rewrite_min_size,
      .unit = OptionUnit::kMemory,
      .runtime = true,
-     .doc = "From this size on the data log is compacted when it has grown enough."},
+     .doc = "The AOF is compacted automatically only when it has at least this size."},
     {.table = "persistence",
      .name = "auto-aof-rewrite-percentage",
      .field = &Options::auto_aof_rewrite_percentage,
      .max = INT_MAX,
      .runtime = true,
-     .doc = "By so many percent it has to exceed the live data for that; 0: only when asked."},
+     .doc = "The AOF is compacted when it exceeds its live data by this percentage; 0: only by "
+            "BGREWRITEAOF."},
     {.table = "persistence",
      .name = "aof-load-truncated",
      .field = &Options::aof_load_truncated,
      .runtime = true,
-     .doc = "Start when the end of the data log is cut short, as after a power cut, and drop that "
-            "end."},
+     .doc =
+         "Start even if the AOF is truncated, as after a power cut, and drop its incomplete end."},
     {.table = "persistence",
      .name = "log-corrupt",
      .field = enum_field<&Options::log_corrupt>(),
      .names = kLogCorrupt,
      .ours = true,
-     .doc = "When the data log is damaged elsewhere than at its end: stop: do not start; cut: drop "
-            "all that follows; skip: drop the damaged part alone."},
+     .doc = "What to do if the AOF is damaged before its end. stop: do not start; cut: drop all "
+            "that follows; skip: drop only the damaged part."},
     {.table = "persistence",
      .name = "min-free-disk",
      .field = &Options::min_free_disk,
      .unit = OptionUnit::kMemory,
      .runtime = true,
      .ours = true,
-     .doc = "Refuse commands that need space while the disk of the data log has less free; below a "
-            "quarter of it all commands that write; 0: only when it is full."},
+     .doc = "With less free space on the disk of the AOF, commands that need space are refused. "
+            "Below a quarter of it, all writes are; 0: only when the disk is full."},
 };
 
 }  // namespace

@@ -146,7 +146,7 @@ TEST_CASE("a maxmemory of a few bytes is taken, and surely a mistake") {
 TEST_CASE("options without effect take one line for each reason, and none for a default") {
   CHECK(notes("aof-use-rdb-preamble yes\nhz 20\naof-timestamp-enabled yes\nrepl-timeout 60\n"
               "aof-use-rdb-preamble no\nactive-expire-effort 5\n") ==
-        "no effect, because the data log has files and a pace of its own: "
+        "no effect, because the AOF has files and a pace of its own: "
         "aof-use-rdb-preamble (r.conf:5), aof-timestamp-enabled (r.conf:3)\n"
         "no effect, because expiry and table growth set their own pace: hz (r.conf:2), "
         "active-expire-effort (r.conf:6)");

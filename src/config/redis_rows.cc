@@ -12,19 +12,19 @@ namespace cobnut {
 namespace {
 
 // Why there is no effect.
-constexpr Bytes kOwnLog = "the data log has files and a pace of its own";
-constexpr Bytes kOwnRepair = "log-corrupt says what to do about damage to the data log";
+constexpr Bytes kOwnLog = "the AOF has files and a pace of its own";
+constexpr Bytes kOwnRepair = "log-corrupt says what to do about damage to the AOF";
 constexpr Bytes kKnownFiles = "a file is read if all that it holds is known";
 constexpr Bytes kSyncsInPieces = "a file always goes to the disk in pieces of 4 MB";
-constexpr Bytes kSanitizesAlways = "payloads are always looked at in full";
+constexpr Bytes kSanitizesAlways = "payloads are always validated in full";
 constexpr Bytes kRestsForDisk = "a replica takes no more changes than its disk does";
 constexpr Bytes kOneSync = "there is one way to sync, through a file";
 constexpr Bytes kFollowsMaster = "a replica removes a key only when its master does";
 constexpr Bytes kOneAddress = "clients get the address that other nodes get, or the hostname";
 constexpr Bytes kOwnDhGroups = "OpenSSL chooses the parameters of Diffie-Hellman by itself";
 constexpr Bytes kNoSamples = "eviction draws no samples: it knows the age of every key";
-constexpr Bytes kWholeEntries = "whole entries are moved, and large collections stay";
-constexpr Bytes kFreedInSlices = "large values are always freed in slices";
+constexpr Bytes kWholeEntries = "defragmentation moves whole keys, and skips large collections";
+constexpr Bytes kFreedInSlices = "large values are always freed in the background";
 constexpr Bytes kOwnPace = "expiry and table growth set their own pace";
 constexpr Bytes kOwnPages = "nothing is forked; the pools decide about their pages";
 constexpr Bytes kOwnBanner = "the banner is always the same";
@@ -39,7 +39,7 @@ constexpr Bytes kNoSocketMark = "sockets are not marked";
 constexpr Bytes kByteOrder = "texts are compared byte by byte, on every machine";
 constexpr Bytes kAcceptsAll = "connections are accepted as they come";
 constexpr Bytes kRepliesAsRedis = "replies are always those of Redis";
-constexpr Bytes kOwnMoves = "slots move at a pace and with limits of their own";
+constexpr Bytes kOwnMoves = "slot migrations set their own pace and limits";
 constexpr Bytes kSavesNodes = "nodes.conf is always on disk before other nodes hear of a change";
 constexpr Bytes kOwnGossip = "gossip sets its own pace";
 constexpr Bytes kNoSampling = "commands and keys are not sampled for statistics";

@@ -112,7 +112,7 @@ std::string reference_toml() {
       "not edit.\n"
       "# redis.conf files, command-line flags and CONFIG GET use the same names without the table: "
       "--port 7000.\n"
-      "# A flag goes before the file, the file before the default.\n";
+      "# A flag overrides the file.\n";
   Bytes table;
   std::string doc;
   for (const Option& option : option_table()) {
@@ -144,7 +144,7 @@ std::string help_text() {
       "Usage: cobnut [FILE] [--OPTION VALUE ...] [-]\n"
       "A cache server that speaks Redis's protocol.\n\n"
       "  cobnut --port 7000 --maxmemory 1gb    on port 7000, with at most 1 GB\n"
-      "  cobnut /etc/redis/redis.conf          with a file of Redis, or in TOML\n"
+      "  cobnut /etc/redis/redis.conf          with a redis.conf or a TOML file\n"
       "  redis-cli -p 7000 SET hello world     to try it\n\n"
       "Common options:\n";
   for (const Bytes name : kCommon) {
@@ -155,8 +155,7 @@ std::string help_text() {
   out += "  " + padded("--map") + "A policy for a group of keys: 'page:* max-size 1gb ttl 5m'\n";
   out += "\nOther flags:\n";
   add_actions(out);
-  return out +
-         "\nA flag goes before stdin (-), that before the file, the file before the defaults.\n";
+  return out + "\nFlags override stdin (-), which overrides the file.\n";
 }
 
 std::string help_text_all() {
@@ -164,7 +163,7 @@ std::string help_text_all() {
       "Usage: cobnut [FILE] [--OPTION VALUE ...] [-]\n"
       "A cache server that speaks Redis's protocol. FILE is TOML (conf/reference.toml) or in the "
       "syntax of redis.conf;\n"
-      "- reads one from stdin. Flags go before the file, the file before the defaults.\n\n";
+      "- reads one from stdin. Flags override the file.\n\n";
   add_actions(out);
   Bytes table;
   std::string doc;

@@ -46,7 +46,7 @@ const Option kReplicationTable[] = {
      .min = 1,
      .max = INT_MAX,
      .runtime = true,
-     .doc = "Seconds of silence after which a master or a replica counts as gone."},
+     .doc = "Seconds of silence after which a master or a replica counts as unreachable."},
     {.table = "redis",
      .name = "repl-ping-replica-period",
      .field = &Options::repl_ping_replica_period,
@@ -55,7 +55,7 @@ const Option kReplicationTable[] = {
      .max = INT_MAX,
      .runtime = true,
      .alias = "repl-ping-slave-period",
-     .doc = "Seconds between two signs of life of a master to its replicas."},
+     .doc = "Seconds between the pings of a master to its replicas."},
     {.table = "redis",
      .name = "repl-backlog-size",
      .field = &Options::repl_backlog_size,
@@ -120,7 +120,7 @@ const Option kReplicationTable[] = {
      .max = INT_MAX,
      .runtime = true,
      .alias = "min-slaves-to-write",
-     .doc = "Clients may write only while so many replicas have answered within "
+     .doc = "Clients may write only while this many replicas have answered within "
             "min-replicas-max-lag; 0: always."},
     {.table = "redis",
      .name = "min-replicas-max-lag",
@@ -183,7 +183,7 @@ const Option kReplicationTable[] = {
      .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
-            "patterns of address:port. It holds from their next connection on."},
+            "patterns of address:port. It applies from their next connection."},
     {.table = "redis",
      .name = "repl-xnack-replicas",
      .field = &Options::repl_xnack_replicas,
@@ -192,14 +192,14 @@ const Option kReplicationTable[] = {
      .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that are Redis 8.8 or later, and so know XNACK and XADD IDMP: glob patterns "
-            "of address:port. It holds from their next connection on."},
+            "of address:port. It applies from their next connection."},
     {.table = "redis",
      .name = "propagation-error-behavior",
      .field = enum_field<&Options::propagation_error_behavior>(),
      .names = kPropagation,
      .runtime = true,
-     .doc = "What a replica does if a command of its master fails: it logs that and goes on, or "
-            "it ends the process."},
+     .doc = "What a replica does if a command of its master fails: log it and continue (ignore), "
+            "or exit."},
     {.table = "redis",
      .name = "rdb-key-save-delay",
      .field = &Options::rdb_key_save_delay,
@@ -207,8 +207,8 @@ const Option kReplicationTable[] = {
      .max = INT_MAX,
      .runtime = true,
      .hidden = true,
-     .doc = "For tests: BGSAVE and a full sync wait so many microseconds for each key; negative: "
-            "one microsecond for so many keys."},
+     .doc = "For tests: BGSAVE and a full sync wait this many microseconds for each key; negative: "
+            "one microsecond for this many keys."},
 };
 
 }  // namespace

@@ -13,8 +13,8 @@ constexpr Option kUserRows[] = {
     {.table = "redis",
      .name = "aclfile",
      .field = &Options::aclfile,
-     .doc = "File with the users, which the start and ACL LOAD read and ACL SAVE writes; empty: "
-            "none."},
+     .doc = "File with the users. It is read at startup and by ACL LOAD, and written by ACL SAVE; "
+            "empty: none."},
     {.table = "redis",
      .name = "acl-pubsub-default",
      .field = enum_field<&Options::acl_pubsub_default>(),

@@ -10,7 +10,7 @@
 namespace cobnut {
 namespace {
 
-// The lines that info_text.cc writes without a row in metric_table().
+// The lines of INFO that have no row in metric_table().
 struct OtherInfoLine {
   Bytes section, name, doc;
 };
@@ -31,6 +31,8 @@ constexpr OtherInfoLine kOtherInfoLines[] = {
     {"search", "index<n>", "an index's percent-encoded `name`, and [its metrics](#per-index)"},
     {"keyspace", "db<n>",
      "the `keys` of a database, and those with a TTL (`expires`); `avg_ttl` is always 0"},
+    {"keysizes", "db<n>_distrib_<type>_<unit>",
+     "keys by length, in powers of two; only `INFO keysizes` has it, and scans all keys for it"},
 };
 
 Bytes metric_kind_name(MetricKind kind) {

@@ -104,7 +104,8 @@ void add_field(Exposition& out, const ServerStats& stats, const Metric& metric,
             std::string(metric.name) + ": " + std::string(metric.doc));
   out.sample(*number / name->divisor, name->names_master ? master_labels(stats) : "");
   if (metric.name == "mem_fragmentation_ratio")
-    out.gauge("redis_memory_fragmentation_ratio", "the same, as some dashboards call it", *number);
+    out.gauge("redis_memory_fragmentation_ratio",
+              "mem_fragmentation_ratio, as some dashboards call it", *number);
 }
 
 constexpr Metric cluster_info_metric(Bytes field, Bytes doc) {
@@ -146,9 +147,10 @@ void add_cluster_info(Exposition& out, const ServerStats& stats, Bytes text) {
 }
 
 void add_instance(Exposition& out, const ServerStats& stats) {
-  out.gauge("redis_up", "1, since the server answers", 1);
+  out.gauge("redis_up", "always 1; alert on Prometheus's own up metric instead", 1);
   out.gauge("redis_start_time_seconds", "Unix time of the start", stats.started_s);
-  out.gauge("redis_instance_info", "what this server is", 1,
+  out.gauge("redis_instance_info",
+            "always 1; the labels have the role, mode, version, port and ids", 1,
             labels_of({{"maxmemory_policy", stats.maxmemory_policy},
                        {"os", stats.os},
                        {"process_id", to_text(stats.process_id)},
@@ -158,7 +160,7 @@ void add_instance(Exposition& out, const ServerStats& stats) {
                        {"role", stats.replica ? "slave" : "master"},
                        {"run_id", stats.run_id},
                        {"tcp_port", to_text(stats.tcp_port)}}));
-  out.gauge("cobnut_build_info", "this program's own version", 1,
+  out.gauge("cobnut_build_info", "always 1; the label `version` has Cobnut's own version", 1,
             labels_of({{"version", kCobnutVersion}}));
   out.gauge("redis_config_io_threads", "threads that serve connections", stats.loops);
   out.gauge("redis_config_maxclients", "option maxclients", stats.clients_max);
@@ -167,7 +169,7 @@ void add_instance(Exposition& out, const ServerStats& stats) {
 
 void add_replicas(Exposition& out, const ServerStats& stats) {
   if (stats.replica) {
-    out.gauge("redis_slave_info", "whose replica this server is", 1,
+    out.gauge("redis_slave_info", "1 on a replica; the labels name its master", 1,
               master_labels(stats) + "," +
                   labels_of({{"read_only", stats.replica->read_only ? "1" : "0"}}));
   }
@@ -178,14 +180,19 @@ void add_replicas(Exposition& out, const ServerStats& stats) {
                         {"slave_port", to_text(replica.port)},
                         {"slave_state", replica.state}})] = &replica;
   }
-  out.begin("redis_connected_slave_lag_seconds", "gauge", "since the replica has acknowledged");
+  out.begin("redis_connected_slave_lag_seconds", "gauge",
+            "seconds since a replica's last acknowledgement, by `slave_ip`, `slave_port` and "
+            "`slave_state`");
   for (const auto& [labels, replica] : replicas) out.sample(replica->lag_s, labels);
-  out.begin("redis_connected_slave_offset_bytes", "gauge", "what the replica has acknowledged");
+  out.begin(
+      "redis_connected_slave_offset_bytes", "gauge",
+      "the offset that a replica has acknowledged, by `slave_ip`, `slave_port` and `slave_state`");
   for (const auto& [labels, replica] : replicas) out.sample(replica->offset, labels);
 }
 
 void add_copies(Exposition& out, const ScrapeStats& more) {
-  out.begin("cobnut_copy_behind_bytes", "gauge", "what a copy of this master has not acknowledged");
+  out.begin("cobnut_copy_behind_bytes", "gauge",
+            "bytes that a replica of this cluster master has not acknowledged, by `node`");
   for (const auto& [id, bytes] : more.copies_behind) out.sample(bytes, labels_of({{"node", id}}));
 }
 
@@ -198,10 +205,12 @@ void add_databases(Exposition& out, const ServerStats& stats) {
     }
   };
   const size_t always = stats.cluster_enabled ? 1 : kDatabasesShown;
-  add("redis_db_keys", "keys of the database", always, [](const auto& db) { return db.keys; });
-  add("redis_db_keys_expiring", "of these, keys with an expiry", always,
+  add("redis_db_keys", "keys by `db`, for the first 16 databases and all that have keys", always,
+      [](const auto& db) { return db.keys; });
+  add("redis_db_keys_expiring", "keys with a TTL, by `db`", always,
       [](const auto& db) { return db.expiring; });
-  add("redis_db_avg_ttl_seconds", "0: not known", 0, [](const auto&) { return 0; });
+  add("redis_db_avg_ttl_seconds", "always 0: TTLs are not sampled", 0,
+      [](const auto&) { return 0; });
 }
 
 // printable() spells a line break as \n. The name's own backslashes are doubled, so that two maps
@@ -236,18 +245,21 @@ void add_curves(Exposition& out, const std::vector<CurveStats>& curves) {
       }
     }
   };
-  add("cobnut_curve_hit_ratio", "the hit ratio at this multiple of the limit",
+  add("cobnut_curve_hit_ratio",
+      "the hit ratio at `factor` times the limit of `map`, or of maxmemory if that label is empty; "
+      "unknown points are absent",
       &CurvePoint::hit_ratio);
-  add("cobnut_curve_bytes", "the memory at this multiple of the limit", &CurvePoint::bytes);
-  out.begin("cobnut_curve_overhead_bytes", "gauge", "the memory that the curve takes");
+  add("cobnut_curve_bytes", "the memory at `factor` times the limit, by `map`", &CurvePoint::bytes);
+  out.begin("cobnut_curve_overhead_bytes", "gauge", "the memory that the curve takes, by `map`");
   for (const CurveStats& curve : curves) out.sample(curve.overhead_bytes, map_label(curve.map));
-  out.begin("cobnut_curve_lost_events_total", "counter", "uses of sampled keys that no model saw");
+  out.begin("cobnut_curve_lost_events_total", "counter",
+            "samples dropped under load, by `map`; many make the curve less exact");
   for (const CurveStats& curve : curves) out.sample(curve.lost_events, map_label(curve.map));
 }
 
 void add_tier_state(Exposition& out, const TierStats& tier) {
   if (tier.state == TierState::kOff) return;
-  out.begin("redis_tier_state", "gauge", "1 for the state that the tier is in");
+  out.begin("redis_tier_state", "gauge", "1 for the `state` that the tier is in");
   for (const Bytes name : std::span(kTierStateNames).subspan(1))
     out.sample(name == tier.state_name(), labels_of({{"state", name}}));
 }
@@ -257,16 +269,17 @@ void add_errors(Exposition& out, const ServerStats& stats) {
   std::map<std::string, uint64_t> counts;
   for (const auto& [code, count] : stats.errors_by_code)
     counts[labels_of({{"err", counts.size() < kErrorCodesMax ? Bytes(code) : "other"}})] += count;
-  out.begin("redis_errors_total", "counter", "error replies by their code");
+  out.begin("redis_errors_total", "counter",
+            "error replies by their code, `err`; codes after the first 128 count as other");
   for (const auto& [labels, count] : counts) out.sample(count, labels);
 }
 
 void add_slow_events(Exposition& out, const ScrapeStats& more) {
   const LoggedCommand last = more.last_slow_command.value_or(LoggedCommand{});
   out.gauge("redis_slowlog_length", "commands in SLOWLOG", more.slow_commands);
-  out.gauge("redis_slowlog_last_id", "of the latest one", last.id);
-  out.gauge("redis_last_slow_execution_duration_seconds", "what it took",
-            static_cast<double>(last.amount) / 1e6);
+  out.gauge("redis_slowlog_last_id", "the id of the latest command in SLOWLOG", last.id);
+  out.gauge("redis_last_slow_execution_duration_seconds",
+            "duration of the latest command in SLOWLOG", static_cast<double>(last.amount) / 1e6);
   const auto add = [&](const char* name, Bytes help, auto value_of) {
     out.begin(name, "gauge", help);
     for (const auto& [event_name, event] : more.latency_events) {
@@ -274,9 +287,10 @@ void add_slow_events(Exposition& out, const ScrapeStats& more) {
       out.sample(value_of(event.spikes.back()), labels_of({{"event_name", event_name}}));
     }
   };
-  add("redis_latency_spike_last", "Unix time of the latest spike in LATENCY LATEST",
+  add("redis_latency_spike_last",
+      "Unix time of the latest spike in LATENCY LATEST, by `event_name`",
       [](const LatencySpike& spike) { return spike.time_s; });
-  add("redis_latency_spike_duration_seconds", "what it took",
+  add("redis_latency_spike_duration_seconds", "duration of the latest spike, by `event_name`",
       [](const LatencySpike& spike) { return static_cast<double>(spike.took_ms) / 1e3; });
 }
 
@@ -293,12 +307,15 @@ void add_commands(Exposition& out, const ServerStats& stats) {
     for (const CommandRun& command : stats.commands_run)
       out.sample(std::invoke(value_of, command), labels_of({{"cmd", command.name}}));
   };
-  add("redis_commands_total", "calls of the command", &CommandRun::calls);
-  add("redis_commands_duration_seconds_total", "what they took", seconds_of);
-  add("redis_commands_failed_calls_total", "calls that ran and failed", &CommandRun::failed);
-  add("redis_commands_rejected_calls_total", "calls that were refused", &CommandRun::rejected);
+  add("redis_commands_total", "calls, by `cmd`", &CommandRun::calls);
+  add("redis_commands_duration_seconds_total", "total duration of calls, by `cmd`", seconds_of);
+  add("redis_commands_failed_calls_total", "calls that ran and failed, by `cmd`",
+      &CommandRun::failed);
+  add("redis_commands_rejected_calls_total", "calls that were refused, by `cmd`",
+      &CommandRun::rejected);
 
-  out.begin("redis_latency_percentiles_usec", "summary", "as in INFO latencystats");
+  out.begin("redis_latency_percentiles_usec", "summary",
+            "INFO latencystats, by `cmd` and `quantile`");
   for (const CommandRun& command : stats.commands_run) {
     if (command.percentiles_ns.empty()) continue;
     std::map<double, double> percentiles;  // the option may name one twice
@@ -317,7 +334,9 @@ void add_histograms(Exposition& out, const ServerStats& stats, const ScrapeStats
   limits.reserve(DurationSteps::kLimitsUs.size());
   for (const uint64_t us : DurationSteps::kLimitsUs)
     limits.push_back(",le=\"" + format_double(static_cast<double>(us) / 1e6) + "\"");
-  out.begin("cobnut_command_seconds", "histogram", "how long calls of the command took");
+  out.begin("cobnut_command_seconds", "histogram",
+            "duration of calls by `cmd`, in 12 buckets from 10 microseconds to 1 second; needs "
+            "latency-tracking");
   for (const CommandRun& command : stats.commands_run) {
     const auto found = more.durations.find(command.name);
     if (found == more.durations.end()) continue;

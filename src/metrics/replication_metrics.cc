@@ -21,66 +21,70 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "role", kInfo,
      [](const Stats& stats) -> Value { return std::string(stats.replica ? "slave" : "master"); },
      "master, or slave for a replica"},
-    {"Replication", "master_host", kInfo, of_replica<&Replica::master_host>, "of a replica"},
-    {"Replication", "master_port", kInfo, of_replica<&Replica::master_port>, "of a replica"},
+    {"Replication", "master_host", kInfo, of_replica<&Replica::master_host>,
+     "on a replica: the host of its master"},
+    {"Replication", "master_port", kInfo, of_replica<&Replica::master_port>,
+     "on a replica: the port of its master"},
     {"Replication", "master_link_status", kInfo,
      [](const Stats& stats) -> Value {
        if (!stats.replica) return {};
        return std::string(stats.replica->link_is_up ? "up" : "down");
      },
-     "up: the changes of the master arrive"},
+     "up if this replica has synced and applies changes as they arrive, else down"},
     {"Replication", "master_last_io_seconds_ago", kGauge, of_replica<&Replica::master_silent_s>,
-     "since the master has sent something; -1: there is no link"},
+     "seconds since the master last sent data; -1: there is no link"},
     {"Replication", "master_sync_in_progress", kGauge, of_replica<&Replica::syncs>,
-     "1: all keys arrive, or are loaded"},
+     "1 while this replica receives or loads a full sync"},
     {"Replication", "slave_read_repl_offset", kGauge, of_replica<&Replica::read_offset>,
-     "bytes of the stream of changes that have arrived"},
+     "the replication offset that this replica has received"},
     {"Replication", "slave_repl_offset", kGauge,
      [](const Stats& stats) -> Value {
        if (!stats.replica) return {};
        return stats.replication_offset;
      },
-     "bytes of the stream of changes that are applied"},
+     "the replication offset that this replica has applied; if it equals master_repl_offset on the "
+     "master, nothing is missing"},
     {"Replication", "master_sync_total_bytes", kGauge, of_sync<&Replica::sync_bytes>,
-     "of all keys as they arrive; 0: not known"},
+     "the size of the running full sync; 0: unknown"},
     {"Replication", "master_sync_read_bytes", kGauge, of_sync<&Replica::sync_read_bytes>,
-     "of these, received"},
+     "bytes of the full sync received so far"},
     {"Replication", "master_sync_left_bytes", kGauge,
      [](const Stats& stats) -> Value {
        if (!stats.replica || !stats.replica->syncs) return {};
        return std::max<int64_t>(stats.replica->sync_bytes - stats.replica->sync_read_bytes, 0);
      },
-     "of these, to come"},
+     "bytes of the full sync still to come"},
     {"Replication", "master_sync_perc", kGauge,
      [](const Stats& stats) -> Value {
        if (!stats.replica || !stats.replica->syncs) return {};
        const auto all = static_cast<double>(stats.replica->sync_bytes);
        return all > 0 ? static_cast<double>(stats.replica->sync_read_bytes) / all * 100 : 0.0;
      },
-     "the same in percent"},
+     "the progress of the full sync, in percent"},
     {"Replication", "master_sync_last_io_seconds_ago", kGauge, of_sync<&Replica::sync_silent_s>,
-     "since some of the keys came"},
+     "seconds since data of the full sync last arrived"},
     {"Replication", "master_link_down_since_seconds", kGauge,
      [](const Stats& stats) -> Value {
        if (!stats.replica || stats.replica->link_is_up) return {};
        return stats.replica->link_down_s;
      },
-     "since the link broke; -1: there was none yet"},
-    {"Replication", "slave_priority", kGauge, of_replica<&Replica::priority>, "replica-priority"},
+     "seconds since the link to the master broke; -1: this replica has had none yet"},
+    {"Replication", "slave_priority", kGauge, of_replica<&Replica::priority>,
+     "the option replica-priority"},
     {"Replication", "slave_read_only", kGauge, of_replica<&Replica::read_only>,
-     "replica-read-only"},
+     "the option replica-read-only"},
     {"Replication", "replica_announced", kGauge, of_replica<&Replica::announced>,
-     "replica-announced"},
+     "the option replica-announced"},
     {"Replication", "cobnut_master_link_errors", kCounter, of_replica<&Replica::link_errors>,
-     "attempts to connect that failed, and links that broke"},
+     "failed attempts to connect to the master, and broken links"},
     {"Replication", "cobnut_master_commands_failed", kCounter,
      field<&Stats::master_commands_failed>,
-     "changes of a master that this server could not repeat; it stays after a promotion"},
+     "replicated commands that could not be applied; the count stays after a promotion"},
     {"Replication", "connected_slaves", kGauge,
      [](const Stats& stats) -> Value { return uint64_t{stats.replicas.size()}; },
      "replicas of this server"},
     {"Replication", "replicas_waiting_psync", kGauge, zero,
-     "they get their keys and changes over one connection"},
+     "always 0: there is no dual-channel replication"},
     {"Replication", "min_slaves_good_slaves", kGauge,
      [](const Stats& stats) -> Value {
        if (stats.replicas_wanted == 0) return {};
@@ -88,24 +92,25 @@ constexpr Metric kReplicationRows[] = {
      },
      "replicas that count for min-replicas-to-write"},
     {"Replication", "master_failover_state", kInfo, field<&Stats::failover_state>,
-     "how far FAILOVER has come"},
-    {"Replication", "master_replid", kInfo, field<&Stats::replication_id>,
-     "names the history of the data"},
+     "the state of a FAILOVER command"},
+    {"Replication", "master_replid", kInfo, field<&Stats::replication_id>, "the replication id"},
     {"Replication", "master_replid2", kInfo, field<&Stats::second_replication_id>,
-     "names the history before; zeros: there was none"},
+     "the previous replication id; zeros: there was none"},
     {"Replication", "master_repl_offset", kGauge, field<&Stats::replication_offset>,
-     "bytes of the stream of changes"},
+     "the replication offset, in bytes"},
     {"Replication", "second_repl_offset", kGauge, field<&Stats::second_replication_offset>,
-     "where the history before has ended; -1: there was none"},
+     "the offset at which master_replid2 ended; -1: there was none"},
     {"Replication", "repl_backlog_active", kGauge, flag<&Stats::has_backlog>,
-     "1: changes are kept for replicas"},
-    {"Replication", "repl_backlog_size", kGauge, field<&Stats::backlog_size>, "repl-backlog-size"},
+     "1 if there is a replication backlog"},
+    {"Replication", "repl_backlog_size", kGauge, field<&Stats::backlog_size>,
+     "the option repl-backlog-size"},
     {"Replication", "repl_backlog_first_byte_offset", kGauge, field<&Stats::backlog_begin>,
-     "of what is kept"},
+     "the replication offset at which the backlog begins"},
     {"Replication", "repl_backlog_histlen", kGauge, field<&Stats::backlog_bytes>,
-     "bytes that are kept"},
+     "bytes in the backlog"},
     {"Replication", "cobnut_repl_backlog_disk_bytes", kGauge, field<&Stats::backlog_disk_bytes>,
-     "the part of them that is in a file; see repl-backlog-disk-limit"},
+     "the part of the backlog that is on disk; near repl-backlog-disk-limit, a slow replica risks "
+     "a full sync"},
 };
 
 }  // namespace

@@ -228,7 +228,7 @@ TEST_CASE("configuration: --check-config tells every problem and everything with
   run = check_config({good});
   CHECK(run.status == 0);
   CHECK(run.output ==
-        "no effect, because the data log has files and a pace of its own: aof-timestamp-enabled (" +
+        "no effect, because the AOF has files and a pace of its own: aof-timestamp-enabled (" +
             good + ":2)\nthe configuration is good\n");
   CHECK(check_config({directory.write("bad.toml", "[network]\nport = 'x'\n")}).status == 1);
   CHECK(check_config({directory.path + "/none.conf"}).status == 1);
