@@ -19,12 +19,13 @@ export const keyRequest = (params) =>
 
 // Repeats a request, but no sooner than its answer asks. While a lock stripe is busy, the last answer stays.
 export class PacedRequest {
-  async refresh(url) {
-    if (url === this.url && performance.now() < this.due) return;
+  async refresh(url, session) {
+    const isSame = url === this.url && session === this.session;
+    if (isSame && performance.now() < this.due) return;
     const fresh = await ask(url);
-    this.isStale = fresh.state === "busy" && url === this.url;
+    this.isStale = fresh.state === "busy" && isSame;
     if (!this.isStale) this.answer = fresh;
-    this.url = url;
+    Object.assign(this, {url, session});
     this.due = performance.now() + Math.min(fresh.pauseMs, PAUSE_MAX_MS);
   }
 }

@@ -56,11 +56,12 @@ export class KeyList {
       if (wanted.match !== this.wanted?.match) this.pattern.value = wanted.match ?? "";
       Object.assign(this, {id, wanted, page: {keys: [], cursor: wanted.cursor ?? 0, progress: 0}});
       this.showDatabases();
+      this.section.querySelector(".scrolls")?.scrollTo(0, 0);
     }
     for (let i = 0; i < REQUESTS_MAX && this.isScanning; i++) {
       const {keys, databases, ...rest} =
         await ask(`browse.json?${new URLSearchParams({...wanted, cursor: this.page.cursor})}`);
-      this.page = {...this.page, ...rest, keys: [...this.page.keys, ...keys]};
+      this.page = {...this.page, ...rest, time: Date.now(), keys: [...this.page.keys, ...keys]};
       if (databases) this.showDatabases(databases);
       if (rest.state === "throttled" || rest.state === "loading") break;
     }
@@ -75,19 +76,20 @@ export class KeyList {
   }
 
   show(params) {
-    const {keys, cursor, progress, state, readsAll} = this.page;
+    const {keys, cursor, progress, state, readsAll, time} = this.page;
     const isOnlyPage = !this.wanted.cursor && cursor === null;
     this.pager.hidden = isOnlyPage;
     this.first.disabled = !this.wanted.cursor;
     this.next.disabled = cursor === null || this.isScanning;
-    subtitle(this.section, `${keys.length} on this node${readsAll === false ? " that you may read" : ""}` +
-      (isOnlyPage ? "" : `, ${format.percent(progress)} scanned`));
+    subtitle(this.section, `of this node${readsAll === false ? " that you may read" : ""}: ` +
+      `${keys.length} listed at ${format.clock(time)}${isOnlyPage ? "" : `, ${format.percent(progress)} scanned`}`);
     const remarks = this.isScanning ? [note(STATE_TEXTS[state] ?? "Scanning at a pace that spares the server.")] : [];
     if (keys.length === 0)
       return fill(this.section, remarks[0] ?? note(isOnlyPage ? "No key matches." : "No more keys match."));
     const isOpen = (key) => params.has("key") && linkText(key) === params.get("key");
+    const nameCell = (key) => element(isOpen(key) ? "b" : "span", "", keyLink(key, this.wanted));
     fill(this.section, table([
-      {title: "key", classes: "text", cell: (key) => element(isOpen(key) ? "b" : "span", "", keyLink(key, this.wanted))},
+      {title: "key", classes: "text", cell: nameCell},
       {title: "type", classes: "faint", cell: ({type, isCold}) => isCold ? `${type}, cold` : type},
       {title: "TTL", classes: "number", cell: ({ttlMs}) => ttlMs === null ? "" : format.span(ttlMs / 1000)},
     ], keys.sort((a, b) => a.name.localeCompare(b.name, "en", {numeric: true}))), ...remarks);

@@ -26,7 +26,7 @@ export class KeysView {
     const session = `${now.server.run} ${this.hottest.rules}`;
     await this.list.refresh(params, session);
     await this.biggest.refresh(session);
-    if (params.has("key")) await this.key.refresh(keyRequest(params));
+    if (params.has("key")) await this.key.refresh(keyRequest(params), session);
   }
 
   show(params) {

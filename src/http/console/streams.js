@@ -30,7 +30,8 @@ const GROUP_COLUMNS = [
 
 function groupRows({groups, groupCount}) {
   if (groupCount === 0) return [{remark: "none"}];
-  return groupCount > groups.length ? [...groups, {remark: `${format.count(groupCount - groups.length)} more`}] : groups;
+  const more = groupCount - groups.length;
+  return more > 0 ? [...groups, {remark: `${format.count(more)} more`}] : groups;
 }
 
 const legend = () => note("The lag counts the entries that a group has not read yet. " +
