@@ -84,12 +84,18 @@ const StreamValue& previewed_stream(const Entry& entry) {
 
 // The newest entry comes first.
 ValuePreview preview_stream(const Entry& entry, int64_t) {
+  constexpr size_t kFieldsMax = 1000;  // for_each() cannot stop early
   ValuePreview preview{.columns = {"id", "field", "value"}};
   StreamValue::Reader reader(previewed_stream(entry), kStreamIdMin, kStreamIdMax, true);
   StreamIdText ids;
   char digits[kIntTextMax];
   for (StreamEntry each; !preview.has_more && reader.next(&each);) {
     Bytes id = ids.of(each.id);
+    if (each.fields() > kFieldsMax) {
+      add_preview_row(preview, {id, "...", std::to_string(each.fields()) + " fields"});
+      preview.has_more = true;
+      break;
+    }
     each.for_each([&](Bytes field, const listpack::Value& value) {
       add_preview_row(preview, {id, field, value.text(digits)});
       id = "";

@@ -86,7 +86,7 @@ def test_names(fixture: HotKeysFixture) -> None:
     for _ in range(800):
         client.call("MGET", *ODD_KEYS)
     assert {key["name"] for key in next_list(server)["keys"]} == set(ODD_KEYS.values())
-    client.ok("ACL SETUSER all on >pw +@all", "ACL SETUSER blind on >pw +@all -scan", "CONFIG SET requirepass pw")
+    client.ok("ACL SETUSER all on >pw ~* +@all", "ACL SETUSER blind on >pw +@all -scan", "CONFIG SET requirepass pw")
     for login, status in ((b"all:pw", 200), (b"all:wrong", 401), (b"blind:pw", 401)):
         answer = server.get(PATH, headers={"Authorization": "Basic " + base64.b64encode(login).decode()})
         assert (answer.status, b"name" in answer.body) == (status, status == 200), answer

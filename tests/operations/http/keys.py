@@ -125,6 +125,8 @@ def key_values(fixture: HttpFixture) -> None:
         assert (key["length"], key["preview"]["hasMore"]) == (60, True), name
         assert [len(row[-1]) for row in key["preview"]["rows"]] == [256 + len("...")] * 50, name
     assert viewer.key("string")["preview"]["rows"] == [["x" * 4096 + "..."]]
+    run(server, "XADD wide 1-1" + " f v" * 1001)
+    assert viewer.key("wide")["preview"]["rows"] == [["1-1", "...", "1001 fields"]]
 
 
 def key_permissions(fixture: HttpFixture) -> None:
