@@ -1,4 +1,4 @@
-// A scan over all keys that finds the largest ones, or the streams. It holds a shard for one segment
+// Scans all keys to find the largest ones, or the streams. It holds a shard for one segment
 // at a time, and counts no key as used. It belongs to one user, and keeps only what that user may
 // read: the sums of prefixes could not be filtered afterwards.
 // Owner: the thread of the HTTP port. All times are monotonic.

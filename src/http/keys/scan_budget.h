@@ -1,5 +1,5 @@
 // The CPU time that all scans of all open pages share: 0.4 % of a core. Work runs up a debt, which
-// time pays off. Some debt is allowed, so that a small scan ends at once. Pure; times are monotonic.
+// time pays off. Some debt is allowed, so that a small scan ends at once. Times are monotonic.
 #pragma once
 
 #include <algorithm>
