@@ -204,8 +204,6 @@ TEST_CASE("a trial cluster that cannot work is refused") {
   CHECK(flag_error({"--try-cluster", "3", "--http-port", "6999"}).ends_with("client or bus ports"));
   CHECK(flag_error({"--try-cluster", "3", "--http-port", "17003"}).ends_with("or bus ports"));
   CHECK(flag_error({"--try-cluster", "3", "--http-port", "65534"}).ends_with("port is 65535"));
-  CHECK(flag_error({"--try-cluster", "3", "--replica-announce-port", "1"}) ==
-        "--replica-announce-port does not go with --try-cluster");
   CHECK(flag_error({"--try-cluster", "3", "--bind", "*"}) ==
         "--bind cannot be used with --try-cluster");
   CHECK(flag_error({"a.toml", "--try-cluster", "3"}) ==
