@@ -140,6 +140,7 @@ function showSums(section, rows, {sums, migrating, own}) {
     format.amount(rows.filter(({slots}) => slots.length > 0).length, "shard"),
     unowned > 0 && `${format.amount(unowned, "slot")} without an owner`,
     migrating.length > 0 && `${format.amount(migrating.length, "slot")} in migration`,
+    rows.some(({migrates}) => migrates) && "keys of migrating slots may count twice",
     absent.length > 0 && `the sums leave out ${format.amount(absent.length, "node")}`,
   ].filter(Boolean).join(", "));
   const atLeast = absent.some(({slots}) => slots.length > 0) ? "≥\u00a0" : "";
