@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut::http {
@@ -98,7 +99,8 @@ void ClusterSurvey::Surveyed::collect(int64_t now_ms) {
       take_response(response, now_ms);
     return;
   }
-  if (now_ms - asked_ms >= kUnreachableAfterMs) mark_unreachable("a request has got no reply");
+  if (now_ms - asked_ms >= kUnreachableAfterMs)
+    mark_unreachable("no reply for two seconds or more");
   if (now_ms - asked_ms >= kReconnectAfterMs) end_request();
 }
 
@@ -116,6 +118,7 @@ void ClusterSurvey::Surveyed::take_response(const search_service::Response& resp
 }
 
 void ClusterSurvey::Surveyed::take_report(NodeReport report, uint64_t own_commands) {
+  report.clients = beyond(report.clients, own_commands);  // the command came on a link of ours
   std::optional<NodeLoad> load;
   if (status.report) load = load_between(*status.report, report, own_commands);
   status = {.state = NodeStatus::State::kUp, .report = std::move(report), .load = std::move(load)};

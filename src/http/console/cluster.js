@@ -129,6 +129,7 @@ function problemsOf(rows, own) {
   if (inState("refuses").length > 0) {
     lines.push(note("This node logs in with masteruser and masterauth, or else requirepass. That user needs +info."));
   }
+  if (lines.length > 0) lines.push(note("The line at the top of the page judges only this node."));
   return lines;
 }
 
