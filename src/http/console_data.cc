@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 
 #include "base/clock.h"
 #include "base/version.h"
@@ -34,7 +35,7 @@ Json slow_commands_json(const Server& server) {
 Json clients_json(Server& server) {
   static constexpr const char* kPeers[] = {"", "replica", "master"};
   struct Ranked {
-    std::pair<uint64_t, int64_t> rank;  // bytes, and minus the idle seconds
+    std::tuple<uint64_t, int64_t, ptrdiff_t> rank;  // bytes, minus idle seconds, minus its place
     std::shared_ptr<ClientInfo> client;
   };
   std::vector<Ranked> all;
@@ -42,10 +43,11 @@ Json clients_json(Server& server) {
   for (std::shared_ptr<ClientInfo>& client : server.clients.all()) {
     const uint64_t bytes = client->input_bytes.load() + client->output_bytes.load();
     const int64_t idle_s = std::max<int64_t>(now_ms - client->last_active_ms.load(), 0) / 1000;
-    all.push_back({{bytes, -idle_s}, std::move(client)});
+    all.push_back({{bytes, -idle_s, -std::ssize(all)}, std::move(client)});
   }
-  std::ranges::stable_sort(all, std::greater(), &Ranked::rank);
-  all.resize(std::min(all.size(), kClientsShown));
+  const auto end = all.begin() + static_cast<ptrdiff_t>(std::min(all.size(), kClientsShown));
+  std::ranges::partial_sort(all, end, std::greater(), &Ranked::rank);
+  all.erase(end, all.end());
   return Json::array(all, [&](const Ranked& ranked) {
     const ClientInfo& client = *ranked.client;
     const CommandSpec* const command = client.last_command.load();
@@ -53,8 +55,8 @@ Json clients_json(Server& server) {
                          {"name", server.clients.name(client)},
                          {"peer", kPeers[static_cast<size_t>(client.peer)]},
                          {"command", command != nullptr ? command->name : ""},
-                         {"bytes", ranked.rank.first},
-                         {"idle", -ranked.rank.second}});
+                         {"bytes", std::get<0>(ranked.rank)},
+                         {"idle", -std::get<1>(ranked.rank)}});
   });
 }
 
@@ -152,7 +154,8 @@ Json sample_json(const Sample& sample) {
 }  // namespace
 
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const Diagnosis& diagnosis) {
+              const Diagnosis& diagnosis, Bytes view) {
+  const auto shows = [view](Bytes name) { return view.empty() || view == name; };
   const Options& options = server.options.current();
   const std::optional<uint64_t> free_disk = free_disk_bytes(options);
   const auto mark = [](const Annotation& each) {
@@ -163,11 +166,11 @@ Json now_json(Server& server, const ServerStats& stats, const SampleHistory& his
        {"server", server_json(stats, options)},
        {"verdict", verdict_json(diagnosis)},
        {"marks", Json::array(history.marks(), mark)},
-       {"slow", slow_commands_json(server)},
-       {"clients", clients_json(server)},
+       {"slow", shows("clients") ? slow_commands_json(server) : Json()},
+       {"clients", shows("clients") ? clients_json(server) : Json()},
        {"maps", Json::array(stats.maps, map_json)},
        {"curves", Json::array(server.curves.stats(), curve_json)},
-       {"indexes", Json::array(stats.indexes, index_json)},
+       {"indexes", shows("search") ? Json::array(stats.indexes, index_json) : Json()},
        {"tier", tier_json(stats.tier)},
        {"mapsDiffer", stats.maps_differ_from_master},
        {"compression", map_json({.name = "all keys", .compression = stats.compression})},

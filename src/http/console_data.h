@@ -13,10 +13,11 @@
 
 namespace cobnut::http {
 
-Json map_samples_json(const std::deque<Sample>& samples, uint64_t after_serial, uint64_t map_id);
-// All that is no plot. REQUIRES: the thread may read the options.
+// All that is no plot. If `view` names a view of the page, the long lists of other views are null.
+// REQUIRES: the thread may read the options.
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const Diagnosis& diagnosis);
+              const Diagnosis& diagnosis, Bytes view);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
+Json map_samples_json(const std::deque<Sample>& samples, uint64_t after_serial, uint64_t map_id);
 
 }  // namespace cobnut::http

@@ -9,6 +9,7 @@
 #include "http/cluster/cluster_data.h"
 #include "http/console_data.h"
 #include "http/console_files.h"
+#include "http/details.h"
 #include "http/permission.h"
 #include "metrics/prometheus.h"
 
@@ -122,20 +123,29 @@ HttpResponse HttpRouter::answer(const HttpRequest& request) {
 HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::UserPointer& user) {
   if (request.path == "/") return answer_file("index.html");
   const Bytes name = Bytes(request.path).substr(kConsoleDirectory.size());
+  const auto parameter = [&](Bytes key) {
+    const auto found = request.query.find(key);
+    return found == request.query.end() ? Bytes("") : Bytes(found->second);
+  };
   if (name == "now.json") {
     const Diagnosis diagnosis =
         diagnose_server(server_, sampler_.stats(), history_, watch_, clients_);
-    const Json now = now_json(server_, sampler_.stats(), history_, diagnosis);
+    const Json now = now_json(server_, sampler_.stats(), history_, diagnosis, parameter("view"));
     return {.body = now.text(), .type = kJson};
   }
   if (name == "cluster.json")
     return {.body = cluster_view_json(server_, sampler_.stats(), survey_).text(), .type = kJson};
   if (name == "seconds.json" || name == "minutes.json") {
-    const auto after = request.query.find("after");
-    const uint64_t serial =
-        after == request.query.end() ? 0 : parse_uint(after->second).value_or(0);
+    const uint64_t serial = parse_uint(parameter("after")).value_or(0);
     const auto& samples = name == "seconds.json" ? history_.seconds() : history_.minutes();
-    return {.body = samples_json(samples, serial).text(), .type = kJson};
+    const Bytes map = parameter("map");
+    const Json json = map.empty() ? samples_json(samples, serial)
+                                  : map_samples_json(samples, serial, parse_uint(map).value_or(0));
+    return {.body = json.text(), .type = kJson};
+  }
+  if (name == "map.json" || name == "index.json") {
+    const auto details = name == "map.json" ? map_details_json : index_details_json;
+    return {.body = details(server_, sampler_, *user, parameter("name")).text(), .type = kJson};
   }
   if (std::optional<HttpResponse> found = keys_.answer(name, request, user))
     return std::move(*found);
