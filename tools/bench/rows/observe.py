@@ -2,28 +2,46 @@
 
 http_cpu     processor time of a GET, 16 at a time: with the port on, and with the console open and its search for big
              keys running, each as a ratio to a server without the port
+http_console processor time of the threads that sample and serve the console, with each view open, in percent of a core.
+             A light load keeps changing random keys. The server has maps, an index, streams and two peers
 http_scrape  the time of an answer to /metrics, after every command has been called
 """
 import contextlib
 import http.client
 import json
+import random
 import re
 import statistics
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
-from tests.harness import HOST, free_port
+from tests.harness import HOST, free_port, until
+from tests.harness.slots import SLOTS
 
 from ..clients import load
-from ..kinds import Kind, Metered
+from ..kinds import Kind, Metered, key
 from ..report import judged
 
-CPU, SCRAPE = ROW_NAMES = ["http_cpu", "http_scrape"]
+CPU, VIEW, SCRAPE = ROW_NAMES = ["http_cpu", "http_console", "http_scrape"]
 GET = ["GET", f"key:{load.R}"]
 PORT_MUST, CONSOLE_MUST = 1.01, 1.03
 SCRAPES = 50
+VIEW_MUST_PERCENT, VIEW_SECONDS, VIEW_KEYS, VIEW_CLIENTS = 1.0, 5, 100_000, 64
+CONSOLE_THREADS = ("http", "console links")
+# What a view polls after now.json and seconds.json. The views of one row ask for the same.
+VIEWS = {
+    "overview, traffic, memory, disk": [],
+    "maps": ["map.json?name=key:*", "seconds.json?map=1&after={serial}"],
+    "search": ["index.json?name=documents"],
+    "clients": [],
+    "cluster": ["cluster.json"],
+    "streams": ["streams.json"],
+    "keys": ["hottest.json", "keys.json?start", "key.json?db=0&key=doc:1", "browse.json?db=0&match=none*&cursor=0"],
+}
 # These would stop the server or the connection, or make it wait.
 NOT_CALLED = re.compile(rb"shutdown|quit|reset|monitor|p?sync|failover|replicaof|slaveof|debug|.*subscribe|wait.*|"
                         rb"client\|(pause|reply|kill)|multi")
@@ -38,21 +56,31 @@ def fetch(port: int, path: str) -> bytes:
         return answer.read()
 
 
+class Tab:
+    """Asks what the page asks."""
+
+    def __init__(self, port: int) -> None:
+        self.port, self.serial = port, 0
+
+    def ask(self, name: str) -> Any:
+        return json.loads(fetch(self.port, f"/console/{name}"))
+
+    def refresh(self, view: str, routes: Sequence[str]) -> None:
+        self.ask(f"now.json?view={view}")
+        for route in routes:
+            self.ask(route.format(serial=self.serial))
+        for sample in self.ask(f"seconds.json?after={self.serial}")["samples"]:
+            self.serial = sample["serial"]
+
+
 @contextlib.contextmanager
 def console_open(port: int) -> Iterator[None]:
-    """Asks what the page asks, once a second. A search that has ended begins again."""
-    closed = threading.Event()
-
-    def ask(name: str) -> Any:
-        return json.loads(fetch(port, f"/console/{name}"))
+    """Polls the scan for big keys once a second. A scan that has ended begins again."""
+    closed, tab = threading.Event(), Tab(port)
 
     def keep_asking() -> None:
-        serial = 0
         while not closed.is_set():
-            ask("now.json")
-            for sample in ask(f"seconds.json?after={serial}")["samples"]:
-                serial = sample["serial"]
-            ask("keys.json?start")
+            tab.refresh("keys", ["keys.json?start"])
             closed.wait(1)
 
     thread = threading.Thread(target=keep_asking)
@@ -62,6 +90,70 @@ def console_open(port: int) -> Iterator[None]:
     finally:
         closed.set()
         thread.join()
+
+
+def console_cpu_ns(server: Metered) -> int:
+    total = 0
+    for task in Path(f"/proc/{server.pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # another thread may have ended
+            if (task / "comm").read_text().strip() in CONSOLE_THREADS:
+                total += int((task / "schedstat").read_text().split()[0])
+    if total == 0:
+        raise RuntimeError("/proc reports no processor time for the thread of the HTTP port")
+    return total
+
+
+def watched_server(stack: contextlib.ExitStack, ours: Kind, flags: Sequence[str]) -> Metered:
+    """It has all slots of a cluster of three nodes, and something to show in every view."""
+    cluster = ["--cluster-enabled", "yes", "--cluster-port"]
+    server = stack.enter_context(Metered(ours.program, [*flags, *cluster, free_port(), "--http-console-values", "yes"]))
+    server.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
+    until("the cluster serves", lambda: b"cluster_state:ok" in server.ask("CLUSTER", "INFO"))
+    server.load([*(("MAP.SET", f"{name}:*", "max-size", "1gb", "eviction", "lru") for name in ("key", "doc", "jobs")),
+                 ("FT.CREATE", "documents", "PREFIX", 1, "doc:", "SCHEMA", "title", "TEXT", "price", "NUMERIC")])
+    server.load(request for i in range(50) for request in (
+        ("HSET", f"doc:{i}", "title", "a title", "price", i), ("XADD", f"jobs:{i}", "*", "job", i),
+        ("XGROUP", "CREATE", f"jobs:{i}", "workers", 0)))
+    server.load_strings(VIEW_KEYS, 64)
+    for bus_port in (free_port(), free_port()):
+        peer = stack.enter_context(ours.server(options=[*cluster, str(bus_port)]))
+        server.order("CLUSTER", "MEET", HOST, peer.port, bus_port)
+    return server
+
+
+def view_costs(ours: Kind, flags: Sequence[str]) -> dict[str, float]:
+    """Percent of a core, by the label of the row."""
+    tab, choose, costs = Tab(free_port()), random.Random(1), {}
+    with contextlib.ExitStack() as stack:
+        server = watched_server(stack, ours, [*flags, "--http-port", str(tab.port)])
+        clients = [stack.enter_context(server.connect()) for _ in range(VIEW_CLIENTS)]
+        size = f"{tab.ask('now.json')['server']['threads']} threads, {server.number('server', 'cobnut_shards')} stripes"
+
+        def second(view: str) -> None:
+            end = time.monotonic() + 1
+            if view in VIEWS:
+                tab.refresh(view.split(",")[0], VIEWS[view])
+            for client in clients:
+                names = [key(choose.randrange(VIEW_KEYS)) for _ in range(16)]
+                client.call_all([request for name in names for request in (("GET", name), ("SET", name, "x" * 64))])
+            time.sleep(max(end - time.monotonic(), 0))
+
+        for view in ("closed", *VIEWS):
+            second(view)  # fetches the history, and connects to the peers
+            began_ns, used_ns = time.monotonic_ns(), console_cpu_ns(server)
+            for _ in range(VIEW_SECONDS):
+                second(view)
+            costs[f"{size}, {view}"] = 100 * (console_cpu_ns(server) - used_ns) / (time.monotonic_ns() - began_ns)
+    return costs
+
+
+def view_rows(ours: Kind) -> None:
+    """Both servers mostly wait, so they run at the same time."""
+    with ThreadPoolExecutor() as pool:
+        for costs in [pool.submit(view_costs, ours, flags) for flags in ([], ["--threads", "64"])]:
+            for label, percent in costs.result().items():
+                judged.row(f"{VIEW}, {label}: % of a core", judged.shown(percent), "", str(VIEW_MUST_PERCENT), "",
+                           judged.verdict(percent, VIEW_MUST_PERCENT, None))
 
 
 def cpu_rows(ours: Kind, rounds: int, keys: int, operations: int) -> None:
@@ -112,5 +204,7 @@ def run(wanted: Callable[[str], bool], ours: Kind, rounds: int, keys: int,
     judged.header("the HTTP port")
     if wanted(CPU):
         cpu_rows(ours, rounds, keys, load.whole_rounds(amount(2_000_000), 16))
+    if wanted(VIEW):
+        view_rows(ours)
     if wanted(SCRAPE):
         scrape_row(ours)
