@@ -33,37 +33,46 @@ SCRAPES = 50
 VIEW_MUST_PERCENT, VIEW_SECONDS, VIEW_KEYS, VIEW_CLIENTS = 1.0, 5, 100_000, 64
 CONSOLE_THREADS = ("http", "console links")
 # What a view polls after now.json and seconds.json. The views of one row ask for the same.
-VIEWS = {
+VIEWS: dict[str, list[str]] = {
     "overview, traffic, memory, disk": [],
     "maps": ["map.json?name=key:*", "seconds.json?map=1&after={serial}"],
     "search": ["index.json?name=documents"],
     "clients": [],
     "cluster": ["cluster.json"],
     "streams": ["streams.json"],
-    "keys": ["hottest.json", "keys.json?start", "key.json?db=0&key=doc:1", "browse.json?db=0&match=none*&cursor=0"],
+    "keys": ["hottest.json", "keys.json?start", "key.json?db=0&key=doc:1",
+             *["browse.json?db=0&match=none*&cursor=0"] * 3],
 }
 # These would stop the server or the connection, or make it wait.
 NOT_CALLED = re.compile(rb"shutdown|quit|reset|monitor|p?sync|failover|replicaof|slaveof|debug|.*subscribe|wait.*|"
                         rb"client\|(pause|reply|kill)|multi")
 
 
+def get(connection: http.client.HTTPConnection, path: str) -> bytes:
+    connection.request("GET", path)
+    answer = connection.getresponse()
+    if answer.status != 200:
+        raise RuntimeError(f"{path}: status {answer.status}")
+    return answer.read()
+
+
 def fetch(port: int, path: str) -> bytes:
     with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=60)) as connection:
-        connection.request("GET", path)
-        answer = connection.getresponse()
-        if answer.status != 200:
-            raise RuntimeError(f"{path}: status {answer.status}")
-        return answer.read()
+        return get(connection, path)
 
 
 class Tab:
-    """Asks what the page asks."""
+    """Asks what the page asks. Like a browser, it keeps its connection."""
 
     def __init__(self, port: int) -> None:
         self.port, self.serial = port, 0
+        self.connection = http.client.HTTPConnection(HOST, port, timeout=60)
 
     def ask(self, name: str) -> Any:
-        return json.loads(fetch(self.port, f"/console/{name}"))
+        with contextlib.suppress(ConnectionError):
+            return json.loads(get(self.connection, f"/console/{name}"))
+        self.connection.close()  # the server has closed it while it was idle
+        return json.loads(get(self.connection, f"/console/{name}"))
 
     def refresh(self, view: str, routes: Sequence[str]) -> None:
         self.ask(f"now.json?view={view}")
@@ -90,6 +99,7 @@ def console_open(port: int) -> Iterator[None]:
     finally:
         closed.set()
         thread.join()
+        tab.connection.close()
 
 
 def console_cpu_ns(server: Metered) -> int:
@@ -125,6 +135,7 @@ def view_costs(ours: Kind, flags: Sequence[str]) -> dict[str, float]:
     """Percent of a core, by the label of the row."""
     tab, choose, costs = Tab(free_port()), random.Random(1), {}
     with contextlib.ExitStack() as stack:
+        stack.callback(tab.connection.close)
         server = watched_server(stack, ours, [*flags, "--http-port", str(tab.port)])
         clients = [stack.enter_context(server.connect()) for _ in range(VIEW_CLIENTS)]
         size = f"{tab.ask('now.json')['server']['threads']} threads, {server.number('server', 'cobnut_shards')} stripes"
@@ -150,7 +161,7 @@ def view_costs(ours: Kind, flags: Sequence[str]) -> dict[str, float]:
 def view_rows(ours: Kind) -> None:
     """Both servers mostly wait, so they run at the same time."""
     with ThreadPoolExecutor() as pool:
-        for costs in [pool.submit(view_costs, ours, flags) for flags in ([], ["--threads", "64"])]:
+        for costs in (pool.submit(view_costs, ours, []), pool.submit(view_costs, ours, ["--threads", "64"])):
             for label, percent in costs.result().items():
                 judged.row(f"{VIEW}, {label}: % of a core", judged.shown(percent), "", str(VIEW_MUST_PERCENT), "",
                            judged.verdict(percent, VIEW_MUST_PERCENT, None))
