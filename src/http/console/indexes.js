@@ -8,8 +8,8 @@ import {ask} from "./samples.js";
 const code = (text) => element("code", "", text);
 
 const COLUMNS = [
-  {title: "index", classes: "text",
-   cell: ({name, backfilling}) => element("span", "", link("search", {name}, name), backfilling ? " (backfilling)" : "")},
+  {title: "index", classes: "text", cell: ({name, backfilling}) =>
+    element("span", "", link("search", {name}, name), backfilling ? " (backfilling)" : "")},
   {title: "documents", classes: "number", cell: ({documents}) => format.count(documents)},
   {title: "memory", classes: "number", cell: ({bytes}) => format.bytes(bytes)},
   {title: "failures", classes: "number", cell: ({failures}) => badIf(failures > 0, format.count(failures))},
@@ -18,15 +18,16 @@ const COLUMNS = [
 ];
 
 const FIELD_COLUMNS = [
-  {title: "field", classes: "text",
-   cell: ({name, identifier}) => element("span", "", name, identifier === name ? "" : element("small", "", identifier))},
+  {title: "field", classes: "text", cell: ({name, identifier}) =>
+    element("span", "", name, identifier === name ? "" : element("small", "", identifier))},
   {title: "type", cell: ({type}) => type},
   {title: "options", classes: "faint wraps", cell: ({options}) => options},
 ];
 
 function showSchema(section, schema) {
   subtitle(section, schema ? format.amount(schema.fields.length, "field") : "");
-  if (!schema) return fill(section, note("Only a user who may run FT.INFO on this index sees its schema and its errors."));
+  if (!schema)
+    return fill(section, note("Only a user who may run FT.INFO on this index sees its schema and its errors."));
   const {on, prefixes, filter, language, fields} = schema;
   fill(section, facts([
     ["key type", on],
@@ -44,7 +45,7 @@ function showLastError(section, error) {
 export class SearchView {
   constructor(root) {
     this.trail = new Trail(root, "search", "Search indexes");
-    this.list = root.appendChild(panel("Search indexes", "wide single indexes"));
+    this.list = root.appendChild(panel("Documents and memory", "wide single indexes"));
     this.schema = root.appendChild(panel("Schema", "schema"));
     this.error = root.appendChild(panel("Last error", "last-error"));
     this.schema.hidden = this.error.hidden = true;

@@ -6,6 +6,7 @@ import * as format from "./format.js";
 const DIFFER = "The maps of this replica differ from its master's, so a failover would change how keys behave. " +
                "Compare MAP.LIST and MAP.GET on both.";
 const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are dead-lettered.";
+const NO_MAP = "This server has no map. MAP.SET gives the keys of a prefix their own rules.";
 const NO_STREAM = "A map has no change stream, so its keys last at most max-stale. MAP.STORE shows the cause.";
 
 export const linkToMap = ({name, isSum}) => isSum ? name : link("maps", {name}, name);
@@ -118,7 +119,7 @@ export class MapTables {
       fill(section, ...children);
     };
     const maps = all.filter((map) => name === null || map.name === name);
-    const none = name === null ? [note("This server has no map. MAP.SET gives the keys of a prefix their own rules.")] : [];
+    const none = name === null ? [note(NO_MAP)] : [];
     subtitle(this.sizes, maps.length > 0 ? subtitleOf(maps[0]) : "");
     showIfAny(this.sizes, [...mapsDiffer ? [element("p", "notice", DIFFER)] : [],
                            ...maps.length > 0 ? [table(COLUMNS, maps)] : none]);

@@ -107,7 +107,7 @@ export function latency(plot, {samples, now}) {
   const lowest = cells.reduce((row, [each]) => Math.min(row, each), Infinity);
   const low = Math.max(Math.floor(Math.log10(rowStart(lowest) + 1)), 1);
   const high = Math.max(Math.ceil(Math.log10(rowStart(most(cells, ([row]) => row) + 1))), low + 2);
-  const step = high - low < 7 ? 1 : 2;
+  const step = (plot.bottom - plot.top) / (high - low) >= 20 ? 1 : 2;
   const powers = Array.from({length: (high - low) / step + 1}, (_, i) => low + i * step);
   const scale = plot.scale(low, high, powers, (power) => format.nanoseconds(10 ** power));
   const y = (ns) => scale(Math.max(Math.log10(ns), low));
@@ -204,7 +204,8 @@ export function clients(plot, {samples}) {
 export function mapSize(plot, {samples, map}) {
   const keys = entry("keys", null, format.short, (sample) => sample.keys);
   const bytes = entry("memory", null, format.bytes, (sample) => sample.bytes);
-  const [size, other, base, series] = map.max_keys > 0 ? [keys, bytes, 10, "max_keys"] : [bytes, keys, 1024, "max_bytes"];
+  const [size, other, base, series] =
+    map.max_keys > 0 ? [keys, bytes, 10, "max_keys"] : [bytes, keys, 1024, "max_bytes"];
   const area = {...size, colour: "blue"};
   const limit = lineEntry("max-size", "ink", size.format, (sample) => sample[series] || null);
   return [...drawBelowLimit(plot, samples, [area], limit, base), other];

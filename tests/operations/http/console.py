@@ -11,7 +11,8 @@ from tests.harness.marks import long
 from .page import HTML_MAP, HTML_NAME, Page, under_load
 
 # The panels of each view that have something to draw.
-PLOTS = {"traffic": [".operations", ".latency", ".cpu", ".network"], "memory": [".memory", ".hits", ".removals", ".curves"],
+PLOTS = {"traffic": [".operations", ".latency", ".cpu", ".network"],
+         "memory": [".memory", ".hits", ".removals", ".curves"],
          "disk": [".aof"], "clients": [".clients"], "overview": [".operations", ".latency", ".hits", ".memory", ".cpu"]}
 SECONDS_SHOWN = 12  # at least
 
@@ -165,7 +166,7 @@ def stores_panel(fixture: HttpFixture, page: Page) -> None:
     server.order("MAP.SET", "user:*", "follow", "yes")
     server.order("MAP.SET", "item:*", "store", f"unix:{fixture.folder}/nobody.sock", "follow", "yes")
     until("one map follows", lambda: [row[1] for row in page.rows(".followers")] == ["up", "none"])
-    assert "no stream" in page.text(".followers .notice")
+    assert "no change stream" in page.text(".followers .notice")
     page.look("followers")
     page.go("maps?name=user:*")
     assert "store-address(hidden)" in page.text(".settings")

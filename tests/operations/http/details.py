@@ -27,6 +27,7 @@ def details(server: Observed, kind: str, name: str, user: str = "default") -> An
 def plotted_series(fixture: HttpFixture) -> None:
     """the samples have errors by kind, CPU, network, and the rates of maps that come and go"""
     server = fixture.server("--map", "a:*", "--map", "b:*")
+    until("the console has the maps", lambda: details(server, "map", "b:*"))
     first, second = (details(server, "map", name)["id"] for name in ("a:*", "b:*"))
     with server.connect() as client:
         client.call_all([("SET", "b:1", "x"), ("INCR", "b:1"), *[("GET", "b:2")] * 7, ("MAP.DEL", "a:*")])
