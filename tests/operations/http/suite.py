@@ -12,8 +12,7 @@ from tests.harness.fixtures.http import HttpFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import browser_cluster, browser_keys, cluster_view, console, exporter, keys, log, maps, port, readiness
-from . import browser_cluster, cluster_view, console, details, exporter, log, maps, port, readiness
+from . import browser_cluster, browser_keys, cluster_view, console, details, exporter, keys, log, maps, port, readiness
 
 SCENARIOS = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures,
                    details.plotted_series, details.settings_and_schemas,
