@@ -252,7 +252,8 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@tools/setup run check compat
 	@$(MAKE) --no-print-directory program
 	@redis-compat/run --mode $(MODE) --units "$(UNITS)" --clones $(CLONES) $(if $(UPDATE),--update) $(COMPAT)
-	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus browser
+	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus key_arrivals \
+	    browser browser_cluster browser_keys browser_health browser_health_phone
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
 	@tools/setup run check

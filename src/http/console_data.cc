@@ -1,7 +1,5 @@
 #include "http/console_data.h"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
 #include <functional>
 #include <tuple>
@@ -58,12 +56,6 @@ Json clients_json(Server& server) {
                          {"bytes", std::get<0>(ranked.rank)},
                          {"idle", -std::get<1>(ranked.rank)}});
   });
-}
-
-std::optional<uint64_t> free_disk_bytes(const Options& options) {
-  struct statvfs disk {};
-  if (statvfs(options.dir.c_str(), &disk) != 0) return std::nullopt;
-  return uint64_t{disk.f_bavail} * disk.f_frsize;
 }
 
 Json server_json(const ServerStats& stats, const Options& options) {

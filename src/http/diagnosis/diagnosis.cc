@@ -159,13 +159,13 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
       "A slow command such as KEYS or SAVE is running, or the machine is short of CPU or memory."};
 }
 
-bool is_below_disk_reserve(const Options& options) {
-  struct statvfs disk {};
-  return statvfs(options.dir.c_str(), &disk) == 0 &&
-         uint64_t{disk.f_bavail} * disk.f_frsize < options.min_free_disk;
-}
-
 }  // namespace
+
+std::optional<uint64_t> free_disk_bytes(const Options& options) {
+  struct statvfs disk {};
+  if (statvfs(options.dir.c_str(), &disk) != 0) return std::nullopt;
+  return uint64_t{disk.f_bavail} * disk.f_frsize;
+}
 
 Diagnosis diagnose(const Symptoms& symptoms) {
   if (const auto found = diagnose_process(symptoms)) return *found;
@@ -180,16 +180,18 @@ Diagnosis diagnose(const Symptoms& symptoms) {
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
                           const LoopWatchdog& watch, const ClientWatch& clients) {
   const auto cluster = server.cluster.enabled() ? server.cluster.cluster->view() : nullptr;
+  const Options& options = server.options.current();
   std::vector<CurveStats> curves;
   if (may_want_memory(history)) curves = server.curves.stats();
-  return diagnose({.stats = stats,
-                   .history = history,
-                   .cluster = cluster.get(),
-                   .readiness = readiness_of(server),
-                   .is_stalled = watch.stalled_loop().has_value(),
-                   .lacks_disk = stats.log_on && is_below_disk_reserve(server.options.current()),
-                   .clients = clients.recent(),
-                   .curves = curves});
+  return diagnose(
+      {.stats = stats,
+       .history = history,
+       .cluster = cluster.get(),
+       .readiness = readiness_of(server),
+       .is_stalled = watch.stalled_loop().has_value(),
+       .lacks_disk = free_disk_bytes(options).value_or(UINT64_MAX) < options.min_free_disk,
+       .clients = clients.recent(),
+       .curves = curves});
 }
 
 }  // namespace cobnut::http

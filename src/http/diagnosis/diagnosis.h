@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "http/diagnosis/symptoms.h"
@@ -22,5 +23,7 @@ Diagnosis diagnose(const Symptoms& symptoms);
 // Gathers the symptoms first. REQUIRES: the thread may read the options.
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
                           const LoopWatchdog& watch, const ClientWatch& clients);
+
+std::optional<uint64_t> free_disk_bytes(const Options& options);  // in `dir`; nothing: unknown
 
 }  // namespace cobnut::http

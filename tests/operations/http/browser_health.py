@@ -1,14 +1,54 @@
 """The console's first line during outages, in Chromium."""
+import os
 import time
 
 from tests.harness.fixtures.http import HttpFixture
 from tests.harness.marks import long
 
 from .health import HEALTHY, await_line
-from .outages import OUTAGES, endless_script
-from .page import Page
+from .outages import OUTAGES, SLOW_OUTAGES, Steps
+from .page import HEIGHT, WIDTHS, Page
+
+
+def watch_outage(page: Page, steps: Steps, name: str) -> None:
+    def line() -> str:
+        return str(page.tab.evaluate("`${verdict.className}: ${finding.textContent} ${advice.textContent}`"))
+
+    outage = next(steps)
+    assert outage
+    page.visit(outage.server, "clients")
+    await_line(line, HEALTHY)
+    next(steps)
+    began = time.monotonic()
+    await_line(line, "[bw]*", outage.retry)
+    turned = time.monotonic()
+    await_line(line, outage.line, outage.retry)
+    named = time.monotonic()
+    assert page.tab.evaluate("document.documentElement.scrollWidth <= innerWidth"), f"{name} is too wide"
+    if page.screenshots:
+        page.tab.screenshot(os.path.join(page.screenshots, f"{name}.png"))
+    next(steps, None)
+    ended = time.monotonic()
+    await_line(line, HEALTHY)
+    print(f"{name}: turns after {turned - began:.1f} s, has its final text after {named - began:.1f} s, "
+          f"turns back after {time.monotonic() - ended:.1f} s", flush=True)
+    page.check(outage.server)
+
+
+def watch_outages(fixture: HttpFixture, device: str) -> None:
+    with Page(fixture) as page:
+        page.tab.emulate(WIDTHS[device], HEIGHT, "light")
+        for begin in OUTAGES + SLOW_OUTAGES:
+            watch_outage(page, begin(fixture), f"{begin.__name__}-{device}")
 
 
 @long
 def browser_health(fixture: HttpFixture) -> None:
-    """each outage turns the first line at both widths; prints the seconds until it turns, and until it turns back"""
+    """each outage turns the first line; prints the seconds until it turns, and until it turns back"""
+    watch_outages(fixture, "laptop")
+
+
+@long
+def browser_health_phone(fixture: HttpFixture) -> None:
+    """the same at the width of a phone"""
+    watch_outages(fixture, "phone")

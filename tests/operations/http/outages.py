@@ -4,6 +4,7 @@ Each is a generator. It yields an Outage while all is well, then begins the outa
 """
 from __future__ import annotations
 
+import tempfile
 from collections.abc import Callable, Iterator
 from typing import NamedTuple, Optional
 
@@ -37,7 +38,7 @@ def full_map(fixture: HttpFixture) -> Steps:
     server = fixture.server("--map", f"{PREFIX}* max-size 1mb eviction none")
     client = fixture.connect(server)
     yield Outage(server, f"bad: Writes to a map fail with OOM: * The map '{PREFIX}?' is full*",
-                 lambda: client.call("SET", f"{PREFIX}more", VALUE))
+                 lambda: client.call("APPEND", f"{PREFIX}more", VALUE))
     client.call_all([("SET", f"{PREFIX}{number}", VALUE) for number in range(600)])
     yield None
     client.ok("FLUSHALL")
@@ -95,7 +96,7 @@ def diverged_replica(fixture: HttpFixture) -> Steps:
 
 
 def with_store(fixture: HttpFixture, fields: str) -> tuple[Observed, ScriptedStore]:
-    store = ScriptedStore(fixture.folder, fixture.endings)
+    store = ScriptedStore(tempfile.mkdtemp(dir=fixture.folder), fixture.endings)
     return fixture.server("--map", f"{PREFIX}* {store.fields()} {fields}"), store
 
 
@@ -110,10 +111,33 @@ def lost_change_stream(fixture: HttpFixture) -> Steps:
 def slow_store(fixture: HttpFixture) -> Steps:
     server, store = with_store(fixture, "store-timeout 60s")
     yield Outage(server, "bad: 1 request is waiting for a store*")
-    with store.holding("GET"):
+    with store.holding("MGET"):
         fixture.connect(server).send_requests([("GET", f"{PREFIX}1")])
         yield None
 
 
+def held_reply(fixture: HttpFixture) -> Steps:
+    master, replica = fixture.cluster(1, "--backup-count", "1", "--repl-diskless-sync-delay", "0",
+                                      "--cluster-node-timeout", "60000")
+    wanted = {"cluster_backups_missing": "0", "cluster_roster_settled": "1", "cluster_serving": "1"}
+    until("the replica is in sync", lambda: wanted.items() <= master.info("cluster").items())
+    writer = fixture.connect(master)
+    yield Outage(master, "bad: 1 request is waiting for replicas*")
+    replica.pause()
+    writer.send_requests([("SET", "key", 1)])
+    yield None
+    replica.resume()
+
+
+def sleeping_thread(fixture: HttpFixture) -> Steps:
+    server = fixture.server("--enable-debug-command", "yes")
+    client = fixture.connect(server)
+    yield Outage(server, "bad: 1 thread has stopped*")
+    client.send_requests([("DEBUG", "SLEEP", 5)])
+    yield None
+    client.read()
+
+
 OUTAGES = [full_memory, full_map, paused_writes, large_index, diverged_replica, lost_change_stream, slow_store,
            locked_key]
+SLOW_OUTAGES = [endless_script, held_reply, sleeping_thread]

@@ -1,6 +1,6 @@
 """The HTTP port as Prometheus, Kubernetes and a browser use it. Each scenario starts its own servers on 127.0.0.1.
 
-Without names it runs the short scenarios, as `make check` does. `make compat` runs the two long ones:
+Without names it runs the short scenarios, as `make check` does. `make compat` runs the long ones, such as:
 
     tests/run http prometheus browser --screenshots /tmp/console
 """
@@ -12,14 +12,15 @@ from tests.harness.fixtures.http import HttpFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import browser_cluster, browser_keys, cluster_view, console, details, exporter, keys, log, maps, port, readiness
+from . import (browser_cluster, browser_health, browser_keys, cluster_view, console, details, exporter, health, keys,
+               log, maps, port, readiness)
 
-SCENARIOS = named([exporter.exporter, port.limits, port.probes, port.console_data, port.paths, maps.map_figures,
-                   details.plotted_series, details.settings_and_schemas,
-                   log.log_figures, readiness.cluster_probes, exporter.prometheus, console.browser,
-                   cluster_view.cluster_view, browser_cluster.browser_cluster,
-                   *keys.SCENARIOS, browser_keys.browser_keys])
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS)
+SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.limits, port.probes, port.console_data,
+                   port.paths, maps.map_figures, details.plotted_series, details.settings_and_schemas, log.log_figures,
+                   log.unlogged_map, readiness.cluster_probes, cluster_view.cluster_view, *keys.SCENARIOS,
+                   exporter.prometheus, console.browser, browser_cluster.browser_cluster, browser_keys.browser_keys,
+                   browser_health.browser_health, browser_health.browser_health_phone])
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=25, sanitizers=SANITIZERS)
 
 
 def main() -> int:
