@@ -114,6 +114,7 @@ void LoopThread::reap_reads() {
 }
 
 void LoopThread::run_early_turn() {
+  if (is_dormant_.load(std::memory_order_relaxed)) end_dormancy();
   executor_.run_turn(now_ms());
   background_.rss_guard.after_turn(
       monotonic_clock_ms());  // the loop's time stands still during the poll
@@ -172,7 +173,8 @@ bool LoopThread::has_waiting_requests() {
   return !executor_.deferred().empty() || !home().postponed.empty() || !home().gate.empty();
 }
 
-// Blocked clients have asked for their wait, and so have those of a DeferredReply.
+// It leaves out blocked clients, and commands that take long by their nature (DeferredReply). A
+// search that waits for a backfill counts itself, so the census only adds its own change.
 void LoopThread::take_wait_census() {
   const bool has_some = has_waiting_requests();
   if (!std::exchange(had_waiting_requests_, has_some) && !has_some) return;
@@ -181,7 +183,8 @@ void LoopThread::take_wait_census() {
   executor_.deferred().count_long_waits(counts);
   home().postponed.count_long_waits(counts);
   home().gate.count_long_waits(counts);
-  for (size_t i = 0; i < kWaitKinds; i++) home().counters.long_waits[i].set(counts[i]);
+  for (size_t i = 0; i < kWaitKinds; i++) home().counters.long_waits[i].add(counts[i] - census_[i]);
+  census_ = counts;
 }
 
 uint64_t LoopThread::traffic() const {

@@ -123,6 +123,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   int64_t idle_checked_ms_ = 0;
   uint64_t checked_traffic_ = 0;   // traffic() then
   uint64_t released_traffic_ = 0;  // and when the buffers were last given back
+  WaitCounts census_{};
   bool has_slow_readers_ = false;
   bool had_waiting_requests_ = false;  // at the last census
   bool stopping_ = false;

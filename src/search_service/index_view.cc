@@ -34,6 +34,27 @@ Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shar
   return timestamp_at(std::max(monotonic_clock_ms(), clock_ms));
 }
 
+// Shows the console a search that has waited long for its index.
+class LongIndexWait {
+ public:
+  LongIndexWait() = default;
+  LongIndexWait(const LongIndexWait&) = delete;
+  LongIndexWait& operator=(const LongIndexWait&) = delete;
+  ~LongIndexWait() {
+    if (count_ != nullptr) count_->set(count_->get() - 1);
+  }
+
+  void update(const Task& task) {
+    if (count_ != nullptr || !task.may_yield() || task.elapsed_us() < kLongWaitMs * 1000) return;
+    LoopCounters& counters = task.request().session->info().home->counters;
+    count_ = &counters.long_waits[static_cast<size_t>(WaitKind::kIndex)];
+    count_->add();
+  }
+
+ private:
+  Counter* count_ = nullptr;
+};
+
 }  // namespace
 
 // A search thread takes longer to wake than a few documents take to build.
@@ -106,7 +127,9 @@ void IndexView::await_backfill() {
   if (!waits()) return;
   const uint64_t stalls_before = index_->stalls().count;
   index_->retry_now();
+  LongIndexWait long_wait;
   while (waits()) {
+    long_wait.update(task_);
     if (LiveIndex::Stalls stalls = index_->stalls(); stalls.count > stalls_before)
       return task_.fail(std::move(stalls.last_error));
     task_.indexes.follow_options();

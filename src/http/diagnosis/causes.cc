@@ -170,7 +170,8 @@ MaybeCause cause_in_tier(const Symptoms& now) {
 MaybeCause cause_in_replication(const Symptoms& now) {
   const std::optional<ServerStats::Replica>& replica = now.stats.replica;
   if (!replica) {
-    if (now.stats.replicas_good >= now.stats.replicas_wanted) return std::nullopt;
+    if (!now.requires_replicas || now.stats.replicas_good >= now.stats.replicas_wanted)
+      return std::nullopt;
     return Cause{"Too few replicas follow this master.",
                  "Writes are refused. Start a replica, or lower min-replicas-to-write."};
   }

@@ -53,7 +53,7 @@ constexpr Harm<ErrorKind> kErrorHarms[] = {
      "This is normal for a moment while slots migrate or an index changes.", cause_in_nodes,
      Diagnosis::Level::kWarning},
     {ErrorKind::kSearchPeer, "Searches fail on another master",
-     "Check that each master is reachable and has the index.", cause_in_nodes},
+     "Check that each master is reachable, accepts masteruser, and has the index.", cause_in_nodes},
     {ErrorKind::kTimeout, "Searches time out",
      "Narrow the queries or raise their TIMEOUT. An index that is being built also delays them.",
      nullptr, Diagnosis::Level::kWarning},
@@ -89,7 +89,8 @@ constexpr Harm<WaitKind> kWaitHarms[] = {
      cause_in_nodes},
     {WaitKind::kMemory, "free memory", "Clients write faster than eviction or the tier makes room.",
      cause_in_tier},
-    {WaitKind::kIndex, "a search index", "Clients write faster than their keys are indexed."},
+    {WaitKind::kIndex, "a search index",
+     "The index is still being built, or clients write faster than their keys are indexed."},
     {WaitKind::kMigration, "a slot migration", "Check the node that receives the keys.",
      cause_in_nodes},
     {WaitKind::kSubscribers, "subscribers", "Clients publish faster than messages are delivered."},
@@ -190,6 +191,7 @@ Diagnosis diagnose_server(Server& server, const ServerStats& stats, const Sample
        .readiness = readiness_of(server),
        .is_stalled = watch.stalled_loop().has_value(),
        .lacks_disk = free_disk_bytes(options).value_or(UINT64_MAX) < options.min_free_disk,
+       .requires_replicas = options.min_replicas_max_lag > 0,
        .clients = clients.recent(),
        .curves = curves});
 }
