@@ -91,7 +91,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
-            list(host_rows.ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
+            list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -291,7 +291,7 @@ class Bench:
             placed = placed_rows(self.options)
             placed.run(tier_rows.PAGE, tier_rows.ROWS,
                        TierSetting(self.alone, self.options.quick, self.options.tier_floor))
-            placed.run(host_rows.PAGE, host_rows.ROWS, HostSetting(self.beside_peer, self.options.earlier))
+            host_rows.run(placed, HostSetting(self.beside_peer, self.options.earlier))
             run_eviction_rows(self.options, self.beside_peer)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
@@ -339,7 +339,7 @@ def compare(options: argparse.Namespace) -> None:
         run_eviction_rows(options, run)
         return
     if has_only(options, "hosts"):
-        placed_rows(options).run(host_rows.PAGE, host_rows.ROWS, HostSetting(run, options.earlier))
+        host_rows.run(placed_rows(options), HostSetting(run, options.earlier))
         return
     result = comparison.measure(run, command_of(options), is_whole=not options.rows)
     caption = pages.caption(result) if result.is_whole else pages.cores_caption(result)
@@ -400,7 +400,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
     parser.add_argument("--earlier", default="", metavar="FOLDER",
-                        help="has cobnut and cores of another version, to judge hosts_model;\n"
+                        help="has cobnut and cores of another version, to judge hosts_model and hosts_threads;\n"
                              "the rows eviction and --trace need only its cobnut")
     parser.add_argument("--host-cores", type=int, default=0, metavar="N",
                         help="gives our one thread the default shards of N cores, in place of 16 shards")
