@@ -2,8 +2,8 @@
 import concurrent.futures
 import json
 
-from tests.harness import HOST, modules, resp, until
-from tests.harness.fixtures.http import request
+from tests.harness import HOST, modules, resp
+from tests.harness.fixtures.http import biggest_keys
 from tests.harness.fixtures.modules import ModuleFixture, assert_same, contents, write_samples
 from tests.harness.marks import smoke
 from tests.harness.requests import lines, run, script
@@ -122,9 +122,7 @@ def test_console(fixture: ModuleFixture) -> None:
     port = fixture.free_port()
     _, client = fixture.node("--http-bind", HOST, "--http-port", port)
     types = dict(zip(write_samples(client), ["ReJSON-RL"] * 2 + ["MBbloom--"] * 2))
-    request(port, "/console/keys.json?start")
-    until("the walk is done", lambda: json.loads(request(port, "/console/keys.json").body)["state"] == "done")
-    largest = json.loads(request(port, "/console/keys.json").body)["largest"]
+    largest = biggest_keys(port)["largest"]
     assert {key["name"]: key["type"] for key in largest} == types
     assert largest[0]["name"] == "large" and largest[0]["bytes"] > 16 << 10
     for key in largest:

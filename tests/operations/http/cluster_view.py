@@ -31,6 +31,7 @@ def cluster_view(fixture: HttpFixture) -> None:
     first.order("SET", tag_of(0), "x")
     second.order("SET", tag_of(SLOTS - 1), "x")
     second.order("CONFIG", "SET", "async-backup-count", 1, "http-console", "no")
+    until("the connections of the set-up are closed", lambda: "cmd=info" not in second.text("CLIENT", "LIST"))
     replica.json("/console/now.json")
     assert "cmd=info" not in second.text("CLIENT", "LIST"), "nobody has looked yet"
     await_row(replica, first, state="up", role="master", keys=1, missing=0, url=f"http://127.0.0.1:{first.http_port}/")

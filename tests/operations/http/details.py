@@ -41,7 +41,9 @@ def plotted_series(fixture: HttpFixture) -> None:
     assert round(total(of_map, "misses")) == 7 and of_map[-1]["keys"] == 1, of_map
     assert samples(server, "map=nonsense") == []
     assert {kind for sample in of_server for kind, _ in sample["errors"]} == {"client errors"}, of_server
-    assert total(of_server, "used_cpu_user") + total(of_server, "used_cpu_sys") > 0
+    # Some kernels count CPU time in ticks, and an idle server may have had none yet.
+    until("a sample has CPU time",
+          lambda: total(samples(server), "used_cpu_user") + total(samples(server), "used_cpu_sys") > 0)
     assert total(of_server, "total_net_input_bytes") > 0 and total(of_server, "total_net_output_bytes") > 0
 
 

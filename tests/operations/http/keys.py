@@ -5,7 +5,7 @@ import urllib.parse
 from typing import Any
 
 from tests.harness import compression, resp, until
-from tests.harness.fixtures.http import ODD_KEYS, HttpFixture, Observed
+from tests.harness.fixtures.http import ODD_KEYS, HttpFixture, Observed, biggest_keys
 from tests.harness.marks import long, needs
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
@@ -54,8 +54,7 @@ class Viewer:
         return keys
 
     def biggest(self) -> Any:
-        self.ask("keys", start="")
-        return self.settled("keys")
+        return biggest_keys(self.server.http_port, self.headers)
 
 
 def names_of(keys: list[Any]) -> list[str]:

@@ -109,7 +109,7 @@ def lost_change_stream(fixture: HttpFixture) -> Steps:
 
 
 def slow_store(fixture: HttpFixture) -> Steps:
-    server, store = with_store(fixture, "store-timeout 60s")
+    server, store = with_store(fixture, "store-timeout 10m")
     yield Outage(server, "bad: 1 request is waiting for a store*")
     with store.holding("MGET"):
         fixture.connect(server).send_requests([("GET", f"{PREFIX}1")])

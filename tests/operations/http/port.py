@@ -5,7 +5,7 @@ import select
 import socket
 
 from tests.harness import WAIT_SECONDS, Client, until
-from tests.harness.fixtures.http import ODD_KEYS, HttpFixture, Observed
+from tests.harness.fixtures.http import ODD_KEYS, HttpFixture, Observed, biggest_keys
 from tests.harness.marks import smoke
 
 CONNECTIONS_MAX = 32
@@ -151,10 +151,8 @@ def console_data(fixture: HttpFixture) -> None:
         client.call_all([("SELECT", 9), *(("SET", key, "x" * 5000) for key in ODD_KEYS), ("RPUSH", "big", "x" * 90000)])
         assert client.call_all([("CLIENT", "SETNAME", "<b>"), ("CONFIG", "SET", "masterauth", "secret")]) == [b"OK"] * 2
         uses = client.call("OBJECT", "FREQ", "big")
-        server.get("/console/keys.json?start")
-        until("the walk is done", lambda: server.json("/console/keys.json")["state"] == "done")
+        walk = biggest_keys(server.http_port)
         assert client.call("OBJECT", "FREQ", "big") <= uses
-        walk = server.json("/console/keys.json")
         assert walk["largest"][0] == {"name": "big", "db": 9, "type": "list",
                                       "bytes": client.call("MEMORY", "USAGE", "big", "SAMPLES", 0)}
         assert {key["name"] for key in walk["largest"][1:len(ODD_KEYS) + 1]} == set(ODD_KEYS.values())
