@@ -11,9 +11,8 @@ namespace cobnut {
 namespace {
 
 TEST_CASE("metric reference: it lists each metric of a scrape once") {
-  ServerStats stats;
+  ServerStats stats{.replica = ServerStats::Replica{.syncs = true}};
   stats.cluster_enabled = true;
-  stats.replica = ServerStats::Replica{.syncs = true};
   stats.replicas.emplace_back();
   stats.maps.emplace_back().store.emplace().follow.emplace();
   stats.commands_run.emplace_back();
