@@ -92,7 +92,7 @@ class Examples(unittest.TestCase):
                    Measured(Example("FAST", STRING), 1, [1, NONE, 8])]
         with tempfile.TemporaryDirectory() as folder:
             page = Path(folder, rows.PAGE)
-            page.parent.mkdir()
+            page.parent.mkdir(parents=True)
             shutil.copy(Path(ROOT, rows.PAGE), page)
             rows.write(results, ["A", "B", "C"], "make bench", Path(folder))
             text = page.read_text(encoding="utf-8")
