@@ -24,9 +24,12 @@ def sizes(node: LogNode) -> list[int]:
 def cut_logs(node: LogNode, begin: str) -> Iterator[Files]:
     """What a kill would leave at several moments of the rewrite that this request begins."""
     before = files_in(node.data_log)
-    with node.connect() as client:
-        run(client, lines(begin))
-    node.await_compacted()
+    last = max(name for name in before if name.endswith(".log"))
+    with (node.data_log / last).open("rb") as file:  # the server may append to it until the rewrite begins
+        with node.connect() as client:
+            run(client, lines(begin))
+        node.await_compacted()
+        before[last] = file.read()
     after = files_in(node.data_log)
     name = max(after, key=lambda name: len(after[name]))
     assert name not in before
