@@ -14,7 +14,12 @@
 namespace cobnut::testing {
 namespace {
 
-Position numbered_position(uint64_t number) { return key_position(std::to_string(number)); }
+// A key's position would depend on the random hash seed, and so would the duel's small sample.
+Position numbered_position(uint64_t number) {
+  for (int round = 0; round < 3; round++)
+    number = ((number ^ number >> 32) + 1) * 0x9E3779B97F4A7C15u;
+  return number ^ number >> 32;
+}
 
 // Half as many keys as fit are read again and again, among three times as many that come once.
 void play_scan(Duel& duel, uint64_t room, KeyEvent read = KeyEvent::kRead) {
