@@ -98,6 +98,8 @@ void MemoryCurves::update() {
   const curve::Curve* const of_server = curves_->by_map[kNoMap].get();
   const uint64_t total = of_server ? of_server->limit().amount / kLimitPerCurveByte : UINT64_MAX;
   const uint64_t half = maps != 0 ? total / 2 : total;
+  const auto is_empty = [this] { return server_.sums.sizes().keys == 0; };
+  const bool was_empty = is_empty();  // the first key may come during the measurement
   uint32_t rank_bound = 0;
   for_maps(with_curve_, [&](MapNumber map) {
     curve::Curve& curve = *curves_->by_map[map];
@@ -105,7 +107,7 @@ void MemoryCurves::update() {
     const uint64_t share = map == kNoMap ? half : half / static_cast<uint64_t>(std::popcount(maps));
     curve.update(now, std::min(curve_budget(curve.limit(), now), share));
     // A curve without keys has a high rate, which must not slow down the keys of the others.
-    if (now.keys > 0 || server_.sums.sizes().keys == 0)
+    if (now.keys > 0 || was_empty || is_empty())
       rank_bound = std::max(rank_bound, curve.rank_bound());
   });
   const auto bound = static_cast<uint16_t>((rank_bound + 0xffff) >> 16);
