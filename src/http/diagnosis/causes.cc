@@ -84,13 +84,19 @@ double gain_in_hits(const CurveStats& curve, size_t point) {
   return today && then ? *then - *today : 0;
 }
 
+// It rounds up, and CONFIG SET and MAP.SET accept the result.
+std::string limit_text(uint64_t bytes) {
+  const uint64_t kb = (bytes + 1023) / 1024;
+  return kb < 1024 ? std::to_string(kb) + "kb" : std::to_string((kb + 1023) / 1024) + "mb";
+}
+
 std::string advice_of_curve(const CurveStats& curve, size_t point) {
   const auto percent = [&](size_t at) {
     return fixed_point_text(100 * curve.points[at].hit_ratio.value_or(0), 0) + " %";
   };
   const CurvePoint& then = curve.points[point];
   const std::string limit =
-      curve.limits_keys ? count_in_words(then.keys, "key", "keys") : human_bytes(then.bytes);
+      curve.limits_keys ? count_in_words(then.keys, "key", "keys") : limit_text(then.bytes);
   const std::string change =
       curve.map.empty() ? "A maxmemory of " + limit + " would raise the hit ratio"
                         : "A max-size of " + limit + " would raise the hit ratio of the map " +

@@ -149,7 +149,7 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
     return Diagnosis{level, "Stopping.", "The server waits for its replicas and for the disk."};
   if (now.readiness == Readiness::kLoading) {
     const uint64_t percent = now.stats.loaded_bytes * 100 / (now.stats.loading_bytes + 1);
-    return Diagnosis{level, "Loading: " + std::to_string(percent) + " % are read.",
+    return Diagnosis{level, "Loading: " + std::to_string(percent) + " % done.",
                      "Clients get the error LOADING until all keys are there."};
   }
   const uint64_t threads = now.clients.waiting[static_cast<size_t>(WaitKind::kThread)];

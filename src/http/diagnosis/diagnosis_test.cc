@@ -116,7 +116,9 @@ TEST_CASE("diagnosis: a higher limit is advised only where the curve rises") {
   for (CurveStats& curve : curves) curve.points.fill({2 << 20, 2000, 0.5});
   CHECK(advice(900).empty());
   curves[0].points[4] = {4 << 20, 4000, 0.9};
-  CHECK(advice(900) == "A maxmemory of 4.00M would raise the hit ratio from 50 % to about 90 %.");
+  CHECK(advice(900) == "A maxmemory of 4mb would raise the hit ratio from 50 % to about 90 %.");
+  curves[0].points[4].bytes = 100'000;
+  CHECK(advice(900).starts_with("A maxmemory of 98kb "));
   curves[1].points[3].hit_ratio = 0.7;
   CHECK(
       advice(900).starts_with("A max-size of 2,000 keys would raise the hit ratio of the map 'p"));
