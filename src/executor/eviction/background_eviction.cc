@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "base/random.h"
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction_round.h"
+#include "executor/eviction/fullest_first.h"
 #include "executor/eviction/map_eviction_round.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
@@ -21,6 +23,15 @@ void let_writers_go_on(Server& server, PauseReason reason) {
 
 bool exceeds_maxmemory(const Server& server) {
   return server.options.current().maxmemory > 0 && server.budget.used() > data_limit(server);
+}
+
+// While a command holds all shards, each round reads all of them in vain. If every loop did so each
+// millisecond, they would take the CPU from that command. So only the first loop keeps trying.
+bool defers_to_first_loop(const Server& server, const Mailbox& me) {
+  if (&me == server.loops[0] || server.shards.size() <= kSampledShards) return false;
+  const size_t first = fast_random() % (server.shards.size() - kSampledShards + 1);
+  return std::ranges::all_of(server.shards.all().subspan(first, kSampledShards),
+                             [](const Shard* shard) { return shard->lock.held(); });
 }
 
 // These two return false if nothing is to be freed, or nothing can be. A replica only demotes.
@@ -71,6 +82,7 @@ bool is_far_over_limit(const Server& server) {
 
 bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   if (!server.lifecycle.has_data()) server.budget.mark();
+  if (exceeds_maxmemory(server) && defers_to_first_loop(server, me)) return false;
   const bool may_free_more =
       free_at_maxmemory(server, budget_us, [&](Shard& shard, const auto& work) {
         const auto run = [&] { work(shard); };

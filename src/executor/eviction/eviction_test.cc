@@ -8,6 +8,7 @@
 #include "base/errors.h"
 #include "executor/background/background_work.h"
 #include "executor/eviction/background_eviction.h"
+#include "executor/locks/shard_guard.h"
 #include "executor/testing/test_executor.h"
 
 namespace cobnut {
@@ -190,6 +191,19 @@ TEST_CASE("of many shards none is emptied for a lower maxmemory") {
   }
   CHECK(full.used() <= full.maxmemory());
   for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62
+}
+
+TEST_CASE("while all of many shards are held, only the first loop keeps trying to evict") {
+  Full full(64);
+  TestMailbox other_loop;
+  full.limit(full.used() * 3 / 4);
+  REQUIRE(try_lock_shards(full.server, full.server.shards.all()));
+  CHECK(evict_in_background(full.server, full.mailbox, 1000));
+  CHECK_FALSE(evict_in_background(full.server, other_loop, 1000));
+  unlock_shards(full.server, full.server.shards.all(), &full.mailbox);
+  while (evict_in_background(full.server, other_loop, 1000)) {
+  }
+  CHECK(full.used() <= full.maxmemory());
 }
 
 TEST_CASE("a shard with most keys gives first, also if keys take little of the memory") {
