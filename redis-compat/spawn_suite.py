@@ -11,6 +11,8 @@ from tests.harness.compression import TINY_SAMPLE
 from tests.harness.programs import chosen_options
 
 PORTS_OF_UNIT = 200  # the suite also uses 32 below its first one
+# The suite gives all its servers one pidfile, and Cobnut refuses that of a running `valkey-server`.
+NO_PIDFILE = ["--config", "pidfile", "''"]
 
 
 class SpawnSuite(suite.Suite):
@@ -41,7 +43,7 @@ class SpawnSuite(suite.Suite):
         port = self.first_ports.get()
         ports = ["--baseport", str(port), "--portcount", str(PORTS_OF_UNIT - 32)]
         try:
-            own.run(outcome, ["--clients", "1", "--dont-clean", *ports, *options], progress)
+            own.run(outcome, ["--clients", "1", "--dont-clean", *NO_PIDFILE, *ports, *options], progress)
         finally:
             self.first_ports.put(port)
         shutil.move(own.log_path(unit, "suite"), self.log_path(unit, "suite"))
