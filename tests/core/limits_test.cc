@@ -294,7 +294,8 @@ TEST_CASE("limits: 10,000 idle connections cost less than 1 KiB of memory each")
   REQUIRE(server.ok());
   Connection admin = server.connect();
   REQUIRE(admin.run({"PING"}).text() == "PONG");
-  const int64_t before = server.rss_bytes();
+  const int64_t before = server.anonymous_bytes();
+  REQUIRE(before > 0);
   std::vector<RawSocket> idle;
   idle.reserve(kConnections);
   for (size_t i = 0; i < kConnections; i++) {
@@ -302,8 +303,8 @@ TEST_CASE("limits: 10,000 idle connections cost less than 1 KiB of memory each")
     REQUIRE(idle.back().ok());
     REQUIRE(idle.back().ask("PING") == "+PONG\r\n");  // a connection that has been used
   }
-  const int64_t cost = (server.rss_bytes() - before) / static_cast<int64_t>(kConnections);
-  MESSAGE("bytes of RSS per idle connection: " << cost);
+  const int64_t cost = (server.anonymous_bytes() - before) / static_cast<int64_t>(kConnections);
+  MESSAGE("bytes per idle connection: " << cost);
   if (!is_redis() && !is_sanitized()) CHECK(cost < 1024);
   for (size_t i = 0; i < kConnections; i += 97) REQUIRE(idle[i].ask("PING") == "+PONG\r\n");
   idle.clear();

@@ -35,6 +35,15 @@ std::string read_file(const std::string& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
+// A size in /proc/PID/status; 0 if the process has ended.
+int64_t status_bytes(pid_t pid, std::string_view label) {
+  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+  for (std::string line; std::getline(status, line);) {
+    if (line.starts_with(label)) return std::stoll(line.substr(label.size())) << 10;
+  }
+  return 0;
+}
+
 // Starts a program whose stdin is `in` and whose stdout and stderr are `out`; it dies with us.
 pid_t spawn(const std::vector<std::string>& arguments, int in, int out) {
   std::vector<char*> argv;
@@ -304,13 +313,9 @@ ServerProcess::~ServerProcess() {
   if (!output_path_.empty()) unlink(output_path_.c_str());
 }
 
-int64_t ServerProcess::rss_bytes() const {
-  std::ifstream status("/proc/" + std::to_string(pid_) + "/status");
-  for (std::string line; std::getline(status, line);) {
-    if (line.starts_with("VmRSS:")) return std::stoll(line.substr(6)) << 10;
-  }
-  return 0;
-}
+int64_t ServerProcess::rss_bytes() const { return status_bytes(pid_, "VmRSS:"); }
+
+int64_t ServerProcess::anonymous_bytes() const { return status_bytes(pid_, "RssAnon:"); }
 
 std::string ServerProcess::output() const { return read_file(output_path_); }
 

@@ -101,7 +101,9 @@ class ServerProcess {
   int port() const { return port_; }
   pid_t pid() const { return pid_; }
   Connection connect() const { return Connection(port_); }
-  int64_t rss_bytes() const;   // resident memory, from /proc
+  int64_t rss_bytes() const;  // resident memory, from /proc
+  // The RSS without the program's code, which the kernel maps and drops as it likes.
+  int64_t anonymous_bytes() const;
   std::string output() const;  // what it has printed so far
 
   // Sends the signal and waits for the end; the exit status as in Finished. Only once.
