@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "base/random.h"
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction_round.h"
@@ -25,10 +26,12 @@ bool exceeds_maxmemory(const Server& server) {
   return server.options.current().maxmemory > 0 && server.budget.used() > data_limit(server);
 }
 
-// While a command holds all shards, each round reads all of them in vain. If every loop did so each
-// millisecond, they would take the CPU from that command. So only the first loop keeps trying.
+// No key can go during CLIENT PAUSE, or while a command holds all shards. If every loop tried again
+// each millisecond, they would take the CPU from the commands. So only the first loop keeps trying.
 bool defers_to_first_loop(const Server& server, const Mailbox& me) {
-  if (&me == server.loops[0] || server.shards.size() <= kSampledShards) return false;
+  if (&me == server.loops[0]) return false;
+  if (server.client_pause.until_ms() > monotonic_clock_ms()) return true;
+  if (server.shards.size() <= kSampledShards) return false;
   const size_t first = fast_random() % (server.shards.size() - kSampledShards + 1);
   return std::ranges::all_of(server.shards.all().subspan(first, kSampledShards),
                              [](const Shard* shard) { return shard->lock.held(); });

@@ -30,8 +30,9 @@ bool EvictionRound::look_at_clock() {
 
 void EvictionRound::evict_from(Shard& shard) {
   Keyspace& keyspace = shard.keyspace;
-  if (keyspace.expiry_paused()) {  // CLIENT PAUSE: nothing changes
+  if (keyspace.expiry_paused()) {  // CLIENT PAUSE holds for all shards, so the round ends
     may_free_more_ = true;
+    time_is_up_ = true;
     return;
   }
   const size_t count = server_.shards.size();

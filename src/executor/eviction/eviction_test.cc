@@ -8,6 +8,8 @@
 #include "base/errors.h"
 #include "executor/background/background_work.h"
 #include "executor/eviction/background_eviction.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/eviction/map_eviction_round.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/testing/test_executor.h"
 
@@ -206,6 +208,33 @@ TEST_CASE("while all of many shards are held, only the first loop keeps trying t
   CHECK(full.used() <= full.maxmemory());
 }
 
+TEST_CASE("during CLIENT PAUSE only the first loop keeps trying to evict, and asks one shard") {
+  Full full(64);
+  TestMailbox other_loop;
+  full.limit(full.used() * 3 / 4);
+  full.server.client_pause.begin(ClientPause::Kind::kWrites, INT64_MAX, 0);
+  for (Shard* shard : full.server.shards) shard->keyspace.pause_expiry(INT64_MAX);
+  const size_t used = full.used();
+  CHECK(evict_in_background(full.server, full.mailbox, 1000));
+  CHECK_FALSE(evict_in_background(full.server, other_loop, 1000));
+
+  size_t visits = 0;
+  EvictionRound round(full.server, 1000);
+  round.visit_fullest_first([&](Shard& shard) {
+    visits++;
+    round.evict_from(shard);
+    return true;
+  });
+  CHECK(visits == 1);
+  CHECK(full.used() == used);
+
+  full.server.client_pause.end();
+  for (Shard* shard : full.server.shards) shard->keyspace.pause_expiry(0);
+  while (evict_in_background(full.server, other_loop, 1000)) {
+  }
+  CHECK(full.used() <= full.maxmemory());
+}
+
 TEST_CASE("a shard with most keys gives first, also if keys take little of the memory") {
   Full full(256);
   full.limit(0);
@@ -249,6 +278,24 @@ TEST_CASE("a map with fewer keys than shards keeps the key that is read again an
   }
   CHECK(full.run(*full.session, "count\r\n") ==
         ":" + std::to_string(static_cast<uint64_t>(full.keys) + kMapKeys) + "\r\n");
+}
+
+TEST_CASE("during CLIENT PAUSE a full map does not lock all of its shards") {
+  constexpr int kMapKeys = 4000;
+  Full full(64);
+  full.limit_only_map(kMapKeys);
+  for (int i = 0; i < kMapKeys; i++) full.put("m:" + std::to_string(i), 10);
+  for (Shard* shard : full.server.shards) shard->keyspace.pause_expiry(INT64_MAX);
+  const MapTablePointer table = full.server.maps.table();
+  MapEvictionRound round(full.server, *table, table->find("m:*"), {.keys = 100}, 1000);
+  size_t locks = 0;
+  CHECK(round.run([&](Shard& shard, const auto& work) {
+    locks++;
+    work(shard);
+    return true;
+  }));
+  CHECK_FALSE(round.done());
+  CHECK(locks < 8);
 }
 
 TEST_CASE("a large map evicts up to three keys at once, also if its shards have few") {

@@ -145,7 +145,7 @@ bool MapEvictionRound::evict_from_fullest(const WithLock& with_lock) {
   const uint64_t searches = searches_;
   bool met_busy = false;
   met_emptied_ = false;
-  while (searches_ == searches && !shards.empty()) {
+  while (searches_ == searches && !is_paused_ && !shards.empty()) {
     const auto [keys, shard] = shards.take();
     met_busy |= !with_lock(*shard, [this](Shard& held) { evict_from(held); });
     if (met_busy && keys == kAboveLimit && demand_.bytes == 0) break;  // no request waits
