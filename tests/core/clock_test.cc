@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "tests/support/folder.h"
@@ -69,6 +70,23 @@ void check_expiry(Connection& client) {
 }
 
 }  // namespace
+
+TEST_CASE("clock: DEBUG OBJECT shows the same last use while a key idles") {
+  ServerProcess server({"--enable-debug-command", "yes"});
+  REQUIRE(server.ok());
+  Connection client = server.connect();
+  client.run({"SET", "key", "v"});
+  std::set<int64_t> last_uses;
+  REQUIRE(eventually([&] {
+    const std::string line = client.run({"DEBUG", "OBJECT", "key"}).text();
+    const auto field = [&](const std::string& label) {
+      return std::stoll(line.substr(line.find(label) + label.size()));
+    };
+    last_uses.insert(field(" lru:"));
+    return field(" lru_seconds_idle:") >= 2;
+  }));
+  CHECK(last_uses.size() == 1);
+}
 
 TEST_CASE("clock: set forward and back, deadlines and ids follow it") {
   if (is_redis()) return;

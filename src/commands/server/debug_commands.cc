@@ -123,14 +123,16 @@ void debug_object(Context& cx, Args args) {
   if (!found) return cx.reply.error(err::kNoSuchKey);
   const MaterializedEntry whole(cx.keys.at(key), *found.entry);
   if (!whole) return cx.reply.error(tier::error_of(whole.fault()));
-  const uint32_t idle_s = found->idle_seconds(cx.keys.at(key).clock_ms());
-  const int64_t clock_s = (cx.keys.now_ms() / 1000) & ((1 << 24) - 1);
+  const int64_t clock_ms = cx.keys.at(key).clock_ms();
+  const uint32_t idle_s = found->idle_seconds(clock_ms);
+  // Idle seconds are those of the monotonic clock, and do not begin when Unix seconds do.
+  const int64_t used_s = (cx.keys.now_ms() - clock_ms % 1000) / 1000 - idle_s;
   char text[200];
   snprintf(text, sizeof text,
            "Value at:%p refcount:1 encoding:%s serializedlength:%zu lru:%lld lru_seconds_idle:%u",
            static_cast<const void*>(found.entry), std::string(encoding_name(*found.entry)).c_str(),
-           serialized_bytes(*whole, cx.keys.now_ms()),
-           static_cast<long long>((clock_s - idle_s) & ((1 << 24) - 1)), idle_s);
+           serialized_bytes(*whole, cx.keys.now_ms()), static_cast<long long>(used_s & kAccessMask),
+           idle_s);
   cx.reply.simple(text);
 }
 
