@@ -76,13 +76,25 @@ LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailb
   return LockResult::kLocked;
 }
 
-bool lock_after_readers(ShardLock& lock) {
-  if (!lock.try_claim()) return false;
+static bool await_readers(const ShardLock& lock, int64_t most_us) {
   for (SpinBackoff backoff; lock.has_readers();) {
+    if (backoff.waited_us() >= most_us) return false;
     // A reader may need this core, or its command takes long.
     if (!backoff.pause()) std::this_thread::sleep_for(std::chrono::microseconds(20));
   }
   return true;
+}
+
+bool lock_after_readers(ShardLock& lock) {
+  return lock.try_claim() && await_readers(lock, INT64_MAX);
+}
+
+// Work queues behind a slow reader, so later calls do not wait for the same one again.
+bool lock_after_readers(ShardLock& lock, int64_t most_us, Mailbox& helper) {
+  if (lock.has_queued_work() || !lock.try_claim()) return false;
+  if (await_readers(lock, most_us)) return true;
+  lock.unlock_to(helper);  // it only clears HELD, so the readers may still be there
+  return false;
 }
 
 bool lock_within_spin(ShardLock& lock) {

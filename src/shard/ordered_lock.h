@@ -48,7 +48,10 @@ LockResult lock_in_order(std::span<ShardLock* const> locks, LockMode mode, Mailb
 // new ones out and waits until the others have ended their batches.
 // REQUIRES: the thread holds and shares no shard.
 bool lock_after_readers(ShardLock& lock);
-// The same for a thread that must not wait for a slow reader. It gives up after a short spin.
+// The same for a thread that has other work, such as a loop. A slow reader must not stall it, so it
+// gives up after `most_us`. `helper` then sees to the work that has queued meanwhile.
+bool lock_after_readers(ShardLock& lock, int64_t most_us, Mailbox& helper);
+// Waits for a holder too, but gives up after a short spin.
 bool lock_within_spin(ShardLock& lock);
 
 }  // namespace cobnut

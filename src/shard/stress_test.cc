@@ -458,7 +458,10 @@ void World::run() {
     std::mt19937_64 choice(shape.seed);
     for (uint64_t n = 0; unfinished.load() != 0; n++) {
       TestShard& shard = *shards[choice() % shards.size()];
-      if (!lock_after_readers(shard.lock)) {
+      Mailbox& helper = *loops[n % loops.size()];
+      const bool gives_up = choice() % 2 == 0;
+      if (!(gives_up ? lock_after_readers(shard.lock, 1, helper)
+                     : lock_after_readers(shard.lock))) {
         sched_yield();
         continue;
       }
@@ -467,7 +470,7 @@ void World::run() {
       interleave();
       if (n % 64 == 0) sched_yield();  // so that work arrives meanwhile
       shard.inside = false;
-      shard.lock.unlock_to(*loops[n % loops.size()]);
+      shard.lock.unlock_to(helper);
     }
   });
   for (auto& loop : loops) {

@@ -53,9 +53,13 @@ static Mailbox& helper_loop_of(const Server& server, const ShardLock& lock) {
 }
 
 bool try_lock_shards(const Server& server, std::span<Shard* const> shards) {
-  const bool may_wait = shards.size() == 1 && LockCount::of_this_thread() == 0;
+  constexpr int64_t kReadersUsMax = 2000;  // a batch takes some microseconds
+  if (shards.size() == 1 && LockCount::of_this_thread() == 0) {
+    ShardLock& lock = shards[0]->lock;
+    return lock.try_lock() || lock_after_readers(lock, kReadersUsMax, helper_loop_of(server, lock));
+  }
   for (size_t i = 0; i < shards.size(); i++) {
-    if (may_wait ? lock_after_readers(shards[i]->lock) : shards[i]->lock.try_lock()) continue;
+    if (shards[i]->lock.try_lock()) continue;
     unlock_shards(server, shards.first(i));
     return false;
   }
@@ -106,7 +110,10 @@ bool lock_shards(Server& server, std::span<Shard* const> shards, const std::atom
   constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
   ShardLock& first = shards[0]->lock;
   std::shared_ptr<PlaceInQueue> place;
-  for (uint64_t pauses = 0; !try_lock_shards(server, shards); pauses++) {
+  const auto lock = [&] {
+    return shards.size() == 1 ? lock_after_readers(first) : try_lock_shards(server, shards);
+  };
+  for (uint64_t pauses = 0; !lock(); pauses++) {
     if (place != nullptr && place->take_shard()) return true;
     if (cancel != nullptr && cancel->load())
       return place != nullptr && !place->give_up() && place->take_shard();

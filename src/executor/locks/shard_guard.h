@@ -88,7 +88,7 @@ class ShardGuard {
 // that time never runs backwards for a key. REQUIRES: they are locked.
 int64_t advance_clocks(std::span<Shard* const> shards);
 // Locks all of these shards, or none if one is busy. A thread that holds no shard and wants only
-// one waits for its readers.
+// one waits up to 2 ms for its readers.
 bool try_lock_shards(const Server& server, std::span<Shard* const> shards);
 // Waits until all of them are free at once, and holds none meanwhile (I3). A single shard comes
 // even if its queue never ends. False: `cancel` was set while it waited.

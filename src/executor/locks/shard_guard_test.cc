@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <thread>
+
 #include "command_api/changes/change_listeners.h"
 #include "executor/key_serving.h"
 #include "executor/testing/test_executor.h"
@@ -35,6 +37,16 @@ TEST_CASE("shard guard: a key that expires as it is looked up is recorded") {
   });
   CHECK(reader.text == "expired:a ");
   h.server.change_listeners.remove(reader);
+}
+
+TEST_CASE("shard guard: a try does not wait for a slow reader, and lets other readers in again") {
+  Harness h;
+  ShardLock& lock = h.server.shards[0]->lock;
+  REQUIRE(lock.try_lock_shared());
+  std::thread([&] { CHECK(!try_with_shard(h.server, 0, [] {})); }).join();
+  CHECK(lock.word() == ShardLock::kReader);
+  lock.unlock_shared(h.mailbox);
+  CHECK(try_with_shard(h.server, 0, [] {}));
 }
 
 TEST_CASE("shard guard: the changes of a posted function are recorded") {
