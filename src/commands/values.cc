@@ -51,8 +51,6 @@ void reply_decoded(Context& cx, const Entry& entry) {
                        [&](char* to) { compression::decompress(entry.stored(), to); });
 }
 
-bool may_reply_more(Context& cx) { return !cx.reply.output().is_cut(); }
-
 Bytes encoding_name(const Entry& entry) {
   // Only DEBUG COMPRESS-ALL-STRINGS compresses such short strings.
   if (entry.is_compressed() && entry.plain_size() <= kEmbstrMax)

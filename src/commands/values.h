@@ -31,10 +31,6 @@ inline void reply_string(Context& cx, const Entry& entry) {
   cx.reply.bulk(entry.stored());
 }
 
-// Commands whose reply can be of any length call this now and then. False: the output is cut
-// (resp/output.h), so the command may return without the rest of its reply.
-bool may_reply_more(Context& cx);
-
 Bytes encoding_name(const Entry& entry);  // OBJECT ENCODING
 
 }  // namespace cobnut

@@ -208,14 +208,18 @@ void Connection::check_output_limits() {
 }
 
 void Connection::close_over_limit() {
+  if (!info().is_killed()) report_output_limit();  // the kill itself may have cut the output
+  close();
+  output.clear();
+}
+
+void Connection::report_output_limit() {
   const bool lacks_memory = output.why_cut() == Output::Cut::kNoMemory;
   log::warning(
       "net", "client %s is closed: its replies %s owed_bytes=%zu", info().address.c_str(),
       lacks_memory ? "cannot be buffered for lack of memory" : "exceed client-output-buffer-limit",
       output.held_bytes());
   loop_.home().counters.output_buffer_limit_disconnections.add();
-  close();
-  output.clear();
 }
 
 void Connection::close() {

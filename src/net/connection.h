@@ -1,6 +1,6 @@
 // One client's socket. It gives the session what arrives, and writes the replies, usually once per
 // turn of the loop: at 16 pipelined commands a write for each would take 12 times the CPU. An idle
-// connection has about 650 bytes, no buffer and no timer. Owner: its loop (I7).
+// connection has about 1 KB, no buffer and no timer. Owner: its loop (I7).
 //
 // A connection ends in these steps:
 //   1. The peer sends nothing more (Stream::ended), or nothing more of it is to run
@@ -62,6 +62,7 @@ class Connection final : private Stream::Owner, public Session {
   bool write_some();
   void keep_unwritten();
   void finish();
+  void report_output_limit();
   void close_over_limit();
   void resume_if_drained();
 

@@ -234,7 +234,7 @@ TEST_CASE("limits: a client over its output limit is closed, others are not") {
 
 // The count is the client's, negative ones without a bound: what stops the command is the limit on
 // what the client is owed. Redis stops at the same place.
-TEST_CASE("limits: a random sample without end is cut by the output limit, its client closed") {
+TEST_CASE("limits: a huge random sample is cut by the output limit, its client closed") {
   ServerProcess server({"--client-output-buffer-limit", "normal 8mb 0 0"});
   REQUIRE(server.ok());
   Connection other = server.connect();
@@ -245,7 +245,7 @@ TEST_CASE("limits: a random sample without end is cut by the output limit, its c
        {"SRANDMEMBER set", "HRANDFIELD hash", "ZRANDMEMBER zset", "HRANDFIELD hash"}) {
     CAPTURE(command);
     RawSocket client(server.port());
-    client.send(command + " -4000000000000000000\r\nPING\r\n");
+    client.send(command + " -20000000\r\nPING\r\n");
     const std::string reply = client.read_to_end();
     CHECK(reply.size() < (16 << 20));
     CHECK(reply.find("PONG") == std::string::npos);

@@ -9,7 +9,7 @@
 #include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
-#include "commands/values.h"
+#include "commands/repeated_draws.h"
 #include "types/member_expiry/live_sampler.h"
 
 namespace cobnut {
@@ -152,11 +152,7 @@ void cmd_hrandfield(Context& cx, Args args) {
   LiveSampler<HashView, HashField> draws(hash);
   if (!draws.next()) return cx.reply.array(0);
   reply.header(static_cast<size_t>(-count));
-  constexpr int64_t kDrawsAtOnce = 256;  // between two looks at how long the reply is
-  for (; count < 0; count++) {
-    if (count % kDrawsAtOnce == 0 && !may_reply_more(cx)) return;
-    reply.field(*draws.next());
-  }
+  repeat_draws(cx, static_cast<size_t>(-count), [&] { reply.field(*draws.next()); });
 }
 
 void cmd_hscan(Context& cx, Args args) {

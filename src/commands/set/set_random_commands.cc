@@ -6,8 +6,8 @@
 
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
+#include "commands/repeated_draws.h"
 #include "commands/set/set_support.h"
-#include "commands/values.h"
 #include "types/member_expiry/live_sampler.h"
 
 namespace cobnut {
@@ -110,8 +110,6 @@ void reply_by_drawing(Context& cx, const SetView& view, size_t count) {
   }
 }
 
-constexpr int64_t kDrawsAtOnce = 256;  // between two looks at how long the reply is
-
 void cmd_srandmember(Context& cx, Args args) {
   if (args.size() > 3) return cx.reply.error(err::kSyntax);
   const bool counted = args.size() == 3;
@@ -132,11 +130,8 @@ void cmd_srandmember(Context& cx, Args args) {
   if (!any || count == 0) return cx.reply.array(0);
   if (count < 0) {
     cx.reply.array(static_cast<size_t>(-count));
-    for (; count < 0; count++) {
-      if (count % kDrawsAtOnce == 0 && !may_reply_more(cx)) return;
-      listpack::reply_bulk(cx.reply, *draws.next());
-    }
-    return;
+    return repeat_draws(cx, static_cast<size_t>(-count),
+                        [&] { listpack::reply_bulk(cx.reply, *draws.next()); });
   }
   const size_t living = view.living();
   const size_t distinct = std::min(static_cast<size_t>(count), living);

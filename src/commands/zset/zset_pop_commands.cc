@@ -8,7 +8,7 @@
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
 #include "commands/families.h"
-#include "commands/values.h"
+#include "commands/repeated_draws.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
 
@@ -152,11 +152,9 @@ void reply_draws(Context& cx, const ZsetView& zset, size_t count, bool with_scor
   Draws draws(zset);
   if (!draws.any()) return cx.reply.array(0);
   reply_elements_header(cx, count, with_scores);
-  constexpr size_t kDrawsAtOnce = 256;  // between two looks at how long the reply is
-  for (size_t drawn = 0; drawn < count; drawn++) {
-    if (drawn % kDrawsAtOnce == 0 && !may_reply_more(cx)) return;
+  repeat_draws(cx, count, [&] {
     draws.next([&](Bytes member, double score) { reply_element(cx, member, score, with_scores); });
-  }
+  });
 }
 
 // `count` different ranks in random order: the beginning of a shuffle, or for a few of many drawn

@@ -13,9 +13,9 @@ REPEAT = "local t = {} for i = 1, 1000 do t[i] = v end return t"
 LONG_REPLIES: list = [
     MGET,
     ["HMGET", "hash", *["field"] * TIMES],
-    ["HRANDFIELD", "hash", -10**12, "WITHVALUES"],
-    ["SRANDMEMBER", "set", -10**12],
-    ["ZRANDMEMBER", "zset", -10**12],
+    ["HRANDFIELD", "hash", -TIMES, "WITHVALUES"],
+    ["SRANDMEMBER", "set", -TIMES],
+    ["ZRANDMEMBER", "zset", -TIMES],
     ["SORT", "list", "BY", "nosort", "GET", "string*"],
     ["SORT", "list", "BY", "string*", "ALPHA", "GET", "string*"],
     ["XREAD", "STREAMS", *["stream"] * TIMES, *["0"] * TIMES],
@@ -138,7 +138,7 @@ def test_without_a_limit_only_the_client_ends(fixture: Fixture) -> None:
         store_values(server)
         server.ok("SADD", "short", "m" * 500)
         expect_closed(server, MGET)
-        expect_closed(server, ["SRANDMEMBER", "short", -10**12])
+        expect_closed(server, ["SRANDMEMBER", "short", -10**7])
         expect_whole_transactions(server)
         assert "cannot be buffered for lack of memory" in server.log()
         for index in range(64):  # the memory of the replies is there for keys again
@@ -164,6 +164,6 @@ def test_replies_to_a_script(fixture: Fixture) -> None:
         store_values(server)
         assert server.admin.call("EVAL", script, 0, *MGET[:21]) == 20
         assert server.admin.call("EVAL", script, 0, "SRANDMEMBER", "set", -20) == 20
-        for request in (MGET, ["SRANDMEMBER", "set", -10**12]):
+        for request in (MGET, ["SRANDMEMBER", "set", -TIMES], ["SRANDMEMBER", "set", -10**12]):
             assert server.admin.call("EVAL", script, 0, *request).startswith(b"ERR not enough memory")
-        assert server.admin.call("GET", "last") == b"4"
+        assert server.admin.call("GET", "last") == b"5"

@@ -5,9 +5,9 @@ COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on a
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import gaps, long_replies, many_threads, open_files, saves
+from . import gaps, huge_samples, long_replies, many_threads, open_files, saves
 
-SUITE = Suite(__doc__, tests_in(long_replies, open_files, gaps, many_threads, saves), seconds=38,
+SUITE = Suite(__doc__, tests_in(long_replies, huge_samples, open_files, gaps, many_threads, saves), seconds=38,
               allows_sanitizers=False)
 
 
