@@ -25,6 +25,7 @@ LEFT_OUT |= {b"blpop", b"brpop", b"blmove", b"blmpop", b"brpoplpush", b"bzpopmin
 LEFT_OUT |= {b"xnack", b"xcfgset", b"xidmprecord"}
 LEFT_OUT_ARGUMENTS = {(b"xadd", b"idmp"), (b"xreadgroup", b"min-idle-time")}
 LEXICAL = {b"zrangebylex", b"zrevrangebylex", b"zlexcount", b"zremrangebylex"}
+SAMPLING = {b"hrandfield", b"srandmember", b"zrandmember"}
 
 EDGES = NUMBERS + NOT_NUMBERS + [
     b"+5", b"-00", b"00", b"0.0", b"5\n", b"\t5", b"5\x00", b"-", b"+", b".", b"1e", b"0x", b"0x7f", b"1_0",
@@ -161,7 +162,7 @@ class Grammar:
             return self.time(name, token), "time"
         if name == b"min-idle-time":
             return a.pick([b"0", b"0", streams.HOURS_MS]), "time"
-        if self.command in (b"hrandfield", b"srandmember", b"zrandmember") and name == b"count":
+        if self.command in SAMPLING and name == b"count":
             return a.sample(), "sample"
         maker = getattr(self, "word_" + self.name, None)
         made = maker(name, kind) if maker else None
@@ -290,7 +291,7 @@ class Grammar:
     def spoil(self, parts):
         """In place; never puts a short time, or a large count of random elements, where it would be taken."""
         a = self.a
-        timed = any(kind in ("time", "wait", "sample") for _, kind in parts)
+        timed = self.command in SAMPLING or any(kind in ("time", "wait") for _, kind in parts)
         for _ in range(a.pick([1, 1, 2, 2, 3])):
             if not parts:
                 return
