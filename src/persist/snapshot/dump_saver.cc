@@ -334,8 +334,8 @@ bool DumpSaver::save_point_reached() const {
 void DumpSaver::tick() {
   if (finished_.exchange(false)) {
     thread_.join();
-    server_.saving.running.store(false);
-    server_.saving.snapshot_runs.store(false);
+    // As soon as one flag is clear, a loop may begin the next thread and set the other flag.
+    if (!server_.saving.running.exchange(false)) server_.saving.snapshot_runs.store(false);
   }
   const OptionsReadGuard reads(server_.options);
   if (writes()) return writer_.set_delay(server_.options.current().rdb_key_save_delay);
