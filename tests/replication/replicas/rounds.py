@@ -175,6 +175,7 @@ class Round(Fixture):
 
     def restart(self) -> None:
         peer = self.chance.choice(self.peers)
+        peer.await_listening()  # SIGTERM kills any program that is still being loaded
         peer.stop()
         peer.start()
 
