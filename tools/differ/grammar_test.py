@@ -9,7 +9,7 @@ from .generators.grammar import Grammar
 
 
 class GrammarTest(unittest.TestCase):
-    def test_no_spoilt_request_asks_for_a_huge_sample(self):
+    def test_no_spoilt_request_asks_for_a_huge_sample(self) -> None:
         """It would hold a server for minutes, which looks like a deadlock."""
         grammar = Grammar(Arguments(random.Random(1), sets.KEYS), "set", sets)
         key = {b"name": b"key", b"type": b"key"}
