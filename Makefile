@@ -13,6 +13,11 @@ UNITY ?=
 WERROR ?=
 # LINT=no leaves lint out of `make check`.
 LINT ?= yes
+# With a commit here, the two slow checks of `make lint` read only the files that differ from it.
+LINT_SINCE ?=
+export LINT_SINCE
+# What `make check` builds.
+CHECK_TARGETS ?= all_tests bench_clients
 FUZZ_SECONDS ?= 60
 # What `make asan|ubsan|tsan` build and run: everything, or e.g. TARGETS=unit_tests TESTS='-LE integration'.
 # TESTS are ctest's options, for `make test`, `make check` and `make asan-integration` as well: TESTS='-R limits'.
@@ -167,7 +172,7 @@ check: WERROR = yes
 check:          ## what must hold before a merge: no warnings, all unit tests, all but the long scenarios of each suite, lint
 	@tools/setup run check package
 	@$(CONFIGURE_TESTS)
-	@$(call BUILD,build,all_tests bench_clients)
+	@$(call BUILD,build,$(CHECK_TARGETS))
 	@tools/run_tests build $(TESTS)
 	@test "$(LINT)" = no || $(MAKE) --no-print-directory lint
 

@@ -29,7 +29,7 @@ class Suite(NamedTuple):
     options: str = ""
     seconds: int = 5  # roughly how long its shared entries take together; the longest entries begin first
     label: str = "integration"
-    sanitizers: tuple[str, ...] = ()  # CI also runs it under these
+    sanitizers: tuple[str, ...] = ()  # CI also runs the first scenario of each of its files under these
     allows_sanitizers: bool = True  # if not, a sanitized build has no entries for it
 
     # For `make SUITE`:
@@ -62,27 +62,34 @@ def load(path: pathlib.Path) -> types.ModuleType:
     return importlib.import_module(".".join([*path.relative_to(TESTS.parent).parts, "suite"]))
 
 
-def labels_of(suite: Suite, scenario: Scenario, is_sanitized: bool = True) -> tuple[str, ...]:
+def sanitizers_of(suite: Suite, scenario: Scenario, covered: set[str]) -> set[str]:
+    """A file tests one feature. `covered` has the sanitizers that run an earlier scenario of this one's file."""
     own = marks.marks_of(scenario)
-    sanitizers = set(SANITIZERS if marks.sanitized in own else suite.sanitizers)
-    if marks.not_under_tsan in own:
-        sanitizers.discard("tsan")
-    if marks.unsanitized in own or not is_sanitized:
-        sanitizers.clear()
-    return (suite.label, *["smoke"] * (marks.smoke in own), *(f"quick_{each}" for each in sorted(sanitizers)))
+    if marks.unsanitized in own:
+        return set()
+    sanitizers = set(SANITIZERS) if marks.sanitized in own else set(suite.sanitizers) - covered
+    return sanitizers - {"tsan"} if marks.not_under_tsan in own else sanitizers
+
+
+def labels_of(suite: Suite, scenario: Scenario, sanitizers: set[str]) -> tuple[str, ...]:
+    is_smoke = marks.smoke in marks.marks_of(scenario)
+    return (suite.label, *["smoke"] * is_smoke, *(f"quick_{each}" for each in sorted(sanitizers)))
 
 
 def entries_of(name: str, suite: Suite) -> Iterator[Entry]:
     """Scenarios with the same labels share entries, such as `maps.smoke1` and `maps.2`."""
     groups = collections.defaultdict(list)
+    covered: dict[str, set[str]] = collections.defaultdict(set)  # the sanitizers of each file so far
     for title, scenario in suite.scenarios.items():
         if marks.long in marks.marks_of(scenario):
             continue
+        sanitizers = sanitizers_of(suite, scenario, covered[scenario.__module__])
+        covered[scenario.__module__] |= sanitizers
         for own in marks.own_entries_of(scenario):
             yield Entry(f"{name}.{title}{own.suffix}", [name, title, *own.options.split()],
-                        labels_of(suite, scenario, own.is_sanitized), own.seconds)
+                        labels_of(suite, scenario, sanitizers if own.is_sanitized else set()), own.seconds)
         if not marks.own_entries_of(scenario):
-            groups[labels_of(suite, scenario)].append(title)
+            groups[labels_of(suite, scenario, sanitizers)].append(title)
 
     numbers: collections.Counter[str] = collections.Counter()
     for labels, titles in groups.items():

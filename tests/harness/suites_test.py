@@ -13,10 +13,11 @@ from .suites import Suite
 ROOT = suites.TESTS.parent
 
 
-def marked(*own: Mark) -> Scenario:
+def marked(*own: Mark, file: str = "") -> Scenario:
     def scenario() -> None:
         pass
 
+    scenario.__module__ = file
     for mark in own:
         mark(scenario)
     return scenario
@@ -38,12 +39,21 @@ def imports_of(file: pathlib.Path) -> Iterator[str]:
 
 class SuitesTest(unittest.TestCase):
     def test_marks_choose_the_entry(self) -> None:
-        scenarios = {"a": marked(), "b": marked(marks.long), "c": marked(marks.smoke, marks.not_under_tsan),
-                     "d": marked(marks.unsanitized, marks.entry("--rounds 2", seconds=1)), "e": marked()}
+        scenarios = {"a": marked(), "b": marked(marks.long), "c": marked(marks.smoke, marks.not_under_tsan, file="c"),
+                     "d": marked(marks.unsanitized, marks.entry("--rounds 2", seconds=1)), "e": marked(file="e")}
         self.assertEqual(entries_of(Suite(None, scenarios, options="--seed 1", sanitizers=suites.SANITIZERS)), {
             "s.1": ("s a e --seed 1", "integration quick_asan quick_tsan"),
             "s.smoke1": ("s c --seed 1", "integration smoke quick_asan"),
             "s.d": ("s d --rounds 2", "integration")})
+
+    def test_each_sanitizer_gets_the_first_scenario_of_a_file_that_allows_it(self) -> None:
+        scenarios = {"a": marked(marks.long), "b": marked(marks.unsanitized), "c": marked(marks.not_under_tsan),
+                     "d": marked(), "e": marked(), "f": marked(marks.sanitized)}
+        self.assertEqual(entries_of(Suite(None, scenarios, sanitizers=suites.SANITIZERS)), {
+            "s.1": ("s b e", "integration"),
+            "s.2": ("s c", "integration quick_asan"),
+            "s.3": ("s d", "integration quick_tsan"),
+            "s.4": ("s f", "integration quick_asan quick_tsan")})
 
     def test_a_mark_may_hold_for_some_kinds(self) -> None:
         scenario = marked(marks.long.on("mysql"))

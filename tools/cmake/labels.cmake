@@ -14,19 +14,34 @@ function(cobnut_label label)
   endforeach()
 endfunction()
 
-cobnut_label(smoke base memory resp compression keyspace rdb types_bitmap types_bloom types_hash types_hyperloglog
-             types_json types_list types_listpack types_member_table types_set types_stream types_string types_zset)
+set(smoke_units base memory resp compression keyspace rdb types_bitmap types_bloom types_hash types_hyperloglog
+    types_json types_list types_listpack types_member_table types_set types_stream types_string types_zset)
+cobnut_label(smoke ${smoke_units})
 add_dependencies(smoke_tests cobnut preloads)
 
 get_property(fuzz_smokes DIRECTORY PROPERTY TESTS)
 list(FILTER fuzz_smokes INCLUDE REGEX "_fuzz$")
-set(many_threads atomicity_test log_snapshot_test blocking_test ending_test starvation_test linearizable_test master_stream_test
-    observe_test pubsub_test own_master_test script_shards_test script_test tracking_test transaction_test waiting_test)
-cobnut_label(quick_tsan base shard shard_yield tier ${many_threads})
-cobnut_label(quick_asan ${fuzz_smokes} acl base compression memory rdb resp search tier types_bitmap types_bloom types_hash
-             types_hyperloglog types_json types_list types_listpack types_set types_stream types_string ${many_threads}
-             configuration_test aof_import_test kept_logs_test lifecycle_test log_disk_test long_words_test protocol_test
-             random_bytes_test records_test resp3_test security_test)
+set(many_threads log_snapshot_test blocking_test ending_test observe_test pubsub_test own_master_test script_test
+    tracking_test transaction_test waiting_test)
+set(races atomicity_test starvation_test linearizable_test master_stream_test script_shards_test)
+set(tsan_units base shard shard_yield tier)
+# The types meet the address sanitizer in their fuzz targets, in differ_briefly and in the suite `types`.
+set(asan_units ${fuzz_smokes} acl base memory search tier)
+cobnut_label(quick_tsan ${tsan_units} ${many_threads} ${races})
+cobnut_label(quick_asan ${asan_units} ${many_threads} configuration_test aof_import_test kept_logs_test lifecycle_test
+             log_disk_test long_words_test protocol_test random_bytes_test records_test resp3_test security_test)
+
+# .ci/run does not compile these for the release build. It runs them under a sanitizer, except `world`, whose
+# simulator `cluster` runs too. The target ci_tests builds all others.
+set(repeated ${tsan_units} ${asan_units} world)
+list(REMOVE_ITEM repeated ${smoke_units})
+set_property(TEST ${repeated} APPEND PROPERTY LABELS repeated)
+get_target_property(programs unit_tests MANUALLY_ADDED_DEPENDENCIES)
+foreach(test ${repeated})
+  list(REMOVE_ITEM programs ${test} ${test}_test)
+endforeach()
+add_custom_target(ci_tests)
+add_dependencies(ci_tests server_tests ${programs})
 
 # The longest begin first. ctest knows them by itself only after a run.
 set_tests_properties(eviction_test foreign_master_test own_master_test log_start_test log_test memory_test

@@ -38,7 +38,7 @@ cobnut_script_test(bench_pages "" python3 -m tools.bench.pages_test)
 cobnut_script_test(bench_commands integration python3 -m tools.bench.commands_test $<TARGET_FILE:cobnut>)
 cobnut_script_test(bench_traces integration
                    python3 -m tools.bench.traces_test $<TARGET_FILE:cobnut> $<TARGET_FILE_DIR:replay>)
-add_dependencies(all_tests replay cache_models)
+add_dependencies(server_tests replay cache_models)
 
 # Generated text is checked in. These fail if it is stale: `make docs` writes it again.
 cobnut_script_test(docs_fresh integration ${CMAKE_SOURCE_DIR}/tools/docs --check $<TARGET_FILE:cobnut>)

@@ -3,15 +3,20 @@
 add_custom_target(unit_tests)    # every test program and fuzz smoke that needs no server
 add_custom_target(shared_tests)  # those of the folders whose state several threads share
 add_custom_target(preloads)      # the libraries that suites preload into a server
+add_custom_target(server_tests)  # what the tests over sockets need
 add_custom_target(all_tests)     # all that ctest needs
-add_dependencies(all_tests cobnut unit_tests preloads)
+add_dependencies(server_tests cobnut preloads)
+add_dependencies(all_tests unit_tests server_tests)
 
-# The many test programs link sooner with gold.
+# The many test programs link sooner with mold or gold.
 include(CheckLinkerFlag)
-check_linker_flag(CXX -fuse-ld=gold HAS_GOLD)
-if(HAS_GOLD AND NOT COBNUT_LIBFUZZER)
-  add_link_options(-fuse-ld=gold)
-endif()
+foreach(linker mold gold)
+  check_linker_flag(CXX -fuse-ld=${linker} HAS_${linker})
+  if(HAS_${linker} AND NOT COBNUT_LIBFUZZER AND NOT (CMAKE_CROSSCOMPILING AND linker STREQUAL "mold"))
+    add_link_options(-fuse-ld=${linker})
+    break()
+  endif()
+endforeach()
 
 function(cobnut_glob variable)  # the patterns follow
   file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${ARGN})
@@ -55,6 +60,9 @@ function(cobnut_unit_test name)
   cobnut_sources(${name}_test ${TEST_SOURCES})
   target_link_libraries(${name}_test PRIVATE ${TEST_DEPS} doctest_main Threads::Threads)
   add_dependencies(unit_tests ${name}_test)
+  if(NOT name MATCHES "^(keyspace|cluster|world|linearizability)$")  # these spend long in their own code
+    target_compile_options(${name}_test PRIVATE ${QUICK_TO_COMPILE})
+  endif()
 
   if(name STREQUAL "commands")  # nearly all of its files include testing.h
     target_precompile_headers(commands_test PRIVATE <doctest/doctest.h> ${STANDARD_HEADERS} <commands/testing/test_server.h>)
@@ -136,7 +144,6 @@ target_compile_definitions(config_test PRIVATE COBNUT_SOURCES="${CMAKE_SOURCE_DI
 target_compile_definitions(cluster_test PRIVATE COBNUT_SOURCES="${CMAKE_SOURCE_DIR}")
 target_link_libraries(shard_test PRIVATE linearizability)
 target_link_libraries(commands_test PRIVATE commands_testing)
-target_compile_options(commands_test PRIVATE ${QUICK_TO_COMPILE})
 target_link_libraries(restore_fuzz PRIVATE commands_testing)
 
 # The tests of `shard` once more, over a build of the protocol that gives its core away at random between any two steps.
@@ -171,7 +178,7 @@ target_link_libraries(cobnut-checked PRIVATE server)
 # The server with a fourth kind of side data, for the suite `compaction`.
 add_executable(note_server tests/persistence/compaction/note_server.cc)
 target_link_libraries(note_server PRIVATE server)
-add_dependencies(all_tests note_server)
+add_dependencies(server_tests note_server)
 
 # tests/*/*_test.cc run the built server over sockets: one program, one ctest entry per file.
 cobnut_glob(socket_tests tests/*/*_test.cc)
@@ -189,7 +196,7 @@ if(TARGET hiredis)
   target_compile_options(integration_test PRIVATE ${QUICK_TO_COMPILE})
   target_precompile_headers(integration_test REUSE_FROM _test_headers)
   add_dependencies(integration_test cobnut preloads note_server)
-  add_dependencies(all_tests integration_test)
+  add_dependencies(server_tests integration_test)
 endif()
 foreach(file ${socket_tests})
   get_filename_component(test ${file} NAME_WE)

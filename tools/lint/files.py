@@ -22,6 +22,19 @@ def ours(*patterns):
                    if os.path.exists(os.path.join(ROOT, path))})
 
 
+def to_lint(*patterns: str) -> list[str]:
+    """Like `ours`. If LINT_SINCE names a commit that this clone has, only the files that differ from it."""
+    since = os.environ.get("LINT_SINCE", "")
+    diff = subprocess.run(["git", "diff", "--name-only", "--no-renames", "--end-of-options", f"{since}^{{commit}}", "--"],
+                          cwd=ROOT, capture_output=True, check=False, text=True)
+    changed = set(diff.stdout.splitlines())
+    if not since or diff.returncode != 0 or ".clang-tidy" in changed:
+        return list(ours(*patterns))
+    tracked = subprocess.check_output(["git", "ls-files"], cwd=ROOT, text=True).splitlines()
+    unchanged = set(tracked) - changed
+    return [path for path in ours(*patterns) if path not in unchanged]
+
+
 def jobs() -> int:
     """How many compilers may run at once."""
     return int(subprocess.run([os.path.join(ROOT, "tools/jobs")], stdout=subprocess.PIPE, check=True).stdout)

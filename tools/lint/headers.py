@@ -85,7 +85,7 @@ def compiles(header: str, precompiled: list[str]) -> bool:
 
 def main() -> int:
     os.makedirs(STAMPS, exist_ok=True)
-    parts = {header: shared_part(header) for header in files.ours("src/*.h", "tests/*.h", "tools/*.h")
+    parts = {header: shared_part(header) for header in files.to_lint("src/*.h", "tests/*.h", "tools/*.h")
              if not os.path.exists(stamp_of(header))}
     needed = [names for names in SHARED if names in parts.values()]
     with (tempfile.TemporaryDirectory() as folder,

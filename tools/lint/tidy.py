@@ -92,12 +92,25 @@ def check(group: list[str], flags: Flags) -> list[str]:
     return []
 
 
+def sources_to_check() -> list[str]:
+    """A header is checked as a part of a source. If no chosen source includes it, the nearest one that does is added."""
+    every, chosen = files.ours("src/*.cc", "tests/*.cc"), files.to_lint("src/*.cc", "tests/*.cc")
+    included = {header for path in chosen for header in files.closure(path)}
+    for header in files.to_lint("src/*.h", "tests/*.h"):
+        if header not in included:
+            nearest_first = sorted(every, key=lambda path: -len(os.path.commonprefix([path, header])))
+            if source := next((path for path in nearest_first if header in files.closure(path)), None):
+                chosen.append(source)
+                included.update(files.closure(source))
+    return sorted(chosen)
+
+
 def main() -> int:
     for folder in (STAMPS, JOINED):
         os.makedirs(folder, exist_ok=True)
     flags = flags_by_path(sys.argv[1] if len(sys.argv) > 1 else "build")
     alike = collections.defaultdict(list)
-    for path in files.ours("src/*.cc", "tests/*.cc"):
+    for path in sources_to_check():
         if not os.path.exists(stamp_of(path, flags[path])):
             # Tests name their helpers after classes of higher folders, so they stay among their own.
             layer = tuple(os.path.dirname(path).split("/")[:2]) if is_test(path) else ()

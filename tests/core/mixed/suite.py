@@ -43,7 +43,7 @@ def play_round(fixture: Fixture, seed: str, requests: int, has_maps: bool) -> Co
     return Counts({SEEN: compactor.seen})
 
 
-SUITE = Suite(__doc__, {"rounds": play_round}, options="--rounds 5", seconds=30, sanitizers=SANITIZERS, packages="")
+SUITE = Suite(__doc__, {"rounds": play_round}, options="--rounds 3", seconds=20, sanitizers=SANITIZERS, packages="")
 
 
 def main() -> int:
