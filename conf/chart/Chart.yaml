@@ -2,5 +2,5 @@ apiVersion: v2
 name: cobnut
 description: An in-memory cache and data server that speaks the Redis protocol, as one server or as a cluster with backups
 type: application
-version: 0.5.0
-appVersion: "0.5.0"
+version: 0.6.0
+appVersion: "0.6.0"
