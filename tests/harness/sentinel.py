@@ -44,9 +44,17 @@ def master_known_to(watcher: Server) -> int:
     return int(watcher.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", GROUP)[1])
 
 
-def supervise(fixture: Fixture, program: str, master: Server, priorities: dict[Server, int]) -> list[Server]:
+def hasten(watcher: Server) -> None:
+    """Until its next start, the Sentinel learns of servers and of their roles in tenths of a second."""
+    watcher.order("SENTINEL", "DEBUG", "INFO-PERIOD", 300, "PUBLISH-PERIOD", 200, "TILT-TRIGGER", PATIENT_MS)
+
+
+def supervise(fixture: Fixture, program: str, master: Server, priorities: dict[Server, int],
+              is_hasty: bool = False) -> list[Server]:
     """Starts the Sentinels, and waits until they know each other and the replicas."""
     watchers = [start_sentinel(fixture, program, f"sentinel{number}", master) for number in range(SENTINELS)]
+    for watcher in watchers if is_hasty else []:
+        hasten(watcher)
     wanted = {replica.port: priority for replica, priority in priorities.items()}
     for watcher in watchers:
         until(f"{watcher.name} knows the replicas", lambda: priorities_known_to(watcher) == wanted)

@@ -1,4 +1,7 @@
-"""The examples of README.md and of the tutorial, as those pages have them. Only the ports are replaced."""
+"""The examples of README.md and of the tutorial, and the manual's procedures, as the pages have them.
+
+The test replaces ports and paths, and stands in for systemd. A procedure runs again on what its first run has left.
+"""
 import contextlib
 import os
 import pathlib
@@ -10,8 +13,9 @@ from tests.harness import Fixture, Runner, Suite, manual
 from tests.harness.marks import needs
 from tests.harness.needs import library, program
 from tests.harness.postgres import POSTGRES
-from tests.harness.runner import named
+from tests.harness.runner import named, tests_in
 
+from . import restores, sentinels, switches
 from .terminal import Terminal
 
 
@@ -49,7 +53,7 @@ def tutorial(fixture: Fixture) -> None:
         assert os.listdir(source) == ["build"]
 
 
-SUITE = Suite(__doc__, named([tutorial, readme]), jobs=2, seconds=10)
+SUITE = Suite(__doc__, named([tutorial, readme]) | tests_in(sentinels, restores, switches), jobs=4, seconds=25)
 
 
 def main() -> int:

@@ -42,8 +42,16 @@ class Terminal:
 
     def run(self, command: str) -> str:
         """What the command prints, followed by its exit status if it fails."""
-        assert self.shell.stdin and self.shell.stdout
-        self.shell.stdin.write(f"{{ {command}}} < /dev/null || echo exit status $?; printf '\\0'\n".encode())
+        self.type(f"{{ {command}}} < /dev/null || echo exit status $?; printf '\\0'\n")
+        return self.read(command)
+
+    def type(self, text: str) -> None:
+        assert self.shell.stdin
+        self.shell.stdin.write(text.encode())
+
+    def read(self, command: str) -> str:
+        """What the shell prints up to the next zero byte."""
+        assert self.shell.stdout
         printed = b""
         while not printed.endswith(b"\0"):
             assert select.select([self.shell.stdout], [], [], WAIT_SECONDS)[0], f"this does not end: {command}"
