@@ -3,6 +3,9 @@
 // A program can name its loader only by a fixed path, so this one is linked statically. It sets no
 // LD_ variable, so no other program inherits the libraries. src/base/own_program.h relies on the
 // names of the files.
+//
+// To link it with another glibc, run this for cobnut, and likewise for cobnut-store:
+//   gcc -Os -s -static -DPROGRAM='"cobnut"' launcher.c -o cobnut
 #define _GNU_SOURCE
 #include <err.h>
 #include <libgen.h>

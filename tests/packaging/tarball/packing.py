@@ -47,9 +47,20 @@ def test_contents(chroot: Chroot) -> None:
         program = Path(chroot.binary).with_name(name).read_bytes()
         assert tarball[name] == image[name] == program, name
     assert {name for name in tarball if tarball[name] != image.get(name)} == {
-        "cobnut-loader", "cobnut-preload.so", "PACKAGES"}
+        "cobnut-loader", "cobnut-preload.so", "launcher.c", "PACKAGES"}
     assert {"libgcc_s.so.1", "LGPL-2.1", "cobnut.copyright", "libc6.copyright", "libpq5.copyright"} <= set(tarball)
     assert b"libc6 glibc=" in tarball["PACKAGES"] and "redis-tools.copyright" in image
+
+
+def test_relinking(chroot: Chroot) -> None:
+    """The command in the packed source of the launchers makes the packed launcher."""
+    with tarfile.open(chroot.archives["tarball"]) as archive:
+        source = files_by_name(archive)["launcher.c"]
+        (launcher,) = (file.read() for member in archive
+                       if member.name.endswith("bin/cobnut") and (file := archive.extractfile(member)))
+    Path(chroot.folder, "launcher.c").write_bytes(source)
+    subprocess.run(re.findall(r"//   (gcc .*)", source.decode())[0], shell=True, cwd=chroot.folder, check=True)
+    assert Path(chroot.folder, "cobnut").read_bytes() == launcher
 
 
 def test_reproducible(chroot: Chroot) -> None:
