@@ -12,10 +12,11 @@ size_t descriptor_limit() {
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
 }
 
-// An epoll, an event, and both ends of the pipe for signals. libuv 1.45 adds an io_uring.
+// An epoll, an event, and both ends of the pipe for signals. From 1.45 on, libuv adds up to two
+// io_urings. How many depends on its version, the kernel and the environment.
 size_t descriptors_per_loop() {
-  constexpr unsigned kWithRing = 1 << 16 | 45 << 8;
-  return uv_version() < kWithRing ? 4 : 5;
+  constexpr unsigned kWithRings = 1 << 16 | 45 << 8;
+  return uv_version() < kWithRings ? 4 : 6;
 }
 
 bool fits_descriptor_budget(int socket) {

@@ -11,7 +11,7 @@ namespace cobnut {
 constexpr size_t kDescriptorsForFiles = 32;
 
 size_t descriptor_limit();      // the process's soft limit now
-size_t descriptors_per_loop();  // libuv opens so many.
+size_t descriptors_per_loop();  // libuv opens at most so many.
 
 // Call it for each new socket. False: the caller closes the socket at once.
 bool fits_descriptor_budget(int socket);

@@ -8,6 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "base/thread.h"
+#include "main/loop_count.h"
 
 namespace cobnut {
 namespace {
@@ -67,8 +68,7 @@ std::optional<cpu_set_t> parse_cpu_list(Bytes text) {
 void apply_cpu_lists(const Options& options, std::vector<std::string>& notes) {
   const auto is_set = [&](const CpuListOption& option) { return !(options.*option.field).empty(); };
   if (std::ranges::none_of(kCpuListOptions, is_set)) return;
-  cpu_set_t server_cpus{};
-  sched_getaffinity(0, sizeof server_cpus, &server_cpus);
+  cpu_set_t server_cpus = affinity_mask().front();
   for (const CpuListOption& option : kCpuListOptions) {
     const std::string& list = options.*option.field;
     Result<cpu_set_t> pinned = list.empty() ? server_cpus : pin_this_thread(list);

@@ -1,8 +1,9 @@
 #include "main/loop_count.h"
 
-#include <sched.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
 #include <fstream>
 
@@ -45,9 +46,22 @@ size_t loop_count(int64_t threads, size_t cpus, size_t maxmemory) {
   return std::min(threads > 0 ? static_cast<size_t>(threads) : cpus, kThreadsMax);
 }
 
+std::vector<cpu_set_t> affinity_mask() {
+  constexpr size_t kSetsMax = 64;  // 65,536 CPUs
+  for (size_t sets = 1; sets <= kSetsMax; sets *= 2) {
+    std::vector<cpu_set_t> mask(sets);
+    if (sched_getaffinity(0, sets * sizeof(cpu_set_t), mask.data()) == 0) return mask;
+    if (errno != EINVAL) break;  // EINVAL: the kernel's mask is larger
+  }
+  const auto online = static_cast<size_t>(std::max(sysconf(_SC_NPROCESSORS_ONLN), 1L));
+  std::vector<cpu_set_t> mask(online / CPU_SETSIZE + 1);
+  for (size_t cpu = 0; cpu < online; cpu++) CPU_SET(cpu % CPU_SETSIZE, &mask[cpu / CPU_SETSIZE]);
+  return mask;
+}
+
 size_t available_cpus() {
-  cpu_set_t set;
-  double cpus = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
+  double cpus = 0;
+  for (const cpu_set_t& set : affinity_mask()) cpus += CPU_COUNT(&set);
   cpus = std::min(cpus, std::ceil(cgroup_cpus("")));
   return std::max<size_t>(1, static_cast<size_t>(cpus));
 }

@@ -3,11 +3,18 @@
 // shard.
 #pragma once
 
+#include <sched.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace cobnut {
+
+// The CPUs on which the calling thread may run. Each element holds CPU_SETSIZE of them, and there
+// is at least one. If the kernel does not tell, all online CPUs count.
+std::vector<cpu_set_t> affinity_mask();
 
 // The smaller of the CPUs that this process may run on and the limit of its cgroups, rounded up; at
 // least 1.

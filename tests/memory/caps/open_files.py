@@ -83,8 +83,8 @@ def test_replicas_leave_files_to_the_log(fixture: Fixture) -> None:
 
 
 def descriptors_per_loop() -> int:
-    """libuv 1.45 and later also open an io_uring."""
-    return 4 if ctypes.CDLL("libuv.so.1").uv_version() < (1 << 16 | 45 << 8) else 5
+    """libuv 1.45 and later also open up to two io_urings."""
+    return 4 if ctypes.CDLL("libuv.so.1").uv_version() < (1 << 16 | 45 << 8) else 6
 
 
 def test_maxclients_leaves_room_for_other_connections(fixture: Fixture) -> None:
