@@ -181,23 +181,11 @@ void check_whole(ConfigLoader& loader) {
 }
 
 // With these options the nodes of a trial would get in each other's way, or could not be reached.
-constexpr Bytes kNotInTrials[] = {"aclfile",
-                                  "bind",
-                                  "cluster-announce-*",
-                                  "cluster-config-file",
-                                  "cluster-enabled",
-                                  "cluster-port",
-                                  "daemonize",
-                                  "include",
-                                  "logfile",
-                                  "pidfile",
-                                  "rename-command",
-                                  "replicaof",
-                                  "requirepass",
-                                  "slaveof",
-                                  "tls-*",
-                                  "unixsocket",
-                                  "user"};
+constexpr Bytes kNotInTrials[] = {
+    "aclfile",         "bind",         "cluster-announce-*", "cluster-config-file",
+    "cluster-enabled", "cluster-port", "daemonize",          "include",
+    "logfile",         "pidfile",      "rename-command",     "replicaof",
+    "slaveof",         "tls-*",        "unixsocket",         "user"};
 
 int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigLoader& loader) {
   const std::string text = join(flag.values, " ");
@@ -262,6 +250,7 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
                               " nodes, and these would be " + to_text(line.trial.nodes()));
   }
   read_trial_http_ports(line.trial, loader);
+  line.trial.password = loader.options.requirepass;
   loader.options.cluster_enabled = true;  // as on each node
   loader.finish();
   if (!loader.problems.empty()) return Error{loader.problem_text()};

@@ -29,6 +29,7 @@ struct ClusterTrial {
   int64_t first_http_port = 0;         // 0: the nodes have none
   std::vector<std::string> http_bind;
   std::string console_ip;  // see console_address.h
+  std::string password;    // requirepass, with which the nodes also log in to each other
 
   int64_t nodes() const { return masters * (1 + replicas); }
 };

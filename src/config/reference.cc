@@ -16,7 +16,7 @@ constexpr size_t kColumns = 100;
 constexpr Bytes kCommon[] = {
     "port",       "bind",    "unixsocket", "requirepass", "maxmemory", "maxmemory-policy",
     "appendonly", "save",    "maxclients", "timeout",     "databases", "threads",
-    "dir",        "logfile", "loglevel",   "daemonize"};
+    "dir",        "logfile", "loglevel",   "daemonize",   "http-port", "replicaof"};
 
 // Appends words, broken into lines that each begin with `prefix`.
 void wrap(std::string& out, Bytes prefix, Bytes text) {

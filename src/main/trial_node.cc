@@ -13,9 +13,11 @@
 #include <cstring>
 #include <deque>
 #include <fstream>
+#include <utility>
 
 #include "base/numbers.h"
 #include "base/own_program.h"
+#include "base/quoting.h"
 #include "io/connect.h"
 
 namespace cobnut {
@@ -54,8 +56,9 @@ std::string read_until_closed(int fd) {
 
 }  // namespace
 
-TrialNode::TrialNode(int64_t port, const std::filesystem::path& parent_directory)
-    : port_(port), directory_(parent_directory / to_text(port)) {}
+TrialNode::TrialNode(int64_t port, const std::filesystem::path& parent_directory,
+                     std::string password)
+    : port_(port), directory_(parent_directory / to_text(port)), password_(std::move(password)) {}
 
 Status TrialNode::start(const std::vector<std::string>& flags) {
   Result<std::string> program = own_program_path();
@@ -70,6 +73,7 @@ Status TrialNode::start(const std::vector<std::string>& flags) {
 
   std::vector<std::string> arguments = {*program, "--cluster-enabled", "yes",   "--bind",  kHost,
                                         "--port", to_text(port_),      "--dir", directory_};
+  if (!password_.empty()) arguments.insert(arguments.end(), {"--masterauth", password_});
   arguments.insert(arguments.end(), flags.begin(), flags.end());
   const pid_t parent = getpid();
   pid_ = fork();
@@ -94,11 +98,14 @@ std::optional<int> TrialNode::reap() {
 std::string TrialNode::ask(const std::string& command) const {
   Result<int> fd = connect_tcp({.host = kHost, .port = port_, .timeout_ms = kReplyMsMax});
   if (!fd) return "";
+  const std::string login = password_.empty() ? "" : "AUTH " + in_quotes(password_) + "\r\n";
   // QUIT marks the end of the reply, so nothing has to parse it.
-  const std::string request = command + "\r\nQUIT\r\n";
+  const std::string request = login + command + "\r\nQUIT\r\n";
   const bool sent = send(*fd, request.data(), request.size(), MSG_NOSIGNAL) == std::ssize(request);
   std::string reply = sent ? read_until_closed(*fd) : "";
   close(*fd);
+  constexpr Bytes kLoggedIn = "+OK\r\n";
+  if (!login.empty() && reply.starts_with(kLoggedIn)) reply.erase(0, kLoggedIn.size());
   return reply;
 }
 

@@ -21,7 +21,8 @@ class TrialNode {
   static constexpr const char* kLogName = "cobnut.log";  // in the node's directory
 
   // The node's directory is named after its port, and lies in `parent_directory`.
-  TrialNode(int64_t port, const std::filesystem::path& parent_directory);
+  // `password` is empty if the node needs no login.
+  TrialNode(int64_t port, const std::filesystem::path& parent_directory, std::string password);
 
   Status start(const std::vector<std::string>& flags);
   void signal(int number) const;  // does nothing once the node has ended
@@ -43,6 +44,7 @@ class TrialNode {
  private:
   int64_t port_;
   std::filesystem::path directory_;
+  std::string password_;
   pid_t pid_ = 0;
 };
 

@@ -123,8 +123,8 @@ class Trial {
     printf("Ctrl-C ends them. %s\n", asked_.dir.empty()
                                          ? "Their data go with them: --dir FOLDER keeps the data."
                                          : "Their data stay for the next start.");
-    printf("Try it in another terminal:\n\n  redis-cli -c -p %s\n\n",
-           to_text(asked_.first_port).c_str());
+    printf("Try it in another terminal:\n\n  redis-cli -c -p %s%s\n\n",
+           to_text(asked_.first_port).c_str(), asked_.password.empty() ? "" : " --askpass");
     fflush(stdout);
   }
 
@@ -189,7 +189,7 @@ class Trial {
     if (!directory) return Error{directory.error()};
     directory_ = *directory;
     for (int64_t i = 0; i < asked_.nodes(); i++)
-      nodes_.emplace_back(asked_.first_port + i, directory_);
+      nodes_.emplace_back(asked_.first_port + i, directory_, asked_.password);
     if (std::string kept; std::getline(std::ifstream(directory_ / kShapeFile), kept)) {
       if (kept == shape()) return Ok{};
       return Error{directory_.string() + " holds another cluster: start it with " +

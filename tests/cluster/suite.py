@@ -22,9 +22,10 @@ SCENARIOS = named([
     changes.replace, changes.broken_move, failures.restart, failures.pause, failures.failover, failures.libraries,
     moves.move_slots, moves.move_valkey, moves.move_granted, moves.move_restarts, moves.move_failovers,
     move_limits.full_target, move_limits.moved_functions, move_pace.slow_link, move_pace.slow_target,
-    move_shards.move_shards, scaling.balance, scaling.groups])
+    move_shards.move_shards, scaling.balance, scaling.groups, trial.try_cluster_with_password])
 ONLY_COBNUT = ("try_cluster", "lone_node", "move_slots", "move_granted", "move_restarts", "move_failovers",
-               "full_target", "moved_functions", "slow_link", "slow_target", "move_shards", "balance", "groups")
+               "full_target", "moved_functions", "slow_link", "slow_target", "move_shards", "balance", "groups",
+               "try_cluster_with_password")
 
 
 def case_of(name: str, mix: list[str]) -> Case:

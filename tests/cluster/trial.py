@@ -67,3 +67,16 @@ def try_cluster(cluster: Cluster) -> None:
     with started([*single, "--maxclients", "77"], cluster.folder), Client(port) as client:
         assert client.call("CONFIG", "GET", "maxclients") == [b"maxclients", b"77"]
     assert os.listdir(cluster.folder) == ["kept"], "the temporary folder is still there"
+
+
+def try_cluster_with_password(cluster: Cluster) -> None:
+    """with --requirepass, clients of the trial cluster must log in, and its replicas sync"""
+    port, password = cluster.free_port(2), 'a "long" text'
+    words = [cluster.programs[0], "--try-cluster", "1", "--replicas", "1", "--port", str(port),
+             "--requirepass", password]
+    with started(words, cluster.folder) as said, Client(port) as client:
+        assert f"redis-cli -c -p {port} --askpass\n" in said and said.count(" replica ") == 1, said
+        client.expect("GET key", "NOAUTH *")
+        client.expect("AUTH", "OK", password)
+        client.ok("SET key value")
+        client.expect("WAIT 1 0", "1")
