@@ -17,6 +17,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "config/config_command.h"
 #include "config/config_file.h"
+#include "config/option_table.h"
 #include "io/sockets.h"
 #include "main/descriptors.h"
 #include "main/loop_count.h"
@@ -139,6 +140,20 @@ Status try_log_directory(const Options& options) {
   return Error{"appendonly: cannot write to " + directory + ": " + strerror(error)};
 }
 
+// A save writes a temporary file in dir, and renames it.
+Status try_dump_directory(const Options& options) {
+  const auto saves = [](Bytes flags) {
+    return std::ranges::any_of(split_words(flags),
+                               [](Bytes word) { return equal_ignore_case(word, "save"); });
+  };
+  if (options.save.empty() && !saves(options.shutdown_on_sigterm) &&
+      !saves(options.shutdown_on_sigint))
+    return Ok{};
+  const int error = error_of_creating_in(options.dir);
+  if (error == 0) return Ok{};
+  return Error{"save: cannot write to " + options.dir + ": " + strerror(error)};
+}
+
 // The free space is not checked, since a server that runs has reserved its own file there.
 Status try_tier_directory(const Options& options) {
   constexpr uint64_t kTrialBytes = 1 << 20;
@@ -171,8 +186,9 @@ PreflightReport run_preflight_checks(Options options) {
     return found;
   }
   log::set_level(log::Level::kWarning);  // such as that a certificate has expired
-  for (const auto step : {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket,
-                          try_tls, try_nodes_file, try_log_directory, try_tier_directory}) {
+  for (const auto step :
+       {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket, try_tls, try_nodes_file,
+        try_log_directory, try_dump_directory, try_tier_directory}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
   if (const auto warning = tier::file_system_warning(options.tier_dir))

@@ -55,6 +55,7 @@
 #include "main/shutdown.h"
 #include "main/signals.h"
 #include "main/start_files.h"
+#include "main/stop_command.h"
 #include "memory/large.h"
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
@@ -265,9 +266,9 @@ void print_start(const Options& options, const Server& server, size_t threads) {
       "  PID: %d\n"
       "  threads     %zu, with %zu lock stripes\n"
       "  memory      %s\n"
-      "  to stop     Ctrl-C, or redis-cli shutdown\n\n",
+      "  to stop     Ctrl-C, or %s\n\n",
       kCobnutVersion, redis_version().c_str(), printable(where).c_str(), static_cast<int>(getpid()),
-      threads, server.shards.size(), memory);
+      threads, server.shards.size(), memory, printable(stop_command(options)).c_str());
   printf("Server initialized\nReady to accept connections\n");  // tools wait for Redis's words
   fflush(stdout);
 }

@@ -56,6 +56,15 @@ void tell_of_lost_keys(const Server& server) {
                keys);
 }
 
+void tell_of_last_step(bool saves, bool has_log) {
+  if (saves)
+    log::info("server", "starting the final save: commands that need a key wait");
+  else if (has_log)
+    log::info("server", "syncing the AOF: commands that need a key wait");
+  else
+    log::info("server", "stopping without saving the keys");
+}
+
 // ---- SHUTDOWN FAILOVER to a replica of Valkey 9
 
 // All replicas get the command, and those of Redis or an older Valkey would fail on it.
@@ -314,7 +323,6 @@ Shutdown::Outcome Shutdown::await_shards() {
   const MutexLock lock(mutex_);  // abort() looks at the state under it
   if (life.is_aborted()) return Outcome::kGoesOn;
   life.set_phase(Phase::kLastSave);
-  log::info("server", "starting the final save: commands that need a key wait");
   return Outcome::kEnds;
 }
 
@@ -332,13 +340,14 @@ Status Shutdown::save() {
   const ShutdownFlags flags = this->flags();
   if (server_.lifecycle.is_replacing()) return Ok{};  // the files have the keys from before
   const OptionsReadGuard reads(server_.options);
+  const bool saves = (flags.save || !server_.options.current().save.empty()) && !flags.nosave;
+  tell_of_last_step(saves && !server_.lifecycle.hurries(), server_.aof.on.load());
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok())
     log::warning("log", "cannot flush the AOF at shutdown: %s", saved.error().c_str());
   const bool is_logged = saved.ok() && keeper_.is_whole() && !server_.aof.lacks_keys.load();
-  const bool saves = flags.save || !server_.options.current().save.empty();
-  if ((saved.ok() || flags.force) && saves && !flags.nosave && !server_.lifecycle.hurries()) {
+  if ((saved.ok() || flags.force) && saves && !server_.lifecycle.hurries()) {
     const InterruptHandler exits(nullptr);
     saved = saver_.save();
     has_stored_all_ = saved.ok();

@@ -378,7 +378,7 @@ TEST_CASE("ending: once the last save has begun, no write gets a reply") {
   server.set(DiskFault::kHangs);
   kill(server->pid(), SIGTERM);
   CHECK(says(*server, "asked to stop"));
-  CHECK(says(*server, "starting the final save"));
+  CHECK(says(*server, "syncing the AOF"));
   late.send("RPUSH list late\r\n");
   expect_pongs(server->port());
   server.set(DiskFault::kNone);

@@ -1,5 +1,6 @@
 #include "persist/snapshot/dump_saver.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -28,6 +29,25 @@ constexpr int64_t kSavePauseMsMin = 5000, kSnapshotPauseMsMin = 1000, kDumpPause
 constexpr int64_t kSnapshotFirstMs = 1000;  // that BGSAVE waits for one that was refused
 
 int64_t now_s() { return wall_clock_ms() / 1000; }
+
+std::string age_in_words(int64_t seconds) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {
+      {86'400, " days"}, {3600, " hours"}, {60, " minutes"}};
+  for (const auto& [size, name] : kUnits) {
+    if (seconds >= 2 * size) return to_text(seconds / size) + name;
+  }
+  return seconds == 1 ? "1 second" : to_text(std::max<int64_t>(seconds, 0)) + " seconds";
+}
+
+// Without save points and without the AOF, every start loads the same file.
+void warn_of_stale_dump(const Options& options, const std::string& path) {
+  struct stat about {};
+  if (options.appendonly || !options.save.empty() || stat(path.c_str(), &about) != 0) return;
+  log::warning("save",
+               "%s was written %s ago, and no save point renews it: each start brings its old "
+               "values back. Delete the file, or set save or appendonly",
+               path.c_str(), age_in_words(now_s() - about.st_mtime).c_str());
+}
 
 }  // namespace
 
@@ -132,6 +152,7 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
   log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
             static_cast<unsigned long long>(*loaded),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
+  warn_of_stale_dump(server_.options.current(), path);
   return Ok{};
 }
 

@@ -2,9 +2,9 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import cpus, crashes, info_sections, log_formats, platforms, starts
+from . import advice, cpus, crashes, info_sections, log_formats, other_systems, platforms, starts
 
-SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections))
+SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections, advice, other_systems))
 
 
 def main() -> int:
