@@ -50,7 +50,8 @@ def test_advice_to_stop(fixture: Fixture) -> None:
     """the banner's command stops this server, at any address"""
     for flags, address in (("", "-p {port}"), ("--bind 127.0.0.2", "-h 127.0.0.2 -p {port}"),
                            ("--port 0 --unixsocket 'a b.sock'", '-s "{folder}/a b.sock"')):
-        server = fixture.add(Server(fixture.binary, shlex.split(flags), name=fixture.next_name(), parent=fixture.folder))
+        name = fixture.next_name()
+        server = fixture.add(Server(fixture.binary, shlex.split(flags), name=name, parent=fixture.folder))
         server.await_log(READY)
         command = re.findall(r"to stop +Ctrl-C, or (.*)", server.log())[0]
         address = address.format(port=server.port, folder=os.path.realpath(server.folder))
