@@ -89,6 +89,29 @@ class TextPacker {
   Buffer& out_;
 };
 
+// simdjson 3.0 asks only the processor for AVX. The system may have turned AVX off, as the kernel's
+// option clearcpuid=avx does. The compiler's test asks both.
+bool system_can_run([[maybe_unused]] const simdjson::implementation& implementation) {
+#if defined(__x86_64__)
+  const std::string& name = implementation.name();
+  const bool has_avx2 = __builtin_cpu_supports("avx") && __builtin_cpu_supports("avx2");
+  if (name == "haswell") return has_avx2;
+  if (name == "icelake") return has_avx2 && __builtin_cpu_supports("avx512f");
+#endif
+  return true;
+}
+
+// Keeps simdjson's own choice if that can run. Its list has the fastest implementation first.
+bool choose_simdjson_implementation() {
+  if (system_can_run(*simdjson::get_active_implementation())) return true;
+  for (const simdjson::implementation* other : simdjson::get_available_implementations()) {
+    if (!other->supported_by_runtime_system() || !system_can_run(*other)) continue;
+    simdjson::get_active_implementation() = other;
+    return true;
+  }
+  return false;
+}
+
 Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackOptions& how, Buffer& out) {
   constexpr char kTooLarge[] = "the JSON text is too large for the memory that is left";
   dom::element root;
@@ -115,6 +138,8 @@ Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out) {
   if (const std::optional<int64_t> number = parse_int(text);
       number && out.room(kScalarRoom) != nullptr)
     return write_integer(out, *number), 0;
+  static const bool can_parse = choose_simdjson_implementation();
+  if (!can_parse) return Error{"this build of simdjson has no parser for this processor"};
   static thread_local dom::parser kept;
   if (text.size() <= kKeptTextMax) return pack_with(kept, text, how, out);
   dom::parser own;

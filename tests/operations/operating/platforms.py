@@ -1,9 +1,11 @@
-"""The server on other systems: with small default stacks, and with or without each optional library."""
+"""The server on other systems: with small default stacks, without AVX, and with or without each optional library."""
 import pathlib
+import platform
 import subprocess
 
 from tests.harness import Fixture, Server, build, until
-from tests.harness.marks import smoke, unsanitized
+from tests.harness.marks import long, needs, smoke, unsanitized
+from tests.harness.needs import Need, program
 
 SMALL_STACKS = ["sh", "-c", 'ulimit -s 128 && exec "$@"', "sh"]  # KiB, as musl gives to a thread
 
@@ -20,6 +22,19 @@ def test_small_default_stack(fixture: Fixture) -> None:
     server.stop()
     server.start()
     assert server.ask("STRLEN", "b") == 1000
+
+
+@long
+@unsanitized
+@needs(Need("an x86-64 machine", lambda: platform.machine() == "x86_64", in_ci=False))
+@needs(program("qemu-x86_64")._replace(in_ci=False))
+def test_json_without_avx(fixture: Fixture) -> None:
+    """JSON is parsed where the processor has AVX2, but the system has turned AVX off"""
+    for cpu in ("Haswell,-xsave", "Haswell,-avx"):
+        server = fixture.add(Server(fixture.binary, ["--threads", 1], name=fixture.next_name(), parent=fixture.folder,
+                                    wrapper=["qemu-x86_64", "-cpu", cpu]))
+        server.order("JSON.SET", "j", "$", '[1, {"a": "b"}]')
+        assert server.ask("JSON.GET", "j") == b'[1,{"a":"b"}]'
 
 
 def check_stems(server: Server) -> None:
