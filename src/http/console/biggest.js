@@ -8,7 +8,7 @@ import {ask} from "./samples.js";
 // The tree as rows. What no child accounts for gets a row of its own at the top level.
 function prefixRows(prefix, path = "", depth = 0) {
   const rows = prefix.children.flatMap((child) => {
-    const name = `${path}${child.name}:`;
+    const name = path + child.name;
     if (child.children[0]?.keys === child.keys) return prefixRows(child, name, depth);  // its child says it all
     return [{...child, name: "  ".repeat(depth) + name}, ...prefixRows(child, name, depth + 1)];
   });

@@ -69,14 +69,20 @@ Json used_databases_json(const Server& server) {
   return Json::array(used);
 }
 
-Json prefix_json(const PrefixNode& prefix) {
-  std::vector<const PrefixNode*> children;
-  children.reserve(prefix.children.size());
-  for (const PrefixNode& child : prefix.children) children.push_back(&child);
-  std::ranges::stable_sort(children, std::greater(), &PrefixNode::bytes);
+// Below the top level, a prefix needs 1 % of its parent's bytes. Most lighter ones are pieces of
+// random tokens.
+Json prefix_json(const PrefixNode& prefix, Bytes name = {}) {
+  using Child = decltype(prefix.children)::value_type;
+  const uint64_t bytes_least = name.empty() ? 0 : prefix.bytes / 100;
+  std::vector<const Child*> children;
+  for (const Child& child : prefix.children) {
+    if (child.second.bytes >= bytes_least) children.push_back(&child);
+  }
+  std::ranges::stable_sort(children, std::greater(),
+                           [](const Child* child) { return child->second.bytes; });
   children.resize(std::min(children.size(), kPrefixesShown));
-  const auto convert = [](const PrefixNode* child) { return prefix_json(*child); };
-  return Json::object({{"name", prefix.name},
+  const auto convert = [](const Child* child) { return prefix_json(child->second, child->first); };
+  return Json::object({{"name", name},
                        {"keys", prefix.keys},
                        {"bytes", prefix.bytes},
                        {"children", Json::array(children, convert)}});

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -18,19 +19,24 @@ struct SizedKey {
   uint64_t bytes = 0;
 };
 
-// The parts of a key between colons. A part that looks like an id is `*`, so `user:17:cart` and
-// `user:18:cart` both count for `user:` and below it for `*:`.
+// A prefix is a part of a key with the separators after it, which are : - _ . and /. A part that
+// looks like an id is `*`, so `user:17:cart` and `user:18:cart` both count for `user:` and below it
+// for `*:`.
 struct PrefixNode {
-  std::string name;  // without its colon
-  uint64_t keys = 0, bytes = 0;
-  std::vector<PrefixNode> children;
+  uint64_t keys = 0, bytes = 0;   // since it has last entered the tree
+  uint64_t missed_bytes_max = 0;  // Its earlier keys had at most so many bytes.
+  std::map<std::string, PrefixNode> children;
+
+  uint64_t weight() const { return bytes + missed_bytes_max; }
 };
 
+// A full tree drops its lighter half, as in lossy counting. In any order of keys, a prefix misses
+// at most kDepthMax / (kPrefixesMax / 2) of all bytes, which is under 1 %. A heavier one is in the
+// tree at the end.
 class KeySizes {
  public:
   static constexpr size_t kLargestMax = 100;
-  // Keys beyond these limits count only for the prefix above.
-  static constexpr size_t kDepthMax = 3, kChildrenMax = 50, kPrefixesMax = 1000;
+  static constexpr size_t kDepthMax = 8, kPrefixesMax = 2000;
 
   void add(Bytes key, int db, Bytes type, uint64_t bytes);
 
@@ -39,10 +45,12 @@ class KeySizes {
 
  private:
   void add_to_prefixes(Bytes key, uint64_t bytes);
+  void drop_lighter_half();
 
   std::vector<SizedKey> largest_;
   PrefixNode all_;
   size_t prefixes_ = 0;
+  uint64_t dropped_weight_max_ = 0;
 };
 
 }  // namespace cobnut::http

@@ -157,7 +157,7 @@ def console_data(fixture: HttpFixture) -> None:
                                       "bytes": client.call("MEMORY", "USAGE", "big", "SAMPLES", 0)}
         assert {key["name"] for key in walk["largest"][1:len(ODD_KEYS) + 1]} == set(ODD_KEYS.values())
         assert (len(walk["largest"]), walk["all"]["keys"]) == (100, 301 + len(ODD_KEYS))
-        assert [(each["name"], each["keys"]) for each in walk["all"]["children"][0]["children"]] == [("*", 300)]
+        assert [(each["name"], each["keys"]) for each in walk["all"]["children"][0]["children"]] == [("*:", 300)]
         assert "<b>" in [each["name"] for each in server.json("/console/now.json")["clients"]]
 
         def has_sampled() -> bool:
