@@ -86,8 +86,14 @@ function showServer() {
 }
 
 function showOutage(error) {
+  if (error.status === 401) {
+    const advice = "The password or the user's permissions may have changed. Reload the page to log in.";
+    return showVerdict({level: "warning", finding: "The server asks for a login.", advice}, "");
+  }
+  if (error.status === 403)
+    return showVerdict({level: "warning", finding: "The server refuses this page.", advice: error.message}, "");
   const since = now ? `The page shows it as it was at ${format.clock(now.time)}, and keeps asking.` : "";
-  const advice = error.name === "Error" ? error.message : since;  // a plain Error is the server's refusal
+  const advice = error.status ? error.message : since;  // A proxy may have answered.
   showVerdict({level: "bad", finding: "The server does not answer.", advice}, "");
 }
 

@@ -1,13 +1,23 @@
 // Asks the server, and keeps the samples of the plots.
 
-const TIMEOUT_MS = 5000;
+const TIMEOUT_MS = 5000, PROBE_TIMEOUT_MS = 1000;
 const SECONDS_KEPT = 600, MINUTES_KEPT = 1440;
 
+// A browser holds back the status 401 while it shows its login dialog. It shows none for a request without credentials.
+async function refusalBehind(error, url) {
+  if (error.name !== "TimeoutError") throw error;
+  const answer = await fetch(url, {credentials: "omit", signal: AbortSignal.timeout(PROBE_TIMEOUT_MS)});
+  if (answer.status !== 401) throw error;
+  return answer;
+}
+
+// If the server has answered with an error, what this throws has the `status`.
 export async function ask(name) {
   // Without user and password, which the page's address may hold and fetch() refuses.
   const url = new URL(`console/${name}`, location.origin + location.pathname);
-  const answer = await fetch(url, {signal: AbortSignal.timeout(TIMEOUT_MS)});
-  if (!answer.ok) throw new Error(await answer.text());
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const answer = await fetch(url, {signal}).catch((error) => refusalBehind(error, url));
+  if (!answer.ok) throw Object.assign(new Error(await answer.text()), {status: answer.status});
   return answer.json();
 }
 

@@ -2,6 +2,7 @@
 import os
 import time
 
+from tests.harness import until
 from tests.harness.fixtures.http import HttpFixture
 from tests.harness.marks import long
 
@@ -52,3 +53,34 @@ def browser_health(fixture: HttpFixture) -> None:
 def browser_health_phone(fixture: HttpFixture) -> None:
     """the same at the width of a phone"""
     watch_outages(fixture, "phone")
+
+
+# It stands in for the browser's login dialog, which holds back each answer to a request with credentials.
+LOGIN_DIALOG = """{
+  const real = window.fetch;
+  window.fetch = (url, options) => options.credentials === "omit" ? real(url, options) :
+      new Promise((_, fail) => options.signal.addEventListener("abort", () => fail(options.signal.reason)));
+}"""
+
+
+@long
+def browser_refusals(fixture: HttpFixture) -> None:
+    """the first line tells a refusal from an outage"""
+    server = fixture.server()
+    with Page(fixture) as page, server.connect() as admin:
+        def await_finding(text: str) -> None:
+            until(f"the page says {text}", lambda: page.text("#finding") == text)
+
+        page.visit(server)
+        assert admin.call("CONFIG", "SET", "requirepass", "new") == b"OK"
+        await_finding("The server asks for a login.")
+        server.pause()
+        await_finding("The server does not answer.")
+        page.tab.evaluate(LOGIN_DIALOG + "0")
+        server.resume()
+        await_finding("The server asks for a login.")
+        assert admin.call("CONFIG", "SET", "requirepass", "") == b"OK"
+        page.visit(server)
+        assert admin.call("CONFIG", "SET", "http-console", "no") == b"OK"
+        await_finding("The server refuses this page.")
+        page.check_scripts()
