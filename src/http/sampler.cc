@@ -5,6 +5,7 @@
 
 #include "commands/server/server_stats.h"
 #include "config/option_table.h"
+#include "server_state/flush_log.h"
 
 namespace cobnut::http {
 namespace {
@@ -132,6 +133,8 @@ void Sampler::mark_events(const ServerStats& now) {
   const auto mark = [&](std::string text) { history_.mark({now.wall_us / 1000, std::move(text)}); };
   const std::string options = changed_options();
   if (last_ms_ == 0) return mark("start");
+  for (FlushLog::Entry& flush : flush_log().read(flush_position_))
+    history_.mark({flush.time_ms, std::move(flush.text)});
   if (!options.empty()) mark("changed: " + options);
   if (now.saves > stats_.saves) mark("saved");
   if (now.log_compactions > stats_.log_compactions) mark("AOF rewritten");

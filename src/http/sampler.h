@@ -47,6 +47,7 @@ class Sampler {
   int64_t last_ms_ = 0;  // monotonic; 0: there was no call yet
   ServerStats stats_;
   std::map<uint16_t, Counted> commands_;  // by number; only those that ran
+  uint64_t flush_position_ = 0;           // in the FlushLog
   uint64_t options_version_ = 0;
   Options options_;  // of that version
 };

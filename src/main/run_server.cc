@@ -71,6 +71,7 @@
 #include "script/script_running.h"
 #include "script/script_store.h"
 #include "search_service/install.h"
+#include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
 #include "store/map_store.h"
@@ -319,6 +320,7 @@ class ServerCron {
     }
     server_.pages.tick();
     memory_.tick();
+    flush_log().tick();
     maps_.tick();
     server_.compression.tick();
     server_.search->tick();
@@ -343,7 +345,9 @@ Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Sh
     int signal = 0;
     while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
     const Shutdown::Outcome outcome = shutdown.attempt(signal);
-    if (outcome != Shutdown::Outcome::kGoesOn) return outcome;
+    if (outcome == Shutdown::Outcome::kGoesOn) continue;
+    flush_log().finish();
+    return outcome;
   }
 }
 

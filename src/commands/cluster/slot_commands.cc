@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/flush_log.h"
 #include "server_state/server.h"
 #include "server_state/slot_migrations.h"
 
@@ -202,6 +203,8 @@ void cmd_cluster_flushslot(Context& cx, Args args) {
     const Key key(name);
     keyspace.remove(0, key, keyspace.stored(0, key), Event::kDel);
   }
+  flush_log().add(cx.server.clients, cx.client, "CLUSTER FLUSHSLOT",
+                  "slot=" + std::to_string(*slot));
   cx.reply.ok();
 }
 

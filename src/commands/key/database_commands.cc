@@ -4,6 +4,7 @@
 #include "commands/families.h"
 #include "executor/batch/shortcut.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/flush_log.h"
 #include "server_state/server.h"
 #include "server_state/slot_migrations.h"
 
@@ -38,6 +39,7 @@ void cmd_flushdb(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush(cx.keys.db());
   if (cx.keys.db() == 0) drop_indexes(cx);
+  flush_log().add(cx.server.clients, cx.client, "FLUSHDB", "db=" + std::to_string(cx.keys.db()));
   cx.reply.ok();
 }
 
@@ -52,6 +54,7 @@ void cmd_flushall(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush_all();
   drop_indexes(cx);
+  flush_log().add(cx.server.clients, cx.client, "FLUSHALL");
   save_empty(cx);
   cx.reply.ok();
 }
@@ -75,6 +78,8 @@ void cmd_swapdb(Context& cx, Args args) {
   }
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.swap(static_cast<int>(*first), static_cast<int>(*second));
+  flush_log().add(cx.server.clients, cx.client, "SWAPDB",
+                  "db=" + std::to_string(*first) + "," + std::to_string(*second));
   cx.reply.ok();
 }
 

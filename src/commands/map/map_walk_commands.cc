@@ -12,6 +12,7 @@
 #include "executor/admission/client_memory.h"
 #include "executor/remove_key.h"
 #include "script/script_running.h"
+#include "server_state/flush_log.h"
 
 namespace cobnut {
 namespace {
@@ -55,6 +56,7 @@ void cmd_map_clear(Context& cx, Args args) {
   const MapNumber map = maps->find(args[1]);
   if (map == kNoMap) return cx.reply.error(err::kNoSuchMap);
   if (!Task::can_yield(cx)) return cx.reply.error(err::kNotInMulti);
+  flush_log().add(cx.server.clients, cx.client, "MAP.CLEAR", quoted_log_field("map", args[1]));
   (new MapClearTask(cx, args, std::move(maps), map))->start();
 }
 

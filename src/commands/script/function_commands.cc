@@ -8,6 +8,7 @@
 #include "rdb/codec.h"
 #include "rdb/writer.h"
 #include "script/script_running.h"
+#include "server_state/flush_log.h"
 
 namespace cobnut {
 namespace {
@@ -69,6 +70,7 @@ void cmd_function_flush(Context& cx, Args args) {
       !equal_ignore_case(args[2], "async"))
     return cx.reply.error(err::kFunctionFlushOption);
   function_store().flush();
+  flush_log().add(cx.server.clients, cx.client, "FUNCTION FLUSH");
   record_change(cx, args);
   cx.reply.ok();
 }
@@ -180,6 +182,7 @@ void cmd_function_restore(Context& cx, Args args) {
   }
   const Status stored = function_store().add_all(std::move(libraries), replaces, flushes);
   if (!stored.ok()) return cx.reply.error(stored.error());
+  if (flushes) flush_log().add(cx.server.clients, cx.client, "FUNCTION RESTORE FLUSH");
   record_change(cx, args);
   cx.reply.ok();
 }

@@ -10,6 +10,7 @@
 #include "search/schema/create.h"
 #include "search_service/coordinator.h"
 #include "search_service/covered_stores.h"
+#include "server_state/flush_log.h"
 
 namespace cobnut {
 namespace {
@@ -98,12 +99,17 @@ void drop_index(SearchTask& task, Args args, Reply& reply) {
   if (task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes)
     remove_documents(task, args[1]);
   if (!task.ok()) return;
+  bool is_dropped = false;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const entry = catalog.find(args[1]);
     if (entry == nullptr && kConflict == Conflict::kFails)
       fail_without_index(task, args[1], err::kNoIndexToDrop);
-    if (entry != nullptr && require_index(task, *entry)) catalog.drop(std::string(entry->argv[0]));
+    is_dropped = entry != nullptr && require_index(task, *entry);
+    if (is_dropped) catalog.drop(std::string(entry->argv[0]));
   });
+  if (is_dropped)
+    flush_log().add(task.server.clients, task.client, "FT.DROPINDEX",
+                    quoted_log_field("index", args[1]));
 }
 
 void list_indexes(SearchTask& task, Args, Reply& reply) {

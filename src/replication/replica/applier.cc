@@ -21,6 +21,7 @@
 #include "replication/master/converter.h"
 #include "replication/replica/hidden_command.h"
 #include "replication/replica/tier_waits.h"
+#include "server_state/flush_log.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut::replication {
@@ -269,7 +270,7 @@ void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_m
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, db_, effects)
                                           : replay_.run_request(argv, db_, effects);
   if (!ran.ok()) return failed(argv, "-ERR " + ran.error());
-  if (ran->empty()) return;
+  if (ran->empty()) return flush_log().add_from_master(argv, db_);
   if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(argv, *ran);
   problem_ = Problem{ran->substr(1), Problem::Remedy::kFullSync};
   is_torn_ = in_transaction_ || (replayed_row(argv)->flags & kMayYield) != 0;
