@@ -15,6 +15,9 @@ TEST_CASE("cgroup version 2: the lowest limit on the way up counts") {
   CHECK(cgroup_memory_limit(root.path()) == 2'000'000);
   root.write("/sys/fs/cgroup/system.slice/cobnut.service/memory.max", "1000000\n");
   CHECK(cgroup_memory_limit(root.path()) == 1'000'000);
+  root.write("/sys/fs/cgroup/system.slice/cobnut.service/memory.high", "max\n");
+  root.write("/sys/fs/cgroup/system.slice/memory.high", "900000\n");
+  CHECK(cgroup_memory_limit(root.path()) == 900'000);
 }
 
 TEST_CASE("cgroup version 1: also where the path is that of the host") {
@@ -24,6 +27,9 @@ TEST_CASE("cgroup version 1: also where the path is that of the host") {
   CHECK(cgroup_memory_limit(root.path()) == 300'000'000);
   root.write("/sys/fs/cgroup/memory/docker/ab/memory.limit_in_bytes", "200000000\n");
   CHECK(cgroup_memory_limit(root.path()) == 200'000'000);
+  root.write("/sys/fs/cgroup/memory/memory.stat",
+             "cache 0\nhierarchical_memory_limit 100000000\nhierarchical_memsw_limit 1\n");
+  CHECK(cgroup_memory_limit(root.path()) == 100'000'000);
 }
 
 TEST_CASE("there is some memory") { CHECK(available_memory() > 1'000'000); }

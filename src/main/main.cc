@@ -16,6 +16,7 @@
 #include "main/preflight.h"
 #include "main/run_server.h"
 #include "main/try_cluster.h"
+#include "memory/memory_limit.h"
 #include "metrics/metric_reference.h"
 #include "persist/aof/reader/log_report.h"
 #include "server_state/user_sources.h"
@@ -84,6 +85,8 @@ int run(std::span<const char* const> arguments) {
   if (!users.ok()) return refuse_configuration(users.error());
   note_warnings_of_users(*line, *users);
   apply_cpu_lists(line->options, line->notes);
+  if (const auto warning = check_maxmemory(line->options.maxmemory, read_memory_limit()))
+    line->notes.push_back(warning->text());
   switch (line->action) {
     case CommandLine::Action::kHelp:
       return print(help_text());

@@ -51,6 +51,7 @@
 #include "main/descriptors.h"
 #include "main/loop_count.h"
 #include "main/map_digest_check.h"
+#include "main/memory_limit_check.h"
 #include "main/memory_trimmer.h"
 #include "main/shutdown.h"
 #include "main/signals.h"
@@ -308,6 +309,7 @@ class ServerCron {
         keeper_(keeper),
         tls_(tls),
         memory_(server),
+        memory_limit_(server),
         maps_(server) {}
 
   void tick() {
@@ -320,6 +322,7 @@ class ServerCron {
     }
     server_.pages.tick();
     memory_.tick();
+    memory_limit_.tick();
     flush_log().tick();
     maps_.tick();
     server_.compression.tick();
@@ -335,6 +338,7 @@ class ServerCron {
   aof::AofManager& keeper_;
   TlsReloader& tls_;
   MemoryTrimmer memory_;
+  MemoryLimitCheck memory_limit_;
   MapDigestCheck maps_;
 };
 

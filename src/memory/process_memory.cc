@@ -49,10 +49,14 @@ size_t system_page_bytes() { return static_cast<size_t>(sysconf(_SC_PAGESIZE)); 
 
 size_t resident_bytes() { return read_resident().all; }
 
+size_t anonymous_resident_bytes() {
+  const Resident resident = read_resident();
+  return resident.all - resident.of_files;
+}
+
 bool can_spare_memory(size_t bytes) {
   static const uint64_t available = available_memory();
-  const Resident resident = read_resident();
-  return resident.all - resident.of_files + bytes <= available - available / kSpareShare &&
+  return anonymous_resident_bytes() + bytes <= available - available / kSpareShare &&
          can_map(bytes + kSpareAddresses);
 }
 

@@ -9,6 +9,7 @@ size_t system_page_bytes();  // 4 KiB; on arm64 also 16 or 64 KiB
 
 // 0: the system does not tell. One system call: the file that it reads stays open.
 size_t resident_bytes();
+size_t anonymous_resident_bytes();  // without pages of files, which the kernel can take back
 
 // Whether the process can take so many more bytes, and still has some to spare. Most allocations
 // end the process when they fail, so a long reply must fail before them. This heeds the limits at

@@ -14,10 +14,12 @@ namespace cobnut::test {
 namespace {
 
 // tests/data/configurations/NAME.conf as --check-config judges it, against NAME.expected beside it.
+// The flag prevents a warning where the tests run in a container with a memory limit.
 int check_file(const std::string& name) {
-  const Finished run = run_program({"/bin/sh", "-c",
-                                    "cd '" COBNUT_SOURCES "/tests/data/configurations' && exec '" +
-                                        server_binary() + "' --check-config " + name + ".conf"});
+  const Finished run =
+      run_program({"/bin/sh", "-c",
+                   "cd '" COBNUT_SOURCES "/tests/data/configurations' && exec '" + server_binary() +
+                       "' --check-config " + name + ".conf --maxmemory 75%"});
   std::ifstream expected(COBNUT_SOURCES "/tests/data/configurations/" + name + ".expected");
   CHECK(run.output == std::string(std::istreambuf_iterator<char>(expected), {}));
   return run.status;

@@ -225,7 +225,7 @@ TEST_CASE("configuration: --check-config tells every problem and everything with
             "save \"\" to have none\n");
   const std::string good =
       directory.write("good.conf", "timeout 1\naof-timestamp-enabled yes\nsave 900 1\n");
-  run = check_config({good});
+  run = check_config({good, "--maxmemory", "75%"});  // A container would warn of none.
   CHECK(run.status == 0);
   CHECK(run.output ==
         "no effect, because the AOF has files and a pace of its own: aof-timestamp-enabled (" +

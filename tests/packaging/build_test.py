@@ -66,6 +66,8 @@ class Jobs(InDirectory):
         self.assertEqual(self.jobs(), 8)
         self.write("sys/fs/cgroup/memory/memory.limit_in_bytes", 7 * GIB)
         self.assertEqual(self.jobs(), 3)
+        self.write("sys/fs/cgroup/memory/memory.stat", f"cache 0\nhierarchical_memory_limit {5 * GIB}")
+        self.assertEqual(self.jobs(), 2)
 
 
 class Groups(InDirectory):

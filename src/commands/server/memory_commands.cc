@@ -10,6 +10,8 @@
 #include "commands/families.h"
 #include "commands/server/server_stats.h"
 #include "memory/large.h"
+#include "memory/memory_limit.h"
+#include "memory/process_memory.h"
 #include "script/script_running.h"
 #include "server_state/server.h"
 
@@ -141,14 +143,24 @@ std::string remedy(const std::string& what, bool defragments) {
              : "CONFIG SET activedefrag yes moves " + what + " together, above its thresholds.\n";
 }
 
+std::string memory_limit_report(uint64_t maxmemory) {
+  const MemoryLimit limit = recent_memory_limit();
+  std::string report;
+  for (const auto& warning : {check_resident_memory(anonymous_resident_bytes(), limit),
+                              check_maxmemory(maxmemory, limit)}) {
+    if (warning) report += "- " + warning->text() + "\n";
+  }
+  return report;
+}
+
 std::string doctor_report(const ServerStats& stats) {
   constexpr uint64_t kWorthwhile = 5 << 20;  // bytes: below, shares say nothing
   constexpr double kPeak = 1.5, kFragmented = 1.4;
   constexpr size_t kGapsPercent = 40;            // of what is allocated
   constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes a client
+  std::string report = memory_limit_report(stats.maxmemory);
   if (stats.keyspace_bytes < kWorthwhile)
-    return "There is so little data here that nothing can be said about its memory.\n";
-  std::string report;
+    return report + "There is so little data here that nothing can be said about its memory.\n";
   const bool fragmented = ratio(stats.process_resident, stats.keyspace_bytes) > kFragmented;
   if (fragmented && ratio(stats.memory_peak, stats.keyspace_bytes) > kPeak)
     report += "- At its peak the data took " + human_bytes(stats.memory_peak) + ", now " +

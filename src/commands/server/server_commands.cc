@@ -20,6 +20,7 @@
 #include "executor/deferred/deferred_reply.h"
 #include "executor/eviction/eviction.h"
 #include "executor/stats/slot_usage.h"
+#include "memory/memory_limit.h"
 #include "server_state/server.h"
 #include "server_state/user_sources.h"
 
@@ -75,6 +76,8 @@ void warn_of_maxmemory(const Server& server, const Options& options) {
        {maxmemory_warning(options), maxmemory_warning(options, server.budget.used())}) {
     if (!warning.empty()) log::warning("config", "CONFIG SET: maxmemory %s", warning.c_str());
   }
+  if (const auto warning = check_maxmemory(options.maxmemory, read_memory_limit()))
+    log::warning("config", "CONFIG SET: %s", warning->text().c_str());
 }
 
 void warn_of_tier(const Options& before, const Options& after) {

@@ -77,6 +77,18 @@ MaybeCause risk_in_limits(const Symptoms& now) {
   return std::nullopt;
 }
 
+MaybeCause cause_of_warning(const std::optional<MemoryWarning>& warning) {
+  return warning ? Cause{warning->finding, warning->advice} : MaybeCause();
+}
+
+MaybeCause risk_in_resident_memory(const Symptoms& now) {
+  return cause_of_warning(check_resident_memory(now.anonymous_resident, now.memory_limit));
+}
+
+MaybeCause risk_in_maxmemory(const Symptoms& now) {
+  return cause_of_warning(check_maxmemory(now.stats.maxmemory, now.memory_limit));
+}
+
 // The hit ratio that the limit at this point adds to today's. 0: one of the two is not known.
 double gain_in_hits(const CurveStats& curve, size_t point) {
   const std::optional<double> today = curve.points[kMeasuredPoint].hit_ratio;
@@ -256,9 +268,10 @@ MaybeCause cause_in_pause(const Symptoms& now) {
 }
 
 MaybeCause gravest_risk(const Symptoms& now) {
-  for (const auto find : {cause_in_cluster, cause_in_disk, cause_in_tier, cause_in_replication,
-                          cause_in_stores, cause_in_pause, cause_in_memory, risk_in_maps,
-                          risk_in_indexes, risk_in_durability, risk_in_limits, cause_in_nodes}) {
+  for (const auto find :
+       {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
+        cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory, risk_in_maps,
+        risk_in_indexes, risk_in_durability, risk_in_limits, cause_in_nodes, risk_in_maxmemory}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;

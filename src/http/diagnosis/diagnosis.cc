@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "http/diagnosis/causes.h"
+#include "memory/process_memory.h"
 #include "server_state/cluster.h"
 
 namespace cobnut::http {
@@ -193,7 +194,9 @@ Diagnosis diagnose_server(Server& server, const ServerStats& stats, const Sample
        .lacks_disk = free_disk_bytes(options).value_or(UINT64_MAX) < options.min_free_disk,
        .requires_replicas = options.min_replicas_max_lag > 0,
        .clients = clients.recent(),
-       .curves = curves});
+       .curves = curves,
+       .memory_limit = recent_memory_limit(),
+       .anonymous_resident = anonymous_resident_bytes()});
 }
 
 }  // namespace cobnut::http

@@ -6,6 +6,7 @@
 #include "http/diagnosis/client_watch.h"
 #include "http/health.h"
 #include "http/sample_history.h"
+#include "memory/memory_limit.h"
 #include "metrics/curve_stats.h"
 #include "metrics/metric_table.h"
 #include "server_state/cluster_view.h"
@@ -22,6 +23,8 @@ struct Symptoms {
   bool requires_replicas = true;  // false: min-replicas-max-lag turns min-replicas-to-write off
   ClientImpact clients;
   std::span<const CurveStats> curves;
+  MemoryLimit memory_limit;
+  uint64_t anonymous_resident = 0;  // bytes
 };
 
 }  // namespace cobnut::http

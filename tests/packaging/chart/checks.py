@@ -64,7 +64,7 @@ def beside_a_server(kube: Kubernetes) -> None:
     data.mkdir()
     flags = ["--dir", data, "--logfile", "server.log", "--unixsocket", "socket", "--appendonly", "yes",
              "--cluster-enabled", "yes", "--tls-port", kube.port, "--tls-cert-file", "../tls.crt", "--tls-key-file",
-             "../tls.key", "--tls-auth-clients", "no"]
+             "../tls.key", "--tls-auth-clients", "no", "--maxmemory", "75%"]
     assert run_server(kube, "--check-config", *flags).stdout == "the configuration is good\n"
     assert not list(data.iterdir())
     server = kube.add(Server(kube.binary, flags, name="server", parent=kube.folder))
