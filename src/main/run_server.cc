@@ -51,6 +51,7 @@
 #include "main/descriptors.h"
 #include "main/loop_count.h"
 #include "main/map_digest_check.h"
+#include "main/memory_limit_check.h"
 #include "main/memory_trimmer.h"
 #include "main/shutdown.h"
 #include "main/signals.h"
@@ -72,6 +73,7 @@
 #include "script/script_running.h"
 #include "script/script_store.h"
 #include "search_service/install.h"
+#include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
 #include "store/map_store.h"
@@ -308,6 +310,7 @@ class ServerCron {
         keeper_(keeper),
         tls_(tls),
         memory_(server),
+        memory_limit_(server),
         maps_(server) {}
 
   void tick() {
@@ -320,6 +323,8 @@ class ServerCron {
     }
     server_.pages.tick();
     memory_.tick();
+    memory_limit_.tick();
+    flush_log().tick();
     maps_.tick();
     server_.compression.tick();
     server_.search->tick();
@@ -334,6 +339,7 @@ class ServerCron {
   aof::AofManager& keeper_;
   TlsReloader& tls_;
   MemoryTrimmer memory_;
+  MemoryLimitCheck memory_limit_;
   MapDigestCheck maps_;
 };
 
@@ -344,7 +350,9 @@ Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Sh
     int signal = 0;
     while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
     const Shutdown::Outcome outcome = shutdown.attempt(signal);
-    if (outcome != Shutdown::Outcome::kGoesOn) return outcome;
+    if (outcome == Shutdown::Outcome::kGoesOn) continue;
+    flush_log().finish();
+    return outcome;
   }
 }
 
