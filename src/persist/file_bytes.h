@@ -1,7 +1,7 @@
 // The bytes of a file, copied into memory as they are read. Nothing is mapped: a file that is cut
 // meanwhile, or a disk that fails, would end the process with SIGBUS. Here it becomes an Error.
 //
-// Memory is taken for what was read and not yet forgotten, in steps of 4 MB. Owner: one thread.
+// Memory is taken for what was read and not yet forgotten, in steps of 1 MB. Owner: one thread.
 #pragma once
 
 #include <memory>
@@ -30,7 +30,7 @@ class FileBytes final : public rdb::FileInput {
   std::string problem() const override { return problem_; }
 
  private:
-  static constexpr size_t kStep = 4 << 20;  // bytes, a multiple of a page
+  static constexpr size_t kStep = 1 << 20;  // bytes, a multiple of a page
 
   FileBytes(int file, char* at, size_t size) : file_(file), at_(at), size_(size) {
     all_ = {at, size};

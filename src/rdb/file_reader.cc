@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint16_t kVersionWithSum = 5;
 constexpr uint64_t kKeysBetweenProgress = 1024;
-constexpr size_t kBytesBetweenProgress = 4 << 20;
+constexpr size_t kBytesBetweenProgress = 1 << 20;
 constexpr size_t kSummedAtOnce = 256 << 10;  // bytes, which stay in the cache
 constexpr size_t kModulesNamedMax = 64;
 

@@ -53,7 +53,7 @@ struct FileInfo {
 
 // Calls `key` for each key; it reads the value from `in`, and returns false if it can't. After it
 // all views of the file are invalid. `progress` gets what is known after every 1024 keys, and after
-// the key with which 4 MB were read.
+// the key with which 1 MB were read.
 using ReadKey = std::function<bool(const FileKey& key, Reader& in)>;
 enum class Follows : uint8_t {
   kNothing,    // the sum of the file is checked before anything is read

@@ -37,7 +37,8 @@ from .report import pages, judged
 from .report.figures import Table
 from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
-                   log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
+                   log_disk, log_rename, log_rows, maps, memory, observe, peaks, replicas, snapshot, stores, tls,
+                   upkeep)
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -90,7 +91,7 @@ def row_names() -> list[str]:
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
+            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES + [*peaks.ROWS] +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
@@ -270,6 +271,7 @@ class Bench:
         log_rename.run(self.wanted, writer, self.ours, self.peer, self.keys)
         snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.peer,
                      self.options.restart_keys or self.keys)
+        peaks.run(self.wanted, self.ours, self.peer)
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys,
                      self.options.restart_keys or 5 * self.keys, self.amount)
         cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)

@@ -16,7 +16,11 @@ class RetiredTables {
  public:
   explicit RetiredTables(EntryStore& entries)
       : entries_(entries), values_(entries.heap().lazy_free_stats()) {}
+  RetiredTables(const RetiredTables&) = delete;
+  RetiredTables& operator=(const RetiredTables&) = delete;
+  ~RetiredTables();
 
+  // The caller may have to free as many bytes as the table has (lazy_free_debt.h).
   void add(std::unique_ptr<Table> table);
   bool free_step();  // about 40 us. False: there was nothing to free
 
@@ -33,6 +37,7 @@ class RetiredTables {
     uint64_t cold_bytes = 0;                     // of its values in the tier, when it was flushed
   };
   void weigh(Retired& retired);
+  void pay_debt(size_t bytes_max);
 
   EntryStore& entries_;
   LazyFreeStats& values_;

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "keyspace/values/lazy_free_debt.h"
 #include "keyspace/values/member_observer.h"
 
 namespace cobnut {
@@ -26,28 +27,68 @@ CollectionHeap::~CollectionHeap() {
 }
 
 void CollectionHeap::discard(Collection* collection) {
+  const size_t bytes = collection->bytes();
   if (collection->elements() > kFreedAtOnceMost || collection->is_observed()) {
     lazy_free_stats_.waiting.add(1);
-    waiting_bytes_ += collection->bytes();
-    if (!collection->is_observed()) return discarded_.push_back(collection);
-    Observation& observation = observed_.at(collection);
-    observation.is_discarded = true;
-    return observation.observer->on_discard();
+    waiting_bytes_ += bytes;
+    if (collection->is_observed()) {
+      Observation& observation = observed_.at(collection);
+      observation.is_discarded = true;
+      return observation.observer->on_discard();
+    }
+    enqueue(collection);
+  } else {
+    while (collection->free_some(kFreedPerStep)) {
+    }
+    delete collection;
   }
-  while (collection->free_some(kFreedPerStep)) {
+  pay_debt(bytes);
+}
+
+void CollectionHeap::discard(char* block, size_t bytes) {
+  release(block, bytes);
+  if (bytes > DiscardedBlocks::kSliceBytes) pay_debt(bytes);
+}
+
+void CollectionHeap::before_growth(size_t bytes) {
+  lazy_free_debt.note_allocated(bytes);
+  pay_debt(bytes);
+}
+
+void CollectionHeap::enqueue(Collection* collection) {
+  discarded_.push_back(collection);
+  lazy_free_debt.add_waiting(collection->bytes());
+}
+
+// free_step() leads here, so this must not pay the debt.
+void CollectionHeap::release(char* block, size_t bytes) {
+  const size_t before = discarded_blocks_.held_bytes();
+  discarded_blocks_.add(block, bytes);
+  const size_t queued = discarded_blocks_.held_bytes() - before;
+  queued == 0 ? lazy_free_debt.note_freed(bytes) : lazy_free_debt.add_waiting(queued);
+}
+
+void CollectionHeap::pay_debt(size_t bytes_max) {
+  if (!lazy_free_debt.is_due()) return;
+  const size_t before = used_bytes();
+  while (free_step() && before - used_bytes() < bytes_max && lazy_free_debt.is_due()) {
   }
-  delete collection;
 }
 
 bool CollectionHeap::free_step() {
   if (!discarded_blocks_.empty()) {
+    const size_t before = discarded_blocks_.held_bytes();
     discarded_blocks_.step();
+    lazy_free_debt.note_freed(before - discarded_blocks_.held_bytes());
+    lazy_free_debt.remove_waiting(before - discarded_blocks_.held_bytes());
   } else if (!discarded_.empty()) {
     Collection* const collection = discarded_.back();
-    waiting_bytes_ -= collection->bytes();
-    if (collection->free_some(kFreedPerStep)) {
-      waiting_bytes_ += collection->bytes();
-    } else {
+    const size_t before = collection->bytes();
+    const bool has_more = collection->free_some(kFreedPerStep);
+    const size_t freed = before - (has_more ? collection->bytes() : 0);
+    waiting_bytes_ -= freed;
+    lazy_free_debt.remove_waiting(freed);
+    if (!has_more) {
       delete collection;
       discarded_.pop_back();
       lazy_free_stats_.waiting.add(0 - uint64_t{1});
@@ -80,7 +121,7 @@ void Collection::begin_observation(MemberObserver& observer) {
 
 void Collection::end_observation() {
   ASSERT(is_observed());
-  if (heap_->observed_.at(this).is_discarded) heap_->discarded_.push_back(this);
+  if (heap_->observed_.at(this).is_discarded) heap_->enqueue(this);
   heap_->observed_.erase(this);
   is_observed_ = false;
 }
@@ -97,6 +138,7 @@ void Collection::operator delete(void* object, size_t) { free(object); }
 
 char* Collection::allocate(size_t bytes) {
   LargeAllocator& allocator = heap_->allocator_;
+  heap_->before_growth(bytes);
   char* block = allocator.allocate(bytes);
   if (block == nullptr) out_of_memory();
   const size_t held = allocator.held_bytes(block, bytes);
@@ -108,6 +150,8 @@ char* Collection::allocate(size_t bytes) {
 char* Collection::reallocate(char* block, size_t old_bytes, size_t bytes) {
   LargeAllocator& allocator = heap_->allocator_;
   if (block == nullptr) return allocate(bytes);
+  bytes > old_bytes ? heap_->before_growth(bytes - old_bytes)
+                    : lazy_free_debt.note_freed(old_bytes - bytes);
   const size_t old_held = allocator.held_bytes(block, old_bytes);
   block = allocator.reallocate(block, old_bytes, bytes);
   if (block == nullptr) out_of_memory();
@@ -122,7 +166,7 @@ void Collection::release(char* block, size_t bytes) {
   const size_t held = heap_->allocator_.held_bytes(block, bytes);
   bytes_ -= held;
   heap_->used_bytes_ -= held;
-  heap_->discard(block, bytes);
+  heap_->release(block, bytes);
 }
 
 }  // namespace cobnut

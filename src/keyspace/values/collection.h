@@ -51,15 +51,22 @@ class CollectionHeap {
 
   // Frees a value that no entry holds any more: a small one at once, a large one in slices. One
   // that is observed counts as discarded at once, but stays intact until its observer leaves.
+  // lazy_free_debt.h says when the caller frees a part of what waits.
   void discard(Collection* collection);
   // The same for a block of the shard's allocator.
-  void discard(char* block, size_t bytes) { discarded_blocks_.add(block, bytes); }
+  void discard(char* block, size_t bytes);
+  // Call it before a value of this shard grows by `bytes`. It may free discarded values.
+  void before_growth(size_t bytes);
   // Frees one slice, which takes some microseconds. True: more is left.
   bool free_step();
   LazyFreeStats& lazy_free_stats() { return lazy_free_stats_; }
 
  private:
   friend class Collection;
+  void enqueue(Collection* collection);
+  void release(char* block, size_t bytes);
+  void pay_debt(size_t bytes_max);
+
   LargeAllocator& allocator_;
   size_t used_bytes_ = 0;     // of all collections, those that wait to be freed included
   size_t waiting_bytes_ = 0;  // of those

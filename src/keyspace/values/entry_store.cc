@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/random.h"
+#include "keyspace/values/lazy_free_debt.h"
 #include "memory/fit_heap.h"
 #include "memory/loan.h"
 
@@ -121,6 +122,7 @@ void set_expiry(char* block, uint16_t flags, size_t key_at, int64_t expiry_ms) {
 EntryStore::~EntryStore() { ASSERT_EQ(large_bytes_, size_t{0}); }
 
 char* EntryStore::allocate_large(size_t bytes) {
+  heap_.before_growth(bytes);
   char* block = large_.allocate(bytes);
   if (block != nullptr) large_bytes_ += large_.held_bytes(block, bytes);
   return block;
@@ -232,6 +234,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
   if (content.block_bytes > 0) {
     ASSERT(shape.flags & kLargeValue);
     value = {const_cast<char*>(content.value.data()), static_cast<uint32_t>(content.block_bytes)};
+    heap_.before_growth(value.bytes);
     large_bytes_ += large_.held_bytes(value.block, value.bytes);
   } else if (shape.flags & kLargeValue) {
     const size_t capacity =
@@ -384,6 +387,7 @@ bool EntryStore::grow_outside(Entry* entry, size_t bytes) {
   }
   for (size_t capacity : {grown_capacity(entry->type(), bytes), bytes}) {
     const size_t old_held = large_.held_bytes(outside.block, outside.bytes);
+    heap_.before_growth(capacity - outside.bytes);
     char* block = large_.reallocate(outside.block, outside.bytes, capacity);
     if (block == nullptr) continue;
     large_bytes_ += large_.held_bytes(block, capacity) - old_held;
@@ -488,6 +492,7 @@ void EntryStore::forget_value(Handle handle) {
   if (entry->flags() & kLargeValue) {
     const ExternalBlock outside = entry->outside_at(value_at);
     large_bytes_ -= large_.held_bytes(outside.block, outside.bytes);
+    lazy_free_debt.note_freed(outside.bytes);  // the other entry has counted it as growth
   } else {
     ASSERT(entry->flags() & kCollection);
   }

@@ -18,6 +18,7 @@
 #include "executor/slot_purge.h"
 #include "executor/tier/loading.h"
 #include "keyspace/upkeep.h"
+#include "keyspace/values/lazy_free_debt.h"
 #include "persist/file_bytes.h"
 #include "persist/snapshot/aof_dialect.h"
 #include "persist/snapshot/dump_file.h"
@@ -274,9 +275,10 @@ class Importer {
     return Ok{};
   }
 
-  // Compresses and demotes. It visits all shards only once in so many requests that this is cheap:
-  // a new dictionary also concerns the shards that get no more keys.
+  // Frees, compresses and demotes. To compress, it visits all shards only once in so many requests
+  // that this is cheap: a new dictionary also concerns the shards that get no more keys.
   void make_room_after(const Argv& argv) {
+    if (lazy_free_debt.values_wait()) free_dropped(server_);
     if (server_.tier == nullptr && !server_.shards[0]->keyspace.compresses()) return;
     const auto settle = [](Shard* shard) {
       shard->repacker.compress_loaded();

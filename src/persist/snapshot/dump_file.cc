@@ -6,6 +6,7 @@
 #include "executor/tier/loading.h"
 #include "keyspace/scopes.h"
 #include "keyspace/table/scan.h"
+#include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "memory/large.h"
 #include "persist/cold_faults.h"
@@ -142,6 +143,14 @@ void drop_everything(Server& server) {
   for (const std::unique_ptr<SideData>& kind : server.side_data) kind->clear(nullptr);
   for (Shard* shard : server.shards) shard->keyspace.flush_all();
   server.search->follow();
+  free_dropped(server);
+}
+
+void free_dropped(Server& server) {
+  for (Shard* shard : server.shards) {
+    while (shard->keyspace.upkeep().free_piece()) {
+    }
+  }
 }
 
 rdb::Origin origin_now(const Server& server) {

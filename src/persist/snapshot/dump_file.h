@@ -21,8 +21,11 @@ std::string dump_path(const Options& options);
 // The code of each library of functions. REQUIRES: the first shard is held (I20).
 std::vector<std::string> libraries_now(const Server& server);
 
-// Drops all keys and side data. REQUIRES: all shards are held.
+// Drops all keys and side data, and frees their memory for the keys that are loaded next.
+// REQUIRES: all shards are held.
 void drop_everything(Server& server);
+// Frees all that was deleted or flushed, for a loader. REQUIRES: all shards are held.
+void free_dropped(Server& server);
 
 // The replication id and offset of the present keys. If the result is incomplete, no partial resync
 // is possible. A file with an origin also has the expired keys, since replicas keep them until the

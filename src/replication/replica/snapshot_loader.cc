@@ -11,7 +11,6 @@
 #include "command_api/changes/effects.h"
 #include "executor/locks/all_shards_lock.h"
 #include "executor/locks/shard_guard.h"
-#include "keyspace/upkeep.h"
 #include "persist/file_bytes.h"
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
@@ -143,14 +142,9 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   return {loaded.ok() ? Outcome::kLoaded : Outcome::kHalf, loaded.ok() ? "" : loaded.error()};
 }
 
-// The memory of the old keys is free before the new ones need it.
 void SnapshotLoader::drop_all() {
   drop_everything(server_);
-  for (Shard* shard : server_.shards) {
-    while (shard->keyspace.upkeep().free_piece()) {
-    }
-    shard->publish_all_memory();
-  }
+  for (Shard* shard : server_.shards) shard->publish_all_memory();
 }
 
 Status SnapshotLoader::load_keys(int file) {
