@@ -259,7 +259,7 @@ const Metric kMetricTable[] = {
      "bytes of maxmemory reserved for fragmentation and large values; eviction starts that much "
      "earlier"},
     {"Memory", "cobnut_save_values_bytes", kGauge, field<&Stats::save_value_bytes>,
-     "old values that wait to be written by BGSAVE or a full sync; writes wait above 64 MB"},
+     "old values that wait to be written by BGSAVE or a full sync; writes wait above 1 to 64 MB"},
     {"Memory", "cobnut_save_names_bytes", kGauge, field<&Stats::save_name_bytes>,
      "memory for the names of keys that changed before BGSAVE or a full sync reached them"},
     {"Memory", "cobnut_compressed_values", kGauge,

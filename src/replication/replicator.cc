@@ -175,6 +175,12 @@ Options Replicator::options() {
   return server_.options.current();
 }
 
+bool Replicator::is_log_full() {
+  // A compaction alone keeps up to 8 MB waiting, and must not stop the master's changes.
+  constexpr uint64_t kLogWaitingMin = 12 << 20;
+  return feed_.is_full() || feed_.stream().waiting() > std::max(queue_bytes(), kLogWaitingMin);
+}
+
 bool Replicator::may_apply() {
   if (backup_hooks_ != nullptr && !backup_hooks_->may_follow()) return false;
   if (server_.pauses.has(PauseReason::kIndexBehind)) return false;

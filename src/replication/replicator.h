@@ -124,7 +124,8 @@ class Replicator final : public Replication,
   std::string history() override;
   void rename_history(const std::string& id) override;
   bool may_apply() override;
-  bool is_log_full() override { return feed_.is_full(); }
+  bool is_log_full() override;
+  uint64_t queue_bytes() override { return sender_.queue_bytes(); }
   BackupHooks* backup_hooks() override { return backup_hooks_; }
   std::string node_id() override;
   void take_over() override;

@@ -9,9 +9,10 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kKeysAtOnce = 32;          // between two looks at the clock
-constexpr size_t kNameOverheadBytes = 64;   // a node of the set with its string, and a bucket
-constexpr size_t kStubOverheadBytes = 256;  // a ColdKey with its entry and its load, about
+constexpr size_t kKeysAtOnce = 32;              // between two looks at the clock
+constexpr size_t kNameOverheadBytes = 64;       // a node of the set with its string, and a bucket
+constexpr size_t kStubOverheadBytes = 256;      // a ColdKey with its entry and its load, about
+constexpr size_t kNameBytesPerCall = 64 << 10;  // of on_put_aside
 
 }  // namespace
 
@@ -75,8 +76,9 @@ std::optional<int> ShardSnapshot::database_ahead(int db, const Key& key) const {
 bool ShardSnapshot::settle(Database& database, const Key& key) {
   Names& names = database.settled[slot_of(key.position)];
   if (!names.all.emplace(key.bytes).second) return false;
-  names.bytes += kNameOverheadBytes + key.bytes.size();
-  buffers_->names += kNameOverheadBytes + key.bytes.size();
+  const size_t bytes = kNameOverheadBytes + key.bytes.size();
+  names.bytes += bytes;
+  if ((buffers_->names += bytes) % kNameBytesPerCall < bytes) on_put_aside_();
   return true;
 }
 

@@ -44,7 +44,8 @@ namespace cobnut {
 class ShardSnapshot final : private MutationListener {
  public:
   // REQUIRES: the shard is held, as for all functions. At a `now_ms` of kBeforeAllExpiry, expired
-  // keys are saved too. `on_put_aside` is called whenever SaveBuffers::values has grown.
+  // keys are saved too. `on_put_aside` is called whenever SaveBuffers::values has grown, and
+  // after every 64 KB of names.
   void begin(Keyspace& keyspace, int64_t now_ms, const rdb::FileForm& form, SaveBuffers& buffers,
              std::function<void()> on_put_aside);
   // Gives some of the values that were put aside, all of one database. False: there are none.

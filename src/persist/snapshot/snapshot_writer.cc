@@ -15,11 +15,11 @@ namespace {
 
 constexpr int64_t kWalkSliceUs = 50;  // that a shard is held for the walk
 
-// Bytes of the values that are put aside, in all shards. From the first of these sizes on, they are
-// written before the walk goes on.
-constexpr uint64_t kPutAsideFirstBytes = 1 << 20;
-constexpr uint64_t kPutAsideBytesMax = 64 << 20;  // above this, writers wait
-constexpr uint64_t kPutAsideResumeBytes = kPutAsideBytesMax / 2;
+// Bytes of the values that are put aside, in all shards. From this size on, they are written before
+// the walk goes on. Paused writers resume at half of their limit, so they never wait for the walk.
+constexpr uint64_t kPutAsideFirstBytes = QueueLimits::kQueueBytesMin / 2;
+// Paused writers resume when the names are this far below their limit.
+constexpr uint64_t kNamesResumeBytes = QueueLimits::kQueueBytesMin / 4;
 
 }  // namespace
 
@@ -32,6 +32,7 @@ struct SnapshotWriter::Target {
 
 void SnapshotWriter::begin(const rdb::FileForm& form) {
   form_ = form;
+  limits_ = QueueLimits::of(server_.options.current().maxmemory, server_.machine_bytes);
   side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
   set_delay(server_.options.current().rdb_key_save_delay);
   // Expiry is ignored on a replica or during an import: a command that prolongs a deadline may be
@@ -47,13 +48,20 @@ void SnapshotWriter::begin(const rdb::FileForm& form) {
 
 // The walk takes the value only after its shard is unlocked, and then sees the hold.
 void SnapshotWriter::pause_writers() {
-  if (server_.saving.buffers.values.load() > kPutAsideBytesMax)
+  if (is_above(limits_.queue_bytes, limits_.name_bytes))
     server_.pauses.begin(PauseReason::kSaverBehind);
+}
+
+// Names go only as fast as the walk, and a delayed walk must make no writer wait.
+bool SnapshotWriter::is_above(uint64_t value_bytes, uint64_t name_bytes) const {
+  const SaveBuffers& buffers = server_.saving.buffers;
+  return buffers.values.load() > value_bytes ||
+         (buffers.names.load() > name_bytes && delay_.load() == 0);
 }
 
 void SnapshotWriter::resume_writers() {
   if (!server_.pauses.has(PauseReason::kSaverBehind) ||
-      server_.saving.buffers.values.load() > kPutAsideResumeBytes)
+      is_above(limits_.queue_bytes / 2, limits_.name_bytes - kNamesResumeBytes))
     return;
   server_.pauses.end(PauseReason::kSaverBehind);
   server_.resume_clients();

@@ -1,10 +1,10 @@
 // Writes a point-in-time snapshot of all shards, while clients keep writing. A thread walks over
 // the shards in slices (shard_snapshot.h), and writes to the file while it holds none.
 //
-// Values that writers put aside go first, whichever shard has them. If more than 64 MB of them wait
-// for the disk, writers wait too (PauseReason::kSaverBehind). The slices of a large value follow
-// each other in the file, so all else waits for the last of them. The thread never waits for a
-// writer.
+// Values that writers put aside go first, whichever shard has them. If too many of them wait for
+// the disk, or the walk has too many names to skip, writers wait too (queue_limits.h,
+// PauseReason::kSaverBehind). The slices of a large value follow each other in the file, so all
+// else waits for the last of them. The thread never waits for a writer.
 //
 // The keyspace supports one snapshot at a time.
 #pragma once
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "persist/queue_limits.h"
 #include "persist/snapshot/shard_snapshot.h"
 #include "rdb/file_writer.h"
 #include "server_state/server.h"
@@ -48,11 +49,13 @@ class SnapshotWriter {
   Status delay(uint64_t keys_before, Target& to);
   void pause_writers();
   void resume_writers();
+  bool is_above(uint64_t value_bytes, uint64_t name_bytes) const;
   void end_shard(size_t index);
 
   Server& server_;
   std::vector<ShardSnapshot> snapshots_;  // by shard
   rdb::FileForm form_;
+  QueueLimits limits_;
   SideDataCopy side_data_;
   std::atomic<int64_t> delay_{0};
   size_t next_put_aside_ = 0;  // the shard whose turn it is in write_put_aside()

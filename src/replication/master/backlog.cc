@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "config/options.h"
 #include "persist/log_reserve.h"
+#include "persist/queue_limits.h"
 
 namespace cobnut::replication {
 namespace {
@@ -35,6 +36,15 @@ bool move_block(Call call, int file, Byte* at, off_t offset) {
     left -= static_cast<size_t>(moved);
   }
   return true;
+}
+
+// The default of client-output-buffer-limit is more than a small container has.
+uint64_t memory_max_of(const OutputLimit& limit, uint64_t spare_bytes) {
+  static const OutputLimit unset = Options().output_limit_replica;
+  const uint64_t hard = limit.hard == 0 ? Backlog::kMemoryMax : static_cast<uint64_t>(limit.hard);
+  const bool is_default = limit.hard == unset.hard && limit.soft == unset.soft &&
+                          limit.soft_seconds == unset.soft_seconds;
+  return is_default ? std::min(hard, spare_bytes) : hard;
 }
 
 }  // namespace
@@ -72,10 +82,17 @@ void BlockFile::drop(uint32_t file_block) {
   free_.clear();
 }
 
-Backlog::Limits Backlog::Limits::of(const Options& options) {
+Backlog::Limits Backlog::Limits::of(const Options& options, uint64_t used_bytes,
+                                    uint64_t machine_bytes) {
   const OutputLimit& limit = options.output_limit_replica;
+  const uint64_t queue_bytes = QueueLimits::of(options.maxmemory, machine_bytes).queue_bytes;
+  // A repl-backlog-size below kMemoryBytes needs no file while all replicas keep up.
+  const uint64_t kept = std::min(options.repl_backlog_size, kMemoryBytes) + kBlockBytes;
+  const uint64_t usual = std::min(std::max(queue_bytes, kept), kMemoryBytes);
+  const uint64_t spare = std::max(spare_memory(used_bytes, machine_bytes), 2 * usual);
   return {.size = options.repl_backlog_size,
-          .memory_max = limit.hard == 0 ? kMemoryMax : static_cast<uint64_t>(limit.hard),
+          .memory_usual = usual,
+          .memory_max = memory_max_of(limit, spare),
           .memory_soft_max = limit.soft == 0 ? UINT64_MAX : static_cast<uint64_t>(limit.soft),
           .soft_ms = std::min(limit.soft_seconds, INT64_MAX / 1000) * 1000,
           .file_max = options.repl_backlog_disk_limit,
@@ -100,7 +117,8 @@ void Backlog::begin_block() {
   const auto lacks_room = [this](uint64_t limit) {
     return memory() > 0 && memory() + kBlockBytes > limit;
   };
-  const uint64_t usual = std::min({kMemoryBytes, limits_.memory_max, limits_.memory_soft_max});
+  const uint64_t usual =
+      std::min({limits_.memory_usual, limits_.memory_max, limits_.memory_soft_max});
   while (lacks_room(usual) && move_to_file()) {
   }
   while (lacks_room(limits_.memory_max) && give_up_slowest()) {

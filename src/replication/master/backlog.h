@@ -5,9 +5,9 @@
 // a replica as INFO tells it. PSYNC counts from 1: it asks for the byte after `offset - 1`.
 //
 // Blocks of 1 MB are kept for `size` bytes, and as long as a connected replica has not got them.
-// The newest kMemoryBytes are in memory, the others in a file. When the file has reached its limit
-// or can't be written, they stay in memory. Then the slowest replica is given up at the limits of
-// memory. No limit is lower than `size`.
+// The newest are in memory (Limits::memory_usual), the others in a file. When the file has reached
+// its limit or can't be written, they stay in memory. Then the slowest replica is given up at the
+// limits of memory. No limit is lower than `size`.
 //
 // Owner: the replication thread. It waits for the disk only while a replica is that far behind, or
 // `size` is larger than what is in memory.
@@ -70,14 +70,16 @@ class Backlog final : public ByteSink {
   static constexpr uint64_t kMemoryMax = 1 << 30;  // bytes, if the options set no hard limit
 
   struct Limits {
-    uint64_t size = 1 << 20;  // repl-backlog-size
+    uint64_t size = 1 << 20;               // repl-backlog-size
+    uint64_t memory_usual = kMemoryBytes;  // older blocks go to the file
     // client-output-buffer-limit replica, in bytes. Memory may be above the soft limit for so long.
     uint64_t memory_max = kMemoryMax, memory_soft_max = UINT64_MAX;
     int64_t soft_ms = 0;
     uint64_t file_max = UINT64_MAX;  // repl-backlog-disk-limit; 0: there is no file
     DiskReserve reserve;
 
-    static Limits of(const Options& options);
+    // `used_bytes`: the memory of the data. `machine_bytes`: that of the machine or the container.
+    static Limits of(const Options& options, uint64_t used_bytes, uint64_t machine_bytes);
   };
   // `directory`: for the file. Empty: there is none.
   explicit Backlog(const Limits& limits, uint64_t offset = 0, const std::string& directory = "")

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/log.h"
+#include "config/options.h"
 
 namespace cobnut::replication {
 namespace {
@@ -111,6 +112,21 @@ TEST_CASE("backlog: readers wait for what is not to be shown yet") {
   CHECK(reader.left() == 0);
   backlog.show_until(UINT64_MAX);
   CHECK(reader.left() == 700);
+}
+
+TEST_CASE("backlog: a small container lowers the default limits, and none that was set") {
+  Options options;
+  options.maxmemory = 96 * kBlock;
+  const auto limits_in = [&](uint64_t blocks) {
+    return Backlog::Limits::of(options, options.maxmemory, blocks * kBlock);
+  };
+  CHECK(limits_in(128).memory_usual == 2 * kBlock);
+  CHECK(limits_in(128).memory_max == 4 * kBlock);
+  CHECK(limits_in(1024).memory_max == 256 * kBlock);
+  options.repl_backlog_size = 10 * kBlock;
+  options.output_limit_replica = {.hard = 200 << 20};
+  CHECK(limits_in(128).memory_usual == 11 * kBlock);
+  CHECK(limits_in(128).memory_max == 200 * kBlock);
 }
 
 TEST_CASE("backlog: what a slow replica needs is in a file, until it has got it") {

@@ -12,6 +12,7 @@
 #include "config/option_table.h"
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/files/log_format.h"
+#include "persist/queue_limits.h"
 #include "rdb/origin.h"
 
 namespace cobnut::replication {
@@ -64,6 +65,13 @@ void ChangeSender::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
     replicas_.set_xnack_patterns(split_words(parts_.server.options.current().repl_xnack_replicas));
   }
   replicas_.adopt(socket, peer, request);
+}
+
+void ChangeSender::set_limits(const Options& options) {
+  const Server& server = parts_.server;
+  backlog_.set_limits(Backlog::Limits::of(options, server.budget.used(), server.machine_bytes));
+  queue_bytes_ = QueueLimits::of(options.maxmemory, server.machine_bytes).queue_bytes;
+  reader_.set_waiting_max(queue_bytes_);
 }
 
 // ---- the stream of a master

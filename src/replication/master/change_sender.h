@@ -60,7 +60,8 @@ class ChangeSender final : private Replicas::Host {
              const std::vector<std::string>& request);
   void set_history(const ReplicationIds& history) { replicas_.set_history(history); }
   void close_replicas(const char* why) { replicas_.close_all(why); }
-  void set_limits(const Options& options) { backlog_.set_limits(Backlog::Limits::of(options)); }
+  void set_limits(const Options& options);
+  uint64_t queue_bytes() const { return queue_bytes_; }  // as in QueueLimits
   void tick(const Options& options, int64_t now_ms);
   void stop_syncs();  // no full sync begins any more
   bool has_ended() const { return replicas_.is_empty() && !syncing_; }
@@ -146,6 +147,7 @@ class ChangeSender final : private Replicas::Host {
   AckWatch acks_{replicas_};
   std::map<const ReplicaLink*, std::unique_ptr<ListedPeer>> listed_;
   Replicas::Counts published_;
+  uint64_t queue_bytes_ = aof::StreamReader::kWaitingMax;
 
   bool converts_ = true;  // this server is a master
   bool counts_ = false;

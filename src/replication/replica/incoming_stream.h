@@ -5,6 +5,7 @@
 // thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -45,13 +46,15 @@ class IncomingStream {
   // socket is not read above it.
   static constexpr size_t kWaitingMax = 4 << 20;
 
+  // Lowers that limit. The buffer grows by doubling, and the part that is applied is as large.
+  void fit_into(size_t memory_bytes) { waiting_max_ = std::min(kWaitingMax, memory_bytes / 4); }
   // Begins anew: what comes now has this offset.
   void begin(int64_t offset);
   void add(Bytes bytes);
   // All whole requests that have arrived; nothing: there is none, or only a part of a transaction.
   std::optional<StreamPart> take();
   int64_t received() const { return begin_ + static_cast<int64_t>(bytes_.size()); }  // an offset
-  bool is_full() const { return bytes_.size() > kWaitingMax && whole_.bytes > 0; }
+  bool is_full() const { return bytes_.size() > waiting_max_ && whole_.bytes > 0; }
   // Why nothing more can be read; empty: it can. The link has to end then.
   const std::string& problem() const { return problem_; }
 
@@ -67,6 +70,7 @@ class IncomingStream {
   void parse();
   bool note(std::span<const Bytes> argv);
 
+  size_t waiting_max_ = kWaitingMax;
   int64_t begin_ = 0;  // the offset of the first byte
   std::string bytes_;  // received, and not taken yet
   RequestParser parser_;

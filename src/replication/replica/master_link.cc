@@ -502,6 +502,7 @@ int64_t MasterLink::offset_on_disk() {
 }
 
 void MasterLink::apply_more() {
+  stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (auto part = stream_.take()) {

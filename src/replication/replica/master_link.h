@@ -65,6 +65,7 @@ class MasterLink final : private PeerSocket::Owner {
     virtual void take_over() = 0;             // CLUSTER FAILOVER FORCE
     virtual bool may_apply() = 0;             // false: changes have to wait, as those of clients
     virtual bool is_log_full() = 0;           // as much waits for the disk as the AOF allows
+    virtual uint64_t queue_bytes() = 0;       // as in QueueLimits
     virtual void link_changed() = 0;          // state()
     // The other server is the master now, or can't be: the link has failed.
     virtual void handed_over(bool done) = 0;
