@@ -16,7 +16,8 @@
 //   2  the sockets stop listening, and all connections close: no command begins any more. The
 //      cluster bus ends
 //   3  the shards are free again, and the threads of saves and of the log's compactor end
-//   4  the loops end, and the log's writer last, since it gets what they still had to say
+//   4  the loops finish all work that waits for shards, and only then does any of them end
+//   5  the log's writer ends last, since it gets what they still had to say
 #include "main/run_server.h"
 
 #include <unistd.h>
@@ -208,7 +209,7 @@ Status build_shards(Server& server, const Options& options, size_t count) {
       .large = large_allocator(options.allocator == Allocator::kPooled ? AllocatorKind::kPooled
                                                                        : AllocatorKind::kStandard),
       .budget = server.budget,
-      .now_ms = timestamp_at(monotonic_clock_ms()).unix_ms};
+      .now_ms = wall_clock_ms()};
   static_assert(kShardsMax <= ShardMap::kCountMax);
   server.pages.set_shards(count);
   server.shards.build(count, setup);
@@ -357,6 +358,15 @@ void await_stopped(Loops loops, int64_t most_ms) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
 }
 
+// Waits until no queued work needs a loop any more (I52). Jobs get their shards in the order of
+// their arrival, so all earlier ones have ended when this one has.
+void await_queued_work(Server& server, Loops loops) {
+  const auto has_drained = [](const auto& loop) { return loop->has_drained(); };
+  while (!std::ranges::all_of(loops, has_drained))
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  post_locked(server, server.shards.all(), [] {}).wait();
+}
+
 // From here there is no way back. A second Ctrl-C ends the process at once.
 void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdown,
                Services& services) {
@@ -380,6 +390,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   services.saver.end();  // first, since a snapshot for replicas may wait for their thread
   services.replicator.end();
   services.keeper.begin_stop();
+  await_queued_work(server, loops);
   for (const auto& loop : loops) loop->end();
   for (const auto& loop : loops) loop->join();
 }

@@ -76,7 +76,7 @@ void LoopThread::kick() {
 // ---- the turn
 
 bool LoopThread::before_poll() {
-  if (ends_) finish_stop();
+  if (stopping_) finish_stop();
   const int64_t wake_ms = home().next_wake_ms();
   loop_.set_alarm(cold_ ? std::min(wake_ms, submit_reads()) : wake_ms);
   if (executor_.has_work()) return false;
@@ -270,12 +270,12 @@ void LoopThread::stop_now() {
 // The loop's own handles go last: completions may still be on their way to connections that are
 // closing, and commands that were dropped still stand in the queues of shards.
 void LoopThread::finish_stop() {
-  if (first_ == nullptr && connections() == 0 && executor_.deferred().empty() &&
-      !executor_.has_work()) {
-    backups_.close();
-    cold_answers_.close();
-    loop_.stop();
-  }
+  if (first_ != nullptr || connections() != 0 || !executor_.deferred().empty()) return;
+  drained_.store(true);
+  if (!ends_ || executor_.has_work()) return;
+  backups_.close();
+  cold_answers_.close();
+  loop_.stop();
 }
 
 }  // namespace cobnut

@@ -45,11 +45,11 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   // -- main thread
   Status start();
   // The end, in two steps. First the connections close, new ones too, and no command of theirs
-  // begins any more. The loop still runs what others need of it, until end() was called and all of
-  // its connections are gone.
+  // begins any more. The loop still runs what others need of it, until end() is called.
   void begin_stop();
   bool has_stopped() const { return stopped_.load(); }  // the first step is done
-  void end();
+  bool has_drained() const { return drained_.load(); }  // its clients and their commands are gone
+  void end();  // REQUIRES: all loops have drained, and no job waits for a shard (I52)
   void join();
 
   // -- any thread
@@ -103,6 +103,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   Executor executor_;
   Thread thread_;
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> drained_{false};
   std::atomic<bool> is_dormant_{false};
   std::atomic<bool> kicked_{false};     // a Kick is on its way
   std::atomic<size_t> connections_{0};  // assigned to this loop, on their way here too
