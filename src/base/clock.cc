@@ -39,6 +39,8 @@ std::atomic<int64_t> wall_offset_ms{measure_offset().us / 1000};
 
 }  // namespace
 
+Timestamp timestamp_now(int64_t clock_ms) { return {clock_ms, wall_clock_ms()}; }
+
 Timestamp timestamp_at(int64_t clock_ms) {
   return {clock_ms, clock_ms + wall_offset_ms.load(std::memory_order_relaxed)};
 }

@@ -1,12 +1,11 @@
-// Time. The process has one rule for it:
+// Time. A thread reads Unix time from the system's clock after it has locked its shards
+// (timestamp_now). So the time of a command lies between the sending of its request and the arrival
+// of its reply. Unix time runs backwards for a key only when somebody sets the system's clock back.
+// Monotonic time never does: each shard keeps the latest that it has seen, and the next loop that
+// locks it goes on from there (shard/shard.h).
 //
-//   Unix time = monotonic clock + offset.
-//
-// All threads share the offset. It changes only when somebody sets the system's clock, forward or
-// back. The main thread looks for that ten times a second (follow_wall_clock). So every loop and
-// every shard follows a step within 200 ms, and from then on deadlines and ids are Unix times of
-// the new clock. Between two steps time never runs backwards: each shard keeps the latest monotonic
-// time that it has seen, and the next loop that locks it goes on from there (shard/shard.h).
+// Timers estimate Unix time as the monotonic clock plus an offset (timestamp_at). The main thread
+// corrects that offset ten times a second, so timers follow a step of the clock within 200 ms.
 //
 // Commands never read a clock. They use the time of their batch (Keys::now_ms), which stands still
 // while they run, and which tests can set. Durations (time-outs, idle times, pauses) are measured
@@ -24,16 +23,19 @@ struct Timestamp {
   int64_t unix_ms;
 };
 
-// The time at which the monotonic clock showed `clock_ms`. Any thread. A command, batch or
-// transaction asks once, after it has locked its shards: then a shard never sees an older offset
-// after a newer one.
+// Adds the system's Unix time to a recent reading of the monotonic clock. Any thread. A command,
+// batch or transaction asks once, after it has locked its shards.
+Timestamp timestamp_now(int64_t clock_ms);
+
+// Estimates the time at which the monotonic clock showed `clock_ms`, and reads no clock. It may be
+// a millisecond behind, so no reply may depend on it. Any thread.
 Timestamp timestamp_at(int64_t clock_ms);
 
 // Looks whether the system's clock was set, by a millisecond or more. Returns by how many
 // milliseconds, forward or back; 0: it was not. One thread.
 int64_t follow_wall_clock();
 
-// Readings of the system's clocks, for time stamps that nothing depends on, and for durations.
+// Readings of the system's clocks, for work outside of commands, time stamps and durations.
 int64_t wall_clock_ms();  // Unix time
 int64_t wall_clock_us();  // Unix time
 int64_t monotonic_clock_ms();

@@ -139,6 +139,9 @@ enum class Route : uint8_t {
             // EXEC (implies kSolo)
 };
 
+// What a script is proven to use (script/proof/README.md). A greater value promises more.
+enum class ScriptProof : uint8_t { kNone, kKeysAndTime, kKeys };
+
 // The arguments of a request that are keys: first, first + step, ... (`count` of them).
 struct KeyRange {
   size_t first = 0, step = 1, count = 0;
@@ -210,8 +213,8 @@ struct CommandSpec {
   // PAUSE WRITE lets it run (a script with the flag no-writes). null: no request does.
   bool (*only_reads)(std::span<const Bytes> argv) = nullptr;
   // For a command with kMayYield: whether its script is known to use only its KEYS, so that it
-  // needs no script lock. null: no script is.
-  bool (*is_proven)(std::span<const Bytes> argv) = nullptr;
+  // needs no script lock, and whether it may call TIME. null: no script is proven.
+  ScriptProof (*proof)(std::span<const Bytes> argv) = nullptr;
   // Adds optional shards. The command uses those that it finds locked (Keys::holds).
   void (*useful_shards)(const Server&, int db, Args, ShardSet& wanted) = nullptr;
   // Records the new state of a key with Effects::write(), if replaying the request would not repeat

@@ -134,7 +134,7 @@ Replay::Replay(Server& server, size_t first, size_t count)
     : server_(server),
       first_(first),
       shards_(server.shards.all().subspan(first, count)),
-      now_s_(timestamp_at(monotonic_clock_ms()).unix_ms / 1000) {
+      now_s_(wall_clock_ms() / 1000) {
   client_.over_limit = client_.replays = client_.never_waits = true;
 }
 
@@ -302,8 +302,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> argv, int db, Eff
       (spec->name == "flushall" || (spec->name == "flushdb" && db == 0)))
     server_.search->note_flush(SearchIndexes::Flusher::kMaster, effects);
   // A deadline that has passed is kept like any other: a later request may prolong it.
-  const int64_t now_ms =
-      stores_present(*spec, argv) ? timestamp_at(monotonic_clock_ms()).unix_ms : kBeforeAllExpiry;
+  const int64_t now_ms = stores_present(*spec, argv) ? wall_clock_ms() : kBeforeAllExpiry;
   return execute_here(*spec, args, db, now_ms, server_.shards.all(), effects);
 }
 

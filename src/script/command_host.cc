@@ -1,6 +1,7 @@
 #include "script/command_host.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/arena.h"
@@ -12,6 +13,7 @@
 #include "command_api/table.h"
 #include "executor/admission/access_check.h"
 #include "executor/call.h"
+#include "executor/deferred/frozen_time.h"
 #include "executor/home_loop.h"
 #include "executor/locks/command_locks.h"
 #include "script/interpreter.h"
@@ -148,6 +150,17 @@ bool CommandHost::lock_shards(const Request& request) {
   return !is_stopped_;
 }
 
+// A slow script may be waiting for TIME to advance. Its keys still do not expire.
+int64_t CommandHost::time_us() {
+  if (time_us_ == 0) time_us_ = FrozenTime::unix_us();
+  if (time_us_ == 0) {  // MAP.FCALL, or a replay: the shards know only the millisecond
+    const int64_t first_us = cx_.keys.now_ms() * 1000;
+    time_us_ = std::clamp(wall_clock_us(), first_us, first_us + 999);
+  }
+  if (is_slow_) time_us_ = std::max(time_us_, wall_clock_us());
+  return time_us_;
+}
+
 void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int resp) {
   const CommandSpec* const spec = command_table().resolve(argv);
   const Request request{&session_, spec, args_of(spec, argv)};
@@ -161,10 +174,9 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int res
   client.resp = resp;
   client.in_script = client.never_waits = true;
   client.over_limit = rights_.allow_oom;
-  Call::Locks held = shards_ != nullptr ? shards_->held() : Call::locks_of(cx_);
-  // A slow script may be waiting for TIME to advance. Its keys still do not expire.
-  if (is_slow_ && spec != nullptr && spec->name == "time")
-    held.now_ms = std::max(held.now_ms, wall_clock_ms());
+  const Call::Locks held = shards_ != nullptr ? shards_->held() : Call::locks_of(cx_);
+  std::optional<FrozenTime> frozen;
+  if (spec != nullptr && spec->name == "time") frozen.emplace(time_us());
   Call call(cx_.server, request, client, held, output);
   const Outcome outcome = call.run_timed(CallSite::kScript, &rights);
   if (outcome == Outcome::kRan && (spec->flags & kWrite))

@@ -38,6 +38,7 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
   void let_messages_leave() const;
   void call_into(Output& output, std::span<const Bytes> argv, int resp);
+  int64_t time_us();
   bool lock_shards(const Request& request);
   Args args_of(const CommandSpec* spec, std::span<const Bytes> argv);
   Position position_of(Bytes key);
@@ -52,6 +53,7 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   // Read once: the options may change while the script yields.
   const int64_t threshold_ms_ = cx_.server.options.current().busy_reply_threshold;
   int64_t served_ms_;                // monotonic: when the loop last served others
+  int64_t time_us_ = 0;              // what TIME has shown; 0: nothing yet
   bool is_slow_ = false;             // it has run for busy-reply-threshold, or 5 s if that is 0
   std::vector<Position> positions_;  // where the keys of the called command are
   Position only_position_ = 0;  // instead, if that has one key: most scripts then allocate nothing

@@ -79,17 +79,17 @@ void RunningScripts::end_walk(std::atomic<bool>& is_killed) {
   std::erase(walks_, &is_killed);
 }
 
-Bytes RunningScripts::kill(RunningScript::Kind kind) {
+Bytes RunningScripts::kill(RunningScript::Kind kind, int64_t threshold_ms) {
   constexpr int64_t kShortMs = 100;
   const int64_t now_ms = monotonic_clock_ms();
   int64_t longest_ms = 0;
   for_each([&](const RunningScript& script) {
     longest_ms = std::max(longest_ms, now_ms - script.began_ms);
   });
+  const int64_t slow_ms = threshold_ms > 0 ? threshold_ms : std::min(longest_ms / 2, kShortMs);
   bool killed = false, found = false, other = false;
   for_each([&](RunningScript& script) {
-    const bool is_young = now_ms - script.began_ms < std::min(longest_ms / 2, kShortMs);
-    if (is_young && !script.is_busy) return;
+    if (now_ms - script.began_ms < slow_ms && !script.is_busy) return;
     (script.kind == kind ? found : other) = true;
     if (script.kind != kind || script.wrote.load(std::memory_order_relaxed)) return;
     script.killed.store(true, std::memory_order_relaxed);
@@ -213,6 +213,7 @@ Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
   Result<KeyProof> proof = interpreter->compile(*script, command_table());
   if (!proof.ok()) return Error{"ERR Error compiling script (new function): " + proof.error()};
   script->is_proven = proof->is_proven();
+  script->calls_time = proof->calls_time;
   if (!script->is_proven) {
     log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
                static_cast<int>(proof->obstacle.size()), proof->obstacle.data(),

@@ -42,10 +42,10 @@ class RunningScripts {
   // The same for MAP.FCALL, which kill() ends between two keys, whatever the kind.
   void begin_walk(std::atomic<bool>& is_killed);
   void end_walk(std::atomic<bool>& is_killed);
-  // Ends all of this kind that have written nothing yet. An error if that is none; empty: done.
-  // A script that has only just begun beside a slower one is not meant, and does not count,
-  // unless it is busy.
-  Bytes kill(RunningScript::Kind kind);
+  // Ends all slow scripts of this kind that have written nothing yet. An error if that is none;
+  // empty: done. A script is slow once it has run for `threshold_ms`. With a threshold of 0 all
+  // are, except those that have only just begun beside a slower one.
+  Bytes kill(RunningScript::Kind kind, int64_t threshold_ms);
   // Shows the function that runs longest. False: none runs.
   bool with_function(const std::function<void(const RunningScript&)>& show);
 

@@ -9,7 +9,7 @@
 namespace cobnut {
 namespace {
 
-TEST_CASE("SCRIPT KILL means the slow scripts, and not one that has just begun") {
+TEST_CASE("SCRIPT KILL without a threshold spares a script that has just begun") {
   constexpr auto kKind = RunningScript::Kind::kScript;
   const std::string name = "sha";
   const int64_t now_ms = monotonic_clock_ms();
@@ -19,9 +19,9 @@ TEST_CASE("SCRIPT KILL means the slow scripts, and not one that has just begun")
   RunningScripts running;
   running.begin(writer);
   running.begin(young);
-  CHECK(running.kill(kKind).starts_with("UNKILLABLE"));
+  CHECK(running.kill(kKind, 0).starts_with("UNKILLABLE"));
   running.begin(reader);
-  CHECK(running.kill(kKind).empty());
+  CHECK(running.kill(kKind, 0).empty());
   CHECK(reader.must_end());
   CHECK(!young.must_end());
   CHECK(!writer.must_end());
@@ -36,7 +36,7 @@ TEST_CASE("SCRIPT KILL ends the script that BUSY names, also beside a much older
   RunningScripts running;
   running.begin(function);
   running.begin(script);
-  CHECK(running.kill(RunningScript::Kind::kScript).empty());
+  CHECK(running.kill(RunningScript::Kind::kScript, 1000).empty());
   CHECK(script.must_end());
   CHECK(!function.must_end());
 }

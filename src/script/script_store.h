@@ -34,7 +34,8 @@ struct Script {
   std::string text;
   size_t body_at = 0;  // after the line that says the flags
   ScriptFlags flags;
-  bool is_proven = false;  // it uses only its KEYS (proof/key_proof.h)
+  bool is_proven = false;   // it uses only its KEYS (proof/key_proof.h)
+  bool calls_time = false;  // known only if it is proven
   Bytes body() const { return Bytes(text).substr(body_at); }
 };
 

@@ -31,7 +31,7 @@ Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shar
   int64_t clock_ms = INT64_MIN;
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
   if (!task.may_yield()) return {clock_ms, task.now_ms()};
-  return timestamp_at(std::max(monotonic_clock_ms(), clock_ms));
+  return timestamp_now(std::max(monotonic_clock_ms(), clock_ms));
 }
 
 // Shows the console a search that has waited long for its index.

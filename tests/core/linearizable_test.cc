@@ -133,8 +133,10 @@ TEST_CASE("linearizable: proven and unproven scripts beside SCRIPT KILL") {
     CAPTURE(std::string(shards));
     ServerProcess server(with_shards(shards), kThreads);
     REQUIRE(server.ok());
-    check_mixed_load(server, {.transactions = heavy_rounds(480), .depth = 2, .kills = true});
     Connection client = server.connect();
+    // Without a threshold, short scripts can be killed too.
+    REQUIRE(client.run({"CONFIG", "SET", "busy-reply-threshold", "0"}).text() == "OK");
+    check_mixed_load(server, {.transactions = heavy_rounds(480), .depth = 2, .kills = true});
     CHECK(std::stoll(info_value(client, "stats", "cobnut_proven_script_calls")) > 0);
     CHECK(std::stoll(info_value(client, "stats", "cobnut_unproven_script_calls")) > 0);
   }

@@ -5,7 +5,6 @@
 #include <map>
 #include <string>
 
-#include "base/clock.h"
 #include "commands/testing/test_clients.h"
 
 namespace cobnut::testing {
@@ -55,15 +54,15 @@ TEST_CASE_FIXTURE(ManyShards, "shortcut: it does not show half of a script") {
 }
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: it shows no key that has expired") {
-  CHECK(ask("set a 1 ex 1000\nset b 1") == "1: +OK +OK");
-  fixture.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
+  CHECK(ask("set a 1 px 1\nset b 1") == "1: +OK +OK");
+  let_clock_advance(2);
   CHECK(ask("keys *") == "1: *1 b");
   for (int i = 0; i < 20; i++) CHECK(ask("randomkey") == "1: b");
 }
 
 TEST_CASE_FIXTURE(ManyShards, "shortcut: after empty draws RANDOMKEY queues behind a script") {
-  CHECK(ask("set a 1 ex 1000") == "1: +OK");
-  fixture.shard_of("a").advance_clock(monotonic_clock_ms() + 2'000'000);
+  CHECK(ask("set a 1 px 1") == "1: +OK");
+  let_clock_advance(2);
   Intruder intruder(fixture.shard_of("d"));
   CHECK(fixture.send_beside_script(1, "eval \"return redis.call('incr','d')\" 0").empty());
   CHECK(fixture.send_beside_script(2, "randomkey").empty());

@@ -74,7 +74,8 @@ void cmd_function_flush(Context& cx, Args args) {
 }
 
 void cmd_function_kill(Context& cx, Args) {
-  const Bytes error = running_scripts().kill(RunningScript::Kind::kFunction);
+  const Bytes error = running_scripts().kill(RunningScript::Kind::kFunction,
+                                             cx.server.options.current().busy_reply_threshold);
   error.empty() ? cx.reply.ok() : cx.reply.error(error);
 }
 

@@ -45,16 +45,19 @@ bool evalsha_only_reads(std::span<const Bytes> argv) {
   return script != nullptr && script->flags.no_writes;
 }
 
-// A text that is too long for the thread's cache would be hashed twice for each call.
-bool eval_is_proven(std::span<const Bytes> argv) {
-  if (argv[1].size() > ThreadCache<Script>::kNameBytesMax) return false;
-  const std::shared_ptr<const Script> script = script_with_text(argv[1]);
-  return script != nullptr && script->is_proven;
+ScriptProof proof_of(const Script* script) {
+  if (script == nullptr || !script->is_proven) return ScriptProof::kNone;
+  return script->calls_time ? ScriptProof::kKeysAndTime : ScriptProof::kKeys;
 }
 
-bool evalsha_is_proven(std::span<const Bytes> argv) {
-  const std::shared_ptr<const Script> script = script_to_call(argv[1]);
-  return script != nullptr && script->is_proven;
+// A text that is too long for the thread's cache would be hashed twice for each call.
+ScriptProof eval_proof(std::span<const Bytes> argv) {
+  if (argv[1].size() > ThreadCache<Script>::kNameBytesMax) return ScriptProof::kNone;
+  return proof_of(script_with_text(argv[1]).get());
+}
+
+ScriptProof evalsha_proof(std::span<const Bytes> argv) {
+  return proof_of(script_to_call(argv[1]).get());
 }
 
 // ---- SCRIPT
@@ -90,7 +93,8 @@ void cmd_script_flush(Context& cx, Args args) {
 }
 
 void cmd_script_kill(Context& cx, Args) {
-  const Bytes error = running_scripts().kill(RunningScript::Kind::kScript);
+  const Bytes error = running_scripts().kill(RunningScript::Kind::kScript,
+                                             cx.server.options.current().busy_reply_threshold);
   error.empty() ? cx.reply.ok() : cx.reply.error(error);
 }
 
@@ -195,7 +199,7 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = eval_only_reads,
-     .is_proven = eval_is_proven,
+     .proof = eval_proof,
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script.",
@@ -208,7 +212,7 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
-     .is_proven = eval_is_proven,
+     .proof = eval_proof,
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that only reads.",
@@ -222,7 +226,7 @@ constexpr CommandSpec kScriptRows[] = {
      .route = Route::kCustom,
      .shards = script_shards,
      .only_reads = evalsha_only_reads,
-     .is_proven = evalsha_is_proven,
+     .proof = evalsha_proof,
      .since = "2.6.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already.",
@@ -235,7 +239,7 @@ constexpr CommandSpec kScriptRows[] = {
      .key_flags = "RO access",
      .route = Route::kCustom,
      .shards = script_shards,
-     .is_proven = evalsha_is_proven,
+     .proof = evalsha_proof,
      .since = "7.0.0",
      .complexity = "Depends on the script.",
      .summary = "Runs a Lua script that the server knows already, and that only reads.",

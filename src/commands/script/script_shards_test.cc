@@ -16,9 +16,17 @@ namespace {
 std::string eval(const std::string& body) { return "eval \"" + body + "\" 1 a"; }
 
 struct Scripts {
-  // Another loop, whose clock is ten seconds ahead, has used the shard of this key.
-  void advance_clock_of(Bytes key) {
-    fixture.shard_of(key).advance_clock(monotonic_clock_ms() + 10'000);
+  // Without a threshold, SCRIPT KILL ends a script at once.
+  Scripts() { CHECK(fixture.send(9, "config set busy-reply-threshold 0") == "9: +OK"); }
+  // The script begins, and waits for `d`. Meanwhile time passes, and another loop uses `b` and `c`.
+  std::string run_overtaken(const std::string& body, int64_t ms) {
+    Intruder intruder(fixture.shard_of("d"));
+    CHECK(fixture.send_beside_script(1, eval("redis.call('get','d') " + body)).empty());
+    let_clock_advance(ms);
+    for (const Bytes key : {"b", "c"})
+      fixture.shard_of(key).keyspace.set_time(timestamp_now(monotonic_clock_ms()));
+    intruder.unlock();
+    return fixture.settle();
   }
   ~Scripts() {
     for (const Shard* shard : fixture.server.shards) CHECK(shard->lock.word() == 0);
@@ -77,18 +85,15 @@ TEST_CASE_FIXTURE(Scripts, "script shards: it locks the targets of blocked clien
 }
 
 TEST_CASE_FIXTURE(Scripts, "script shards: what has expired in a later shard is gone") {
-  fixture.send(1, "set b 1 px 5000\r\nhset c f 1 g 2\r\nhpexpire c 5000 fields 1 f");
-  advance_clock_of("b");
-  advance_clock_of("c");
-  CHECK(fixture.send(1, eval("return {redis.call('persist','b'), redis.call('hkeys','c')}")) ==
+  fixture.send(1, "set b 1 px 20\r\nhset c f 1 g 2\r\nhpexpire c 20 fields 1 f");
+  CHECK(run_overtaken("return {redis.call('persist','b'), redis.call('hkeys','c')}", 21) ==
         "1: *2 :0 *1 g");
 }
 
 TEST_CASE_FIXTURE(Scripts, "script shards: no key expires inside the script that set it") {
-  advance_clock_of("b");
-  CHECK(fixture.send(1, eval("redis.call('set','b','x','px',5000) "
-                             "return {redis.call('get','b'), redis.call('pttl','b')}")) ==
-        "1: *2 x :5000");
+  CHECK(run_overtaken("redis.call('set','b','x','px',1) "
+                      "return {redis.call('get','b'), redis.call('pttl','b')}",
+                      2) == "1: *2 x :1");
   CHECK(fixture.send(1, "get b") == "1: $-1");
 }
 
@@ -140,6 +145,19 @@ TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: only they go without the scrip
   CHECK(fixture.settle() == "2: :1, 3: *2 :4 :2, 4: not compiled yet");
   CHECK(fixture.server.sum(&LoopCounters::proven_script_calls) == 5);
   CHECK(fixture.server.sum(&LoopCounters::unproven_script_calls) == 2);
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: one that calls TIME waits for an unproven one") {
+  const std::string timed = loaded("redis.call('time') return redis.call('incr',KEYS[1])");
+  Intruder before(fixture.shard_of("b")), intruder(fixture.shard_of("d"));
+  CHECK(fixture.send_beside_script(2, timed + "b").empty());  // it queues before the other begins
+  CHECK(fixture.send_beside_script(1, eval("redis.call('get','d') return redis.call('incr','b')"))
+            .empty());
+  before.unlock();
+  CHECK(fixture.send_beside_script(3, proven + "c") == "3: :1");
+  CHECK(fixture.send_beside_script(4, timed + "c").empty());
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: :1, 2: :2, 4: :2");
 }
 
 TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: one may be removed while it waits") {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/numbers.h"
@@ -126,7 +127,7 @@ void debug_object(Context& cx, Args args) {
   const int64_t clock_ms = cx.keys.at(key).clock_ms();
   const uint32_t idle_s = found->idle_seconds(clock_ms);
   // Idle seconds are those of the monotonic clock, and do not begin when Unix seconds do.
-  const int64_t used_s = (cx.keys.now_ms() - clock_ms % 1000) / 1000 - idle_s;
+  const int64_t used_s = timestamp_at(clock_ms - clock_ms % 1000).unix_ms / 1000 - idle_s;
   char text[200];
   snprintf(text, sizeof text,
            "Value at:%p refcount:1 encoding:%s serializedlength:%zu lru:%lld lru_seconds_idle:%u",

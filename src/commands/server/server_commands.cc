@@ -18,6 +18,7 @@
 #include "config/tier_checks.h"
 #include "executor/admission/admission.h"
 #include "executor/deferred/deferred_reply.h"
+#include "executor/deferred/frozen_time.h"
 #include "executor/eviction/eviction.h"
 #include "executor/stats/slot_usage.h"
 #include "server_state/server.h"
@@ -27,8 +28,7 @@ namespace cobnut {
 namespace {
 
 void cmd_time(Context& cx, Args) {
-  // Time stands still while a script runs.
-  const int64_t now_us = cx.client.in_script ? cx.keys.now_ms() * 1000 : wall_clock_us();
+  const int64_t now_us = FrozenTime::unix_us() != 0 ? FrozenTime::unix_us() : wall_clock_us();
   cx.reply.array(2);
   cx.reply.bulk_integer(now_us / 1'000'000);
   cx.reply.bulk_integer(now_us % 1'000'000);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -119,6 +120,12 @@ class TestClients final : public Harness {
   std::map<uint64_t, std::unique_ptr<Session>> sessions_;
   std::map<uint64_t, std::string> replies_;
 };
+
+// The executor reads the system's clock, which a test cannot set.
+inline void let_clock_advance(int64_t ms) {
+  for (const int64_t until_ms = wall_clock_ms() + ms; wall_clock_ms() < until_ms;)
+    std::this_thread::yield();
+}
 
 // What one client sends, and what all are answered then.
 struct ClientStep {

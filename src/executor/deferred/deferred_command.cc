@@ -11,6 +11,7 @@
 #include "executor/admission/request_keys.h"
 #include "executor/call.h"
 #include "executor/deferred/deferred_reply.h"
+#include "executor/deferred/frozen_time.h"
 #include "executor/key_serving.h"
 #include "executor/multi.h"
 #include "executor/session_steps.h"
@@ -47,14 +48,24 @@ void count_lease_loss(ClusterState& cluster) {
 
 // A proof follows from the text of a script. So it also holds if the script is removed and loaded
 // again before it runs.
-bool needs_script_lock(const Request& request, const Options& options) {
-  if (options.script_keys == ScriptKeys::kDeclared) return false;
-  bool needs = false;
+ScriptProof proof_of_scripts(const Request& request, const Options& options) {
+  ScriptProof weakest = ScriptProof::kKeys;
+  if (options.script_keys == ScriptKeys::kDeclared) return weakest;
   for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
-    if (!needs && (spec.flags & kMayYield))
-      needs = spec.is_proven == nullptr || !spec.is_proven(args.argv());
+    if (weakest == ScriptProof::kNone || !(spec.flags & kMayYield)) return;
+    weakest =
+        spec.proof == nullptr ? ScriptProof::kNone : std::min(weakest, spec.proof(args.argv()));
   });
-  return needs;
+  return weakest;
+}
+
+// An unproven script sets this before it reads the clock. A proven one looks at it after it has
+// read the clock. So the proven one has the earlier time, or it sees the flag (I51).
+alignas(64) std::atomic<bool> unproven_script_runs{false};
+
+bool needs_script_lock(ScriptProof proof) {
+  return proof == ScriptProof::kNone ||
+         (proof == ScriptProof::kKeysAndTime && unproven_script_runs.load());
 }
 
 }  // namespace
@@ -182,7 +193,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   }
   const bool began_up = server.cluster.enabled() && !server.cluster.is_down.load();
   lease_losses_ = server.cluster.lease_losses.load();
-  must_wait_ = pause_reason(stage_, request(), server, shards.clock_ms()).has_value();
+  must_wait_ = restarts_ || pause_reason(stage_, request(), server, shards.clock_ms()).has_value();
   if (must_wait_) return post();
   shards.record();
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
@@ -338,7 +349,8 @@ MultiShardCommand::MultiShardCommand(DeferredCommands& owner, const Request& req
   if (request.session->queueing()) request.session->transaction->keep_args();
   if (!may_yield(request)) return;
   owner_ = &owner;
-  has_script_lock = needs_script_lock(command_->request(), server_.options.current());
+  proof_ = proof_of_scripts(command_->request(), server_.options.current());
+  has_script_lock = needs_script_lock(proof_);
   fiber_.emplace([this] { run_with_shards(); });
 }
 
@@ -365,30 +377,45 @@ void MultiShardCommand::execute(Mailbox& me) {
   if (!missing_.empty()) return;
   if (!fiber_) return run_with_shards();
   if (!has_script_lock) {
-    yields = !fiber_->resume();
+    yields = !resume_fiber();
     return;
   }
   // While it yields, the thread does not count as holding its late shards either.
   CommandLocks& shards = *owner_->home_.script_shards;
   for (size_t i = 0; i < shards.late_count(); i++) LockCount::increment();
-  yields = !fiber_->resume();
+  yields = !resume_fiber();
   if (!yields) return shards.end(me);
   for (size_t i = 0; i < shards.late_count(); i++) LockCount::decrement();
 }
 
+bool MultiShardCommand::resume_fiber() {
+  const FrozenTime frozen(time_us_);
+  return fiber_->resume();
+}
+
 void MultiShardCommand::run_with_shards() {
-  const auto run = [this](CommandLocks& shards) {
-    shards.begin(shards_);
-    command_->run(server_, client_, shards);
-  };
-  if (has_script_lock) return run(*owner_->home_.script_shards);
-  if (owner_ != nullptr) {
+  if (has_script_lock) {
+    const bool is_unproven = proof_ == ScriptProof::kNone;
+    if (is_unproven) unproven_script_runs.store(true);
+    run_on_fiber(*owner_->home_.script_shards);
+    if (is_unproven) unproven_script_runs.store(false, std::memory_order_release);
+  } else if (owner_ != nullptr) {
     std::unique_ptr<CommandLocks> shards = owner_->scripts_.begin_parallel();
-    run(*shards);
-    return owner_->scripts_.end_parallel(std::move(shards));
+    run_on_fiber(*shards);
+    owner_->scripts_.end_parallel(std::move(shards));
+  } else {
+    CommandLocks own(server_);
+    own.begin(shards_);
+    command_->run(server_, client_, own);
   }
-  CommandLocks own(server_);
-  run(own);
+}
+
+void MultiShardCommand::run_on_fiber(CommandLocks& shards) {
+  shards.begin(shards_);
+  time_us_ = shards.unix_us();
+  FrozenTime::set(time_us_);
+  if (!has_script_lock && needs_script_lock(proof_)) command_->restart();
+  command_->run(server_, client_, shards);
 }
 
 // Resumes a command that has yielded, and whose shards are in no grant queue.

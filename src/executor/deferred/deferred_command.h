@@ -76,6 +76,8 @@ class DeferredCommand final : public Message {
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
   // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
   void run(Server& server, Client& client, CommandLocks& shards);
+  // Makes run() send the request anew instead of running it.
+  void restart() { restarts_ = true; }
   // Makes the reply go into `replies` instead of the mailbox, while the connection's loop runs the
   // request itself. nullptr ends that.
   void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
@@ -114,6 +116,7 @@ class DeferredCommand final : public Message {
   std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
+  bool restarts_ = false;
   Awaited awaited_ = Awaited::kShards;  // Only the connection's loop uses this and the next.
   WaitAge age_;
   uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
@@ -159,7 +162,9 @@ class MultiShardCommand final : public QueuedScript {
  private:
   class Continuation;
   void add_shards(std::span<const uint32_t> more);
+  bool resume_fiber();  // true: it has ended
   void run_with_shards();
+  void run_on_fiber(CommandLocks& shards);
 
   DeferredCommands* owner_ = nullptr;  // set only if the command may yield
   Server& server_;
@@ -167,7 +172,10 @@ class MultiShardCommand final : public QueuedScript {
   std::vector<uint32_t> missing_;
   Client client_;
   DeferredCommand* command_;
-  std::optional<Fiber> fiber_;  // only if the command may yield
+  // The rest is used only if the command may yield.
+  std::optional<Fiber> fiber_;
+  ScriptProof proof_ = ScriptProof::kKeys;
+  int64_t time_us_ = 0;  // what TIME shows
 };
 
 }  // namespace cobnut

@@ -67,7 +67,7 @@ LockResult BatchLocks::await(std::span<Shard* const> shards, LockMode mode) {
 
 void BatchLocks::set_shard_times() {
   DEBUG_ASSERT(empty() || server_.lifecycle.phase() != Phase::kLastSave);
-  const Timestamp now = timestamp_at(clock_ms_);
+  const Timestamp now = timestamp_now(clock_ms_);
   now_ms_ = now.unix_ms;
   reading_.begin(now);
   is_running_ = true;

@@ -26,13 +26,13 @@ void CommandLocks::add(Shard& shard) {
 }
 
 void CommandLocks::advance_time() {
-  set_back_.clear();
-  now_.unix_ms = advance_clocks(all_);
-  now_.clock_ms = all_.front()->keyspace.clock_ms();
+  if (!set_back_.empty()) set_back_.clear();
+  unix_us_ = advance_clocks_us(all_);
+  now_ = {all_.front()->keyspace.clock_ms(), unix_us_ / 1000};
 }
 
 void CommandLocks::end(Mailbox& me) {
-  set_back_.clear();
+  if (!set_back_.empty()) set_back_.clear();
   if (!written_.empty()) written_ = {};
   for (const Shard* shard : all_) set_.remove_shard(shard->lock.id());
   for (Shard* shard : all().subspan(first_count_)) shard->unlock(me);
@@ -89,13 +89,14 @@ bool CommandLocks::lock_late(Shard& shard, Mailbox& me, const IsKilled& is_kille
   if (!shard.lock.try_lock() && !await_late_entry(shard.lock, me, is_killed)) return false;
   add(shard);
   Keyspace& keyspace = shard.keyspace;
-  if (keyspace.clock_ms() <= now_.clock_ms) {
-    keyspace.set_time(now_);
-  } else {
-    shard.advance_clock(now_.clock_ms);
-    // What has expired could not be removed, and must stay hidden.
-    if (!keyspace.expiry_paused()) set_back_.emplace_back(keyspace, now_.unix_ms);
-  }
+  const int64_t clock_ms = std::max(keyspace.clock_ms(), now_.clock_ms);
+  // The system's clock may have been set back since the shard was used.
+  const int64_t own_ms =
+      keyspace.now_ms() > now_.unix_ms ? std::min(keyspace.now_ms(), wall_clock_ms()) : 0;
+  keyspace.set_time({clock_ms, std::max(own_ms, now_.unix_ms)});
+  // While expiry is paused, what has expired could not be removed, and must stay hidden.
+  if (own_ms > now_.unix_ms && !keyspace.expiry_paused())
+    set_back_.try_emplace(shard.lock.id(), keyspace, now_.unix_ms);
   // CLIENT TRACKING needs no shard, so somebody may have begun to listen since the start.
   effects_.if_begun() != nullptr ? effects_.attach(shard) : record();
   return true;
@@ -105,10 +106,11 @@ bool CommandLocks::lock_late(Shard& shard, Mailbox& me, const IsKilled& is_kille
 void CommandLocks::remove_expired_keys(const Request& request) {
   for_each_key(*request.spec, request.args, [&](const Key& key) {
     const size_t index = server_.shards.index_of(key.position);
-    if (!set_.has(index) || written_.contains(key.position)) return;
+    const auto set_back = set_back_.find(index);
+    if (set_back == set_back_.end() || written_.contains(key.position)) return;
     Keyspace& keyspace = server_.shards[index]->keyspace;
-    if (keyspace.clock_ms() == now_.clock_ms || keyspace.expiry_paused()) return;
-    const TimeOverride own_time(keyspace, timestamp_at(keyspace.clock_ms()).unix_ms);
+    if (keyspace.expiry_paused()) return;
+    const TimeOverride own_time(keyspace, set_back->second.own_ms);
     keyspace.upkeep().expire_key(key);
     if (request.spec->flags & kWrite) written_.insert(key.position);
   });

@@ -8,8 +8,8 @@
 
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <span>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -37,6 +37,7 @@ class CommandLocks {
   std::span<Shard* const> all() const { return all_; }
   size_t late_count() const { return all_.size() - first_count_; }
   int64_t clock_ms() const { return now_.clock_ms; }
+  int64_t unix_us() const { return unix_us_; }
   Effects& effects() { return effects_; }
   Call::Locks held() { return {now_.unix_ms, &set_, effects_.if_begun()}; }
   bool is_behind(const Keys& keys) const { return keys.held() == &set_; }
@@ -50,6 +51,13 @@ class CommandLocks {
   bool lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed);
 
  private:
+  struct SetBack {
+    SetBack(Keyspace& keyspace, int64_t script_ms)
+        : own_ms(keyspace.now_ms()), script_time(keyspace, script_ms) {}
+    const int64_t own_ms;  // Unix
+    const TimeOverride script_time;
+  };
+
   bool lock_shard(size_t index, Mailbox& me, const IsKilled& is_killed) {
     return set_.has(index) || lock_late(*server_.shards[index], me, is_killed);
   }
@@ -64,11 +72,12 @@ class CommandLocks {
   size_t first_count_ = 0;
   bool have_waiters_ = false;
   Timestamp now_{};
+  int64_t unix_us_ = 0;  // the same moment
   Effects effects_;
   // Late shards whose own time is after that of the script. They go by the script's time meanwhile,
   // so that no key expires inside the script that set it.
-  std::list<TimeOverride> set_back_;
-  std::unordered_set<Position> written_;  // keys that the script has written there
+  std::unordered_map<size_t, SetBack> set_back_;  // by shard
+  std::unordered_set<Position> written_;          // keys that the script has written there
 };
 
 }  // namespace cobnut

@@ -34,13 +34,15 @@ AwaitedPositions ShardGuard::finish() {
   return needs;
 }
 
-int64_t advance_clocks(std::span<Shard* const> shards) {
+int64_t advance_clocks_us(std::span<Shard* const> shards) {
   int64_t clock_ms = monotonic_clock_ms();
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
-  const Timestamp now = timestamp_at(clock_ms);
-  for (Shard* shard : shards) shard->keyspace.set_time(now);
-  return now.unix_ms;
+  const int64_t unix_us = wall_clock_us();
+  for (Shard* shard : shards) shard->keyspace.set_time({clock_ms, unix_us / 1000});
+  return unix_us;
 }
+
+int64_t advance_clocks(std::span<Shard* const> shards) { return advance_clocks_us(shards) / 1000; }
 
 void publish_all_memory(std::span<Shard* const> shards) {
   for (Shard* shard : shards) shard->publish_all_memory();

@@ -84,9 +84,9 @@ class ShardGuard {
 // ---- the steps of the three calls
 // The loaders of a start use them without a guard: what they store is no change.
 
-// Sets the time of these shards, and returns it. It is never before the time of any of them, so
-// that time never runs backwards for a key. REQUIRES: they are locked.
+// Sets these shards to the present time, and returns it as Unix time. REQUIRES: they are locked.
 int64_t advance_clocks(std::span<Shard* const> shards);
+int64_t advance_clocks_us(std::span<Shard* const> shards);  // returns microseconds
 // Locks all of these shards, or none if one is busy. A thread that holds no shard and wants only
 // one waits up to 2 ms for its readers.
 bool try_lock_shards(const Server& server, std::span<Shard* const> shards);

@@ -100,9 +100,7 @@ void Task::check_deadline() {
 
 int64_t Task::elapsed_us() const { return monotonic_clock_us() - began_us_; }
 
-int64_t Task::now_ms() const {
-  return may_yield() ? timestamp_at(monotonic_clock_ms()).unix_ms : in_place_->keys.now_ms();
-}
+int64_t Task::now_ms() const { return may_yield() ? wall_clock_ms() : in_place_->keys.now_ms(); }
 
 bool Task::is_slice_over() const { return may_yield() && monotonic_clock_us() >= slice_end_us_; }
 

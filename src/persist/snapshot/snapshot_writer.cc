@@ -38,8 +38,7 @@ void SnapshotWriter::begin(const rdb::FileForm& form) {
   // on its way.
   const bool keeps_expired =
       server_.replication.is_replica.load() || server_.options.current().import_mode;
-  const int64_t now_ms =
-      keeps_expired ? kBeforeAllExpiry : timestamp_at(monotonic_clock_ms()).unix_ms;
+  const int64_t now_ms = keeps_expired ? kBeforeAllExpiry : wall_clock_ms();
   for (size_t i = 0; i < snapshots_.size(); i++)
     snapshots_[i].begin(server_.shards[i]->keyspace, now_ms, form_, server_.saving.buffers,
                         [this] { pause_writers(); });

@@ -80,6 +80,13 @@ Kind kind_of_field(Kind table, Bytes name) {
   return AbstractValue{table}.is_plain() ? Kind::kPlain : Kind::kUnknown;
 }
 
+bool is_time_command(AbstractValue name, std::span<const Bytes> constants,
+                     const CommandTable& commands) {
+  if (name.kind != Kind::kConstant) return false;
+  const CommandSpec* const spec = commands.find(constants[name.index]);
+  return spec != nullptr && spec->name == "time";
+}
+
 Bytes command_obstacle(const AbstractList& argv, std::span<const Bytes> constants,
                        const CommandTable& commands) {
   if (argv[0].kind == Kind::kNil) return {};  // no command runs

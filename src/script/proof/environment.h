@@ -17,5 +17,7 @@ Kind kind_of_field(Kind table, Bytes name);
 // Why redis.call with these arguments may use more than KEYS. Empty: it cannot.
 Bytes command_obstacle(const AbstractList& argv, std::span<const Bytes> constants,
                        const CommandTable& commands);
+bool is_time_command(AbstractValue name, std::span<const Bytes> constants,
+                     const CommandTable& commands);
 
 }  // namespace cobnut::proof

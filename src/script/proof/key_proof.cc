@@ -232,6 +232,7 @@ class Prover {
       case Kind::kRedisCall: {
         const Bytes obstacle = command_obstacle(arguments, bytecode_.constants, commands_);
         if (!obstacle.empty()) refuse(obstacle);
+        proof_.calls_time |= is_time_command(first, bytecode_.constants, commands_);
         break;
       }
       default:

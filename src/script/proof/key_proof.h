@@ -17,8 +17,9 @@ namespace cobnut {
 class CommandTable;
 
 struct KeyProof {
-  Bytes obstacle;  // a static text that says why there is no proof; empty if there is one
-  int line = 0;    // the obstacle's line; 0 if it concerns the whole script
+  Bytes obstacle;           // a static text that says why there is no proof; empty if there is one
+  int line = 0;             // the obstacle's line; 0 if it concerns the whole script
+  bool calls_time = false;  // the script may call TIME; valid only if there is a proof
 
   bool is_proven() const { return obstacle.empty(); }
 };

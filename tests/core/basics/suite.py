@@ -2,9 +2,9 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import clients, data, resting
+from . import clients, clock, data, resting
 
-SUITE = Suite(__doc__, tests_in(data, clients, resting), jobs=2)
+SUITE = Suite(__doc__, tests_in(data, clients, clock, resting), jobs=2)
 
 
 def main() -> int:

@@ -3,6 +3,8 @@ from tests.harness import Fixture, until
 from tests.harness.marks import smoke
 from tests.harness.resp import as_text
 
+from .paused import NEVER_BUSY, paused
+
 SOON_BUSY = ["--busy-reply-threshold", "20"]
 SPIN = "function() while true do end end"
 ENDLESS_HANDLERS = [f"xpcall(error, {SPIN})", f"xpcall({SPIN}, {SPIN})",
@@ -18,6 +20,22 @@ def test_time(fixture: Fixture) -> None:
         client.ok("CONFIG SET busy-reply-threshold 20")
         waits = "redis.call('SET', 'k', 'v', 'PX', 5) local began = now() while now() < began + 50 do end "
         client.expect("EVAL", "[v 5]", now + waits + "return {redis.call('GET', 'k'), redis.call('PTTL', 'k')}", "0")
+
+
+def test_kill_spares_healthy_scripts(fixture: Fixture) -> None:
+    """SCRIPT KILL and FUNCTION KILL answer NOTBUSY until a script has passed the threshold."""
+    with fixture.running(NEVER_BUSY) as node:
+        client, admin = node.client(), node.client()
+        with paused(node, client, "", "return 7"):
+            for kind in ("SCRIPT", "FUNCTION"):
+                admin.expect(f"{kind} KILL", "NOTBUSY *")
+        assert client.read() == 7
+        client.expect("FUNCTION LOAD", "lib",
+                      "#!lua name=lib\nredis.register_function('f', function() for i = 1, 1e5 do end return 7 end)")
+        client.send_requests([("FCALL", "f", 0)] * 100)
+        for _ in range(100):
+            admin.expect("FUNCTION KILL", "NOTBUSY *")
+            assert client.read() == 7
 
 
 @smoke

@@ -55,7 +55,7 @@ LogApplier::LogApplier(Server& server, const LogReader& reader, bool skips, size
       whole_(reader.from() == 0) {}
 
 void LogApplier::begin() {
-  began_ms_ = timestamp_at(monotonic_clock_ms()).unix_ms;
+  began_ms_ = wall_clock_ms();
   expires_ = shards_[0]->keyspace.upkeep().active_expire();
   for (Shard* shard : shards_) {
     shard->advance_clock(monotonic_clock_ms());
