@@ -216,7 +216,8 @@ struct CommandSpec {
   // needs no script lock, and whether it may call TIME. null: no script is proven.
   ScriptProof (*proof)(std::span<const Bytes> argv) = nullptr;
   // Adds optional shards. The command uses those that it finds locked (Keys::holds).
-  void (*useful_shards)(const Server&, int db, Args, ShardSet& wanted) = nullptr;
+  // `is_inner`: it runs inside a transaction or a script.
+  void (*useful_shards)(const Server&, int db, bool is_inner, Args, ShardSet& wanted) = nullptr;
   // Records the new state of a key with Effects::write(), if replaying the request would not repeat
   // the change. It is called once for each changed key that still exists (changes/effects.h).
   void (*record)(Context&, Args, const Key&, Found) = nullptr;

@@ -7,9 +7,20 @@
 #include "shard/shard_sum.h"
 
 namespace cobnut {
+namespace {
+
+constexpr size_t kGroup = ShardVersions::kGroupShards;
+// On a busy server the sums cost a look at every shard. So only a long gap asks for them.
+constexpr size_t kLongGap = 4 * kGroup;
+
+const Counter& key_counter(const Shard& shard, int db) {
+  return shard.keyspace.stats().databases[static_cast<size_t>(db)].keys;
+}
+
+}  // namespace
 
 uint64_t KeyDistribution::keys_of(size_t shard) const {
-  return server_.shards[shard]->keyspace.stats().databases[static_cast<size_t>(db_)].keys.get();
+  return key_counter(*server_.shards[shard], db_).get();
 }
 
 const std::vector<uint64_t>& KeyDistribution::by_group() {
@@ -19,9 +30,7 @@ const std::vector<uint64_t>& KeyDistribution::by_group() {
 
 uint64_t KeyDistribution::total() { return std::reduce(by_group().begin(), by_group().end()); }
 
-// On a busy server the sums cost a look at every shard. So only a long gap asks for them.
 size_t KeyDistribution::next_with_keys(size_t shard) {
-  constexpr size_t kGroup = ShardVersions::kGroupShards, kLongGap = 4 * kGroup;
   for (const size_t first = shard; shard < server_.shards.size();) {
     const bool uses_sums = !by_group_.empty() || shard - first >= kLongGap;
     if (uses_sums && by_group()[shard / kGroup] == 0) {
@@ -47,6 +56,23 @@ std::optional<size_t> KeyDistribution::draw() {
     nth -= keys;
   }
   return std::nullopt;
+}
+
+size_t EmptyShards::skip(size_t shard) {
+  ShardVersions& versions = server_.sums.versions();
+  for (const size_t first = shard; shard < server_.shards.size();) {
+    if (by_group_.empty() && shard - first >= kLongGap)
+      by_group_ = server_.sums.exact_keys_by_group(db_);
+    if (!by_group_.empty() && by_group_[shard / kGroup] == uint64_t{0}) {
+      shard += kGroup - shard % kGroup;
+      continue;
+    }
+    Shard& next = *server_.shards[shard];
+    const Counter& keys = key_counter(next, db_);
+    if (keys.get() != 0 || versions.read_exactly(next, keys) != uint64_t{0}) return shard;
+    shard++;
+  }
+  return server_.shards.size();
 }
 
 }  // namespace cobnut

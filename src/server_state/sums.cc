@@ -105,6 +105,10 @@ std::vector<uint64_t> Sums::keys_by_group(int db) const {
   return caches_->keys_of(db).parts(versions(), key_adder(db));
 }
 
+std::vector<std::optional<uint64_t>> Sums::exact_keys_by_group(int db) const {
+  return caches_->keys_of(db).exact_parts(versions(), key_adder(db));
+}
+
 Sums::Map Sums::of_map(MapNumber map) const {
   return caches_->maps[map].get(versions(), [map](const Shard& shard, Map& sum) {
     const ShardMaps& maps = shard.keyspace.maps();

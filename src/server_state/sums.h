@@ -53,6 +53,7 @@ class Sums {
   // The keys of a database at one moment during the call. Nothing: a shard was held meanwhile.
   std::optional<uint64_t> exact_keys(int db) const;
   std::vector<uint64_t> keys_by_group(int db) const;
+  std::vector<std::optional<uint64_t>> exact_keys_by_group(int db) const;
   Map of_map(MapNumber map) const;
   // Without a map, it sums over all keys. The dictionaries are not counted.
   CompressionStats compressed(std::optional<MapNumber> map) const;

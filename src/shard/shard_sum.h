@@ -20,6 +20,7 @@
 
 #include "base/mutex.h"
 #include "base/prefetch.h"
+#include "metrics/counters.h"
 #include "shard/shard_map.h"
 
 namespace cobnut {
@@ -48,6 +49,14 @@ class ShardVersions {
   void report_next_holder(Shard& shard, WorkFlag& flag) {
     shard.lock.watch(versions_[shard.lock.id() / kGroupShards]);
     shard.lock.report_next_holder(&flag);
+  }
+  // Reads a counter of one shard. Nothing: the shard, or another of its group, was held meanwhile.
+  std::optional<uint64_t> read_exactly(Shard& shard, const Counter& counter) {
+    const size_t group = shard.lock.id() / kGroupShards;
+    const uint64_t version = of(group);
+    if (!shard.lock.watch(versions_[group])) return std::nullopt;
+    const uint64_t value = counter.get();
+    return is_still(group, version) ? std::optional(value) : std::nullopt;
   }
   // A plain load could take effect before the caller's earlier loads of counters.
   bool is_still(size_t group, uint64_t version) { return versions_[group].fetch_add(0) == version; }
@@ -81,6 +90,18 @@ class ShardSum {
     const MutexLock lock(mutex_);
     update(versions, add);
     return parts_;
+  }
+
+  // The same, but a group has no part if one of its shards was held meanwhile.
+  template <typename Add>
+  std::vector<std::optional<Counts>> exact_parts(ShardVersions& versions, Add add) {
+    const MutexLock lock(mutex_);
+    update(versions, add);
+    std::vector<std::optional<Counts>> parts(parts_.size());
+    for (size_t group = 0; group < parts.size(); group++) {
+      if (seen_[group] != kUnsettled) parts[group] = parts_[group];
+    }
+    return parts;
   }
 
   // The sum at one moment during the call, at which no command was half done. Nothing: a shard was

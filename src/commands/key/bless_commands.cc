@@ -54,8 +54,9 @@ void bless_scan_shards(const Server& server, Args args, ShardSet& wanted) {
   walk_shards(server, args[2], wanted);
 }
 
-void bless_scan_useful_shards(const Server& server, int db, Args args, ShardSet& wanted) {
-  walk_useful_shards(server, db, args[2], kScanCount, wanted);
+void bless_scan_useful_shards(const Server& server, int db, bool is_inner, Args args,
+                              ShardSet& wanted) {
+  walk_useful_shards(server, db, is_inner, args[2], kScanCount, wanted);
 }
 
 void cmd_bless_scan(Context& cx, Args args) {

@@ -278,7 +278,7 @@ TEST_CASE("scan: a command that asks for no more than it needs holds few shards"
   ShardSet wanted(server.server.shards);
   const std::vector<Bytes> argv = {"scan", "0", "count", "150"};
   scan->shards(server.server, Args(argv), wanted);
-  scan->useful_shards(server.server, 0, Args(argv), wanted);
+  scan->useful_shards(server.server, 0, false, Args(argv), wanted);
   int held = 0;
   for (size_t i = 0; i < server.server.shards.size(); i++) held += wanted.has(i) ? 1 : 0;
   CHECK(held >= 2);

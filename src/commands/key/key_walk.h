@@ -16,10 +16,11 @@ namespace cobnut {
 void walk_shards(const Server& server, Bytes cursor, ShardSet& wanted);
 // For CommandSpec::useful_shards: the next shards with `count` keys. So a small database takes one
 // call, however many shards there are, and in a large one nobody waits for a walk but in one or two
-// of them.
-void walk_useful_shards(const Server& server, int db, Bytes cursor, uint64_t count,
+// of them. A transaction or a script also needs the empty shards between them (I53).
+void walk_useful_shards(const Server& server, int db, bool is_inner, Bytes cursor, uint64_t count,
                         ShardSet& wanted);
-// Walks on through the shards that are held, and past those without a key. Returns the next cursor.
+// Walks on through the shards that are held, and skips empty ones where I53 allows it. Returns
+// the next cursor.
 uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::Visit& visit);
 
 }  // namespace cobnut

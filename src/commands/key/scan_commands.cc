@@ -42,8 +42,8 @@ void scan_shards(const Server& server, Args args, ShardSet& wanted) {
   walk_shards(server, args[1], wanted);
 }
 
-void scan_useful_shards(const Server& server, int db, Args args, ShardSet& wanted) {
-  walk_useful_shards(server, db, args[1], scan_count(args.argv().subspan(2)), wanted);
+void scan_useful_shards(const Server& server, int db, bool is_inner, Args args, ShardSet& wanted) {
+  walk_useful_shards(server, db, is_inner, args[1], scan_count(args.argv().subspan(2)), wanted);
 }
 
 void cmd_scan(Context& cx, Args args) {

@@ -71,6 +71,13 @@ TEST_CASE_FIXTURE(ManyShards, "shortcut: after empty draws RANDOMKEY queues behi
   CHECK(fixture.settle() == "1: :1, 2: d");
 }
 
+TEST_CASE_FIXTURE(ManyShards, "shortcut: SCAN waits for an empty shard that somebody holds") {
+  Intruder intruder(fixture.shard_of("d"));
+  CHECK(fixture.send(1, "scan 0").empty());
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: *2 0 *0");
+}
+
 // The bounds are more than seven standard deviations away.
 TEST_CASE_FIXTURE(ManyShards, "shortcut: RANDOMKEY is fair though one shard has half of the keys") {
   constexpr int kKeys = 20, kDrawsEach = 200;

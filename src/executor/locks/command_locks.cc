@@ -64,7 +64,7 @@ bool CommandLocks::lock_route(const Request& request, Mailbox& me, const IsKille
   };
   // These take their shards by themselves, which they can't do inside a script.
   if (request.spec->flags & (kClusterAdmin | kSearches)) return lock_all(server_.shards.all());
-  if (request.spec->route > Route::kKeys) return lock_all(WantedShards(server_).of(request));
+  if (request.spec->route > Route::kKeys) return lock_all(WantedShards(server_).in_script(request));
   for (size_t i = 0; request.spec->route == Route::kKeys && i < request.args.key_count(); i++) {
     if (!lock_shard(server_.shards.index_of(request.args.key(i).position), me, is_killed))
       return false;

@@ -6,12 +6,12 @@
 namespace cobnut {
 namespace {
 
-void mark_shards(const Server& server, const Request& request, ShardSet& wanted);
+void mark_shards(const Server& server, const Request& request, bool is_inner, ShardSet& wanted);
 
 void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted) {
   if (session.transaction == nullptr) return;
   for (const Transaction::Queued& queued : session.transaction->queued()) {
-    mark_shards(server, {&session, queued.spec, queued.args}, wanted);
+    mark_shards(server, {&session, queued.spec, queued.args}, true, wanted);
     // These take their shards by themselves, which they can't do inside EXEC.
     if (queued.spec->flags & (kClusterAdmin | kSearches)) wanted.add_all();
   }
@@ -19,7 +19,7 @@ void mark_queued_shards(const Server& server, Session& session, ShardSet& wanted
     wanted.add(watched.position);
 }
 
-void mark_shards(const Server& server, const Request& request, ShardSet& wanted) {
+void mark_shards(const Server& server, const Request& request, bool is_inner, ShardSet& wanted) {
   switch (request.spec->route) {
     case Route::kLoop:
       return;
@@ -31,7 +31,8 @@ void mark_shards(const Server& server, const Request& request, ShardSet& wanted)
         return for_each_key(*request.spec, request.args, [&](Key k) { wanted.add(k.position); });
       request.spec->shards(server, request.args, wanted);
       if (request.spec->useful_shards != nullptr)
-        request.spec->useful_shards(server, request.session->client.db, request.args, wanted);
+        request.spec->useful_shards(server, request.session->client.db, is_inner, request.args,
+                                    wanted);
       return;
     case Route::kQueued:
       return mark_queued_shards(server, *request.session, wanted);
@@ -47,10 +48,16 @@ WantedShards::WantedShards(const Server& server) : server_(server), set_(server.
   shards_.reserve(server.shards.size());
 }
 
-std::span<Shard* const> WantedShards::of(const Request& request) {
+std::span<Shard* const> WantedShards::of(const Request& request) { return find(request, false); }
+
+std::span<Shard* const> WantedShards::in_script(const Request& request) {
+  return find(request, true);
+}
+
+std::span<Shard* const> WantedShards::find(const Request& request, bool is_inner) {
   shards_.clear();
   set_.clear();
-  mark_shards(server_, request, set_);
+  mark_shards(server_, request, is_inner, set_);
   set_.each([this](Shard& shard) { shards_.push_back(&shard); });
   return shards_;
 }

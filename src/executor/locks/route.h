@@ -16,8 +16,11 @@ class WantedShards {
   // In slot order, each once. Valid until the next call. REQUIRES: the request is routable, and has
   // its keys.
   std::span<Shard* const> of(const Request& request);
+  std::span<Shard* const> in_script(const Request& request);  // the same for a script's command
 
  private:
+  std::span<Shard* const> find(const Request& request, bool is_inner);
+
   const Server& server_;
   ShardSet set_;
   std::vector<Shard*> shards_;

@@ -34,7 +34,7 @@ class BrowsePage {
       : server_(server),
         permissions_(permissions),
         request_(request),
-        spread_(server, request.db),
+        empty_(server, request.db),
         cursor_(request.cursor) {}
 
   Json::Members fill() {
@@ -63,7 +63,7 @@ class BrowsePage {
 
   ShardRead step() {
     const size_t shard = server_.shards.index_of_slot(scan_cursor_slot(cursor_));
-    if (const size_t next = spread_.next_with_keys(shard); next != shard) {
+    if (const size_t next = empty_.skip(shard); next != shard) {
       cursor_ = scan_cursor_at(server_.shards.first_slot(next));
       return ShardRead::kDone;
     }
@@ -105,7 +105,7 @@ class BrowsePage {
   Server& server_;
   const KeyPermissions& permissions_;
   const BrowseRequest& request_;
-  KeyDistribution spread_;
+  EmptyShards empty_;
   uint64_t cursor_;
   std::vector<Json> keys_;
 
