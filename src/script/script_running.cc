@@ -104,6 +104,14 @@ Bytes RunningScripts::kill(RunningScript::Kind kind, int64_t threshold_ms) {
   return killed ? Bytes() : err::kUnkillable;
 }
 
+bool RunningScripts::has_begun_by(RunningScript::Kind kind, int64_t clock_ms) {
+  bool found = false;
+  for_each([&](const RunningScript& script) {
+    found |= script.kind == kind && script.began_ms <= clock_ms;
+  });
+  return found;
+}
+
 RunningScripts& running_scripts() {
   static RunningScripts running;
   return running;

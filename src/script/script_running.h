@@ -46,6 +46,8 @@ class RunningScripts {
   // empty: done. A script is slow once it has run for `threshold_ms`. With a threshold of 0 all
   // are, except those that have only just begun beside a slower one.
   Bytes kill(RunningScript::Kind kind, int64_t threshold_ms);
+  // Whether a script of this kind still runs that began at or before this monotonic time.
+  bool has_begun_by(RunningScript::Kind kind, int64_t clock_ms);
   // Shows the function that runs longest. False: none runs.
   bool with_function(const std::function<void(const RunningScript&)>& show);
 

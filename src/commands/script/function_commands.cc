@@ -5,6 +5,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
+#include "commands/script/script_kill.h"
 #include "rdb/codec.h"
 #include "rdb/writer.h"
 #include "script/script_running.h"
@@ -75,10 +76,8 @@ void cmd_function_flush(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-void cmd_function_kill(Context& cx, Args) {
-  const Bytes error = running_scripts().kill(RunningScript::Kind::kFunction,
-                                             cx.server.options.current().busy_reply_threshold);
-  error.empty() ? cx.reply.ok() : cx.reply.error(error);
+void cmd_function_kill(Context& cx, Args args) {
+  kill_slow_scripts(cx, args, RunningScript::Kind::kFunction);
 }
 
 void reply_function(Reply& reply, const LuaFunction& function) {

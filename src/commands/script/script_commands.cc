@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
+#include "commands/script/script_kill.h"
 #include "script/script_replay.h"
 #include "script/script_running.h"
 #include "script/thread_cache.h"
@@ -92,10 +93,8 @@ void cmd_script_flush(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-void cmd_script_kill(Context& cx, Args) {
-  const Bytes error = running_scripts().kill(RunningScript::Kind::kScript,
-                                             cx.server.options.current().busy_reply_threshold);
-  error.empty() ? cx.reply.ok() : cx.reply.error(error);
+void cmd_script_kill(Context& cx, Args args) {
+  kill_slow_scripts(cx, args, RunningScript::Kind::kScript);
 }
 
 void cmd_script_show(Context& cx, Args args) {

@@ -23,19 +23,30 @@ def test_time(fixture: Fixture) -> None:
 
 
 def test_kill_spares_healthy_scripts(fixture: Fixture) -> None:
-    """SCRIPT KILL and FUNCTION KILL answer NOTBUSY until a script has passed the threshold."""
+    """SCRIPT KILL and FUNCTION KILL wait for a script that has not passed the threshold, and then answer NOTBUSY."""
     with fixture.running(NEVER_BUSY) as node:
         client, admin = node.client(), node.client()
         with paused(node, client, "", "return 7"):
-            for kind in ("SCRIPT", "FUNCTION"):
-                admin.expect(f"{kind} KILL", "NOTBUSY *")
-        assert client.read() == 7
+            admin.expect("FUNCTION KILL", "NOTBUSY *")
+            admin.send_requests([("SCRIPT", "KILL")])
+        assert client.read() == 7 and as_text(admin.read()).startswith("NOTBUSY ")
         client.expect("FUNCTION LOAD", "lib",
                       "#!lua name=lib\nredis.register_function('f', function() for i = 1, 1e5 do end return 7 end)")
         client.send_requests([("FCALL", "f", 0)] * 100)
         for _ in range(100):
             admin.expect("FUNCTION KILL", "NOTBUSY *")
             assert client.read() == 7
+
+
+def test_early_kill_waits_for_the_threshold(fixture: Fixture) -> None:
+    """A SCRIPT KILL that comes before the threshold still ends an endless script, also on the script's own thread."""
+    for threads in (1, 2):
+        with fixture.running(["--busy-reply-threshold", 300, "--threads", threads]) as node:
+            client, admin = node.client(), node.client()
+            client.send_requests([("EVAL", "redis.log(redis.LOG_WARNING, 'it spins') while true do end", 0)])
+            until("the script runs", lambda: "it spins" in node.log())
+            admin.ok("SCRIPT KILL")
+            assert as_text(client.read()).startswith("ERR Script killed")
 
 
 @smoke

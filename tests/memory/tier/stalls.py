@@ -74,7 +74,7 @@ def test_refused_reads(fixture: TierFixture) -> None:
 @sanitized
 def test_script_yields_for_a_read(fixture: TierFixture) -> None:
     """its loop serves others during a read in place, and SCRIPT KILL leaves no half of the script"""
-    node = fixture.server(*ONE_LOOP, faulty=True)
+    node = fixture.server(*ONE_LOOP, "--busy-reply-threshold", 0, faulty=True)  # so SCRIPT KILL does not wait
     node.write_cold("read", "written")
     with node.disk.having(Fault.READS_HANG):
         reader = sending(fixture, node, "EVAL", "redis.call('GET', 'read') return redis.call('SET', 'after', 1)", 0)
