@@ -183,7 +183,7 @@ void Executor::run_gathered() {
   for (const Request* request = batch_;; request++) {
     run_one(*request);
     if (++done >= batch_size_) return;
-    if (home_.locks.have_waiters()) [[unlikely]]
+    if (home_.locks.have_waiters() && may_wake_clients(*request)) [[unlikely]]
       serve_blocked_clients();
     if (request[1].spec != request->spec && home_.clock.in_run()) home_.clock.end_run(*request);
   }
@@ -353,8 +353,23 @@ void Executor::send_to_wait(const Request& request) {
   }
 }
 
+// Looks only at the shards of the request's own keys. Clients whose keys it has evicted from other
+// shards are served at the end of the batch.
+[[gnu::noinline]] bool Executor::may_wake_clients(const Request& request) const {
+  if (request.spec != nullptr && request.spec->route == Route::kQueued) return true;
+  if (request.shares) return false;
+  for (size_t i = 0; i < request.args.key_count(); i++) {
+    if (server_.shards.of(request.args.key(i).position).waits.any_changed()) return true;
+  }
+  return false;
+}
+
 // After each command, so that the next one cannot take what a client waits for.
 [[gnu::noinline]] void Executor::serve_blocked_clients() {
+  const auto has_changes = [this](uint32_t index) {
+    return server_.shards[index]->waits.any_changed();
+  };
+  if (std::ranges::none_of(home_.locks.indexes(), has_changes)) return;
   std::vector<Shard*> shards;
   shards.reserve(home_.locks.indexes().size());
   for (const uint32_t index : home_.locks.indexes()) shards.push_back(server_.shards[index]);

@@ -151,6 +151,7 @@ class Executor final : private LoopWaker {
   void run_with_modes(const Request& request, Bytes refused);
   void run_transaction(const Request& exec);
   void heed_alerts(Session& session);  // other threads raise them: CLIENT KILL, new permissions
+  bool may_wake_clients(const Request& request) const;  // it has just run in the batch
   void serve_blocked_clients();
   void note_not_run(const Request& request, Outcome outcome, const Reply& reply);
   std::span<Request> requests_after(const Request& request);  // in the batch, from the same session

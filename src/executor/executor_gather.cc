@@ -336,7 +336,7 @@ bool Executor::join_batch(const Request& exec) {
         prefetcher_.add_inner(session.client.db, position, (queued.spec->flags & kWrite) != 0);
     }
   }
-  if (!locked || home_.locks.have_waiters() ||
+  if (!locked || !has_targets(exec) ||
       pause_reason(DispatchStage::kSolo, exec, server_, active_ms_)) {
     prefetcher_.drop_inner_after(before);
     return false;
@@ -482,7 +482,7 @@ bool Executor::lock_until(size_t end) {
 [[gnu::noinline]] bool Executor::lock_targets(const Request& request) {
   BatchLocks& locks = home_.locks;
   for (;;) {
-    const std::vector<uint32_t> missing = missing_shards(server_, request, locks.set());
+    const std::vector<uint32_t> missing = missing_shards(request, locks.set());
     if (missing.empty()) return true;
     if (!std::ranges::all_of(missing, [&](uint32_t index) { return locks.try_lock(index); }))
       return false;

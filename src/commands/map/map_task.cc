@@ -55,7 +55,7 @@ void MapTask::scan_slice(KeyScan& scan, const KeyScan::Visit& visit) {
   std::vector<uint32_t> missing;
   const auto step = [&](Effects*) {
     const ShardSet locked(server.shards, shards);
-    missing = missing_shards(server, request(), locked);
+    missing = missing_shards(*server.shards[own], locked);
     if (!missing.empty()) return;
     home().clock.begin_batch();
     slice_shards_ = &locked;

@@ -162,9 +162,10 @@ void DeferredCommand::count_long_wait(WaitCounts& counts) {
 
 std::vector<uint32_t> DeferredCommand::missing(const Server& server,
                                                std::span<Shard* const> shards) const {
-  if (nobody_waits(shards)) return {};
-  return missing_shards(server, {nullptr, spec_, owned_args_.args()},
-                        ShardSet(server.shards, shards));
+  // A withdrawn command will not run, and its session may be gone.
+  if (nobody_waits(shards) || taken_.load()) return {};
+  Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;
+  return missing_shards({session, spec_, owned_args_.args()}, ShardSet(server.shards, shards));
 }
 
 void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) {

@@ -46,7 +46,7 @@ void CommandLocks::end(Mailbox& me) {
 bool CommandLocks::lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed) {
   if (!lock_route(request, me, is_killed)) return false;
   while (have_waiters_) {
-    const std::vector<uint32_t> targets = missing_shards(server_, request, set_);
+    const std::vector<uint32_t> targets = missing_shards(request, set_);
     if (targets.empty()) break;
     for (const uint32_t index : targets) {
       if (!lock_shard(index, me, is_killed)) return false;

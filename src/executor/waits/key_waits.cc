@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "clients/session.h"
 #include "command_api/arguments.h"
+#include "executor/admission/request_keys.h"
 
 namespace cobnut {
 namespace {
@@ -17,6 +19,14 @@ Args without_big_args(Args args) {  // so that they are copied: the request stil
 }
 
 Shard& shard_of(const Server& server, const Key& key) { return server.shards.of(key.position); }
+
+std::optional<WaitTable::Target> target_of(const Server& server, const KeyWait& wait) {
+  const Args args = wait.owned_args.args();
+  if (wait.sources == args.key_count()) return std::nullopt;
+  ASSERT_EQ(wait.sources + 1, args.key_count());
+  const Position position = args.key(wait.sources).position;
+  return WaitTable::Target{static_cast<uint32_t>(server.shards.index_of(position)), position};
+}
 
 }  // namespace
 
@@ -41,7 +51,7 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
     shard_of(cx.server, key)
         .waits.add(cx.keys.db(), key, {wait->number, i},
                    {.wait = wait,
-                    .moves = wait->sources < args.key_count(),
+                    .target = target_of(cx.server, *wait),
                     .minds_absence = taker.minds_absence,
                     .is_polled = taker.is_polled});
   }
@@ -68,59 +78,79 @@ void take_up_key_wait(Session& session) {
 
 namespace {
 
+// Follows the moves of waiting clients from slot to slot, as far as the held shards show them.
 class MoveTargets {
  public:
   explicit MoveTargets(const ShardSet& held) : held_(held) {}
 
-  void add(const Key& key) {
-    if (known_.insert(key.bytes).second) keys_.push_back(key);
-  }
-  void add_targets(const WaitTable::WaitedKey& waited) {
-    if (waited.moving == 0) return;
-    for (const auto& [place, waiter] : waited.waiters) {
-      const Args args = waiter.wait->owned_args.args();
-      for (size_t i = waiter.wait->sources; i < args.key_count(); i++) add(args.key(i));
+  void add_command(const CommandSpec& spec, const Args& args) {
+    if (spec.flags & kMayYield) {
+      // A script may write any key in the slots of its KEYS (I40). One that has the script lock
+      // asks again for each of its commands.
+      if (!(spec.flags & kReadonly))
+        for_each_key(spec, args, [this](const Key& key) { add_slot(slot_of(key.position)); });
+    } else if ((spec.flags & kWrite) && spec.route == Route::kKeys) {
+      for (size_t i = 0; i < args.key_count(); i++) add_key(args.key(i).position);
+    } else if (spec.flags & kWrite) {
+      for_each_key(spec, args, [this](const Key& key) { add_key(key.position); });
     }
   }
+  void add_slot(uint32_t slot) {
+    const WaitTable* const waits = table_with_moves(held_.map().index_of_slot(slot));
+    if (waits == nullptr) return;
+    const auto found = waits->targets_by_slot().find(slot);
+    if (found != waits->targets_by_slot().end() && known_slots_.insert(slot).second)
+      unvisited_.push_back(&found->second);
+  }
+
   std::vector<uint32_t> missing() {
-    std::vector<uint32_t> missing;
-    for (size_t i = 0; i < keys_.size(); i++) {
-      const Key key = keys_[i];
-      const size_t shard = held_.map().index_of(key.position);
-      if (held_.has(shard)) {
-        held_.map()[shard]->waits.each(
-            key, [this](const WaitTable::WaitedKey& waited) { add_targets(waited); });
-      } else if (std::ranges::find(missing, shard) == missing.end()) {
-        missing.push_back(static_cast<uint32_t>(shard));
+    std::vector<uint32_t> shards;
+    while (!unvisited_.empty()) {
+      const WaitTable::TargetsByShard& by_shard = *unvisited_.back();
+      unvisited_.pop_back();
+      for (const auto& [shard, targets] : by_shard) {
+        if (!held_.has(shard)) {
+          shards.push_back(shard);
+        } else if (const WaitTable* const waits = table_with_moves(shard)) {
+          for (const Position source : waits->sources_among(targets)) add_slot(slot_of(source));
+        }
       }
     }
-    return missing;
+    std::ranges::sort(shards);
+    shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
+    return shards;
   }
 
  private:
+  // nullptr: the shard is not held, or no move leaves one of its slots.
+  const WaitTable* table_with_moves(size_t shard) const {
+    const WaitTable& waits = held_.map()[shard]->waits;
+    return held_.has(shard) && waits.any_cross_slot_moves() ? &waits : nullptr;
+  }
+  // The whole slot counts, since an element may pass other keys of the slot before it leaves.
+  void add_key(Position position) {
+    const WaitTable* const waits = table_with_moves(held_.map().index_of(position));
+    if (waits != nullptr && waits->is_source(position)) add_slot(slot_of(position));
+  }
+
   const ShardSet& held_;
-  std::vector<Key> keys_;  // views into requests, which stay while the shards are held
-  std::set<Bytes> known_;  // of all databases, since a batch may hold a SELECT
+  std::set<uint32_t> known_slots_;
+  std::vector<const WaitTable::TargetsByShard*> unvisited_;
 };
 
 }  // namespace
 
-std::vector<uint32_t> missing_shards(const Server& server, const Request& request,
-                                     const ShardSet& held) {
+std::vector<uint32_t> missing_shards(const Request& request, const ShardSet& held) {
+  if (held.has_all()) return {};
   MoveTargets targets(held);
-  if (request.spec->route == Route::kKeys) {
-    if (!(request.spec->flags & kWrite)) return {};
-    bool any_moves = false;
-    for (size_t i = 0; i < request.args.key_count(); i++)
-      any_moves |= shard_of(server, request.args.key(i)).waits.any_moves();
-    if (!any_moves) return {};
-    for (size_t i = 0; i < request.args.key_count(); i++) targets.add(request.args.key(i));
-  } else {  // it may change any key of its shards
-    held.each([&](const Shard& shard) {
-      if (!shard.waits.any_moves()) return;
-      shard.waits.each([&](const WaitTable::WaitedKey& waited) { targets.add_targets(waited); });
-    });
-  }
+  for_each_command(
+      request, [&](const CommandSpec& spec, const Args& args) { targets.add_command(spec, args); });
+  return targets.missing();
+}
+
+std::vector<uint32_t> missing_shards(const Shard& changed, const ShardSet& held) {
+  MoveTargets targets(held);
+  for (const auto& [slot, by_shard] : changed.waits.targets_by_slot()) targets.add_slot(slot);
   return targets.missing();
 }
 

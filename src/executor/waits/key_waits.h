@@ -18,7 +18,9 @@
 //
 // What BLMOVE takes goes to another key, whose shard must be held too. So a command that may change
 // a key also locks the shards to which its waiting clients would move something, and those to which
-// the clients who wait there would (missing_shards()).
+// the clients who wait there would (missing_shards()). It needs the targets of all these clients,
+// because any of them may time out or fail, and leave the element to the next. The cost grows with
+// the number of those shards. Clients that wait in other slots cost nothing.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +43,7 @@ struct KeyTaker {
   bool (*has_some)(Context&, Args, size_t key);
   // Takes it and replies. Also called for a command that need not wait.
   void (*take)(Context&, Args, size_t key);
-  // How many of its first keys the command waits for. The others are destinations.
+  // How many of its first keys the command waits for. One more may follow: the target of a move.
   size_t sources = SIZE_MAX;
   // has_some() wants to see the key even if it has gone.
   bool minds_absence = false;
@@ -77,9 +79,10 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
 void take_up_key_wait(Session& session);
 
 // Shards that are not held, and that may be needed to serve clients after this request. If they are
-// locked too, more may be missing.
-std::vector<uint32_t> missing_shards(const Server& server, const Request& request,
-                                     const ShardSet& held);
+// locked too, more may be missing. REQUIRES: the request is routable. EXEC has its session.
+std::vector<uint32_t> missing_shards(const Request& request, const ShardSet& held);
+// The same for work that may change any key of one shard, which is held.
+std::vector<uint32_t> missing_shards(const Shard& changed, const ShardSet& held);
 
 // Removes what is still registered of a wait that has ended: a job for each shard, since nobody may
 // ever meet these registrations again.

@@ -22,8 +22,7 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
     key_count_.add(1);
   }
   WaitedKey& waited = at->second;
-  waited.moving += waiter.moves;
-  moving_ += waiter.moves;
+  if (waiter.target) add_target(waited, *waiter.target);
   if (waiter.minds_absence && waited.minding_absence++ == 0) minding_count_.add(1);
   if (waiter.is_polled) polled_count_.add(1);
   waited.waiters.emplace(place, std::move(waiter));
@@ -31,8 +30,7 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
 
 std::map<WaitTable::Place, WaitTable::Waiter>::iterator WaitTable::erase(
     WaitedKey& waited, std::map<Place, Waiter>::iterator at) {
-  waited.moving -= at->second.moves;
-  moving_ -= at->second.moves;
+  if (const std::optional<Target>& target = at->second.target) remove_target(waited, *target);
   if (at->second.minds_absence && --waited.minding_absence == 0) minding_count_.add(0 - 1ull);
   if (at->second.is_polled) polled_count_.add(0 - 1ull);
   return waited.waiters.erase(at);
@@ -56,6 +54,50 @@ void WaitTable::drop(Keys::iterator at) {
   keys_.erase(at);
   key_count_.add(0 - 1ull);
   if (keys_.empty()) keyspace_.remove_listener(this);
+}
+
+// -- moves
+
+void WaitTable::add_target(WaitedKey& source, const Target& target) {
+  if (source.moving++ == 0) sources_version_++;
+  const uint32_t slot = slot_of(source.position);
+  if (slot_of(target.position) == slot) return;
+  TargetKeys& targets = targets_[slot][target.shard];
+  if (targets.waiter_counts[target.position]++ == 0) targets.checked_version = 0;
+}
+
+void WaitTable::remove_target(WaitedKey& source, const Target& target) {
+  source.moving--;
+  const uint32_t slot = slot_of(source.position);
+  if (slot_of(target.position) == slot) return;
+  TargetsByShard& by_shard = targets_.at(slot);
+  auto& counts = by_shard.at(target.shard).waiter_counts;
+  if (--counts.at(target.position) == 0) counts.erase(target.position);
+  if (counts.empty()) by_shard.erase(target.shard);
+  if (by_shard.empty()) targets_.erase(slot);
+}
+
+bool WaitTable::is_source(Position position) const {
+  const auto [begin, end] = keys_.equal_range(position);
+  return std::any_of(begin, end, [](const auto& at) { return at.second.moving > 0; });
+}
+
+// Walks the smaller of the two tables, and remembers an empty answer, which is the usual one.
+std::vector<Position> WaitTable::sources_among(const TargetKeys& targets) const {
+  std::vector<Position> sources;
+  if (targets.checked_version == sources_version_) return sources;
+  if (targets.waiter_counts.size() <= keys_.size()) {
+    for (const auto& [position, count] : targets.waiter_counts) {
+      if (is_source(position)) sources.push_back(position);
+    }
+  } else {
+    for (const auto& [position, waited] : keys_) {
+      if (waited.moving > 0 && targets.waiter_counts.contains(position))
+        sources.push_back(position);
+    }
+  }
+  if (sources.empty()) targets.checked_version = sources_version_;
+  return sources;
 }
 
 // -- changes

@@ -36,7 +36,7 @@ void tell_failure(const std::string& failure) {
 
 // A client that waits in BLMOVE on a writable replica may have its target in any shard.
 bool has_moving_waiter(const Shard* shard) {
-  return shard->has_waiters() && shard->waits.any_moves();
+  return shard->has_waiters() && shard->waits.any_cross_slot_moves();
 }
 
 }  // namespace
