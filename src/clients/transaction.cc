@@ -44,13 +44,9 @@ void Transaction::clear_queue() {
 // -- what is watched
 
 void Transaction::watch(const ShardMap& shards, int db, const Key& key) {
-  const bool known = std::ranges::any_of(watched_, [&](const Watched& watched) {
-    return watched.db == db && watched.name == key.bytes;
-  });
-  if (known) return;
   if (mark_ == nullptr) mark_ = std::make_shared<std::atomic<bool>>(false);
-  shards.of(key.position).watches.add(db, key, mark_);
-  watched_.push_back({db, std::string(key.bytes), key.position});
+  if (shards.of(key.position).watches.add(db, key, mark_))
+    watched_.push_back({db, std::string(key.bytes), key.position});
 }
 
 bool Transaction::changed_and_unwatch(const ShardMap& shards) {

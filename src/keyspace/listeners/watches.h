@@ -1,6 +1,7 @@
 // WATCH: which clients want to know that a key has changed. A shard has one table of watched keys.
 // It listens to the shard's changes only while it is not empty, so that WATCH costs nothing while
-// nobody uses it.
+// nobody uses it. A change marks each client once, so later changes of the key cost the same with
+// any number of clients.
 //
 // Owner of a table: the thread that holds its shard. A mark is shared: the shards set it, and the
 // client's loop reads it.
@@ -8,6 +9,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 
@@ -23,8 +25,8 @@ class WatchTable final : public MutationListener {
   explicit WatchTable(Keyspace& keyspace) : keyspace_(keyspace) {}
 
   // From now on every change of the key sets the mark. Looks the key up, so that one that has
-  // expired already counts as absent.
-  void add(int db, const Key& key, const WatchMark& mark);
+  // expired already counts as absent. False: the mark was watching this key already.
+  bool add(int db, const Key& key, const WatchMark& mark);
   // Before EXEC relies on the mark: a key may have expired without anybody noticing.
   void look(int db, const Key& key);
   void remove(int db, const Key& key, const WatchMark& mark);
@@ -36,18 +38,22 @@ class WatchTable final : public MutationListener {
   void on_swap(int db_a, int db_b) override;
 
  private:
-  struct Watch {
+  struct WatchedKey {
     int db;
-    std::string key;
-    bool exists;  // the key does
-    WatchMark mark;
+    std::string name;
+    bool exists;
+    std::set<WatchMark> unmarked{};
+    std::set<WatchMark> marked{};  // a change of this key has set them
+
+    void mark();
+    void set_exists(bool now_exists);  // marks if that is a change
   };
-  template <typename F>
-  void each(int db, const Key& key, F f);
+  using Keys = std::unordered_multimap<Position, WatchedKey>;
+  Keys::iterator find(int db, const Key& key);
 
   Keyspace& keyspace_;
-  std::unordered_multimap<Position, Watch> watches_;
-  Counter count_;  // of them
+  Keys keys_;
+  Counter count_;  // pairs of a key and a mark
 };
 
 }  // namespace cobnut

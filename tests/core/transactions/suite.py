@@ -1,10 +1,10 @@
-"""Transactions stay whole while conditions change; short pipelines; slow scripts."""
+"""Transactions stay whole while conditions change; short pipelines; slow scripts; clients that watch or wait."""
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import cluster_flips, flips, pipelines, slow_scripts, stale_replicas
+from . import cluster_flips, flips, pipelines, slow_scripts, stale_replicas, watchers, workers
 
-SCENARIOS = tests_in(flips, cluster_flips, pipelines, slow_scripts, stale_replicas)
+SCENARIOS = tests_in(flips, cluster_flips, pipelines, slow_scripts, stale_replicas, watchers, workers)
 SUITE = Suite(__doc__, SCENARIOS, seconds=30)
 
 
