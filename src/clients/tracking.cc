@@ -1,6 +1,7 @@
 #include "clients/tracking.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "acl/user.h"
@@ -29,6 +30,22 @@ void show_tracking(ClientInfo& info, const TrackingMode* mode) {
 bool may_be_notified_of(const acl::User& user, Bytes key) {
   return user.any_selector(
       [&](const acl::Selector& rights) { return rights.allows_key(key, acl::kReads); });
+}
+
+// Calls f(Bytes) for each key of the ordered map that `name` begins with. The last key that is not
+// greater than the name is such a prefix, or it shows how long the next one can be at most.
+template <typename Map, typename F>
+void for_each_prefix(const Map& prefixes, Bytes name, F f) {
+  for (auto at = prefixes.upper_bound(name); at != prefixes.begin();
+       at = prefixes.upper_bound(name)) {
+    const Bytes before = std::prev(at)->first;
+    auto common = static_cast<size_t>(std::ranges::mismatch(before, name).in1 - before.begin());
+    if (common == before.size()) {
+      f(before);
+      if (common-- == 0) return;
+    }
+    name = name.substr(0, common);
+  }
 }
 
 }  // namespace
@@ -150,6 +167,8 @@ void Tracking::start(Session& session, TrackingMode mode) {
   if (!comes) return;
   clients_.fetch_add(1);
   change_listeners_.listen();
+  const MutexLock ids_guard(ids_mutex_);
+  tracked_ids_.insert(id);
 }
 
 void Tracking::stop(Session& session) {
@@ -167,6 +186,8 @@ void Tracking::stop(Session& session) {
   tracked_.erase(found);
   clients_.fetch_sub(1);
   change_listeners_.stop_listening();
+  const MutexLock ids_guard(ids_mutex_);
+  tracked_ids_.erase(id);
 }
 
 std::optional<TrackingMode> Tracking::mode(const Session& session) {
@@ -279,11 +300,29 @@ size_t Tracking::note_reads(const Effects& effects, size_t next, size_t change) 
     drop_if_outdated(table);
     const auto [at, is_new] = table.readers.try_emplace(std::string(key.bytes));
     if (is_new) keys_.fetch_add(1, std::memory_order_relaxed);
-    if (std::ranges::find(at->second, id) != at->second.end()) continue;
-    at->second.push_back(id);
-    readers_.fetch_add(1, std::memory_order_relaxed);
+    add_reader(at->second, id);
   }
   return next;
+}
+
+void Tracking::add_reader(std::vector<uint64_t>& ids, uint64_t id) {
+  constexpr size_t kCheckedLeast = 16;  // a shorter list grows without taking ids_mutex_
+  if (std::ranges::binary_search(ids, id)) return;
+  if (ids.size() >= kCheckedLeast && ids.size() == ids.capacity()) drop_departed(ids);
+  ids.insert(std::ranges::upper_bound(ids, id), id);
+  readers_.fetch_add(1, std::memory_order_relaxed);
+}
+
+// Leaves the list at most half full, so that the walk costs each new reader a constant time.
+void Tracking::drop_departed(std::vector<uint64_t>& ids) {
+  const MutexLock guard(ids_mutex_);
+  size_t kept = 0;
+  for (const uint64_t id : ids) {
+    if (tracked_ids_.contains(id)) ids[kept++] = id;
+  }
+  readers_.fetch_sub(ids.size() - kept, std::memory_order_relaxed);
+  ids.resize(kept);
+  ids.reserve(2 * ids.size());
 }
 
 // Returns the first read that is still to be noted.
@@ -302,7 +341,7 @@ size_t Tracking::notify_changes(const Effects& effects) {
     }
   }
   for (auto& [id, names] : readers) notify(id, std::move(names), true);
-  for (const auto& [prefix, ids] : prefixes_) notify_by_prefix(effects, prefix, ids);
+  if (!prefixes_.empty()) notify_by_prefixes(effects);
   return next;
 }
 
@@ -315,21 +354,22 @@ void Tracking::notify_everybody() {
   for (const auto& [id, tracked] : tracked_) notify(id, {}, false);
 }
 
-void Tracking::notify_by_prefix(const Effects& effects, Bytes prefix,
-                                const std::set<uint64_t>& ids) {
-  std::vector<const Effects::Change*> changes;
+void Tracking::notify_by_prefixes(const Effects& effects) {
+  std::map<Bytes, std::vector<const Effects::Change*>> changes_by_prefix;
   for (const Effects::Change& change : effects.changes()) {
-    if (change.kind != Mutation::Kind::kNotice && change.key.bytes.starts_with(prefix))
-      changes.push_back(&change);
+    if (change.kind == Mutation::Kind::kNotice) continue;
+    for_each_prefix(prefixes_, change.key.bytes,
+                    [&](Bytes prefix) { changes_by_prefix[prefix].push_back(&change); });
   }
-  if (changes.empty()) return;
-  for (const uint64_t id : ids) {
-    const acl::UserPointer user = user_of_(*tracked_.at(id).info);
-    std::set<Bytes> names;
-    for (const Effects::Change* change : changes)
-      if (wants(id, change->by) && may_be_notified_of(*user, change->key.bytes))
-        names.insert(change->key.bytes);
-    if (!names.empty()) notify(id, Names(names.begin(), names.end()), false);
+  for (const auto& [prefix, changes] : changes_by_prefix) {
+    for (const uint64_t id : prefixes_.find(prefix)->second) {
+      const acl::UserPointer user = user_of_(*tracked_.at(id).info);
+      std::set<Bytes> names;
+      for (const Effects::Change* change : changes)
+        if (wants(id, change->by) && may_be_notified_of(*user, change->key.bytes))
+          names.insert(change->key.bytes);
+      if (!names.empty()) notify(id, Names(names.begin(), names.end()), false);
+    }
   }
 }
 

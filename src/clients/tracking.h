@@ -16,7 +16,8 @@
 // Keys are known by name, whatever their database, as on Redis. A client that reads a key after a
 // change in the same batch is not told of that change.
 //
-// Cost: while no client is tracked, none.
+// Cost: while no client is tracked, none. A client that leaves stays among the readers of its keys
+// until they change, or until a list of readers has to grow.
 #pragma once
 
 #include <atomic>
@@ -29,6 +30,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "base/mutex.h"
@@ -98,7 +100,8 @@ class Tracking final : public ChangeListener {
   // uses it. Its mutex is taken after mutex_, never before.
   struct alignas(64) Table {
     Mutex mutex;
-    std::unordered_map<std::string, std::vector<uint64_t>> readers GUARDED_BY(mutex);  // ids by key
+    // The ids of each key's readers, in ascending order.
+    std::unordered_map<std::string, std::vector<uint64_t>> readers GUARDED_BY(mutex);
     uint64_t period GUARDED_BY(mutex) = 0;  // of an earlier one: nobody from then is left
   };
   struct Tracked {
@@ -112,6 +115,8 @@ class Tracking final : public ChangeListener {
   Table& table_of(const Key& key);
   void drop_if_outdated(Table& table) NEEDS(table.mutex);
   size_t note_reads(const Effects& effects, size_t next, size_t change);
+  void add_reader(std::vector<uint64_t>& ids, uint64_t id);
+  void drop_departed(std::vector<uint64_t>& ids);
   std::vector<uint64_t> forget(const Key& key);
   std::vector<uint64_t> take_out(Table& table, const std::string& name) NEEDS(table.mutex);
   // Drops keys of the table while it is over the limit, but none of `stay`.
@@ -122,8 +127,7 @@ class Tracking final : public ChangeListener {
   bool reads(uint64_t id) const NEEDS(mutex_);
   void notify(uint64_t id, Names names, bool apart) NEEDS(mutex_);
   void notify_everybody() NEEDS(mutex_);
-  void notify_by_prefix(const Effects& effects, Bytes prefix, const std::set<uint64_t>& ids)
-      NEEDS(mutex_);
+  void notify_by_prefixes(const Effects& effects) NEEDS(mutex_);
   void redirect_broke(const std::shared_ptr<ClientInfo>& client);
 
   const ShardMap& shards_;
@@ -138,6 +142,10 @@ class Tracking final : public ChangeListener {
   Mutex mutex_;
   std::map<uint64_t, Tracked> tracked_ GUARDED_BY(mutex_);
   std::map<std::string, std::set<uint64_t>, std::less<>> prefixes_ GUARDED_BY(mutex_);
+  // The keys of tracked_ once more, for threads that hold a table's mutex. No mutex is taken after
+  // this one.
+  Mutex ids_mutex_;
+  std::unordered_set<uint64_t> tracked_ids_ GUARDED_BY(ids_mutex_);
 };
 
 }  // namespace cobnut
