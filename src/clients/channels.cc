@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "clients/session.h"
+#include "clients/shared_text.h"
 #include "resp/reply_text.h"
 
 namespace cobnut {
@@ -42,9 +43,13 @@ size_t Subscriber::count(ChannelKind kind) const {
 class Channels::PublishedMessage final : public ::cobnut::Message {
  public:
   struct Text {
+    Text(ChannelKind its_kind, Bytes its_channel, Bytes its_message)
+        : kind(its_kind), channel(its_channel), message(its_message) {}
+    size_t bytes() const { return sizeof(Text) + channel.size() + message.bytes().size(); }
+
     ChannelKind kind;
-    std::string channel, message;
-    size_t bytes() const { return sizeof(Text) + channel.size() + message.size(); }
+    std::string channel;
+    SharedText message;
   };
 
   PublishedMessage(Channels& channels, LoopTable& to, std::shared_ptr<const Text> text)
@@ -66,24 +71,28 @@ class Channels::PublishedMessage final : public ::cobnut::Message {
  private:
   // The same bytes go to all of them, one form for each version of the protocol.
   void send(const std::vector<std::shared_ptr<Subscriber>>& to, Bytes arg, Bytes pattern) {
+    const SharedText& message = text_->message;
     std::string forms[2];
     for (const std::shared_ptr<Subscriber>& subscriber : to) {
-      if (subscriber->session == nullptr) continue;
-      const int resp = subscriber->session->client.resp;
-      std::string& form = forms[resp - 2];
-      if (form.empty()) form = text_of(arg, pattern, resp);
-      subscriber->session->push(form);
+      Session* const session = subscriber->session;
+      if (session == nullptr) continue;
+      std::string& form = forms[session->client.resp - 2];
+      if (form.empty()) form = form_of(arg, pattern, session->client.resp);
+      message.is_lent() ? session->push(form, message, "\r\n") : session->push(form);
     }
   }
 
-  std::string text_of(Bytes arg, Bytes pattern, int resp) const {
+  // If the message is lent, the form ends where its bytes would begin.
+  std::string form_of(Bytes arg, Bytes pattern, int resp) const {
+    const SharedText& message = text_->message;
     return reply_text(resp, [&](Reply& reply) {
       const bool has_pattern = arg == "pmessage";
       reply.push(has_pattern ? 4 : 3);
       reply.bulk(arg);
       if (has_pattern) reply.bulk(pattern);
       reply.bulk(text_->channel);
-      reply.bulk(text_->message);
+      if (!message.is_lent()) return reply.bulk(message.bytes());
+      reply.output().append("$" + std::to_string(message.bytes().size()) + "\r\n");
     });
   }
 
@@ -277,8 +286,7 @@ size_t Channels::publish(ChannelKind kind, Bytes channel, Bytes message) {
       if (glob_match(pattern, channel)) add(places);
   }
   if (loops.empty()) return 0;
-  const auto text = std::make_shared<const PublishedMessage::Text>(
-      PublishedMessage::Text{kind, std::string(channel), std::string(message)});
+  const auto text = std::make_shared<const PublishedMessage::Text>(kind, channel, message);
   const size_t bytes = text->bytes() * loops.size();
   posted(bytes);
   for (LoopTable* table : loops) table->mailbox.post(new PublishedMessage(*this, *table, text));

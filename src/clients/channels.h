@@ -13,6 +13,7 @@
 //  C3  Messages on their way to loops take at most kWaitingMax bytes. Above it, clients that want
 //      to publish wait in their input until half of it is delivered.
 //
+// Subscribers share a long message (shared_text.h), but it counts for the output limits of each.
 // A slow subscriber costs only itself: client-output-buffer-limit closes it.
 // Cost: nothing for a client that never subscribed; a subscription takes about 200 bytes.
 #pragma once

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "clients/session.h"
+#include "clients/shared_text.h"
 
 namespace cobnut {
 namespace {
@@ -17,7 +18,7 @@ constexpr Bytes kRedacted = "(redacted)";
 // Some lines on their way to one loop.
 class Monitors::Lines final : public Message {
  public:
-  Lines(Monitors& monitors, Mailbox* to, std::shared_ptr<const std::string> text)
+  Lines(Monitors& monitors, Mailbox* to, std::shared_ptr<const SharedText> text)
       : monitors_(monitors), to_(to), text_(std::move(text)) {}
   void deliver() override {
     monitors_.deliver(to_, *text_);
@@ -27,7 +28,7 @@ class Monitors::Lines final : public Message {
  private:
   Monitors& monitors_;
   Mailbox* to_;
-  std::shared_ptr<const std::string> text_;
+  std::shared_ptr<const SharedText> text_;
 };
 
 void Monitors::add(Session& session) {
@@ -43,7 +44,7 @@ void Monitors::remove(Session& session) {
   count_.store(sessions_.size(), std::memory_order_release);
 }
 
-void Monitors::publish(std::string lines) {
+void Monitors::publish(Bytes lines) {
   std::vector<Mailbox*> loops;
   {
     MutexLock guard(mutex_);
@@ -52,12 +53,12 @@ void Monitors::publish(std::string lines) {
       if (std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
     }
   }
-  const auto text = std::make_shared<const std::string>(std::move(lines));
+  const auto text = std::make_shared<const SharedText>(lines);
   for (Mailbox* loop : loops) loop->post(new Lines(*this, loop, text));
 }
 
 // On `loop`: its sessions come and go on this thread only.
-void Monitors::deliver(Mailbox* loop, Bytes lines) {
+void Monitors::deliver(Mailbox* loop, const SharedText& lines) {
   std::vector<Session*> mine;
   {
     MutexLock guard(mutex_);
@@ -65,7 +66,7 @@ void Monitors::deliver(Mailbox* loop, Bytes lines) {
       if (session->info().loop == loop) mine.push_back(session);
     }
   }
-  for (Session* session : mine) session->push(lines);
+  for (Session* session : mine) session->push({}, lines, {});
 }
 
 std::vector<Bytes> redacted_argv(const CommandSpec& spec, Args args) {

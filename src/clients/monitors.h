@@ -18,13 +18,14 @@
 namespace cobnut {
 
 class Session;
+class SharedText;
 
 class Monitors {
  public:
   // -- any loop
   bool any() const { return count_.load(std::memory_order_acquire) != 0; }
   // REQUIRES: no shard is held.
-  void publish(std::string lines);
+  void publish(Bytes lines);
 
   // -- the session's loop
   void add(Session& session);     // more than once is once
@@ -32,7 +33,7 @@ class Monitors {
 
  private:
   class Lines;
-  void deliver(Mailbox* loop, Bytes lines);
+  void deliver(Mailbox* loop, const SharedText& lines);
 
   std::atomic<size_t> count_{0};
   Mutex mutex_;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "clients/shared_text.h"
 #include "clients/transaction.h"
 
 namespace cobnut {
@@ -20,7 +21,27 @@ void Session::push(Bytes bytes) {
   info_->kept_pushes->append(bytes);
   if (info_->kept_pushes->size() <= kKeptMax) return;
   push_kept();
-  // An invalidation may have overtaken the reply that shows its key. So one of all keys follows.
+  invalidate_after_reply();
+}
+
+void Session::push(Bytes head, const SharedText& shared, Bytes tail) {
+  if (closing) return;
+  const bool was_keeping = keeps_pushes_;
+  if (was_keeping && shared.bytes().size() <= kKeptMax)
+    return push(std::string(head).append(shared.bytes()).append(tail));
+  push_kept();
+  on_pushed();
+  output.open(nullptr);
+  output.append(head);
+  shared.append_to(output);
+  output.append(tail);
+  output.close();
+  if (was_keeping) invalidate_after_reply();
+}
+
+// The kept pushes have left early, so an invalidation may have overtaken the reply that shows its
+// key. An invalidation of all keys then follows that reply.
+void Session::invalidate_after_reply() {
   if (client.resp == 2 || info_->redirect.load(std::memory_order_relaxed) != 0) return;
   keep_pushes();
   push(">2\r\n$10\r\ninvalidate\r\n_\r\n");

@@ -17,6 +17,7 @@
 
 namespace cobnut {
 
+class SharedText;
 class Transaction;
 
 class Session : public SessionState {
@@ -129,6 +130,8 @@ class Session : public SessionState {
   // Appends bytes that are no reply, such as the lines of MONITOR, after the replies. To be called
   // on the session's loop, while no command of it writes.
   void push(Bytes bytes);
+  // The same for three parts, of which the middle one goes to other clients too.
+  void push(Bytes head, const SharedText& shared, Bytes tail);
   // A command of it runs on its own: what is pushed now follows the reply, as the command may have
   // published it. REQUIRES: push_kept() is called when the reply is in `output`.
   void keep_pushes() { keeps_pushes_ = true; }
@@ -149,6 +152,7 @@ class Session : public SessionState {
  private:
   void settle_big_args();
   void append(Bytes bytes);
+  void invalidate_after_reply();
   void look_for_modes() {
     has_modes = replies_ != ReplyMode::kOn || client.no_touch || queueing_ || subscribed_ ||
                 may_be_refused_ || has_chosen_next_ || client.asking || client.imports;

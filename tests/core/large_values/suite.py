@@ -10,9 +10,9 @@ from tests.harness.fixtures.tls import TlsFixture
 from tests.harness.runner import tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import slow_readers, snapshots
+from . import slow_readers, snapshots, subscribers
 
-SUITE = Suite(__doc__, tests_in(slow_readers, snapshots), jobs=2, seconds=7, sanitizers=SANITIZERS)
+SUITE = Suite(__doc__, tests_in(slow_readers, snapshots, subscribers), jobs=2, seconds=7, sanitizers=SANITIZERS)
 
 
 def main() -> int:
