@@ -101,7 +101,10 @@ std::string client_line(Clients& clients, const ClientInfo& info, const Session*
          " user=" + clients.user_name(info) +
          " redir=" + number(info.redirect.load(std::memory_order_relaxed)) +
          " resp=" + number(info.resp.load(std::memory_order_relaxed)) +
-         " lib-name=" + library_name + " lib-ver=" + library_version;
+         " lib-name=" + library_name + " lib-ver=" + library_version +
+         " tot-net-in=" + number(info.received_bytes.get()) +
+         " tot-net-out=" + number(info.sent_bytes.get()) +
+         " tot-cmds=" + number(info.commands.get());
 }
 
 }  // namespace cobnut

@@ -9,7 +9,7 @@
 
 namespace cobnut {
 
-// The fields of Redis 7.2, without a line break.
+// The fields of Redis 7.2 and the totals of Valkey 8, without a line break.
 std::string client_line(Clients& clients, const ClientInfo& info, const Session* asking,
                         int64_t now_ms);
 

@@ -21,12 +21,12 @@ void Clients::remove(uint64_t id) {
 
 void Clients::set_name(ClientInfo& info, std::string name) {
   MutexLock guard(mutex_);
-  info.name = std::move(name);
+  info.name = name.empty() ? nullptr : std::make_unique<std::string>(std::move(name));
 }
 
 std::string Clients::name(const ClientInfo& info) {
   MutexLock guard(mutex_);
-  return info.name;
+  return info.name != nullptr ? *info.name : std::string();
 }
 
 std::shared_ptr<ClientInfo> Clients::find(uint64_t id) {

@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "clients/blocking.h"
 #include "io/connected_socket.h"
+#include "metrics/counters.h"
 #include "shard/mailbox.h"
 
 namespace cobnut {
@@ -48,7 +49,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   Session* session = nullptr;  // for its loop; nullptr: the connection has ended
 
   // under the registry's mutex
-  std::string name;
+  std::unique_ptr<std::string> name;       // CLIENT SETNAME; nullptr: it has none
   std::unique_ptr<ClientLibrary> library;  // CLIENT SETINFO; nullptr: it has said nothing
   // Only the client's loop changes it, so whoever runs its command needs no mutex. nullptr:
   // `default`, before it has been looked up.
@@ -57,6 +58,8 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // the client's loop writes, anybody reads
   std::atomic<const CommandSpec*> last_command{nullptr};
   std::atomic<int64_t> last_active_ms{0};  // monotonic
+  Counter commands;                        // that have run, also inside EXEC and scripts
+  Counter received_bytes, sent_bytes;      // since it connected, without the overhead of TLS
   std::atomic<uint64_t> input_bytes{0};    // query buffer
   std::atomic<uint64_t> output_bytes{0};   // not yet taken by the socket
   std::atomic<int> queued{-1};             // commands since MULTI; -1: not between MULTI and EXEC

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <tuple>
 
 #include "base/clock.h"
 #include "base/version.h"
@@ -16,7 +15,7 @@
 namespace cobnut::http {
 namespace {
 
-constexpr size_t kSlowCommandsShown = 20, kClientsShown = 20;
+constexpr size_t kSlowCommandsShown = 20;
 
 Json slow_commands_json(const Server& server) {
   const auto convert = [](const LoggedCommand& command) {
@@ -27,35 +26,6 @@ Json slow_commands_json(const Server& server) {
                          {"name", command.client_name}});
   };
   return Json::array(server.command_logs.slow.latest(kSlowCommandsShown), convert);
-}
-
-// Those with the largest buffers, and of equal ones those that were active last.
-Json clients_json(Server& server) {
-  static constexpr const char* kPeers[] = {"", "replica", "master"};
-  struct Ranked {
-    std::tuple<uint64_t, int64_t, ptrdiff_t> rank;  // bytes, minus idle seconds, minus its place
-    std::shared_ptr<ClientInfo> client;
-  };
-  std::vector<Ranked> all;
-  const int64_t now_ms = monotonic_clock_ms();
-  for (std::shared_ptr<ClientInfo>& client : server.clients.all()) {
-    const uint64_t bytes = client->input_bytes.load() + client->output_bytes.load();
-    const int64_t idle_s = std::max<int64_t>(now_ms - client->last_active_ms.load(), 0) / 1000;
-    all.push_back({{bytes, -idle_s, -std::ssize(all)}, std::move(client)});
-  }
-  const auto end = all.begin() + static_cast<ptrdiff_t>(std::min(all.size(), kClientsShown));
-  std::ranges::partial_sort(all, end, std::greater(), &Ranked::rank);
-  all.erase(end, all.end());
-  return Json::array(all, [&](const Ranked& ranked) {
-    const ClientInfo& client = *ranked.client;
-    const CommandSpec* const command = client.last_command.load();
-    return Json::object({{"address", client.address},
-                         {"name", server.clients.name(client)},
-                         {"peer", kPeers[static_cast<size_t>(client.peer)]},
-                         {"command", command != nullptr ? command->name : ""},
-                         {"bytes", std::get<0>(ranked.rank)},
-                         {"idle", -std::get<1>(ranked.rank)}});
-  });
 }
 
 Json server_json(const ServerStats& stats, const Options& options) {
@@ -146,7 +116,7 @@ Json sample_json(const Sample& sample) {
 }  // namespace
 
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const Diagnosis& diagnosis, Bytes view) {
+              const Diagnosis& diagnosis, ClientLoads& loads, Bytes view) {
   const auto shows = [view](Bytes name) { return view.empty() || view == name; };
   const Options& options = server.options.current();
   const std::optional<uint64_t> free_disk = free_disk_bytes(options);
@@ -159,7 +129,8 @@ Json now_json(Server& server, const ServerStats& stats, const SampleHistory& his
        {"verdict", verdict_json(diagnosis)},
        {"marks", Json::array(history.marks(), mark)},
        {"slow", shows("clients") ? slow_commands_json(server) : Json()},
-       {"clients", shows("clients") ? clients_json(server) : Json()},
+       {"clients",
+        shows("clients") ? loads.heaviest_json(server.clients, monotonic_clock_ms()) : Json()},
        {"maps", Json::array(stats.maps, map_json)},
        {"curves", Json::array(server.curves.stats(), curve_json)},
        {"indexes", shows("search") ? Json::array(stats.indexes, index_json) : Json()},

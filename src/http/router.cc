@@ -130,7 +130,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
   if (name == "now.json") {
     const Diagnosis diagnosis =
         diagnose_server(server_, sampler_.stats(), history_, watch_, clients_);
-    const Json now = now_json(server_, sampler_.stats(), history_, diagnosis, parameter("view"));
+    const Json now =
+        now_json(server_, sampler_.stats(), history_, diagnosis, client_loads_, parameter("view"));
     return {.body = now.text(), .type = kJson};
   }
   if (name == "cluster.json")

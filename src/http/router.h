@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "http/client_loads.h"
 #include "http/cluster/survey.h"
 #include "http/diagnosis/client_watch.h"
 #include "http/health.h"
@@ -32,6 +33,7 @@ class HttpRouter {
   Server& server_;
   LoopWatchdog watch_;
   ClientWatch clients_;
+  ClientLoads client_loads_;
   SampleHistory history_;
   Sampler sampler_;
   HottestKeys hottest_;

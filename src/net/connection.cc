@@ -73,6 +73,7 @@ void Connection::on_read(size_t bytes) {
   input.received(home.arena, bytes);
   home.counters.net_input_bytes.add(bytes);
   home.counters.reads.add();
+  info().received_bytes.add(bytes);
   info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
   home.sessions.ready(*this);
   if (bytes >= kReadLeast) [[unlikely]]
@@ -143,6 +144,7 @@ bool Connection::write_some() {
     if (written < 0) return on_write_error(error);
     loop_.home().counters.net_output_bytes.add(static_cast<uint64_t>(written));
     loop_.home().counters.writes.add();
+    info().sent_bytes.add(static_cast<uint64_t>(written));
     if (written > 0) info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
     output.consume(static_cast<size_t>(written));
     if (static_cast<size_t>(written) < total) return false;

@@ -141,7 +141,7 @@ TEST_CASE(
   server.run("client no-evict on");
   const std::string info = server.run("client info");
   CHECK(info.find(" flags=eT ") != std::string::npos);
-  CHECK(info.find(" lib-name=lib lib-ver=1.2\\x0a") != std::string::npos);
+  CHECK(info.find(" lib-name=lib lib-ver=1.2 ") != std::string::npos);
   CHECK_EQ(server.run("client reply off"), "");
   CHECK_EQ(server.run("reset"), "+RESET");
   CHECK(server.session.replies() == Session::ReplyMode::kOn);
@@ -183,7 +183,7 @@ TEST_CASE("CLIENT INFO and LIST describe the clients") {
            "db=2 sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 "
            "rbs=0 rbp=0 "
            "obl=0 oll=0 omem=0 tot-mem=750 events=r cmd=client|info user=default redir=-1 "
-           "resp=3 lib-name= lib-ver=\\x0a\"");
+           "resp=3 lib-name= lib-ver= tot-net-in=0 tot-net-out=0 tot-cmds=0\\x0a\"");
   const std::string list = server.run("client list");
   CHECK_EQ(lines_of(list), 4u);
   CHECK(list.find("id=4 addr=127.0.0.1:60002 laddr=10.0.0.1:6379 fd=-1 name= age=200 idle=200 "

@@ -76,6 +76,7 @@ CommandClock::CommandClock(Server& server, size_t loop_index)
     }
     const uint64_t ns = std::min(call.ns, DurationHistogram::kMostNs);
     stats_.ran(request.spec->number, ns, track_latency_);
+    if (!call.is_in_total) request.session->info().commands.add();
   }
   if (call.ns >= observed_ns_ || !call.error_tag.empty()) [[unlikely]]
     observe(request, call);
@@ -123,7 +124,7 @@ uint64_t CommandClock::lap_ns() {
 
 // The commands of a run share its time, unless it is so long that the last one must have taken
 // nearly all of it: the others ended within a step of the coarse clock.
-void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_tag) {
+void CommandClock::end_run(const Request& last, CallStats call) {
   constexpr uint64_t kQuickNs = 1000;
   const uint64_t length = std::exchange(run_length_, 0);
   const uint64_t ns = lap_ns();
@@ -131,7 +132,8 @@ void CommandClock::end_run(const Request& last, Outcome outcome, Bytes error_tag
   const uint64_t others = ns < 2 * coarse_step_ns_ ? mean : std::min(mean, kQuickNs);
   if (length > 1) stats_.ran(last.spec->number, others, track_latency_, length - 1);
   if (coarse_ns_ != kTimeEach) coarse_ns_ = coarse_clock_ns();
-  account(last, {outcome, ns - others * (length - 1), error_tag});
+  call.ns = ns - others * (length - 1);
+  account(last, call);
 }
 
 // Reads the options again: CONFIG SET is observed according to what it has set, as on Redis.
@@ -222,8 +224,7 @@ void CommandClock::show_to_monitors(const Request& request, bool in_script) {
 
 void CommandClock::publish_monitor_lines() {
   if (monitor_lines_.empty()) return;
-  server_.monitors.publish(std::move(monitor_lines_));
-  monitor_lines_.clear();
+  server_.monitors.publish(std::exchange(monitor_lines_, {}));
 }
 
 }  // namespace cobnut

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "clients/session.h"
 #include "command_api/request.h"
 #include "executor/stats/key_usage.h"
 #include "executor/stats/slot_usage.h"
@@ -22,10 +23,11 @@ namespace cobnut {
 // How the execution of a request ended, for the statistics.
 struct CallStats {
   Outcome outcome = Outcome::kRan;
-  uint64_t ns = 0;          // how long it took
-  Bytes error_tag;          // empty: the reply is no error
-  bool after_wait = false;  // MONITOR has seen it when it began to wait
-  bool in_script = false;   // a script has called it
+  uint64_t ns = 0;           // how long it took
+  Bytes error_tag;           // empty: the reply is no error
+  bool after_wait = false;   // MONITOR has seen it when it began to wait
+  bool in_script = false;    // a script has called it
+  bool is_in_total = false;  // the client's total of commands has it already
 };
 
 class CommandClock {
@@ -47,12 +49,12 @@ class CommandClock {
     run_length_++;
     const bool usual = !(static_cast<bool>(outcome) | reply.failed());
     if (usual && coarse_clock_ns() == coarse_ns_) [[likely]]
-      return;
-    end_run(request, outcome, reply.error_tag());
+      return request.session->info().commands.add();
+    end_run(request, {.outcome = outcome, .error_tag = reply.error_tag()});
   }
   bool in_run() const { return run_length_ > 0; }
   // Ends the run and counts its time. The argument is its last command. REQUIRES: in_run().
-  void end_run(const Request& last, Outcome outcome = Outcome::kRan, Bytes error_tag = {});
+  void end_run(const Request& last) { end_run(last, {.error_tag = {}, .is_in_total = true}); }
 
   // Counts a command of one of this loop's sessions that was executed, here or elsewhere, and shows
   // it to SLOWLOG, LATENCY and MONITOR where they want to see it.
@@ -71,6 +73,7 @@ class CommandClock {
 
  private:
   uint64_t lap_ns();
+  void end_run(const Request& last, CallStats call);
   void observe(const Request& request, const CallStats& call);
   void weigh_for_slot(const Request& request, size_t reply_bytes);
   void log_if_large(const Request& request, size_t reply_bytes);

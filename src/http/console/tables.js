@@ -26,9 +26,11 @@ export function showClients(section, {clients}) {
   if (!clients) return;
   if (clients.length === 0) return fill(section, note("Nobody is connected."));
   fill(section, table([
-    {title: "largest buffers first", classes: "text", cell: nameOf},
-    {title: "last command", classes: "faint", cell: ({command}) => format.command(command)},
+    {title: "highest load first", classes: "text", cell: nameOf},
+    {title: "last command", classes: "faint extra", cell: ({command}) => format.command(command)},
     {title: "idle", classes: "number faint extra", cell: ({idle}) => format.span(idle)},
+    {title: "commands/s", classes: "number", cell: ({commandRate}) => format.rate(commandRate)},
+    {title: "traffic/s", classes: "number extra", cell: ({byteRate}) => format.bytes(byteRate)},
     {title: "buffers", classes: "number", cell: ({bytes}) => format.bytes(bytes)},
   ], clients));
 }

@@ -2,9 +2,9 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import clients, data, resting
+from . import clients, data, resting, totals, tracking
 
-SUITE = Suite(__doc__, tests_in(data, clients, resting), jobs=2)
+SUITE = Suite(__doc__, tests_in(data, clients, resting, totals, tracking), jobs=2)
 
 
 def main() -> int:

@@ -12,14 +12,14 @@ from tests.harness.fixtures.http import HttpFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import (browser_cluster, browser_health, browser_keys, cluster_view, console, details, exporter, health, keys,
-               log, maps, port, readiness)
+from . import (browser_cluster, browser_health, browser_keys, client_loads, cluster_view, console, details, exporter,
+               health, keys, log, maps, port, readiness)
 
 SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.limits, port.probes, port.console_data,
                    port.paths, maps.map_figures, details.plotted_series, details.settings_and_schemas, log.log_figures,
                    log.unlogged_map, readiness.cluster_probes, cluster_view.cluster_view, *keys.SCENARIOS,
                    exporter.prometheus, console.browser, browser_cluster.browser_cluster, browser_keys.browser_keys,
-                   browser_health.browser_health, browser_health.browser_health_phone])
+                   browser_health.browser_health, browser_health.browser_health_phone, client_loads.heaviest_clients])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=25, sanitizers=SANITIZERS)
 
 

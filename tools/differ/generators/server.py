@@ -187,10 +187,6 @@ def command_rule(words, ours, theirs):
     return rules.same(words, *replies), *replies
 
 
-# Valkey 8 counts these for each client.
-LATER_FIELDS = {b"watch", b"tot-net-in", b"tot-net-out", b"tot-cmds"}
-
-
 def client_rule(words, ours, theirs):
     """CLIENT ID and the fields of LIST depend on the connection: only their names are compared."""
     name = words[1].upper() if len(words) > 1 else b""
@@ -198,7 +194,7 @@ def client_rule(words, ours, theirs):
         return isinstance(theirs, int)
     if name in (b"LIST", b"INFO") and isinstance(ours, bytes) and isinstance(theirs, bytes):
         names = [{word.split(b"=")[0] for word in reply.split()} for reply in (ours, theirs)]
-        return type(ours) is type(theirs) and names[0] >= names[1] - LATER_FIELDS
+        return type(ours) is type(theirs) and names[0] >= names[1]
     return name == b"HELP" or rules.same(words, ours, theirs)
 
 
