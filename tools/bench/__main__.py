@@ -36,7 +36,7 @@ from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .report import pages, judged
 from .report.figures import Table
 from .report.placed_rows import PlacedRows
-from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
+from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, follow, hits, json_rows, large,
                    log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
@@ -90,7 +90,7 @@ def row_names() -> list[str]:
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
+            list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES + crowds.ROW_NAMES +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
@@ -259,6 +259,7 @@ class Bench:
         exchanges.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds,
                       self.keys, self.amount, self.row)
         large.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
+        crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         memory.run(self.wanted, self.ours, self.peer, self.keys)
         if self.ours.is_cobnut:
             hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)

@@ -4,6 +4,7 @@ In each round a server gets random options. Some clients send the random request
 transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what
 operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
+Dozens of further clients only wait: they are idle, blocked, watching, tracking or subscribed.
 In half of the rounds most keys are in maps, and the operator changes, clears and walks those. Independently of
 that, in half of them the log has small files, and one compaction after the other.
 """

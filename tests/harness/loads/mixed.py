@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 
 from tests.harness import Client, Server, maps, modules, resp, until
+from tests.harness.loads.bystanders import Bystanders
 from tools.differ import generators
 
 Words = list[bytes]
@@ -105,6 +106,7 @@ class Round:
 
     def run(self) -> None:
         parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate, self.write_modules]
+        parts += [self.stand_by]
         parts += [self.operate_maps] if self.renamed else []
         threads = [threading.Thread(target=self.play, args=(i, part), daemon=True) for i, part in enumerate(parts)]
         for thread in threads:
@@ -152,6 +154,12 @@ class Round:
 
     def wait(self, client: Player) -> None:
         self.others(client, WAITS, 2)
+
+    def stand_by(self, client: Player) -> None:
+        with Bystanders(self.port, client.chance, self.keys) as bystanders:
+            while self.working > 0 and not self.problems:
+                bystanders.add()
+                client.ask([words_of("BLPOP bystanders:pace 0.01")])
 
     def follow(self, client: Player) -> None:
         self.others(client, FOLLOWS, 20)
