@@ -259,7 +259,6 @@ class Bench:
         exchanges.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds,
                       self.keys, self.amount, self.row)
         large.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
-        crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         memory.run(self.wanted, self.ours, self.peer, self.keys)
         if self.ours.is_cobnut:
             hits.run(self.wanted, self.options.client, self.ours, self.peer, self.third_kind)
@@ -296,6 +295,7 @@ class Bench:
             run_eviction_rows(self.options, self.beside_peer)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
+        crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         cores.print_rows(self.wanted, self.beside_peer)
         if load.shown_commands:
             print("\ncommands:\n  " + "\n  ".join(load.shown_commands))

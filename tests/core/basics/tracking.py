@@ -34,7 +34,7 @@ def test_departed_readers_are_dropped(fixture: Fixture) -> None:
             for _ in range(10):
                 for _ in range(8):
                     fixture.connect(server).call_all(lines(f"CLIENT TRACKING ON; MGET a b; {farewell}"))
-                until("they are not tracked", lambda: f"tracking_clients:{len(staying)}\r" in admin.text("INFO clients"))
+                until("they are untracked", lambda: f"tracking_clients:{len(staying)}\r" in admin.text("INFO clients"))
             assert int(server.info("stats")["tracking_total_items"]) <= 80, farewell
         admin.ok("SET a 1")
         assert [invalidated(client) for client in staying] == [[b"a"]] * len(staying)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from tests.harness import Client, Fixture, Server, until
 from tests.harness.marks import sanitized
-from tests.harness.requests import lines
+from tests.harness.requests import Request, lines
 from tests.harness.resp import as_text
 from tests.harness.slots import SLOTS, tag_of
 
@@ -75,7 +75,7 @@ def test_every_writer_serves_a_chain(fixture: Fixture) -> None:
     first, spare = key_in(0, "first"), key_in(5, "spare")
     chain = [first, key_in(0, "same slot"), key_in(9, "other stripe"), key_in(9, "other slot", 1), key_in(3, "last")]
     push = "redis.call('RPUSH', %s, 'job')"
-    writers = [
+    writers: list[list[Request]] = [
         lines(f"RPUSH {first} job"), lines(f"MULTI; RPUSH {first} job; EXEC"),
         lines(f"WATCH {spare}; MULTI; RPUSH {first} job; EXEC"), lines(f"RPUSH {spare} job; RENAME {spare} {first}"),
         lines(f"RPUSH {spare} job; SORT {spare} ALPHA STORE {first}; DEL {spare}"),
