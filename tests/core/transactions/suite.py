@@ -1,10 +1,10 @@
-"""Transactions stay whole while conditions change; short pipelines; slow scripts; TIME and SCAN in them."""
+"""Transactions stay whole while conditions change; pipelines; slow scripts; TIME and SCAN; clients that watch or wait."""
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import cluster_flips, flips, pipelines, scans, slow_scripts, stale_replicas, times
+from . import cluster_flips, flips, pipelines, scans, slow_scripts, stale_replicas, times, watchers, workers
 
-SCENARIOS = tests_in(flips, cluster_flips, pipelines, scans, slow_scripts, stale_replicas, times)
+SCENARIOS = tests_in(flips, cluster_flips, pipelines, scans, slow_scripts, stale_replicas, times, watchers, workers)
 SUITE = Suite(__doc__, SCENARIOS, seconds=30)
 
 
