@@ -313,8 +313,9 @@ void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   bus.unix_ms = now.unix_ms;
   bus.actions = actions;
   const uint64_t vote = bus.last_vote_epoch, promise = bus.copy.promise.epoch();
-  const uint64_t config_epoch = bus.myself().config_epoch;
+  const uint64_t config_epoch = bus.myself().config_epoch, current_epoch = bus.current_epoch;
   parts_->step(input);
+  ASSERT(actions->saves || bus.current_epoch <= current_epoch);         // I26
   ASSERT(actions->saves || bus.last_vote_epoch <= vote);                // I26
   ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);  // I26
   ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);        // I26

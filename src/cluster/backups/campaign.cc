@@ -225,7 +225,10 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
     is_outdated_ = true;
     bus.copy.is_outdated = bus.myself().is_master();
   } else {  // it has promised this epoch to another candidate, or a later one
-    bus.current_epoch = std::max(bus.current_epoch, message.promise);
+    if (message.promise > bus.current_epoch) {
+      bus.current_epoch = message.promise;
+      bus.changed();  // I26
+    }
     retry_soon(bus, kOvertakenMs);
   }
 }
