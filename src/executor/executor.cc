@@ -1,6 +1,7 @@
 #include "executor/executor.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/clock.h"
@@ -165,7 +166,7 @@ void Executor::run_gathered() {
   if (home_.clock.in_run()) home_.clock.end_run(batch_[batch_size_ - 1]);
   close_output();
   home_.locks.unlock_all();
-  if (home_.locks.has_log_needs()) [[unlikely]]
+  if (home_.locks.has_log_needs() || server_.aof.gates_writes()) [[unlikely]]
     gate_replies();
   for (const Request& request : std::span(batch_, batch_size_)) {
     Session& session = *request.session;
@@ -342,14 +343,21 @@ void Executor::send_to_wait(const Request& request) {
   deferred_.park(request, std::move(wait));
 }
 
-[[gnu::cold]] void Executor::gate_replies() {
-  const AwaitedPositions needs = home_.locks.take_log_needs();
+[[gnu::noinline]] void Executor::gate_replies() {
+  const AwaitedPositions needs_of_reads = home_.locks.take_log_needs();
+  std::optional<AwaitedPositions> needs_of_writes;
   for (const Request& request : std::span(batch_, batch_size_)) {
-    if (std::ranges::find(refused_, &request) != refused_.end()) continue;
+    const bool writes = request.spec != nullptr && may_have_written(*request.spec);
+    if (request.spec == nullptr || (!writes && !needs_of_reads.any())) continue;
     // PING, say, shows nothing of what others have changed.
-    const bool is_exec = request.spec != nullptr && request.spec->route == Route::kQueued;
-    if (request.args.key_count() > 0 || is_exec)
-      request.session->reply_needs.add_positions(needs, home_.locks.take_awaits(request));
+    if (request.args.key_count() == 0 && request.spec->route != Route::kQueued) continue;
+    if (std::ranges::find(refused_, &request) != refused_.end()) continue;
+    if (writes && !needs_of_writes) {
+      needs_of_writes = needs_of_write(*request.spec, server_);
+      needs_of_writes->raise(needs_of_reads);
+    }
+    request.session->reply_needs.add_positions(writes ? *needs_of_writes : needs_of_reads,
+                                               home_.locks.take_awaits(request));
   }
 }
 
@@ -390,7 +398,8 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   }
   close_output();
   home_.locks.unlock_all();
-  const AwaitedPositions needs = home_.locks.take_log_needs();
+  AwaitedPositions needs = home_.locks.take_log_needs();
+  needs.raise(needs_of_write(*request.spec, server_));
   if (tells_of_keys(*request.spec, server_.backups) && refused_.empty())
     session.reply_needs.add_positions(needs, home_.locks.take_awaits(request));
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);

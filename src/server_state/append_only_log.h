@@ -3,6 +3,7 @@
 // A position is a number of bytes that went into the log since the process began. With appendfsync
 // always each shard knows the position of its last change. A reply depends on the highest one of
 // the shards that were held for it, and leaves when the disk has all up to there (reply_gate.h).
+// With the other policies, the reply to a write leaves when the kernel has its change (W10).
 #pragma once
 
 #include <atomic>
@@ -25,6 +26,10 @@ class AppendOnlyLog {
   virtual uint64_t appended() const = 0;  // the position after the last change
   virtual uint64_t waiting() const = 0;   // bytes of changes that are not written yet
   virtual void sync_soon() = 0;           // whatever appendfsync says: WAITAOF
+  // Both write the changes that wait, on the calling thread, and sync nothing. try_write() does not
+  // wait for another thread that writes. Server::positions_moved() is called when that has ended.
+  virtual void try_write() = 0;
+  virtual void write_now() = 0;
   // BGREWRITEAOF: writes all keys once more, and drops the files from before. False: that is going
   // on already, and another one follows it.
   virtual bool begin_compaction() = 0;
@@ -77,6 +82,19 @@ struct AppendOnlyLogState {
     return gates_replies.load() && position > durable.load();
   }
 
+  // Whether replies to writes wait for the kernel (W10). With appendfsync always they wait for more.
+  bool gates_writes() const { return on.load() && !gates_replies.load() && log != nullptr; }
+  // True: the kernel has the changes up to this position, or nobody has to wait for that. It writes
+  // them if it can do so at once.
+  bool hand_to_kernel(uint64_t position) const {
+    if (!gates_writes() || position <= in_kernel.load()) return true;
+    log->try_write();
+    return position <= in_kernel.load();
+  }
+
+  // The position up to which all is written. It is UINT64_MAX while the log is off, and while its
+  // disk is full or broken. Loops write it in each turn, so it begins another cache line.
+  alignas(64) std::atomic<uint64_t> in_kernel{UINT64_MAX};
   std::atomic<bool> write_ok{true};  // the last write or sync has succeeded
   std::atomic<uint64_t> bytes{0};    // the size of all files
   // The live data as the last compaction saw them: in the log, and at that time in memory.

@@ -41,7 +41,8 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
   constexpr EvictionOrder kOrders[] = {kLru, kLfu, kRandom, kTtl, kNone};  // by MapEviction
   const EvictionSettings of_server = eviction_settings(options);
   const bool awaits_disk =
-      map.persistence && map.appendfsync.value_or(AppendFsync::kAlways) == AppendFsync::kAlways;
+      map.persistence && (map.appendfsync == AppendFsync::kAlways ||
+                          map.appendfsync.value_or(options.appendfsync) == options.appendfsync);
   return {
       .name = map.name,
       .ttl_ms = map.ttl_ms,

@@ -42,6 +42,7 @@ struct StateCase {
 
 bool is_blocked(SessionFixture& s) { return s.info("blocked_clients") == "1"; }
 void break_disk(SessionFixture& s) { s.server.set(DiskFault::kHangs); }
+void stall_syncs(SessionFixture& s) { s.server.set(DiskFault::kSyncHangs); }
 void mend_disk(SessionFixture& s) { s.server.set(DiskFault::kNone); }
 void nothing(SessionFixture&) {}
 
@@ -75,7 +76,7 @@ const StateCase kStateCases[] = {
      .outlives_half_close = false},
     {.what = "WAITAOF",
      .sent = "SET a 1\r\nWAITAOF 1 0 0\r\n",
-     .prepare = break_disk,
+     .prepare = stall_syncs,
      .has_begun = is_blocked,
      .end = mend_disk,
      .outlives_half_close = false},

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 from . import build
 
 # These are the values of DiskFault in tests/support/disk_fault.h.
-DISK_WORKS, DISK_FULL, WRITES_FAIL, DISK_HANGS, NO_TMPFILE = 0, 1, 2, 4, 6
+DISK_WORKS, DISK_FULL, WRITES_FAIL, SYNCS_FAIL, DISK_HANGS, NO_TMPFILE = 0, 1, 2, 3, 4, 6
 KEPT_FULL, KEPT_WRITE_FAILS, KEPT_SYNC_FAILS, KEPT_HANGS, KEPT_NOT_MADE = range(7, 12)
-DISK_SMALL = 12
+DISK_SMALL, SYNCS_HANG = 12, 13
 
 
 class FaultSwitch:

@@ -375,7 +375,7 @@ TEST_CASE("ending: once the last save has begun, no write gets a reply") {
   CHECK(eventually([&] { return counters.all_count(); }));
   RawSocket late(server->port()), pops(server->port());
   CHECK(pops.send("BLPOP list 0\r\n"));
-  server.set(DiskFault::kHangs);
+  server.set(DiskFault::kSyncHangs);
   kill(server->pid(), SIGTERM);
   CHECK(says(*server, "asked to stop"));
   CHECK(says(*server, "starting the final save"));

@@ -248,7 +248,7 @@ TEST_CASE("log disk: WAITAOF ends with an error when the log is turned off") {
   Connection client = server->connect(), other = server->connect();
   for (const std::string replicas : {"0", "1"}) {
     CAPTURE(replicas);
-    server.set(DiskFault::kHangs);
+    server.set(DiskFault::kSyncHangs);
     CHECK(client.run({"SET", "a", "b"}).text() == "OK");
     client.append({"WAITAOF", "1", replicas, "0"});
     std::thread waits([&] {
@@ -268,7 +268,7 @@ TEST_CASE("log disk: a WAITAOF that timed out does not answer for the next one")
   FaultyServer server(directory, "everysec");
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
-  server.set(DiskFault::kHangs);
+  server.set(DiskFault::kSyncHangs);
   CHECK(client.run({"SET", "a", "b"}).text() == "OK");
   CHECK(client.run({"WAITAOF", "1", "1", "1"}).line() == "[0, 0, ]");
   client.append({"WAITAOF", "1", "0", "0"});
@@ -284,7 +284,7 @@ TEST_CASE("log disk: BACKUP waits for the disk, and nobody else does") {
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   fill(client);
-  server.set(DiskFault::kHangs);
+  server.set(DiskFault::kSyncHangs);
   client.append({"BACKUP", "slow"});
   std::atomic<bool> answered{false};
   std::thread waits([&] {
@@ -311,6 +311,7 @@ TEST_CASE("log disk: a disk that is too slow stops those that write, and nobody 
   REQUIRE(server->ok());
   Connection client = server->connect(), other = server->connect();
   other.run({"SET", "small", "x"});
+  other.run({"MAP.SET", "key*", "appendfsync", "no"});  // so that no reply waits for a write
   server.set(DiskFault::kHangs);
   std::atomic<int> written{0};
   std::thread writer([&] {
@@ -370,7 +371,7 @@ TEST_CASE("log disk: a stop that waits for a new log to be whole ends when the l
   CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");
   CHECK(client.run({"DEBUG", "POPULATE", "20000", "key", "1000"}).text() == "OK");
   CHECK(client.run({"CONFIG", "SET", "appendonly", "yes"}).text() == "OK");
-  server.set(DiskFault::kHangs);
+  server.set(DiskFault::kSyncHangs);
   kill(server->pid(), SIGTERM);
   CHECK(eventually([&] { return contains(server->output(), "asked to stop"); }));
   CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");

@@ -34,7 +34,6 @@ TEST_CASE("log: what was acknowledged is there after a kill, with every type and
       }
       fill(client);
       digest = client.run({"DEBUG", "DIGEST"}).text();
-      if (policy != "always") CHECK(client.run({"WAITAOF", "1", "0", "0"}).line() == "[1, 0, ]");
       CHECK(server.stop(round == 1 ? SIGTERM : SIGKILL) == (round == 1 ? 0 : 128 + SIGKILL));
     }
   }

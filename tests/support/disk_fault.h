@@ -23,6 +23,7 @@ enum class DiskFault : int64_t {
   kKeptNotMade,  // making one says ENOSPC
   // fstatvfs() says that 8 MiB are free, less the largest temporary file that is open.
   kSmall,
+  kSyncHangs,  // syncs of files take until this is over, and writes work
 };
 
 // The content of the file that $COBNUT_DISK_WATCH names. By it a test follows the calls that change

@@ -37,7 +37,8 @@ from .report import pages, judged
 from .report.figures import Table
 from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, exchanges, follow, hits, json_rows, large,
-                   log_disk, log_rename, log_rows, maps, memory, observe, replicas, snapshot, stores, tls, upkeep)
+                   log_disk, log_rename, log_replies, log_rows, maps, memory, observe, replicas, snapshot, stores, tls,
+                   upkeep)
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -87,6 +88,7 @@ COMMAND_ROWS = [command_rows.NAME, *cost_rows.ROWS]  # these need --compare
 def row_names() -> list[str]:
     return ([row[0] for row in CPU_ROWS] + [name for name, _ in TWO_LOOP_ROWS + ONE_LOOP_ROWS] + memory.ROW_NAMES +
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
+            log_replies.ROW_NAMES +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
@@ -265,6 +267,8 @@ class Bench:
         upkeep.print_rows(self.ours, self.peer, self.third_kind, self.wanted, self.options.quick)
         writer = Writer.beside(self.options.steady_writes)
         log_rows.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
+        log_replies.run(self.wanted, writer, self.ours, lambda: self.third_kind() or self.peer, self.options.rounds,
+                        self.keys, self.amount)
         log_disk.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys,
                      self.options.restart_keys or self.keys)
         log_rename.run(self.wanted, writer, self.ours, self.peer, self.keys)

@@ -46,7 +46,9 @@ class ServerHost final : public MigrationHost {
   SlotRecord slot_record() const override;
   SlotState state_of(uint32_t slot) const override { return server_.cluster.slots.state(slot); }
   uint64_t position() const override { return server_.replication.replication->position(); }
-  bool is_answered(uint64_t at) const override { return server_.backups.is_answered(at); }
+  bool is_answered(uint64_t at) const override {
+    return server_.aof.hand_to_kernel(at) && server_.backups.is_answered(at);
+  }
   void with_all_shards(const Job& job) override;
   bool write(uint64_t role_epoch, const Job& job) override;
   bool write_slice(uint64_t role_epoch, const MigrationLink& link, const SliceJob& job) override;

@@ -200,7 +200,9 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   output_.close();
   for (Shard* shard : shards.all()) shard->publish_memory();
   Effects& effects = shards.effects();
-  log_needs_.raise(effects.finish_records(), effects.take_awaits(request));
+  AwaitedPositions needs = effects.finish_records();
+  needs.raise(needs_of_write(*spec_, server));
+  log_needs_.raise(needs, effects.take_awaits(request));
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.

@@ -36,6 +36,7 @@ ConditionState backups_have(const Server& server, const AwaitedPositions& awaite
 // After a crash, a master with appendfsync always counts as a whole copy (I30). So its disk must
 // have all for which the backups were awaited.
 ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
+  if (!server.aof.hand_to_kernel(awaited.disk)) return {ConditionState::Is::kPending};
   const uint64_t position =
       std::max(awaited.disk, server.backups.gates_replies.load() ? awaited.backups : 0);
   if (!server.aof.must_wait(position)) return {};

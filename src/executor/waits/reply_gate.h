@@ -4,7 +4,8 @@
 //                 stopped at any instruction, and a replica may have taken over meanwhile. So the
 //                 loop reads the lease when its turn begins, and again before the replies leave.
 //   the backups   They have the changes that the replies show (I28).
-//   the disk      It has these changes too, with appendfsync always.
+//   the disk      It has these changes too, with appendfsync always. With the other policies, the
+//                 kernel has the changes of the session's writes. The gate writes them (W10).
 //
 // A condition can also be lost for good. Then nobody knows whether the client's writes last: its
 // replies are dropped, and it is disconnected.
@@ -78,6 +79,17 @@ inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
   const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
   const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
   return !operates && (!counts || backups.gates_replies.load());
+}
+
+// A write that has changed nothing counts too, since it confirms what another client has written.
+inline bool may_have_written(const CommandSpec& spec) {
+  return spec.route == Route::kQueued ||
+         ((spec.flags & (kWrite | kMayReplicate)) && !(spec.flags & (kReadonly | kPubsub)));
+}
+// What a reply awaits if its command may have written (W10). REQUIRES: the changes are appended.
+inline AwaitedPositions needs_of_write(const CommandSpec& spec, const Server& server) {
+  if (!may_have_written(spec) || !server.aof.gates_writes()) return {};
+  return {.disk = server.aof.log->appended()};
 }
 
 // The one refusal that waits. ASK sends a client to the target, so the successor of this master

@@ -48,6 +48,8 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   uint64_t appended() const override { return feed_.appended(); }
   uint64_t waiting() const override { return writer_.waiting(); }
   void sync_soon() override { writer_.sync_soon(); }
+  void try_write() override { writer_.try_write(); }
+  void write_now() override { writer_.write_now(); }
   bool begin_compaction() override;
   void begin_generational_compaction() override {
     compactor_.begin(Compactor::Kind::kGenerational);

@@ -464,6 +464,7 @@ void MasterLink::begin_stream(int64_t offset) {
 void MasterLink::send_ack(int64_t offset) {
   if (socket_ == nullptr) return;
   if (BackupHooks* const hooks = home_.backup_hooks()) reported_ = hooks->report();
+  if (home_.aof().on.load()) home_.aof().log->write_now();  // W10
   const int64_t on_disk = offset_on_disk();
   const std::string applied = to_text(offset), stored = to_text(on_disk);
   const std::string kept = to_text(reported_.kept);

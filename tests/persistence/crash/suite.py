@@ -8,10 +8,8 @@ to which step its writes came back. A second server without a log, which nobody 
 both must have the same values and functions then. So no older value returned, and no transaction or script is half
 there.
 
-With appendfsync always every step that was answered is there; with everysec those that were answered a second before,
-if the files have their usual size.
-After a stop every step that was answered is there, by the log or by the last save. A start that is refused leaves all
-files as they were, byte for byte, whatever clients ask for meanwhile.
+After a kill every step that was answered is there, whatever appendfsync says. So it is after a stop, by the log or by
+the last save. A start that is refused leaves all files as they were, byte for byte, whatever clients ask for meanwhile.
 Clients also move amounts between accounts that all of them share.
 
 Half of the rounds have maps, and the steps mix keys of several maps and of none. A key must come back with the same
@@ -21,6 +19,7 @@ log, and its old values do not return in a later round without maps.
 Two thirds of the rounds with a log have small files, and one compaction after the other.
 
 All of that is the scenario `keys`. The scenario `stores` has a load of its own, and a quarter as many rounds.
+The others check that the kernel has each kind of write before its reply leaves.
 """
 from __future__ import annotations
 
@@ -37,9 +36,10 @@ from typing import Any
 from tests.harness import WAIT_SECONDS, Case, Client, Fixture, Runner, Server, Suite, maps, modules, resp
 from tests.harness.compactions import DEBUG, SEEN, Compactor
 from tests.harness.marks import entry, sanitized
+from tests.harness.runner import tests_in
 from tests.harness.zips import zip_strict
 
-from . import with_stores
+from . import acknowledged, with_stores
 
 Words = list[str]
 REPLY_SECONDS = 30.0
@@ -154,7 +154,7 @@ class Writer(threading.Thread):
     port: int
     base: int  # the last step that is there already
     done: list[Step] = field(default_factory=list)
-    answered: list[float] = field(default_factory=list)  # when, of the first steps
+    answered: int = 0  # the first steps
     problem: str = ""
 
     def __post_init__(self) -> None:
@@ -178,7 +178,7 @@ class Writer(threading.Thread):
         connection.send_requests([words for step in batch for words in step.requests + self.questions(step)])
         for step in batch:
             replies = [connection.read() for _ in step.requests]
-            self.answered.append(time.monotonic())
+            self.answered += 1
             for reply in flat(replies):
                 if resp.is_error(reply, *REFUSALS):
                     self.problem = str(reply)
@@ -262,7 +262,6 @@ class Test:
         self.base = [0] * CLIENTS
         self.rounds = 0
         self.answered = 0
-        self.lost = 0
         self.has_maps = False
         self.rounds_with_maps = 0
         self.deadlines: dict[str, int | None] = {}  # as the last check has found them
@@ -300,7 +299,7 @@ class Test:
     def round(self, stops: bool, has_maps: bool) -> None:
         self.rounds += 1
         self.use_maps(has_maps)
-        policy = self.chance.choice(["always", "everysec"])
+        policy = self.chance.choice(["always", "everysec", "no"])
         server = self.start(self.options(policy))
         if self.chance.random() < 0.2:  # a start is killed, too
             time.sleep(self.chance.random() * 0.1)
@@ -317,7 +316,6 @@ class Test:
                 time.sleep(lasts / 2)
                 control.call("BGREWRITEAOF" if self.has_log else "BGSAVE")
             time.sleep(lasts)
-            ended = time.monotonic()
             if not stops:
                 server.kill()
             elif self.chance.random() < 0.5:
@@ -331,11 +329,8 @@ class Test:
             assert not client.problem, f"a command was refused: {client.problem}"
         server.start()
         found = server.connect(REPLY_SECONDS)
-        # Each tiny file costs its own syncs, so a busy disk falls more than a second behind with them.
-        promised = ended if policy == "always" else ended - 1 if USUAL_SIZE in server.flags else 0
         for i, client in enumerate(clients):
-            self.check_client(i, client, found,
-                              len(client.answered) if stops else sum(at < promised for at in client.answered))
+            self.check_client(i, client, found)
         self.check_accounts(found)
         if has_maps:
             self.check_maps()
@@ -374,15 +369,14 @@ class Test:
         with open(path, "wb") as file:
             file.write(sound)
 
-    def check_client(self, index: int, client: Writer, found: Client, promised: int) -> None:
+    def check_client(self, index: int, client: Writer, found: Client) -> None:
         name = client.steps.name
         there = int(found.call("GET", name) or 0) - client.base
         assert there >= 0, f"{name}: an older value has returned: step {there + client.base} after {client.base}"
-        assert there >= promised, f"{name}: {there} steps came back, and {promised} were promised"
+        assert there >= client.answered, f"{name}: {there} steps came back, and {client.answered} were answered"
         assert there <= len(client.done), f"{name}: more steps came back than there were"
         call_in_parts(self.reference, [words for step in client.done[:there] for words in step.requests])
-        self.answered += len(client.answered)
-        self.lost += max(0, len(client.answered) - there)
+        self.answered += client.answered
         self.base[index] = client.base + there
         keys, library = [key for key in client.steps.keys if not self.is_forgotten(key)], client.steps.library
         time.sleep(0.002)  # what lives for a millisecond is gone
@@ -440,13 +434,12 @@ def rounds(fixture: Fixture, options: argparse.Namespace) -> str:
             except Exception as error:
                 error.add_note(f"in round {done} of form {form}")
                 raise
-    return (f"{sum(test.answered for test in tests)} steps were answered, "
-            f"{sum(test.lost for test in tests)} of the last second before a kill are lost; "
+    return (f"{sum(test.answered for test in tests)} steps were answered; "
             f"{sum(test.rounds_with_maps for test in tests)} rounds had maps; "
             f"{tests[0].compactor.seen} {SEEN}")
 
 
-SUITE = Suite(__doc__, {"keys": rounds, "stores": with_stores.rounds})
+SUITE = Suite(__doc__, {"keys": rounds, "stores": with_stores.rounds} | tests_in(acknowledged))
 
 
 def main() -> int:

@@ -138,6 +138,7 @@ extern "C" int openat(int directory, const char* path, int flags, ...) {
   return file;
 }
 extern "C" int fdatasync(int fd) {
+  while (is(DiskFault::kSyncHangs)) usleep(1000);
   wait_while_it_hangs(fd);
   const auto turn = take_turn("sync", {.fd = fd});
   if (is(DiskFault::kSyncFails) || hits_kept(DiskFault::kKeptSyncFails, {.fd = fd}))

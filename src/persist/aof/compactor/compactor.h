@@ -12,9 +12,9 @@
 //   G4  Each compaction copies all side data (server_state/side_data.h).
 //   G5  What a compaction appends to the stream waits for the disk as all else does, and for the
 //       thread that sends changes to replicas, which passes it over. It sleeps while 8 MiB are
-//       waiting, and copies six times as much as others write, but at least 16 MiB a second. If the
-//       log grows too much meanwhile, it goes first: then commands that write pause at 8 MiB, and
-//       it sleeps at 32 (compaction_pace.h).
+//       waiting or three files are not synced, and copies six times as much as others write, but at
+//       least 16 MiB a second. If the log grows too much meanwhile, it goes first: then commands
+//       that write pause at 8 MiB, and it sleeps at 32 (compaction_pace.h).
 //   G6  A compaction whose kept files fail ends without effect. The next one copies into the
 //       stream.
 //   G7  A compaction waits at a cold value that it cannot read (K6), and counts as failed

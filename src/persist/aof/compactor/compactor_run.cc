@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint64_t kWaitingMost = 8 << 20;  // it sleeps while more bytes wait to be written
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
+constexpr size_t kClosedFilesMost = 2;  // so that its copies make no reply wait for a sync
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
 constexpr std::chrono::milliseconds kPollInterval{1};
 constexpr LogLocation::Area kAllAreas[] = {LogLocation::Area::kStream, LogLocation::Area::kYoung,
@@ -70,7 +71,9 @@ class Compactor::Pace {
   bool is_ahead() {
     const bool late = look();
     if (compactor_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
-    if (late || compactor_.hurries_.load()) return false;
+    if (late) return false;
+    if (compactor_.writer_.closed_files() > kClosedFilesMost) return true;
+    if (compactor_.hurries_.load()) return false;
     const auto elapsed_ms = static_cast<uint64_t>(monotonic_clock_ms() - began_ms_) + 1;
     return copied() > std::max(6 * written_by_others(), elapsed_ms * kLeastBytesPerMs);
   }

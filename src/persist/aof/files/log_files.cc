@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <functional>
 
 #include "base/clock.h"
 #include "base/disk_reserve.h"
@@ -24,6 +25,19 @@ constexpr int kNewFile = 0640;
 
 Error file_error(const std::string& path, const char* what) {
   return Error{path + ": " + what + ": " + strerror(errno)};
+}
+
+int for_each_name(const std::string& directory, const std::function<void(const char*)>& f) {
+  DIR* const entries = opendir(directory.c_str());
+  if (entries == nullptr) return errno;
+  errno = 0;  // the only way to tell an error from the end
+  while (const dirent* entry = readdir(entries)) {
+    f(entry->d_name);
+    errno = 0;
+  }
+  const int error = errno;
+  closedir(entries);
+  return error;
 }
 
 }  // namespace
@@ -56,17 +70,10 @@ int replace_file(int directory, const std::string& name, Bytes content) {
 
 int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
                FileHeader::Kind kind) {
-  DIR* const entries = opendir(directory.c_str());
-  if (entries == nullptr) return errno;
   numbers->clear();
-  errno = 0;  // the only way to tell an error from the end
-  while (const dirent* entry = readdir(entries)) {
-    if (const uint32_t number = number_in(entry->d_name, kind); number != 0)
-      numbers->push_back(number);
-    errno = 0;
-  }
-  const int error = errno;
-  closedir(entries);
+  const int error = for_each_name(directory, [&](const char* name) {
+    if (const uint32_t number = number_in(name, kind); number != 0) numbers->push_back(number);
+  });
   std::ranges::sort(*numbers);
   return error;
 }
@@ -141,6 +148,15 @@ int LogDirectory::remove(uint32_t number, FileHeader::Kind kind) const {
   return unlinkat(directory_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
 }
 
+void LogDirectory::remove_provisional_files() const {
+  for_each_name(path_, [this](const char* name) {
+    Bytes final_name = name;
+    if (!final_name.ends_with(kProvisionalSuffix)) return;
+    final_name.remove_suffix(strlen(kProvisionalSuffix));
+    if (number_in(final_name, FileHeader::Kind::kLog) != 0) unlinkat(directory_, name, 0);
+  });
+}
+
 uint64_t LogDirectory::free_bytes() const { return free_disk_of(directory_); }
 
 // ---- a file
@@ -158,6 +174,22 @@ int StreamFile::create(int directory, const FileHeader& header, std::unique_ptr<
     *file = std::move(created);
   } else {
     unlinkat(directory, name.c_str(), 0);
+  }
+  return error;
+}
+
+int StreamFile::create_provisional(int directory, const FileHeader& header,
+                                   std::unique_ptr<StreamFile>* file) {
+  const int made = openat(directory, provisional_name(header.number).c_str(),
+                          O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
+  if (made < 0) return errno;
+  std::unique_ptr<StreamFile> created(new StreamFile(made, header));
+  created->is_named_ = false;
+  const int error = created->write(encode(header));
+  if (error == 0) {
+    *file = std::move(created);
+  } else {
+    created->remove(directory);
   }
   return error;
 }
@@ -191,9 +223,36 @@ int StreamFile::write_frame(Bytes records, uint32_t flags) {
 
 int StreamFile::sync() {
   if (synced_ == size_) return 0;
-  if (fdatasync(file_) != 0) return errno;
-  synced_ = size_;
-  return 0;
+  const int error = sync_beside_writes();
+  if (error == 0) note_synced(size_);
+  return error;
+}
+
+int StreamFile::sync_beside_writes() const { return fdatasync(file_) == 0 ? 0 : errno; }
+
+// Like create(), it replaces no file that somebody else has put there.
+int StreamFile::take_final_name(int directory) {
+  if (!is_named_) {
+    const std::string name = file_name(header_.number);
+    if (faccessat(directory, name.c_str(), F_OK, 0) == 0) return EEXIST;
+    if (renameat(directory, provisional_name(header_.number).c_str(), directory, name.c_str()) != 0)
+      return errno;
+    is_named_ = true;
+  }
+  return sync_directory(directory);
+}
+
+int StreamFile::replace_header(const FileHeader& header) {
+  const std::string bytes = encode(header);
+  const ssize_t written = pwrite(file_, bytes.data(), bytes.size(), 0);
+  if (written < static_cast<ssize_t>(bytes.size())) return written < 0 ? errno : ENOSPC;
+  header_ = header;
+  return sync_beside_writes();
+}
+
+void StreamFile::remove(int directory) const {
+  const std::string name = is_named_ ? file_name(header_.number) : provisional_name(header_.number);
+  unlinkat(directory, name.c_str(), 0);
 }
 
 int StreamFile::cut(uint64_t size) {

@@ -1,8 +1,8 @@
 // The directory of the AOF, and the file in it that is being written (log_format.h).
 //
 // Functions that can fail on the disk return 0 or errno, since the writer handles each error
-// differently. Owner: the log's thread. Before that runs, it is the thread that opens the
-// directory. The compactor's thread owns the kept files.
+// differently. Owner: the thread that has the writer's turn (W8). Before the log's thread runs, it
+// is the thread that opens the directory. The compactor's thread owns the kept files.
 #pragma once
 
 #include <cerrno>
@@ -29,6 +29,12 @@ int sync_parent(const std::string& path);
 
 // Gives a small file new content, all or nothing. The disk has it when the directory is synced.
 int replace_file(int directory, const std::string& name, Bytes content);
+
+// A file of the stream is called N.log.new until the disk has all files before it (W1).
+constexpr char kProvisionalSuffix[] = ".new";
+inline std::string provisional_name(uint32_t number) {
+  return file_name(number) + kProvisionalSuffix;
+}
 
 // The numbers of the log's files in a directory, in ascending order.
 int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
@@ -64,6 +70,8 @@ class LogDirectory {
   int sync() const { return sync_directory(directory_); }
   bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
+  // Those that a start has not taken over follow a gap in the stream.
+  void remove_provisional_files() const;
   uint64_t free_bytes() const;  // on its disk; UINT64_MAX: unknown
 
  private:
@@ -81,6 +89,9 @@ class StreamFile {
   // Makes a file in the directory with this descriptor. It returns when the header and the file's
   // name are on disk.
   static int create(int directory, const FileHeader& header, std::unique_ptr<StreamFile>* file);
+  // The same under its provisional name, and without any sync.
+  static int create_provisional(int directory, const FileHeader& header,
+                                std::unique_ptr<StreamFile>* file);
   ~StreamFile();
   StreamFile(const StreamFile&) = delete;
   StreamFile& operator=(const StreamFile&) = delete;
@@ -91,6 +102,15 @@ class StreamFile {
   int write_frame(Bytes records, uint32_t flags);
   int sync();              // all that was written
   int cut(uint64_t size);  // truncates the file
+  // A sync in two steps. Another thread may append during the first. The second gets the size from
+  // before the first.
+  int sync_beside_writes() const;
+  void note_synced(uint64_t size) { synced_ = size; }
+  // It returns when the name is on disk. Another thread may append meanwhile.
+  int take_final_name(int directory);
+  int replace_header(const FileHeader& header);  // and syncs
+  void remove(int directory) const;
+  bool is_named() const { return is_named_; }
   const FileHeader& header() const { return header_; }
   uint64_t size() const { return size_; }
   uint64_t synced() const { return synced_; }
@@ -100,7 +120,8 @@ class StreamFile {
   StreamFile(int file, const FileHeader& header) : file_(file), header_(header) {}
 
   const int file_;
-  const FileHeader header_;
+  FileHeader header_;
+  bool is_named_ = true;
   uint64_t size_ = 0;
   uint64_t synced_ = 0;
 };

@@ -63,6 +63,15 @@ Result<StoredFile> look_at(const std::string& path, uint32_t number,
   return found;
 }
 
+bool follows_without_gap(const StoredFile& file, const FileHeader& previous, Bytes previous_bytes) {
+  if (!file.problem.empty() || file.header.log_id != previous.log_id) return false;
+  const bool knows_size = (file.header.flags & FileHeader::kAfterFailedSync) == 0;
+  if (knows_size && file.header.previous_file_bytes != previous_bytes.size()) return false;
+  FrameReader reader(previous, previous_bytes);
+  for (FileFrame frame; reader.next(&frame);) continue;
+  return reader.problem().empty();
+}
+
 }  // namespace
 
 // -- one file
@@ -141,8 +150,37 @@ Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& directory,
     if (!file.ok()) return Error{file.error()};
     there.push_back(std::move(*file));
   }
+  if (Status added = reader->add_provisional(&there); !added.ok()) return Error{added.error()};
   if (Status chosen = reader->choose(std::move(there)); !chosen.ok()) return Error{chosen.error()};
   return reader;
+}
+
+// A start, or a server that runs, may have given a provisional file its final name since open().
+std::string LogReader::path_of(uint32_t number) const {
+  std::string path = directory_ + "/" + file_name(number);
+  if (std::ranges::binary_search(provisional_, number) && access(path.c_str(), F_OK) != 0)
+    path += kProvisionalSuffix;
+  return path;
+}
+
+Status LogReader::add_provisional(std::vector<StoredFile>* there) {
+  while (!there->empty() && there->back().problem.empty()) {
+    const StoredFile& last = there->back();
+    const std::string path = directory_ + "/" + provisional_name(last.number + 1);
+    if (access(path.c_str(), F_OK) != 0) break;
+    auto next = look_at(path, last.number + 1);
+    if (!next.ok() && access(path.c_str(), F_OK) != 0) break;
+    if (!next.ok()) return Error{next.error()};
+    auto bytes = FileBytes::read(path_of(last.number));
+    if (!bytes.ok()) return Error{path_of(last.number) + ": " + bytes.error()};
+    if (!follows_without_gap(*next, last.header, (*bytes)->bytes())) {
+      notes_.push_back(path + " is skipped: it or the file before it is incomplete");
+      break;
+    }
+    provisional_.push_back(next->number);
+    there->push_back(std::move(*next));
+  }
+  return Ok{};
 }
 
 Status LogReader::damaged(uint32_t number, uint64_t offset, Bytes what) {

@@ -7,6 +7,10 @@
 // read is damage, which OnCorruption decides. A later frame header that says that this part was on
 // disk tells the two apart.
 //
+// A kill may leave provisional files after the last one (W1 of log_writer.h). Each of them counts
+// if the file before it is complete. After a power cut that may not be so, and then none of the
+// rest counts: nobody was told that the disk has them.
+//
 // A log of format 2 may have marks. They name records of older files that count too, and of files
 // N.kept: the newest compaction has left these values where they were. next() gives those files
 // first.
@@ -131,7 +135,9 @@ class LogReader {
   uint64_t log_id() const { return log_id_; }
   uint32_t from() const { return from_; }    // as in FileHeader, for the newest compaction
   uint32_t marks() const { return marks_; }  // the same
-  std::string path_of(uint32_t number) const { return directory_ + "/" + file_name(number); }
+  std::string path_of(uint32_t number) const;
+  // The files that were found under their provisional names and follow without a gap, in order.
+  const std::vector<uint32_t>& provisional() const { return provisional_; }
 
   // -- after the last file
   // Where the stream ends, in the last of files().
@@ -164,6 +170,7 @@ class LogReader {
   LogReader(const std::string& directory, const ReadOptions& how, const NewestFile& newest)
       : directory_(directory), how_(how), newest_(newest) {}
 
+  Status add_provisional(std::vector<StoredFile>* there);
   Status check_newest(const std::vector<StoredFile>& there);
   Status choose(std::vector<StoredFile> there);
   Status unreadable(uint32_t number, Bytes why) const;
@@ -212,6 +219,7 @@ class LogReader {
   bool has_compaction_ = false;  // the reader has passed the end of the newest compaction
   bool cut_ = false;             // all that follows some damage is left out
   bool skipped_ = false;         // some damage was skipped
+  std::vector<uint32_t> provisional_;
   std::vector<uint32_t> needless_;
   std::vector<uint32_t> left_out_;
   std::vector<std::string> notes_;

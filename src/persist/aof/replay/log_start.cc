@@ -45,9 +45,26 @@ Status name_what_stays(const std::string& directory, const LogReader& reader) {
   return errno == 0 ? Status(Ok{}) : start_error("sync", directory);
 }
 
+// After a kill, they and the files before them are in the system's memory alone (W1).
+Status name_provisional_files(const std::string& directory, const LogReader& reader) {
+  for (const uint32_t number : reader.provisional()) {
+    const std::string path = reader.path_of(number);
+    for (const std::string& each : {reader.path_of(number - 1), path}) {
+      errno = sync_file(each);
+      if (errno != 0) return start_error("sync", each);
+    }
+    if (rename(path.c_str(), (directory + "/" + file_name(number)).c_str()) != 0)
+      return start_error("rename", path);
+    errno = sync_directory(directory);
+    if (errno != 0) return start_error("sync", directory);
+  }
+  return Ok{};
+}
+
 // Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
 // same end.
 Status tidy(const std::string& directory, const LogReader& reader) {
+  if (Status named = name_provisional_files(directory, reader); !named.ok()) return named;
   if (Status named = name_what_stays(directory, reader); !named.ok()) return named;
   std::vector<uint32_t> left_out = reader.left_out();
   std::ranges::sort(left_out, std::greater());

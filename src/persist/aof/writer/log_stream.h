@@ -1,9 +1,9 @@
 // The changes on their way from the shards to those who pass them on: one ordered list of frames in
-// memory. Threads that hold shards append. The log's thread writes the frames to its files, and the
+// memory. Threads that hold shards append. The log's writer puts the frames into its files, and the
 // thread of replication sends them to replicas. Each reads with a StreamReader of its own.
 //
 //   S1  A frame is never cut: it lies in one block, as it will lie in its file (log_format.h). The
-//       log's thread fills in what is missing of its header: the bytes that Frame calls `sums` and
+//       log's writer fills in what is missing of its header: the bytes that Frame calls `sums` and
 //       `note`. No other reader may touch these.
 //   S2  append() never waits for a reader. It reserves room under the mutex, and copies the frame
 //       after it has let go. A frame of more than 1 MiB is copied before, into a block of its own.
@@ -12,7 +12,7 @@
 //       appended, and says what a reply depends on.
 //   S4  Readers share the blocks. A block is free when all of them have released it.
 //   S5  The stream decides where the log's files begin, so whoever appends a frame learns its file
-//       at once. It names a file by a serial, which only rises. The log's thread makes a file for
+//       at once. It names a file by a serial, which only rises. The log's writer makes a file for
 //       each serial that has something to log, and knows its number (log_inventory.h).
 //   S6  Frames stand in the order of their reservations. A thread reserves while it holds the
 //       shards that it has changed, so that is the order of the changes to each key.
@@ -66,7 +66,7 @@ struct StreamFrame {
 bool take_frame(Chunk* chunk, StreamFrame* frame);
 
 // The chunk without its unlogged records, in a block of its own if it has some. It may be empty.
-// REQUIRES: the caller is the log's thread, and has not yet completed the headers.
+// REQUIRES: the caller is the log's writer, and has not yet completed the headers.
 Chunk logged_part(Chunk chunk);
 
 class StreamReader {
@@ -80,7 +80,7 @@ class StreamReader {
   StreamReader(const StreamReader&) = delete;
   StreamReader& operator=(const StreamReader&) = delete;
 
-  // -- the reader's thread
+  // -- the reader's thread, or one thread at a time
   // All that was appended since the last call, in order; nothing while the stream does not have
   // this reader. It may wait for a thread that is copying a frame (S7).
   std::vector<Chunk> take();
@@ -122,15 +122,15 @@ class LogStream {
   static constexpr size_t kBlockBytes = 1 << 20;
   static constexpr uint64_t kFileBytes = 8 << 20;
 
-  // It precedes the records, and has the layout of a FrameHeader. The log's thread completes it.
+  // It precedes the records, and has the layout of a FrameHeader. The log's writer completes it.
   struct Frame {
     uint64_t sums;
     uint64_t bytes;  // without this header
     int64_t now_ms;  // when its changes happened: Unix time
-    uint32_t note;   // Note; the log's thread puts FrameHeader::durable in its place
+    uint32_t note;   // Note; the log's writer puts FrameHeader::durable in its place
     uint32_t flags;  // FrameHeader::Flag
   };
-  // For the log's thread.
+  // For the log's writer.
   enum Note : uint32_t {
     // Only keys and members have expired. A start gets the same result from the clock, so it does
     // not need the frame.

@@ -1,13 +1,13 @@
 // The log's thread. Each round of run() goes through these steps:
 //
 //   1  does what others have asked for: another log, the end of the log, a backup
-//   2  writes the frames that wait in the stream, and begins a new file where that says so
+//   2  writes the frames that no loop has written
 //   3  ends a compaction of the compactor whose copies are on disk, and deletes older files
-//   4  syncs, if the rule or somebody asks for it, and tells the loops what is durable now
-//   5  sleeps: for a millisecond while changes come, then until it is woken
+//   4  syncs, if the rule, a new file or somebody asks for it, and tells the loops what is durable
+//   5  sleeps: briefly while changes come, then until it is woken
 //
-// Step 1 is in log_writer_requests.cc, step 3 in log_writer_compactions.cc. What happens on a full
-// or broken disk is in log_writer_faults.cc.
+// Step 1 is in log_writer_requests.cc, step 2 in write_frames.cc, and step 3 in
+// log_writer_compactions.cc. What happens on a full or broken disk is in log_writer_faults.cc.
 #include "persist/aof/writer/log_writer.h"
 
 #include <algorithm>
@@ -17,9 +17,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "base/hash.h"
 #include "base/log.h"
-#include "base/random.h"
 
 namespace cobnut::aof {
 namespace {
@@ -27,19 +25,11 @@ namespace {
 constexpr int64_t kSyncEveryMs = 1000;  // appendfsync everysec
 constexpr int64_t kSlowSyncMs = 1000;   // for INFO
 constexpr int64_t kNapMs = 1;           // while changes come: nobody has to wake the thread
+constexpr int64_t kLongNapMs = 10;      // the same while loops write them
 constexpr int64_t kQuietMs = 50;        // then it sleeps until it is woken
 constexpr int64_t kSleepMs = 1000;      // and looks after the disk
 constexpr int64_t kRetryMs = 100;       // on a full or broken disk
 constexpr int64_t kGiveUpMs = 1000;     // at the end, on such a disk, which was tried before
-
-// As soon as the thread has the chunk. So a compaction shows its progress on a slow disk too.
-void count_bytes(Chunk chunk, AppendOnlyLogState& state) {
-  state.written.fetch_add(chunk.size);
-  for (StreamFrame frame; take_frame(&chunk, &frame);) {
-    if (frame.flags & FrameHeader::kCompactor)
-      state.copied.fetch_add(FrameHeader::kBytes + frame.records.size());
-  }
-}
 
 }  // namespace
 
@@ -57,10 +47,11 @@ Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeade
   next_ = first;
   skipped_before_ = has_damage ? first.number : 0;
   last_needed_ = first.number;
-  written_ = stream_.appended();  // by then others may have read the stream for long
+  written_ = synced_ = stream_.appended();  // by then others may have read the stream for long
   server_.aof.durable.store(written_);
   is_whole_.store((first.flags & FileHeader::kBesideData) == 0);
   synced_ms_ = worked_ms_ = monotonic_clock_ms();
+  directory_->remove_provisional_files();
   int error = has_damage ? name_newest(first.number - 1, 0) : 0;
   if (error == 0) error = make_file(0);
   if (error == 0 && has_damage) error = directory_->sync();
@@ -72,6 +63,7 @@ Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeade
     directory_.reset();  // the next try locks it again
     return Error{path + ": cannot begin a file of the data log: " + strerror(error)};
   }
+  publish_written(written_);
   Result<Thread> started = start_thread(
       "log", [this] { run(); }, ThreadKind::kBackground);
   if (!started.ok()) {
@@ -90,8 +82,12 @@ void LogWriter::end() {
   wake();
   thread_.join();
   file_.reset();
+  closed_.clear();
   directory_.reset();
 }
+
+// A nudge of the reader does not end a nap, but it makes no system call while shards are held (I2).
+void LogWriter::nudge() { LockCount::of_this_thread() == 0 ? wake() : reader_.nudge(); }
 
 void LogWriter::sync_soon() {
   sync_wanted_.store(true);
@@ -107,40 +103,50 @@ void LogWriter::retry_soon() {
 // ---- the thread
 
 void LogWriter::run() {
+  turn_.lock();
   int64_t stop_by_ms = INT64_MAX;
-  for (;;) {
-    deliver_all();  // before the look at the stream
-    const bool stops = stops_.load();
-    const bool sync_wanted = sync_wanted_.exchange(false) || stops;
-    if (!is_off_) begin_missing_file();
-    run_requests();
-    if (is_off_) {
-      drop_waiting();
-      write_pending_off_mark();
-      if (stops) return;
-      idle(false);
-      continue;
-    }
-    const bool worked = write_waiting();
-    finish_compaction();
-    sync_if_due(sync_wanted);
-    check_free_space();
-    resume_writes();
-    if (stops) {
-      if (server_.aof.durable.load() == stream_.appended()) break;
-      if (stop_by_ms == INT64_MAX) stop_by_ms = monotonic_clock_ms() + kGiveUpMs;
-      if (monotonic_clock_ms() >= stop_by_ms) {
-        log::warning(
-            "log", "cannot write the last changes to disk: bytes=%llu are lost",
-            static_cast<unsigned long long>(stream_.appended() - server_.aof.durable.load()));
-        return;
-      }
-    }
-    mark_silence();
-    idle(worked);
+  while (run_round(&stop_by_ms)) continue;
+  is_off_ = true;
+  publish_written(written_);
+  give_turn_back();
+}
+
+// False: the thread ends.
+bool LogWriter::run_round(int64_t* stop_by_ms) {
+  deliver_all();  // before the look at the stream
+  const bool stops = stops_.load();
+  const bool sync_wanted = sync_wanted_.exchange(false) || stops;
+  if (!is_off_) begin_missing_file();
+  run_requests();
+  if (is_off_) {
+    drop_waiting();
+    write_pending_off_mark();
+    if (!stops) idle(false);
+    return !stops;
   }
-  if (file_ != nullptr && write_empty_frame(FrameHeader::kCleanEnd) && file_->sync() == 0)
-    name_newest(file_->header().number, file_->size());
+  const bool worked = write_waiting(Turn::kLent);
+  finish_compaction();
+  sync_if_due(sync_wanted);
+  check_free_space();
+  resume_writes();
+  if (stops) {
+    const uint64_t unsynced = stream_.appended() - server_.aof.durable.load();
+    if (unsynced == 0) {
+      if (file_ != nullptr && write_empty_frame(FrameHeader::kCleanEnd) && file_->sync() == 0 &&
+          file_->is_named())
+        name_newest(file_->header().number, file_->size());
+      return false;
+    }
+    *stop_by_ms = std::min(*stop_by_ms, monotonic_clock_ms() + kGiveUpMs);
+    if (monotonic_clock_ms() >= *stop_by_ms) {
+      log::warning("log", "cannot write the last changes to disk: bytes=%llu are lost",
+                   static_cast<unsigned long long>(unsynced));
+      return false;
+    }
+  }
+  mark_silence();
+  idle(worked);
+  return true;
 }
 
 // ---- writing
@@ -153,25 +159,15 @@ void LogWriter::begin_missing_file() {
   }
 }
 
-// True: something was written.
-bool LogWriter::write_waiting() {
-  for (Chunk& chunk : reader_.take()) {
-    pending_.push_back(logged_part(std::move(chunk)));
-    count_bytes(pending_.back(), server_.aof);
-  }
+// True: something was written. It syncs if that is needed to begin more files.
+bool LogWriter::write_waiting(Turn turn) {
+  const uint64_t end = stream_.appended();
   bool worked = false;
-  while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
-    written_ = pending_.front().end;
-    if (has_changes_) last_needed_ = file_->header().number;
-    pending_.pop_front();
-    sealed_ = false;
-    reader_.release(written_);
-    worked = true;
-  }
-  if (worked) {
-    worked_ms_ = monotonic_clock_ms();
-    publish_sizes();
-  }
+  do {
+    if (write_error_.code == 0) worked |= write_frames();
+    if (write_error_.code != 0) handle_error(std::exchange(write_error_, {}));
+    wake_waiting_loops();
+  } while (written_ < end && file_ != nullptr && closed_.size() == kClosedFilesMax && sync(turn));
   if (disk_full_ && pending_.empty() && file_ != nullptr) disk_has_room();
   return worked;
 }
@@ -184,67 +180,22 @@ void LogWriter::drop_waiting() {
     written_ = dropped.back().end;
   pending_.clear();
   reader_.release(written_);
+  synced_ = written_;
   server_.aof.durable.store(written_);
+  publish_written(written_);
 }
 
-bool LogWriter::write_chunk(const Chunk& chunk) {
-  if (!sealed_) {
-    if (chunk.serial > newest_serial_ && chunk.size > 0) {
-      const uint32_t before = std::exchange(newest_serial_, chunk.serial);
-      if (!next_file(0)) return newest_serial_ = before, false;
-    }
-    seal(chunk);
-    sealed_ = true;
-    chunk_begin_ = file_->size();
-  }
-  const uint64_t before = file_->size() - chunk_begin_;  // of an attempt that found the disk full
-  ASSERT_OP(before, <=, chunk.size);                     // W4
-  const int error = file_->write({chunk.bytes + before, chunk.size - before});
-  if (error == 0) return true;
-  is_full(error) ? disk_is_full() : disk_failed("write", error);
-  return false;
-}
-
-// Completes the headers of the chunk's frames. They depend on the place that it gets in the file.
-void LogWriter::seal(const Chunk& chunk) {
-  uint64_t offset = file_->size();
-  has_changes_ = false;
-  for (size_t at = 0; at < chunk.size;) {
-    char* const address = chunk.bytes + at;
-    LogStream::Frame frame;
-    memcpy(&frame, address, sizeof frame);
-    const FrameHeader header{.bytes = frame.bytes,
-                             .records_sum = sum_of({address + sizeof frame, frame.bytes}),
-                             .now_ms = frame.now_ms,
-                             .durable = static_cast<uint32_t>(file_->synced() / kUnit),
-                             .flags = frame.flags};
-    complete(address, header, file_->header().salt, offset);
-    has_changes_ |=
-        (frame.flags & FrameHeader::kCompactor) == 0 && (frame.note & LogStream::kExpiry) == 0;
-    at += sizeof frame + frame.bytes;
-    offset += sizeof frame + frame.bytes;
-  }
-}
-
+// REQUIRES: there is no file.
 bool LogWriter::next_file(uint8_t flags) {
-  if (file_ != nullptr && !sync()) return false;
   const int error = make_file(flags);
-  if (error != 0) is_full(error) ? disk_is_full() : disk_failed("create a file", error);
+  if (error != 0) handle_error({"create a file", error});
   return error == 0;
 }
 
+// The first file of a log, or the first after a failure. It has its final name at once.
 int LogWriter::make_file(uint8_t flags) {
-  ASSERT(!sealed_ && (file_ == nullptr || file_->is_synced()));  // W1
-  FileHeader header = next_;
-  header.flags |= flags;
-  header.format = std::max(stream_.format(), header.marks != 0 ? kSecondFormat : header.format);
-  header.salt = secure_random();
-  header.hash_seed = hash_seed();
-  header.made_ms = wall_clock_ms();
-  // After a failed sync nobody knows what the file before has.
-  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
-  header.previous_file_bytes =
-      flags & FileHeader::kAfterFailedSync ? 0 : files_.bytes_of({.number = header.number - 1});
+  ASSERT(!sealed_ && file_ == nullptr && closed_.empty());  // W1
+  const FileHeader header = next_header(flags);
   std::unique_ptr<StreamFile> made;
   if (const int error = StreamFile::create(directory_->descriptor(), header, &made); error != 0)
     return error;
@@ -253,14 +204,26 @@ int LogWriter::make_file(uint8_t flags) {
     directory_->remove(header.number);
     return error;
   }
-  file_ = std::move(made);
-  files_.add({.number = header.number}, {file_->size(), newest_serial_});
-  files_.log_id = header.log_id;
-  marked_ = 0;
-  next_.number++;
+  use_file(std::move(made));
   if ((header.flags & FileHeader::kBesideData) == 0) remove_off_mark(*directory_);
   publish_files();
   return 0;
+}
+
+// REQUIRES: the disk has its header and all files before it (W1). On a full disk the directory goes
+// on naming an earlier file.
+int LogWriter::name_file(StreamFile& file) {
+  if (const int error = file.take_final_name(directory_->descriptor()); error != 0) return error;
+  if ((next_.flags & FileHeader::kBesideData) == 0) remove_off_mark(*directory_);
+  const int error = name_newest(file.header().number, FileHeader::kBytes);
+  return is_full(error) ? 0 : error;
+}
+
+// The number of the newest file that has its final name.
+uint32_t LogWriter::newest_named() const {
+  const auto first = std::ranges::find(closed_, false, &StreamFile::is_named);
+  if (first != closed_.end()) return (*first)->header().number - 1;
+  return file_->header().number - (file_->is_named() ? 0 : 1);
 }
 
 // Tells the directory which file is the newest, and how much of it is on disk (log_newest.h). Where
@@ -290,43 +253,57 @@ void LogWriter::mark_silence() {
 // ---- syncing
 
 void LogWriter::sync_if_due(bool wanted) {
-  if (file_ == nullptr || written_ == server_.aof.durable.load()) return;
+  if (file_ == nullptr || (written_ == server_.aof.durable.load() && closed_.empty())) return;
   const FsyncPolicy rule = fsync_policy_.load();
   const bool second_is_over = monotonic_clock_ms() - synced_ms_ >= kSyncEveryMs;
-  if (wanted || rule == FsyncPolicy::kAlways ||
+  if (wanted || !closed_.empty() || rule == FsyncPolicy::kAlways ||
       (rule == FsyncPolicy::kEverySecond && second_is_over))
-    sync();
+    sync(Turn::kLent);
   if (wanted && server_.aof.durable.load() != stream_.appended() && !pending_.empty())
     sync_wanted_.store(true);
 }
 
-bool LogWriter::sync() {
-  const int64_t began_ms = monotonic_clock_ms();
-  const int error = file_->sync();
-  synced_ms_ = monotonic_clock_ms();
-  if (synced_ms_ - began_ms >= kSlowSyncMs) server_.aof.slow_syncs.fetch_add(1);
-  if (error != 0) {
-    disk_failed("sync", error);
-    return false;
+// Brings to disk what was written before the call, file by file (W1).
+bool LogWriter::sync(Turn turn) {
+  const uint64_t position = written_;
+  const uint32_t last = file_->header().number;
+  for (; !closed_.empty() && closed_.front()->header().number < last; closed_.pop_front()) {
+    if (!sync_oldest_file(turn)) return false;
+    ASSERT(closed_.front()->is_synced());  // W1
   }
+  if (!sync_oldest_file(turn)) return false;
+  synced_ = position;
   publish_durable();
   return true;
 }
 
+// A provisional file also gets its final name.
+bool LogWriter::sync_oldest_file(Turn turn) {
+  StreamFile& file = closed_.empty() ? *file_ : *closed_.front();
+  const uint64_t size = file.size();
+  const bool was_named = file.is_named();
+  const int64_t began_ms = monotonic_clock_ms();
+  int error = 0;
+  if (!file.is_synced()) wait_with(turn, [&] { error = file.sync_beside_writes(); });
+  synced_ms_ = monotonic_clock_ms();
+  if (synced_ms_ - began_ms >= kSlowSyncMs) server_.aof.slow_syncs.fetch_add(1);
+  if (error != 0) return disk_failed("sync", error), false;
+  file.note_synced(size);
+  if (was_named) return true;
+  wait_with(turn, [&] { error = name_file(file); });
+  if (error != 0) return disk_failed("create a file", error), false;
+  publish_files();
+  return true;
+}
+
 void LogWriter::publish_durable() {
-  ASSERT(file_->is_synced());                           // W2
-  ASSERT_OP(written_, >=, server_.aof.durable.load());  // S3
+  ASSERT_OP(synced_, >=, server_.aof.durable.load());  // S3
   if (server_.aof.failed.load()) return;
-  server_.aof.durable.store(written_);
+  server_.aof.durable.store(synced_);
   tell_loops();
 }
 
 // ---- what others see
-
-void LogWriter::publish_sizes() {
-  if (file_ != nullptr) files_.set_bytes(file_->header().number, file_->size());
-  server_.aof.bytes.store(files_.bytes());
-}
 
 void LogWriter::publish_files() {
   publish_sizes();
@@ -348,11 +325,19 @@ void LogWriter::resume_writes() {
 
 // ---- sleeping
 
+void LogWriter::sleep(int64_t ms) {
+  wait_with(Turn::kLent, [&] { wake_event_.wait_for(std::chrono::milliseconds(ms)); });
+}
+
+// A compaction gets short naps, so that the loops need not write its copies.
 void LogWriter::idle(bool worked) {
   if (disk_full_ || server_.aof.failed.load()) return sleep(kRetryMs);
   if (stops_.load()) return;
   const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
-  if (fsync_policy_.load() != FsyncPolicy::kAlways && (worked || !quiet)) return sleep(kNapMs);
+  const bool loops_write =
+      std::exchange(others_wrote_, false) && !server_.aof.compaction_runs.load();
+  if (fsync_policy_.load() != FsyncPolicy::kAlways && (worked || !quiet))
+    return sleep(loops_write ? kLongNapMs : kNapMs);
   if (!prepare_sleep()) return;
   const bool will_sync =
       fsync_policy_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();

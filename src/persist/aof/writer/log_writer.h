@@ -1,23 +1,33 @@
-// The thread that writes the AOF: it takes what waits in the stream, writes it to the newest
-// file, and syncs that as appendfsync says. It alone makes and deletes the files of the stream, and
-// tells the directory which one is the newest (log_newest.h).
+// Writes the AOF: it takes what waits in the stream, and appends it to the newest file. A loop does
+// that itself before it replies to a write (W10). The log's thread writes all other frames, and
+// does whatever waits for the disk: it syncs, names and deletes files, and tells the directory
+// which one is the newest (log_newest.h).
 //
-//   W1  A frame lies in one file. Where the stream says so (S5), a file is synced and the next
-//       one begins. So only the newest file may be partly on disk.
-//   W2  `durable` is published when a sync has ended, never before.
+//   W1  A frame lies in one file. Where the stream says so (S5), the next file begins at once,
+//       under a provisional name. It gets its final name when the disk has its header and all files
+//       before it. So only the newest file with a final name may be partly on disk.
+//   W2  `durable` is published when a sync has ended and its files have their final names, never
+//       before. `in_kernel` is published when a write has returned.
 //   W3  A new file says from which file on the stream is everything. That is known before the files
 //       in front of it are deleted.
 //   W4  On a full disk nothing is lost: frames stay in memory and are written when there is room.
-//   W5  After a failed write or sync nobody knows what the old file holds, and it is not
-//       synced again. A new file begins, which says so. Until a compaction has copied all keys into
-//       the new files, commands that write are refused. If that fails too, the next attempt comes
-//       later each time, and first deletes the files that have nothing but copies of the last one.
-//   W6  The record that ends a compaction does not go through the stream: this thread writes it,
-//       syncs it and deletes the old files in one go. So it stands after all that the compaction
-//       has copied, and in no other log.
+//   W5  After a failed write or sync nobody knows what the old file holds, and it is not synced
+//       again. The files after it say so, and a new one begins. Until a compaction has copied all
+//       keys into the new files, commands that write are refused. If that fails too, the next
+//       attempt comes later each time, and first deletes the files that have nothing but copies of
+//       the last one.
+//   W6  The record that ends a compaction does not go through the stream: the log's thread writes
+//       it, syncs it and deletes the old files in one go. So it stands after all that the
+//       compaction has copied, and in no other log.
 //   W7  Only a failure or another log begins a file where the stream does not say so. Both raise
 //       the incarnation, after which the locations of keys mean nothing until a full compaction has
 //       ended.
+//   W8  One thread at a time has the turn to write, and takes all frames that wait. A loop never
+//       waits for the turn. The log's thread gives it back while it sleeps or waits for the disk,
+//       except to begin or end a log, after a failure, and in while_quiescent().
+//   W9  Only the log's thread handles an error. Another thread notes it and stops writing.
+//   W10  With appendfsync everysec and no, a write is acknowledged only when the kernel has it. The
+//       exceptions are maps with a weaker appendfsync, and a disk that is full or has failed.
 #pragma once
 
 #include <atomic>
@@ -26,6 +36,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -74,8 +85,12 @@ class LogWriter final : public Mailbox {
   StreamReader& reader() { return reader_; }
 
   // -- any thread
-  void nudge() { reader_.nudge(); }                       // there is something to do
+  void try_write();                                       // as AppendOnlyLog::try_write()
+  void write_now();                                       // as AppendOnlyLog::write_now()
+  void nudge();                                           // there is something to do
   uint64_t waiting() const { return reader_.waiting(); }  // bytes that are not written yet
+  // Complete files that are not synced yet. At kClosedFilesMax, replies to writes wait.
+  size_t closed_files() const { return closed_files_.load(); }
   void set_late_compaction(bool late) {
     reader_.set_waiting_max(late ? kWaitingMaxInLateCompaction : StreamReader::kWaitingMax);
   }
@@ -116,6 +131,16 @@ class LogWriter final : public Mailbox {
  private:
   static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
   enum class Space : uint8_t { kEnough, kLow, kNone };
+  // Files that are complete and not synced: 64 MiB. Then frames wait for the disk in memory.
+  static constexpr size_t kClosedFilesMax = 8;
+  enum class Turn : uint8_t { kKept, kLent };  // while the log's thread waits for the disk (W8)
+  struct WriteError {
+    const char* what = nullptr;
+    int code = 0;  // errno; 0: there is none
+  };
+  struct UnsyncedEnd {
+    uint32_t from, marks;
+  };
   struct Beginning;
   struct EndingCompaction {
     CompactionResult result;
@@ -125,29 +150,44 @@ class LogWriter final : public Mailbox {
   // -- log_writer.cc
   void wake() override { wake_event_.wake(); }
   void run();
+  bool run_round(int64_t* stop_by_ms);
   void begin_missing_file();
-  bool write_waiting();
+  bool write_waiting(Turn turn);
   void drop_waiting();
-  bool write_chunk(const Chunk& chunk);
-  void seal(const Chunk& chunk);
   int make_file(uint8_t flags);
   int name_newest(uint32_t number, uint64_t bytes);
+  int name_file(StreamFile& file);
+  uint32_t newest_named() const;
   bool next_file(uint8_t flags);
   bool write_empty_frame(uint32_t flags);
   void mark_silence();
   void sync_if_due(bool wanted);
-  bool sync();
+  bool sync(Turn turn);
+  bool sync_oldest_file(Turn turn);
   void publish_durable();
   void resume_writes();
-  void publish_sizes();
   void publish_files();
   void idle(bool worked);
-  void sleep(int64_t ms) { wake_event_.wait_for(std::chrono::milliseconds(ms)); }
+  void sleep(int64_t ms);
+
+  // -- write_frames.cc: any thread that has the turn
+  void give_turn_back();
+  void wake_waiting_loops();
+  void wait_with(Turn turn, const std::function<void()>& wait);
+  void write_and_give_turn_back();
+  bool write_frames();
+  bool write_chunk(const Chunk& chunk);
+  void seal(const Chunk& chunk);
+  bool begin_provisional_file(uint32_t serial);
+  FileHeader next_header(uint8_t flags);
+  void use_file(std::unique_ptr<StreamFile> file);
+  void publish_written(uint64_t position);
+  void publish_sizes();
 
   // -- log_writer_compactions.cc
   void invalidate_compactions();
   void finish_compaction();
-  bool has_files(uint32_t from, const std::set<FileName>& marked) const;
+  bool has_files(uint32_t from, const std::set<FileName>& marked);
   bool write_compaction_end(uint32_t from, uint32_t marks);
   void drop_files(uint32_t from, const std::set<FileName>& marked);
 
@@ -157,16 +197,20 @@ class LogWriter final : public Mailbox {
   int begin_log(Beginning& beginning);
   void end_log(const std::string& dump);
   int write_pending_off_mark();
-  Status settle();
+  Status settle(Turn turn);
   Status link_all(const std::string& name);
 
   // -- log_writer_faults.cc
+  void handle_error(WriteError error);
   void disk_failed(const char* what, int error);
   void disk_is_full();
   void disk_has_room();
   void take_back_chunk();
   void unseal(const Chunk& chunk) const;
   void recover();
+  int name_files_after_failure();
+  void drop_provisional_files(uint32_t after);
+  void end_failed_log();
   void drop_copies();
   void forget_needs();
   void check_free_space();
@@ -185,6 +229,7 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> is_whole_{true};
   std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
   std::atomic<uint64_t> free_least_{0};
+  std::atomic<size_t> closed_files_{0};
   std::atomic<Space> space_{Space::kEnough};
   mutable Mutex mutex_;
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
@@ -195,10 +240,20 @@ class LogWriter final : public Mailbox {
   std::vector<std::function<void()>> requests_ GUARDED_BY(mutex_);  // at most one for each client
   WakeEvent wake_event_;  // A Worker would not sleep between the retries during a stop.
 
-  // the writer's thread; times are monotonic
+  // It is no Mutex, because the log's thread gives it back in the middle of its functions.
+  alignas(64) std::mutex turn_;
+  std::atomic<bool> is_turn_wanted_{false};  // a loop has found it taken
+
+  // the thread that has the turn; times are monotonic
   std::unique_ptr<LogDirectory> directory_;
   std::unique_ptr<StreamFile> file_;  // nullptr: after a failure, until the next one is made
-  FileHeader next_;                   // what the next file says, except salt and time
+  // The files before it that are not synced, oldest first. After a failure: the provisional ones.
+  std::deque<std::unique_ptr<StreamFile>> closed_;
+  std::optional<UnsyncedEnd> unsynced_end_;  // written, and being synced (W3)
+  WriteError write_error_;
+  bool others_wrote_ = false;    // since the log's thread last slept
+  bool others_stopped_ = false;  // at an error, or at kClosedFilesMax
+  FileHeader next_;              // what the next file says, except salt and time
   Inventory files_;
   uint32_t newest_serial_ = 0;
   std::deque<Chunk> pending_;
@@ -208,6 +263,7 @@ class LogWriter final : public Mailbox {
   uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a compaction
   uint64_t chunk_begin_ = 0;     // the file offset of the first pending chunk
   uint64_t written_ = 0;         // position
+  uint64_t synced_ = 0;          // position
   uint64_t marked_ = 0;          // the file's size after its last empty frame
   bool is_off_ = false;          // since turn_off()
   OffMark pending_off_mark_;

@@ -72,20 +72,22 @@ void LogWriter::finish_compaction() {
     if (!ending_ || ending_->position > written_) return;
     ended = ending_->result;
   }
-  if (file_ == nullptr || sealed_) return;  // sealed_: a part of a chunk is at its end
+  if (file_ == nullptr) return;
   const uint32_t from = files_.number_of(ended.from);
   const uint32_t marks = ended.marks == 0 ? 0 : files_.number_of(ended.marks);
   if (!has_files(from, ended.marked)) return disk_failed("find the files of a compaction", ENOENT);
+  if (sealed_) return;  // a part of a chunk is at the file's end
   if (!write_compaction_end(from, marks)) return;
   for (const auto& [number, bytes] : ended.kept)
     files_.add({FileHeader::Kind::kKept, number}, {.bytes = bytes});
   drop_files(from, ended.marked);
   AppendOnlyLogState& aof = server_.aof;
   aof.write_ok.store(!disk_full_);
+  if (aof.failed.load() && !disk_full_) aof.in_kernel.store(written_);  // before writes are served
   if (aof.failed.exchange(false)) {
     retry_after_ms_ = kRetryLeastMs;
     log::info("log", "all keys are on disk again: commands that write are served");
-    aof.durable.store(written_);
+    aof.durable.store(synced_);
     tell_loops();
   }
   const MutexLock guard(mutex_);
@@ -94,11 +96,16 @@ void LogWriter::finish_compaction() {
 
 // Somebody may have deleted files. Then the compaction is invalid, and those before it are still
 // needed.
-bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) const {
-  while (from <= file_->header().number && directory_->has(from)) from++;
-  return from > file_->header().number && std::ranges::all_of(marked, [this](FileName name) {
-           return directory_->has(name.number, name.kind);
-         });
+bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) {
+  const uint32_t last = newest_named();
+  bool has_all = false;
+  wait_with(Turn::kLent, [&] {
+    while (from <= last && directory_->has(from)) from++;
+    has_all = from > last && std::ranges::all_of(marked, [this](FileName name) {
+                return directory_->has(name.number, name.kind);
+              });
+  });
+  return has_all;
 }
 
 // True: the disk has the record, and each new file repeats what it says (W3).
@@ -110,38 +117,48 @@ bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
   const int error = file_->write_frame(record, FrameHeader::kCompactor);
   if (is_full(error)) server_.aof.write_ok.store(false);
   if (error != 0 && !is_full(error)) disk_failed("write", error);
-  if (error != 0 || !sync()) return false;
+  if (error != 0) return false;
+  const uint32_t number = file_->header().number;
+  const uint64_t bytes = file_->size();
+  unsynced_end_ = {from, marks};
+  const bool is_synced = sync(Turn::kLent);
+  unsynced_end_.reset();
+  if (!is_synced) return false;
   next_.from = from;
   next_.marks = marks;
   next_.flags = 0;
-  last_needed_ = file_->header().number;
+  last_needed_ = std::max(last_needed_, number);
   is_whole_.store(true);
   skipped_before_ = 0;
-  name_newest(last_needed_, file_->size());  // after an error the next file tries again
-  remove_off_mark(*directory_);
+  wait_with(Turn::kLent, [&] {
+    name_newest(number, bytes);  // after an error the next file tries again
+    remove_off_mark(*directory_);
+  });
   return true;
 }
 
 // The directory may also have kept files of an invalidated compaction. What cannot be deleted costs
 // room alone, and the next start tries again.
 void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
-  ASSERT_EQ(next_.from, from);  // W3
-  ASSERT(file_->is_synced());   // W6
+  ASSERT_EQ(next_.from, from);          // W3
+  ASSERT_OP(from, <=, newest_named());  // W6
   std::vector<FileName> names;
   for (const auto& [name, file] : files_.all()) {
     if (name.kind == FileHeader::Kind::kKept || name.number < from) names.push_back(name);
   }
-  std::vector<uint32_t> kept;
-  numbers_in(directory_->path(), &kept, FileHeader::Kind::kKept);
-  for (const uint32_t number : kept) names.push_back({FileHeader::Kind::kKept, number});
-  for (const FileName name : names) {
-    if (marked.contains(name)) continue;
-    files_.erase(name);
-    const int error = directory_->remove(name.number, name.kind);
-    if (error == 0 || error == ENOENT) continue;
-    log::warning("log", "cannot delete %s/%s: %s", directory_->path().c_str(),
-                 file_name(name.number, name.kind).c_str(), strerror(error));
-  }
+  wait_with(Turn::kLent, [&] {
+    std::vector<uint32_t> kept;
+    numbers_in(directory_->path(), &kept, FileHeader::Kind::kKept);
+    for (const uint32_t number : kept) names.push_back({FileHeader::Kind::kKept, number});
+    std::erase_if(names, [&](FileName name) { return marked.contains(name); });
+    for (const FileName name : names) {
+      const int error = directory_->remove(name.number, name.kind);
+      if (error == 0 || error == ENOENT) continue;
+      log::warning("log", "cannot delete %s/%s: %s", directory_->path().c_str(),
+                   file_name(name.number, name.kind).c_str(), strerror(error));
+    }
+  });
+  for (const FileName name : names) files_.erase(name);
   publish_files();
 }
 

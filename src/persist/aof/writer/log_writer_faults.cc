@@ -17,6 +17,10 @@ constexpr uint64_t kNoneBelow = 4;     // all writes are refused below this part
 
 }  // namespace
 
+void LogWriter::handle_error(WriteError error) {
+  is_full(error.code) ? disk_is_full() : disk_failed(error.what, error.code);
+}
+
 // ---- a full disk
 
 void LogWriter::disk_is_full() {
@@ -27,11 +31,15 @@ void LogWriter::disk_is_full() {
                "the disk is full: the last changes wait in memory, and commands that write are "
                "refused until there is room folder=%s",
                directory_->path().c_str());
+  space_checked_ms_ = monotonic_clock_ms() - kLookEveryMs;
+  check_free_space();  // first, so that no further write is acknowledged
+  publish_written(written_);
 }
 
 // Nothing waits any more. The next write tells whether that is so.
 void LogWriter::disk_has_room() {
   disk_full_ = false;
+  publish_written(written_);
   server_.aof.write_ok.store(!server_.aof.failed.load());
   log::info("log", "the disk has room again: AOF writes have resumed");
 }
@@ -90,8 +98,11 @@ void LogWriter::disk_failed(const char* what, int error) {
   if (file_ != nullptr) {
     take_back_chunk();
     files_.set_bytes(file_->header().number, file_->size());
-    file_.reset();
+    closed_.push_back(std::move(file_));
   }
+  std::erase_if(closed_, [](const auto& file) { return file->is_named(); });
+  write_error_ = {};
+  publish_written(written_);
   forget_needs();
   tell_loops();  // clients whose replies wait get an error
 }
@@ -121,8 +132,43 @@ void LogWriter::recover() {
   if (!retry_wanted_.exchange(false) && now_ms - failed_ms_ < retry_after_ms_) return;
   failed_ms_ = now_ms;
   retry_after_ms_ = std::min(2 * retry_after_ms_, kRetryMostMs);
+  drop_provisional_files(last_needed_);
+  if (const int error = name_files_after_failure(); error != 0)
+    return handle_error({"create a file", error});
   drop_copies();
   if (next_file(FileHeader::kAfterFailedSync)) on_failure_();
+}
+
+// The provisional files hold acknowledged writes. Their new headers promise nothing about the files
+// before them, or about a compaction whose end was not synced.
+int LogWriter::name_files_after_failure() {
+  for (; !closed_.empty(); closed_.pop_front()) {
+    StreamFile& file = *closed_.front();
+    FileHeader header = file.header();
+    header.flags = next_.flags | FileHeader::kAfterFailedSync;
+    header.from = next_.from;
+    header.marks = next_.marks;
+    header.previous_file_bytes = 0;
+    int error = directory_->sync();  // the name of the file before it
+    if (error == 0) error = file.replace_header(header);
+    if (error == 0) error = file.take_final_name(directory_->descriptor());
+    if (error != 0) return error;
+  }
+  return 0;
+}
+
+// Deletes those with a higher number. REQUIRES: the disk has failed.
+void LogWriter::drop_provisional_files(uint32_t after) {
+  for (; !closed_.empty() && closed_.back()->header().number > after; closed_.pop_back()) {
+    next_.number = closed_.back()->header().number;
+    closed_.back()->remove(directory_->descriptor());
+    files_.erase({.number = next_.number});
+  }
+}
+
+// No provisional file stays behind a log that ends on a broken disk.
+void LogWriter::end_failed_log() {
+  if (file_ == nullptr && name_files_after_failure() != 0) drop_provisional_files(0);
 }
 
 // Deletes the copies that the last attempt has left at the end of the log: their keys are in the
@@ -142,8 +188,10 @@ void LogWriter::drop_copies() {
 // these were have got an error. It never waits for a shard, since CONFIG SET, which holds them all,
 // may wait for this thread.
 void LogWriter::forget_needs() {
-  for (size_t i = 0; i < server_.shards.size(); i++)
-    try_with_shard(server_, i, [&] { server_.shards[i]->log_needs = {}; });  // else the next time
+  wait_with(Turn::kLent, [this] {  // I17
+    for (size_t i = 0; i < server_.shards.size(); i++)
+      try_with_shard(server_, i, [&] { server_.shards[i]->log_needs = {}; });  // else the next time
+  });
 }
 
 void LogWriter::tell_loops() {

@@ -1,4 +1,4 @@
-// What other threads ask the log's thread to do between two writes, since it alone makes, changes
+// What other threads ask the log's thread to do between two writes, since it alone syncs, names
 // and deletes files: to begin another log, to leave the files as they are for a while, a backup.
 #include <algorithm>
 #include <atomic>
@@ -81,9 +81,10 @@ int LogWriter::begin_log(Beginning& beginning) {
     drop_waiting();
     write_pending_off_mark();
   } else {
-    write_waiting();  // the rest of the log before
+    write_waiting(Turn::kKept);  // the rest of the log before
   }
-  if (file_ != nullptr && !sync()) return EIO;
+  if (file_ != nullptr && !sync(Turn::kKept)) return EIO;
+  end_failed_log();
   take_back_chunk();
   std::unique_ptr<StreamFile> file = std::move(file_);
   if (file != nullptr) files_.set_bytes(file->header().number, file->size());
@@ -93,6 +94,7 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (moves) {
     directory_.swap(beginning.directory);
     files_ = std::move(beginning.files);
+    directory_->remove_provisional_files();
   } else {
     next_.number = next.number;
   }
@@ -105,6 +107,7 @@ int LogWriter::begin_log(Beginning& beginning) {
   if (error == 0) {
     is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
     is_off_ = false;
+    publish_written(written_);
     pending_off_mark_ = {};
     last_needed_ = file_->header().number;
     retry_after_ms_ = kRetryLeastMs;
@@ -133,8 +136,9 @@ void LogWriter::turn_off(const std::string& dump) {
 }
 
 void LogWriter::end_log(const std::string& dump) {
-  write_waiting();
-  if (file_ != nullptr) sync();
+  write_waiting(Turn::kKept);
+  if (file_ != nullptr) sync(Turn::kKept);
+  end_failed_log();
   invalidate_compactions();
   is_off_ = true;
   drop_waiting();
@@ -164,11 +168,13 @@ int LogWriter::write_pending_off_mark() {
 // ---- files that stand still
 
 // Brings to disk what was appended.
-Status LogWriter::settle() {
+Status LogWriter::settle(Turn turn) {
   if (is_off_) return Ok{};
-  write_waiting();
-  const bool written = file_ != nullptr && pending_.empty() && !server_.aof.failed.load();
-  if (written && sync()) return Ok{};
+  const uint64_t end = stream_.appended();
+  write_waiting(turn);
+  const bool written =
+      file_ != nullptr && (pending_.empty() || written_ >= end) && !server_.aof.failed.load();
+  if (written && sync(turn)) return Ok{};
   return Error{"the disk does not take the last changes of the data log"};
 }
 
@@ -180,7 +186,7 @@ Status LogWriter::while_quiescent(const std::function<Status()>& f) {
   const auto stillness = std::make_shared<Stillness>();
   std::future<Status> begun = stillness->begun.get_future();
   ask([this, stillness] {
-    stillness->begun.set_value(settle());
+    stillness->begun.set_value(settle(Turn::kKept));
     stillness->over.get_future().wait();
   });
   const bool in_time = begun.wait_for(kDiskMost) == std::future_status::ready;
@@ -204,21 +210,24 @@ Status LogWriter::link_all(const std::string& name) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
   }
-  if (Status settled = settle(); !settled.ok()) return settled;
+  if (Status settled = settle(Turn::kLent); !settled.ok()) return settled;
   stream_.begin_file();
-  if (!settle().ok()) {
+  if (!settle(Turn::kLent).ok()) {
     return Error{std::string("cannot begin a file of the data log: ") +
                  strerror(disk_full_ ? ENOSPC : EIO)};
   }
-  const uint32_t last = file_->header().number - 1;
+  const uint32_t last = newest_named() - 1;
   std::vector<FileName> names;
   for (const auto& [file, file_stat] : files_.all()) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
   const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
                          server_.cluster.enabled();
-  return link_backup(*directory_, names, {last, files_.bytes_of({.number = last}), skipped_before_},
-                     name, is_marked);
+  const NewestFile newest{last, files_.bytes_of({.number = last}), skipped_before_};
+  Status linked = Ok{};
+  wait_with(Turn::kLent,
+            [&] { linked = link_backup(*directory_, names, newest, name, is_marked); });
+  return linked;
 }
 
 }  // namespace cobnut::aof
