@@ -267,7 +267,7 @@ class Bench:
         upkeep.print_rows(self.ours, self.peer, self.third_kind, self.wanted, self.options.quick)
         writer = Writer.beside(self.options.steady_writes)
         log_rows.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
-        log_replies.run(self.wanted, writer, self.ours, lambda: self.third_kind() or self.peer, self.options.rounds,
+        log_replies.run(self.wanted, self.ours, lambda: self.third_kind() or self.peer, self.options.rounds,
                         self.keys, self.amount)
         log_disk.run(self.wanted, writer, self.ours, self.peer, self.options.rounds, self.keys,
                      self.options.restart_keys or self.keys)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from tests.harness.kills import SETUPS, loses_a_write
 
 from ..clients import load
-from ..clients.log_writes import LOG, Writer
+from ..clients.log_writes import LOG
 from ..kinds import Kind, Metered
 from ..report import judged
 from .log_rows import SET, server_of
@@ -29,11 +29,11 @@ def cost_of_set(server: Metered, name: str, keys: int, amount: Callable[[int], i
     return load.cpu_us(server, load.benchmark(server, SET, pipeline, operations, keys, clients), operations)
 
 
-def print_costs(names: list[str], writer: Writer, ours: Kind, peer: Kind, rounds: int, keys: int,
+def print_costs(names: list[str], ours: Kind, peer: Kind, rounds: int, keys: int,
                 amount: Callable[[int], int]) -> None:
     with server_of(ours, "everysec") as mine, server_of(peer, "everysec") as its:
         for server in (mine, its):
-            writer.fill(server, SET, keys)
+            server.load_strings(keys, len(SET[-1]))
         judged.header("a SET that the kernel has before the reply", peer.name)
         for name in names:
             a, b = load.medians([mine, its], rounds * load.SLICES,
@@ -52,9 +52,9 @@ def print_kills(ours: Kind, amount: Callable[[int], int]) -> None:
                judged.verdict(losses, 0.5, 0.5))
 
 
-def run(wanted: Callable[[str], bool], writer: Writer, ours: Kind, peer: Callable[[], Kind], rounds: int, keys: int,
+def run(wanted: Callable[[str], bool], ours: Kind, peer: Callable[[], Kind], rounds: int, keys: int,
         amount: Callable[[int], int]) -> None:
     if names := [name for name in SET_ROWS if wanted(name)]:
-        print_costs(names, writer, ours, peer(), rounds, keys, amount)
+        print_costs(names, ours, peer(), rounds, keys, amount)
     if wanted(KILLS_ROW):
         print_kills(ours, amount)
