@@ -82,7 +82,7 @@ struct AppendOnlyLogState {
     return gates_replies.load() && position > durable.load();
   }
 
-  // Whether replies to writes wait for the kernel (W10). With appendfsync always they wait for more.
+  // Whether replies to writes wait for the kernel (W10), and not for the disk.
   bool gates_writes() const { return on.load() && !gates_replies.load() && log != nullptr; }
   // True: the kernel has the changes up to this position, or nobody has to wait for that. It writes
   // them if it can do so at once.

@@ -62,7 +62,7 @@ class Disk:
 
     @contextlib.contextmanager
     def failing(self, fault: int) -> Iterator[Callable[[], bool]]:
-        """Yields a function that tells whether the fault has hit a kept file."""
+        """Yields a function that tells whether the fault has hit a kept file, or SYNCS_HANG a sync."""
         before = self.WATCH.unpack(self.watch)[1]
         with self.switch.at(fault):
             yield lambda: self.WATCH.unpack(self.watch)[1] > before

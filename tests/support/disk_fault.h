@@ -30,9 +30,9 @@ enum class DiskFault : int64_t {
 // the disk, and can stop the server before each. No other such call runs while one stands.
 struct DiskWatch {
   enum State : int64_t { kFree, kNextStops, kStands };
-  std::atomic<State> state;          // the test lets a call go on by setting one of the first two
-  std::atomic<int64_t> kept_faults;  // calls that a fault of the files N.kept has hit
-  char call[4080];                   // that stands: its name, a blank, the path, a zero byte
+  std::atomic<State> state;   // the test lets a call go on by setting one of the first two
+  std::atomic<int64_t> hits;  // calls that kSyncHangs or a fault of the files N.kept has hit
+  char call[4080];            // that stands: its name, a blank, the path, a zero byte
 };
 
 }  // namespace cobnut::test

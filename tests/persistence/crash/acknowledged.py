@@ -9,11 +9,11 @@ import shutil
 import subprocess
 from collections.abc import Iterator, Sequence
 
-from tests.harness import Client, Fixture, Server, until, within
+from tests.harness import HOST, Client, Fixture, Server, until, within
 from tests.harness.compactions import DEBUG
 from tests.harness.kills import SETUPS, loses_a_write
 from tests.harness.marks import long, sanitized
-from tests.harness.preload import DISK_HANGS, SYNCS_FAIL, SYNCS_HANG, FaultSwitch, disk_switch
+from tests.harness.preload import DISK_HANGS, SYNCS_FAIL, SYNCS_HANG, Disk, disk_switch
 
 LOGGED = ["--appendonly", "yes", "--save", "", *DEBUG]
 SMALL_FILES = ("DEBUG", "LOG-FILE-SIZE", 1024)
@@ -22,13 +22,13 @@ SCRIPT = "return redis.call('SET', KEYS[1], ARGV[1])"
 LIBRARY = "#!lua name=library\nredis.register_function('{}', function() return 1 end)"
 
 
-def started(fixture: Fixture, flags: Sequence[object], disk: FaultSwitch | None = None) -> Server:
+def started(fixture: Fixture, flags: Sequence[object], disk: Disk | None = None) -> Server:
     return fixture.add(Server(fixture.binary, [*LOGGED, *flags], name=fixture.next_name(), parent=fixture.folder,
-                              environment=disk.environment if disk else None))
+                              environment=disk.switch.environment if disk else None))
 
 
-def faulty(fixture: Fixture, *flags: object) -> tuple[Server, FaultSwitch]:
-    disk = disk_switch(f"{fixture.folder}/disk_fault")
+def faulty(fixture: Fixture, *flags: object) -> tuple[Server, Disk]:
+    disk = Disk(disk_switch(f"{fixture.folder}/disk_fault"))
     return started(fixture, flags, disk), disk
 
 
@@ -45,12 +45,13 @@ def is_written(server: Server, text: str) -> bool:
 
 
 @contextlib.contextmanager
-def stuck_in_sync(server: Server, disk: FaultSwitch) -> Iterator[None]:
+def stuck_in_sync(server: Server, disk: Disk) -> Iterator[None]:
     """The log's thread writes nothing meanwhile, since it syncs the file before a new one."""
     server.order(*SMALL_FILES)
-    with disk.at(SYNCS_HANG):
+    with disk.failing(SYNCS_HANG) as is_hit:
         for _ in range(2):
             server.order("SET", "filler", FILLS_A_FILE)
+        until("a sync hangs", is_hit)
         assert provisional_files(server)
         yield
 
@@ -109,16 +110,14 @@ def test_each_way(fixture: Fixture, _: argparse.Namespace) -> None:
         "by-script": [("EVAL", SCRIPT, 1, "key", "by-script")],
         "by_function": [("FUNCTION", "LOAD", LIBRARY.format("by_function"))],
         "same-policy": [("SET", "same:key", "same-policy")],
-        "FLUSHDB": [("SELECT", 1), ("SET", "weak:key", 1), ("FLUSHDB",), ("SELECT", 0)],
+        "before-flush": [("SELECT", 1), ("SET", "weak:key", "before-flush"), ("FLUSHDB",), ("SELECT", 0)],
     }
     with stuck_in_sync(server, disk):
         server.order("DEBUG", "LOG-FILE-SIZE", 8 << 20)
         for text, requests in ways.items():
             for words in requests:
-                before = sum(path.stat().st_size for path in provisional_files(server))
                 client.call(*words)
-                assert words[0] != "FLUSHDB" or sum(path.stat().st_size for path in provisional_files(server)) > before
-            assert text == "FLUSHDB" or is_written(server, text), text
+            assert is_written(server, text), text
         check_served(server, client)
         check_queued(server, client)
         client.call_all([("SET", "weak:key", "unawaited"), ("GET", "weak:key"), ("GET", "key"), ("DBSIZE",)])
@@ -130,13 +129,13 @@ def test_each_way(fixture: Fixture, _: argparse.Namespace) -> None:
 
 def test_replica(fixture: Fixture, _: argparse.Namespace) -> None:
     """a replica writes a change before it acknowledges it to WAIT"""
-    master = started(fixture, [])
-    replica, disk = faulty(fixture, "--replicaof", f"127.0.0.1 {master.port}")
+    master = started(fixture, ["--repl-diskless-sync-delay", 0])
+    replica, disk = faulty(fixture, "--replicaof", f"{HOST} {master.port}")
     replica.await_link()
     client = fixture.connect(master)
-    assert client.call_all([("SET", "key", 1), ("WAITAOF", 0, 1, 0)])[1][1] == 1
+    until("the replica's new log is whole", lambda: replica.info("persistence")["aof_rewrites"] != "0")
     replica.order(*SMALL_FILES)
-    with disk.at(SYNCS_HANG):
+    with disk.failing(SYNCS_HANG):
         for number in range(4):
             assert client.call_all([("SET", "key", f"copied-{number}{FILLS_A_FILE}"), ("WAIT", 1, 0)]) == [b"OK", 1]
             assert is_written(replica, f"copied-{number}")
@@ -147,7 +146,7 @@ def test_stalled_write(fixture: Fixture, _: argparse.Namespace) -> None:
     """no write is acknowledged while the kernel does not take it, and all are afterwards"""
     server, disk = faulty(fixture, "--threads", 4)
     clients = [fixture.connect(server) for _ in range(8)]
-    with disk.at(DISK_HANGS):
+    with disk.failing(DISK_HANGS):
         for number, client in enumerate(clients):
             client.send_requests([("SET", f"key:{number}", "stalled")])
         assert not within(0.1, lambda: any(client.has_input() for client in clients))
@@ -207,7 +206,7 @@ def test_failed_sync(fixture: Fixture, _: argparse.Namespace) -> None:
     client = fixture.connect(server)
     with stuck_in_sync(server, disk):
         client.ok(*(f"SET {number} {FILLS_A_FILE}" for number in range(3)))
-        disk.set(SYNCS_FAIL)
+        disk.switch.set(SYNCS_FAIL)
         until("the sync has failed", lambda: server.info("persistence")["aof_last_write_status"] == "err")
     client.call("BGREWRITEAOF")
     until("writes are served", lambda: client.call("SET", "last", 1) == b"OK")

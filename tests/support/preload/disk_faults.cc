@@ -68,7 +68,7 @@ bool is(DiskFault which) { return fault != nullptr && *fault == static_cast<int6
 
 bool hits_kept(DiskFault which, Target target) {
   if (!is(which) || !target.path().ends_with(".kept")) return false;
-  if (watch != nullptr) watch->kept_faults++;
+  if (watch != nullptr) watch->hits++;
   return true;
 }
 
@@ -138,6 +138,7 @@ extern "C" int openat(int directory, const char* path, int flags, ...) {
   return file;
 }
 extern "C" int fdatasync(int fd) {
+  if (is(DiskFault::kSyncHangs) && watch != nullptr) watch->hits++;
   while (is(DiskFault::kSyncHangs)) usleep(1000);
   wait_while_it_hangs(fd);
   const auto turn = take_turn("sync", {.fd = fd});
