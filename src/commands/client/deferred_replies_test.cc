@@ -61,6 +61,8 @@ struct BackupOnlyLog final : AppendOnlyLog {
   uint64_t appended() const override { return 0; }
   uint64_t waiting() const override { return 0; }
   void sync_soon() override {}
+  void try_write() override {}
+  void write_now() override {}
   bool begin_compaction() override { return false; }
   void begin_generational_compaction() override {}
   void set_file_bytes(uint64_t) override {}
