@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "keyspace/eviction/duel.h"
 #include "keyspace/eviction/eviction.h"
 
 namespace cobnut::curve {
@@ -136,7 +137,8 @@ void Estimator::look_for_settled_models(double sampled_reads) {
 // Under LRU a server follows the rule that wins its duel. LFU lies between the two rules.
 double Estimator::model_misses(size_t point) const {
   const double first = simulation_->misses(0, point), second = simulation_->misses(1, point);
-  if (limit_.order == EvictionOrder::kLru) return std::min(first, second);
+  const bool has_duel = keys_at_limit() * kCurveFactors[point] > real(Duel::kFewKeys);
+  if (limit_.order == EvictionOrder::kLru) return has_duel ? std::min(first, second) : first;
   return limit_.order == EvictionOrder::kLfu ? (first + second) / 2 : first;
 }
 

@@ -125,7 +125,6 @@ void Duel::add_point(int point) {
 // Two threads may count at once. They get nearly the same number, so their stores may mix.
 [[gnu::noinline]] void Duel::fit_sample() {
   constexpr uint64_t kKeysPerSampled = 8;
-  constexpr uint64_t kFewKeys = 128;  // so small a group keeps to recency
   const uint64_t counted = count_keys_(), keys = counted > kFewKeys ? counted : 1;
   const uint64_t before = keys_.load();
   if (keys >= before - before / 16 && keys <= before + before / 16) return;

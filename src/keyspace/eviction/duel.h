@@ -33,6 +33,8 @@ enum class KeyEvent : uint8_t {
 
 class Duel {
  public:
+  static constexpr uint64_t kFewKeys = 128;  // so small a group keeps to recency
+
   // `count_keys` tells how many keys the group has in all shards. Any thread may call it.
   explicit Duel(std::function<uint64_t()> count_keys) : count_keys_(std::move(count_keys)) {}
 
