@@ -150,7 +150,7 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
   const MapPolicy& policy = map_table()[map];
   if (event == KeyEvent::kWritten ||
       (policy.order != EvictionOrder::kLrm && counts_as_hit(event, policy.duel.get())))
-    parts_->hands[map].note_use(Spot::of(found.slot));
+    MapHand::note_use(Spot::of(found.slot), parts_->sweeps.tick_of(map));
   if (policy.duel != nullptr && policy.duel->samples(position)) [[unlikely]]
     parts_->groups.note_sampled_hit(*found.entry, position, event);
 }
@@ -184,7 +184,7 @@ void Keyspace::set_access_history(Found found, const AccessHistory& use) {
   constexpr int64_t kIdleMax = (1u << 24) - 1;  // what an entry can tell
   const Spot spot = Spot::of(found.slot);
   uint8_t& byte = spot.line->eviction[spot.index];
-  const Ages& ages = parts_->eviction.ages();
+  const Ages ages = parts_->eviction.ages();
   const bool has_age = (map_table().sets().own_hand & map_bit(found->map())) == 0;
   if (map_table()[found->map()].max_idle_s > 0) {
     parts_->entries.begin_use(found.entry);  // M3

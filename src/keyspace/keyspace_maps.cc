@@ -215,7 +215,7 @@ bool Keyspace::reassign_map(int db, Found found) {
     parts_->entries.set_map(found.entry, map);
     add_weight(t, map, weight_of(found));
     if (map_table().sets().own_hand & map_bit(map))
-      parts_->hands[map].begin_use(Spot::of(found.slot), Uses::kSettled);
+      MapHand::begin_use(Spot::of(found.slot), parts_->sweeps.tick_of(map), Uses::kSettled);
     if (found->is_cold()) parts_->cold_values.note_change(found, true);
     if (idles) parts_->entries.begin_use(found.entry);  // M3
   }

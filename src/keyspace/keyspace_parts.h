@@ -6,6 +6,7 @@
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/defrag/value_defrag.h"
 #include "keyspace/eviction/evictor.h"
+#include "keyspace/eviction/shard_sweeps.h"
 #include "keyspace/expiry/wheel.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/maps/map_hand.h"
@@ -21,7 +22,8 @@ struct KeyspaceParts {
   EntryStore entries;
   SegmentStore segments;
   Wheel wheel;
-  alignas(64) Eviction eviction{segments, entries};
+  ShardSweeps sweeps;
+  alignas(64) Eviction eviction{segments, entries, sweeps.all().clocks[kNoMap]};
   Defrag defrag{entries.pool(), segments};
   ValueDefrag value_defrag{entries, segments, defrag.counts()};
   ShardMaps maps;
@@ -41,7 +43,7 @@ struct KeyspaceParts {
         segments(pages),
         wheel(origin_ms),
         upkeep(keyspace, *this),
-        evictor(keyspace, *this),
+        evictor(keyspace, *this, sweeps),
         groups(keyspace, *this),
         cold_values(keyspace, *this) {}
 };

@@ -107,7 +107,8 @@ class WriteGuards {
 // not read them again (executor/eviction/). A stale hint only makes a choice worse: no write is
 // refused by one. Any thread.
 struct alignas(64) EvictionHints {
-  std::atomic<uint64_t> candidates_of_fullest{UINT64_MAX};  // at the last walk over all shards
+  // The groups that give at maxmemory: among those without a limit, with one, and in the tier.
+  std::atomic<MapNumber> largest_unlimited{kNoMap}, largest_limited{kNoMap}, largest_tiered{kNoMap};
   // Until this monotonic time, the tierable values of a map count as too few to demote. kNoMap
   // stands for maxmemory.
   std::array<std::atomic<int64_t>, kMapNumbers> keeps_values_until_us{};

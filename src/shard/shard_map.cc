@@ -6,6 +6,7 @@
 #include <new>
 
 #include "base/aligned.h"
+#include "keyspace/eviction/evictor.h"
 
 namespace cobnut {
 namespace {
@@ -30,8 +31,10 @@ void ShardMap::build(size_t count, const ShardSetup& setup) {
   const auto slots_each = static_cast<uint32_t>(kSlots / count);
   slot_shift_ = std::countr_zero(slots_each);
   array_ = allocate_shard_array(count);
-  for (uint32_t i = 0; i < count; i++)
+  for (uint32_t i = 0; i < count; i++) {
     shards_.push_back(new (array_ + i * kShardStride) Shard(i, slots_each, setup));
+    shards_.back()->keyspace.evictor().join(shards_.front()->keyspace.evictor());
+  }
 }
 
 ShardMap::~ShardMap() {

@@ -38,26 +38,24 @@ bool defers_to_first_loop(const Server& server, const Mailbox& me) {
 }
 
 // These two return false if nothing is to be freed, or nothing can be. A replica only demotes.
-bool free_at_maxmemory(Server& server, int64_t budget_us,
-                       const DemotionRound::WithLock& with_lock) {
+bool free_at_maxmemory(Server& server, int64_t budget_us, Shard* held,
+                       const WithShardLock& with_lock) {
   if (!exceeds_maxmemory(server)) return false;
-  return DemotionRound(server, budget_us).run(nullptr, with_lock, [&] {
+  return DemotionRound(server, budget_us).run(held, with_lock, [&] {
     if (own_limit(server) == 0 || !evicts_at_maxmemory(server)) return false;
     const EvictionSpike spike(server);
     EvictionRound round(server, budget_us);
-    round.visit_fullest_first([&](Shard& shard) {
-      return with_lock(shard, [&](Shard& held) { round.evict_from(held); });
-    });
+    round.run(held, with_lock);
     return round.may_free_more();
   });
 }
 
 bool free_in_map(Server& server, const MapTable& table, MapNumber map, int64_t budget_us,
-                 const DemotionRound::WithLock& with_lock) {
+                 Shard* held, const WithShardLock& with_lock) {
   if (has_room(table, map, {})) return false;
-  return DemotionRound(server, table, map, budget_us).run(nullptr, with_lock, [&] {
+  return DemotionRound(server, table, map, budget_us).run(held, with_lock, [&] {
     return table[map].evicts() && !server.replication.is_replica.load() &&
-           MapEvictionRound(server, table, map, {}, budget_us).run(with_lock);
+           MapEvictionRound(server, table, map, {}, budget_us).run(held, with_lock);
   });
 }
 
@@ -87,7 +85,7 @@ bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   if (!server.lifecycle.has_data()) server.budget.mark();
   if (exceeds_maxmemory(server) && defers_to_first_loop(server, me)) return false;
   const bool may_free_more =
-      free_at_maxmemory(server, budget_us, [&](Shard& shard, const auto& work) {
+      free_at_maxmemory(server, budget_us, nullptr, [&](Shard& shard, const auto& work) {
         const auto run = [&] { work(shard); };
         return try_with_shard(server, shard.lock.id(), run, between_commands(me));
       });
@@ -123,7 +121,8 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   for_maps(table->sets().limited, [&](MapNumber map) {
     const bool has_outgrown = (*table)[map].is_tiered && has_outgrown_limit(*table, map);
     if (!(writers_wait && has_outgrown) && server.loops[map % server.loops.size()] != &me) return;
-    if (!free_in_map(server, *table, map, budget_us, with_lock) || has_room(*table, map, {}))
+    if (!free_in_map(server, *table, map, budget_us, nullptr, with_lock) ||
+        has_room(*table, map, {}))
       return;
     more = true;
     is_behind |= has_outgrown;
@@ -133,18 +132,14 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
 }
 
 void evict_from_held(Server& server, Shard& held, int64_t budget_us) {
-  bool comes_first = true;
   const auto with_lock = [&](Shard& shard, const auto& work) {
-    comes_first &= &shard == &held;
-    if (comes_first) work(shard);
-    return comes_first;
+    if (&shard == &held) return work(shard), true;
+    return try_with_shard(server, shard.lock.id(), [&] { work(shard); });
   };
-  free_at_maxmemory(server, budget_us, with_lock);
+  free_at_maxmemory(server, budget_us, &held, with_lock);
   const MapTable& table = server.maps.in_force();
-  for_maps(table.sets().limited, [&](MapNumber map) {
-    comes_first = true;
-    free_in_map(server, table, map, budget_us, with_lock);
-  });
+  for_maps(table.sets().limited,
+           [&](MapNumber map) { free_in_map(server, table, map, budget_us, &held, with_lock); });
 }
 
 }  // namespace cobnut

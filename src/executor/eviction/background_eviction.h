@@ -21,8 +21,8 @@ bool is_far_over_limit(const Server& server);
 // The same for each map that is above its max-size.
 bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us);
 
-// Both kinds of eviction, for a shard that is never free. It gives keys only while no other
-// shard comes first. REQUIRES: a loop holds it, as locks/shard_guard.h says.
+// Both kinds of eviction, for a shard that is never free. It gives first, as the written shard of a
+// command does. REQUIRES: a loop holds it, as locks/shard_guard.h says.
 void evict_from_held(Server& server, Shard& held, int64_t budget_us);
 
 }  // namespace cobnut

@@ -56,7 +56,7 @@ uint64_t DemotionRound::tierable_in(const Shard& shard) const {
   return (table_ == nullptr ? maps.tierable_bytes : maps.stats(map_).tierable_bytes).get();
 }
 
-// Then it can give without a look at the others.
+// Then step 1 applies, without a look at the other shards.
 bool DemotionRound::has_its_share(const Shard& shard) const {
   const uint64_t share = limit_ / server_.shards.size();
   const uint64_t here =
@@ -65,12 +65,12 @@ bool DemotionRound::has_its_share(const Shard& shard) const {
          excess() < static_cast<int64_t>(tierable_in(shard) / 8);
 }
 
-bool DemotionRound::run(Shard* written, const WithLock& with_lock,
+bool DemotionRound::run(Shard* written, const WithShardLock& with_lock,
                         const std::function<bool()>& evict) {
   if (maps_ == 0) return evict();
   End end = End::kExhausted;
   if (written != nullptr && has_its_share(*written))
-    with_lock(*written, [&](Shard& held) { end = demote_from(held, excess()); });
+    end = demote_at_bar(written, excess(), with_lock).value_or(End::kExhausted);
   if (end == End::kExhausted) end = demote_above_tenth(with_lock);
   if (end == End::kExhausted && evict()) return true;
   if (end == End::kExhausted) end = demote(server_.shards.all(), 0, with_lock);
@@ -84,8 +84,40 @@ DemotionRound::End DemotionRound::run_in_held(std::span<Shard* const> held) {
   return demote(held, 0, [](Shard& shard, const auto& work) { return work(shard), true; });
 }
 
-DemotionRound::End DemotionRound::free_in_held(Shard& held, int64_t bytes) {
-  return demote_from(held, std::min(bytes, excess()));
+DemotionRound::End DemotionRound::free_bytes(Shard& held, int64_t bytes,
+                                             const WithShardLock& with_lock) {
+  const std::optional<End> end = demote_at_bar(&held, std::min(bytes, excess()), with_lock);
+  return end ? *end : demote_from(held, wanted_at_bar_);
+}
+
+bool DemotionRound::take_at_bar(Shard& shard, Group group) {
+  const uint64_t before = tierable_in(shard);
+  const DemoteResult demoted = shard.keyspace.cold_values().demote_at_bar(group.map);
+  if (demoted == DemoteResult::kNoRoom) end_at_bar_ = end_at(server_.tier->writer.room());
+  wanted_at_bar_ -= static_cast<int64_t>(before - tierable_in(shard));
+  shard.keyspace.upkeep().free_piece();  // of a large value, or of a flushed table with stubs
+  shard.publish_all_memory();
+  is_time_up();
+  return demoted == DemoteResult::kYes || demoted == DemoteResult::kNoRoom;
+}
+
+// The largest map gives. Nothing: too few values were found at its bar.
+std::optional<DemotionRound::End> DemotionRound::demote_at_bar(Shard* written, int64_t bytes,
+                                                               const WithShardLock& with_lock) {
+  const auto weigh = [](const Shard& shard, MapNumber map) {
+    return shard.keyspace.maps().stats(map).tierable_bytes.get();
+  };
+  wanted_at_bar_ = bytes;
+  end_at_bar_ = End::kGoesOn;
+  while (wanted_at_bar_ > 0 && !is_over()) {
+    if (maps_ == 0) return std::nullopt;
+    const MapNumber map =
+        largest_group(server_, maps_, true, server_.eviction_hints.largest_tiered, weigh);
+    const Sweeper::End end = Sweeper(server_, {map, true}, *this, with_lock).take(written);
+    if (end == Sweeper::End::kNothing) return std::nullopt;
+    if (end == Sweeper::End::kBusy) break;
+  }
+  return end_at_bar_;
 }
 
 // Shards give a little more than is needed, so that not every write has to look at all of them.
@@ -96,7 +128,7 @@ int64_t DemotionRound::extra_bytes(size_t shards) const {
 
 // Step 1. If it has found too few values, the next small writes rely on that. Otherwise each of
 // them would read all shards before it evicts.
-DemotionRound::End DemotionRound::demote_above_tenth(const WithLock& with_lock) {
+DemotionRound::End DemotionRound::demote_above_tenth(const WithShardLock& with_lock) {
   constexpr size_t kShardsLeast = 256;
   const size_t count = server_.shards.size();
   if (count < kShardsLeast) return demote(server_.shards.all(), limit_ / 10, with_lock);
@@ -110,10 +142,27 @@ DemotionRound::End DemotionRound::demote_above_tenth(const WithLock& with_lock) 
   return end;
 }
 
-// The fullest shard gives up to an eighth of its values, and then the next one. Only a fresh sum
-// shows that too few values are left, since other threads store more meanwhile.
+// Only a fresh sum shows that too few values are left, since other threads store more meanwhile.
 DemotionRound::End DemotionRound::demote(std::span<Shard* const> shards, uint64_t kept_bytes,
-                                         const WithLock& with_lock) {
+                                         const WithShardLock& with_lock) {
+  while (shards.size() == server_.shards.size() && excess() > 0 && !time_is_up_) {
+    if (const End end = end_at(server_.tier->writer.room()); end != End::kGoesOn) return end;
+    uint64_t sum = 0;
+    for (const Shard* shard : shards) sum += tierable_in(*shard);
+    if (sum <= kept_bytes) return End::kExhausted;
+    const int64_t wanted =
+        std::min(excess() + extra_bytes(shards.size()), static_cast<int64_t>(sum - kept_bytes));
+    const std::optional<End> end = demote_at_bar(nullptr, wanted, with_lock);
+    if (!end) break;
+    if (*end != End::kGoesOn || wanted_at_bar_ > 0) return excess() > 0 ? *end : End::kGoesOn;
+  }
+  return demote_from_fullest(shards, kept_bytes, with_lock);
+}
+
+// Each shard chooses alone (R5). The fullest gives up to an eighth of its values, then the next.
+DemotionRound::End DemotionRound::demote_from_fullest(std::span<Shard* const> shards,
+                                                      uint64_t kept_bytes,
+                                                      const WithShardLock& with_lock) {
   if (excess() <= 0) return End::kGoesOn;
   End end = end_at(server_.tier->writer.room());
   const int64_t extra = extra_bytes(shards.size());

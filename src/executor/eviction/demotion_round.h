@@ -12,26 +12,26 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 
+#include "executor/eviction/sweeper.h"
 #include "server_state/server.h"
 
 namespace cobnut {
 
 bool has_values_to_demote(const Server& server);  // and the tier is not full. Any thread
 
-class DemotionRound {
+class DemotionRound final : SweepingRound {
  public:
   // For maxmemory. REQUIRES: there is one.
   DemotionRound(Server& server, int64_t budget_us);
   // For the max-size of a map.
   DemotionRound(Server& server, const MapTable& table, MapNumber map, int64_t budget_us);
 
-  // Locks the shard and calls the function. False: the shard is busy.
-  using WithLock = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
-  // The three steps. `written`: a shard that gives first if it has enough; nullptr: none. `evict`
+  // The three steps. `written`: a shard that this thread holds anyway; nullptr: none. `evict`
   // is step 2. It and this function return false if they can free nothing.
-  bool run(Shard* written, const WithLock& with_lock, const std::function<bool()>& evict);
+  bool run(Shard* written, const WithShardLock& with_lock, const std::function<bool()>& evict);
 
   enum class End : uint8_t {
     kGoesOn,     // the limit holds, the time is up, or shards were busy
@@ -39,16 +39,24 @@ class DemotionRound {
     kExhausted,  // no value can go down
   };
   End run_in_held(std::span<Shard* const> held);  // steps 1 and 3, only in these shards
-  End free_in_held(Shard& held, int64_t bytes);   // the same for at most so many bytes
+  // The same for at most so many bytes. They come from other shards if those have colder values.
+  End free_bytes(Shard& held, int64_t bytes, const WithShardLock& with_lock);
 
   int64_t excess() const;  // bytes above the limit; negative: below it
 
  private:
+  bool is_over() const override { return end_at_bar_ != End::kGoesOn || time_is_up_; }
+  bool is_urgent() const override { return excess() > static_cast<int64_t>(limit_ / 200); }
+  bool take_at_bar(Shard& shard, Group group) override;
+
   uint64_t tierable_in(const Shard& shard) const;
   bool has_its_share(const Shard& shard) const;
   int64_t extra_bytes(size_t shards) const;
-  End demote_above_tenth(const WithLock& with_lock);
-  End demote(std::span<Shard* const> shards, uint64_t kept_bytes, const WithLock& with_lock);
+  std::optional<End> demote_at_bar(Shard* written, int64_t bytes, const WithShardLock& with_lock);
+  End demote_above_tenth(const WithShardLock& with_lock);
+  End demote(std::span<Shard* const> shards, uint64_t kept_bytes, const WithShardLock& with_lock);
+  End demote_from_fullest(std::span<Shard* const> shards, uint64_t kept_bytes,
+                          const WithShardLock& with_lock);
   End demote_from(Shard& shard, int64_t bytes);
   bool is_time_up();
 
@@ -58,6 +66,8 @@ class DemotionRound {
   const MapSet maps_;  // their values may be demoted
   const uint64_t limit_;
   const int64_t budget_us_;
+  int64_t wanted_at_bar_ = 0;  // bytes
+  End end_at_bar_ = End::kGoesOn;
   uint64_t searches_ = 0;
   int64_t deadline_us_ = 0;  // 0: the clock was not read yet
   bool time_is_up_ = false;

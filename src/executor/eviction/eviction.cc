@@ -21,26 +21,13 @@ int64_t eviction_budget_us(const Options& options) {
 namespace {
 
 // False: no key may go.
-bool evict_for(const Request& request, const ShardsOfRequest& held, Server& server) {
+bool evict_for(const Request& request, const ShardsOfRequest& held, Shard* written,
+               Server& server) {
   const EvictionSpike spike(server);
   const Options& options = server.options.current();
   const NamedKeys named(request);
   EvictionRound round(server, eviction_budget_us(options), named.positions());
-  Shard* fullest = nullptr;
-  uint64_t most = 0;
-  held.each([&](Shard& shard) {
-    const uint64_t keys = round.candidates_of(shard);
-    if (keys <= most) return;
-    most = keys;
-    fullest = &shard;
-  });
-  if (fullest != nullptr && round.has_enough(fullest->keyspace.used_bytes()))
-    round.evict_from(*fullest);
-  if (!round.done()) {
-    round.visit_fullest_first([&](Shard& shard) {
-      return held.try_with(shard, [&](Shard&) { round.evict_from(shard); });
-    });
-  }
+  round.run(written, [&](Shard& shard, const auto& work) { return held.try_with(shard, work); });
   // Other threads may have taken at once what was given.
   return round.done() || round.may_free_more();
 }
@@ -49,7 +36,7 @@ bool evict_for(const Request& request, const ShardsOfRequest& held, Server& serv
 bool make_room(const Request& request, const ShardsOfRequest& held, Shard* written,
                Server& server) {
   const auto evict = [&] {
-    return evicts_at_maxmemory(server) && evict_for(request, held, server);
+    return evicts_at_maxmemory(server) && evict_for(request, held, written, server);
   };
   if (server.maps.tiered() == 0) return evict();
   const auto with_lock = [&](Shard& shard, const auto& work) { return held.try_with(shard, work); };

@@ -3,10 +3,9 @@
 // request names. What a deletion or an expiry has freed and what only waits to be freed do not
 // count as used.
 //
-// The victims come from the shards that this thread holds anyway, from the one with the most keys
-// that may go. So all shards stay equally full, and a key lives equally long in each. If they have
-// nothing to give, or much less than the others, free shards are locked. One command spends about
-// 500 us at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
+// The victims are among the coldest keys of all shards (sweeper.h). They come from the written
+// shard while it has such keys. Otherwise free shards are locked. One command spends about 500 us
+// at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
 //
 // Maps with a limit give their keys last, when no shard has another key that may go. Values of
 // tiered maps go down before any key is evicted (demotion_round.h).

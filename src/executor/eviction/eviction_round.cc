@@ -28,78 +28,120 @@ bool EvictionRound::look_at_clock() {
   return time_is_up_;
 }
 
-void EvictionRound::evict_from(Shard& shard) {
+// kYes: the shard has given all that was asked of it. REQUIRES: it is held.
+template <typename Evict>
+EvictResult EvictionRound::evict_from(Shard& shard, uint64_t victims_most, const Evict& evict) {
   Keyspace& keyspace = shard.keyspace;
   if (keyspace.expiry_paused()) {  // CLIENT PAUSE holds for all shards, so the round ends
     may_free_more_ = true;
     time_is_up_ = true;
-    return;
+    return EvictResult::kNotYet;
   }
-  const size_t count = server_.shards.size();
   const auto used = [&] { return static_cast<int64_t>(keyspace.used_bytes()); };
   if (shard.unpublished_bytes.get() > 0) shard.publish_all_memory();  // it adds to the excess
   int64_t target = used() - excess();
   keyspace.upkeep().remove_expired_keys(budget_us_ / 4);
-  const uint64_t victims_most = count > kSampledShards ? candidates_of(shard) / 8 + 1 : UINT64_MAX;
-  uint64_t victims = 0;
   auto evicted = EvictResult::kYes;
-  while (used() > target && victims < victims_most) {
-    evicted = takes_limited_maps_ ? keyspace.evictor().evict_from_maps(
-                                        keyspace.map_table().sets().evicted_last, spared_)
-                                  : keyspace.evictor().evict(spared_);
+  for (uint64_t victims = 0; used() > target && victims < victims_most; victims++) {
+    evicted = evict(keyspace.evictor());
     if (evicted != EvictResult::kYes) break;
-    victims++;
     if (++victims_ % kVictimsPerLook != 0) continue;
     if (look_at_clock()) break;
     shard.publish_all_memory();  // others evict for the same excess
     target = used() - excess();
   }
-  has_more_ = victims == victims_most && used() > target;
-  may_free_more_ |= has_more_ ? candidates_of(shard) > 0 : evicted != EvictResult::kNone;
   // What large victims had goes back to the system now, since something else comes in its place.
   for (size_t pieces = 0; pieces < kPiecesFreed && keyspace.upkeep().free_piece();) pieces++;
   shard.publish_all_memory();
+  return evicted;
 }
 
-void EvictionRound::visit_fullest_first(const std::function<bool(Shard&)>& visit) {
-  visit_once(visit);
+bool EvictionRound::is_urgent() const {
+  return excess() > static_cast<int64_t>(growth_tolerated(server_) / 2);
+}
+
+// It returns for each survey. Where several groups give, it also returns to compare them again.
+bool EvictionRound::take_at_bar(Shard& shard, Group group) {
+  const uint64_t victims = victims_;
+  const Sweep& sweep = sweeps_of(shard).of(group);
+  const uint64_t victims_most = server_.maps.any_evicts() ? kVictimsPerLook : UINT64_MAX;
+  const EvictResult evicted = evict_from(shard, victims_most, [&](Evictor& evictor) {
+    if (victims_ > victims && sweep.needs_survey()) return EvictResult::kNotYet;
+    const MapTable::Sets& sets = shard.keyspace.map_table().sets();
+    const MapSet giving =
+        takes_limited_maps_ ? sets.evicted_last : sets.evicted_first | map_bit(kNoMap);
+    if ((giving & map_bit(group.map)) == 0) return EvictResult::kNone;  // the maps have changed
+    return evictor.evict_at_bar(group.map, spared_);
+  });
+  if (victims_ > victims || evicted == EvictResult::kYes) return true;
+  const bool was_long = group.map == kNoMap && evicted == EvictResult::kNotYet;
+  if (!time_is_up_ && (was_long || ++searches_ % kVictimsPerLook == 0)) look_at_clock();
+  return false;
+}
+
+// The keys under the server's policy are one group, and each map with an eviction of its own is
+// another. The largest group gives, so a flood evicts itself before it empties the others.
+std::optional<MapNumber> EvictionRound::giving_group() const {
+  if (!server_.maps.any_evicts()) return takes_limited_maps_ ? std::nullopt : std::optional(kNoMap);
+  const Sweeps& sweeps = sweeps_of(*server_.shards[0]).all();
+  const MapSet groups = takes_limited_maps_ ? sweeps.evicted_last.load()
+                                            : sweeps.evicted_first.load() |
+                                                  (settings_.evicts() ? map_bit(kNoMap) : 0);
+  if (groups == 0) return std::nullopt;
+  const auto weigh = [&](const Shard& shard, MapNumber map) -> uint64_t {
+    const ShardMaps& maps = shard.keyspace.maps();
+    if (map != kNoMap)
+      return maps.stats(map).candidates.get() > 0 ? maps.stats(map).bytes.get() : 0;
+    if (shard.keyspace.evictor().candidates_of_server(settings_) == 0) return 0;
+    uint64_t rest = shard.entry_bytes.get() + shard.keyspace.stats().keys.get() * kPlaceBytes;
+    for_maps(sweeps.own_hand.load(),
+             [&](MapNumber other) { rest -= std::min(rest, maps.stats(other).bytes.get()); });
+    return rest;
+  };
+  EvictionHints& hints = server_.eviction_hints;
+  return largest_group(server_, groups, false,
+                       takes_limited_maps_ ? hints.largest_limited : hints.largest_unlimited,
+                       weigh);
+}
+
+void EvictionRound::run(Shard* written, const WithShardLock& with_lock) {
+  run_pass(written, with_lock);
   if (done() || may_free_more_ || !server_.maps.any_limit()) return;
   takes_limited_maps_ = true;
-  visit_once(visit);
+  run_pass(written, with_lock);
 }
 
-// The samples together read an eighth of the shards at most. A larger excess is worth a walk.
-//
-// No shard has_enough() if indexes or tables take most of the memory. Then the last walk tells what
-// a full shard is. It is repeated at random, so that the walks cost as much as the samples.
-void EvictionRound::visit_samples(const std::function<bool(Shard&)>& visit) {
-  const auto weigh = [this](const Shard& shard) { return candidates_of(shard); };
-  const size_t count = server_.shards.size();
-  const auto is_among_fullest = [&](const Shard& shard) {
-    return !takes_limited_maps_ && fast_random() % count >= kSampledShards &&
-           weigh(shard) > server_.eviction_hints.candidates_of_fullest.load() / 2;
-  };
-  for (size_t read = 0; read < count / 8 && !done(); read += kSampledShards) {
-    Shard& shard = fullest_of_sample(server_.shards, weigh);
-    if (weigh(shard) == 0 || !(has_enough(shard.entry_bytes.get()) || is_among_fullest(shard)))
-      return;
-    visit(shard);
+void EvictionRound::run_pass(Shard* written, const WithShardLock& with_lock) {
+  auto end = Sweeper::End::kTaken;
+  while (end == Sweeper::End::kTaken && !done()) {
+    const std::optional<MapNumber> group = giving_group();
+    end =
+        group ? Sweeper(server_, {*group}, *this, with_lock).take(written) : Sweeper::End::kNothing;
   }
+  if (end == Sweeper::End::kNothing) return evict_from_fullest(with_lock);
+  may_free_more_ = true;
 }
 
-void EvictionRound::visit_once(const std::function<bool(Shard&)>& visit) {
-  const bool samples = server_.shards.size() > kSampledShards;
-  if (samples) visit_samples(visit);
-  if (done()) return;
+// Each shard chooses alone (R5). Of many shards one gives at most an eighth of its keys at a time,
+// so that a large excess costs no shard its hot keys.
+void EvictionRound::evict_from_fullest(const WithShardLock& with_lock) {
   const auto weigh = [this](const Shard& shard) { return candidates_of(shard); };
   FullestFirst shards(server_.shards.all(), weigh);
-  if (samples && !takes_limited_maps_ && !shards.empty())
-    server_.eviction_hints.candidates_of_fullest.store(shards.weight_of_fullest());
   while (!done() && !shards.empty()) {
-    Shard& shard = *shards.take().second;
-    has_more_ = false;
-    if (!visit(shard)) may_free_more_ = true;
-    if (has_more_) shards.put_back(shard, weigh(shard));
+    const auto [keys, shard] = shards.take();
+    const uint64_t victims_most =
+        server_.shards.size() > kSampledShards ? keys / 8 + 1 : UINT64_MAX;
+    auto evicted = EvictResult::kNotYet;
+    with_lock(*shard, [&](Shard& held) {
+      const MapSet limited = held.keyspace.map_table().sets().evicted_last;
+      evicted = evict_from(held, victims_most, [&](Evictor& evictor) {
+        return takes_limited_maps_ ? evictor.evict_from_maps(limited, spared_)
+                                   : evictor.evict(spared_);
+      });
+    });
+    const bool has_more = evicted == EvictResult::kYes && !done();
+    may_free_more_ |= has_more ? weigh(*shard) > 0 : evicted != EvictResult::kNone;
+    if (has_more) shards.put_back(*shard, weigh(*shard));
   }
 }
 

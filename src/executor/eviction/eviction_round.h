@@ -6,8 +6,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 
+#include "executor/eviction/sweeper.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "server_state/server.h"
@@ -52,7 +54,7 @@ inline uint64_t growth_tolerated(const Server& server) {
   return server.options.current().maxmemory / 100;
 }
 
-class EvictionRound {
+class EvictionRound final : SweepingRound {
  public:
   // `spared`: the positions of keys that stay, sorted.
   EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared = {});
@@ -63,27 +65,24 @@ class EvictionRound {
   // search has not ended, or CLIENT PAUSE keeps all keys.
   bool may_free_more() const { return may_free_more_; }
 
-  // How many keys of the shard may go; at most, since some may stay. Any thread.
-  uint64_t candidates_of(const Shard& shard) const;
-  // Whether the shard has half of its share of the memory. One that has less gives last, so that a
-  // shard to which most requests go is not emptied for the others.
-  bool has_enough(uint64_t shard_bytes) const {
-    return shard_bytes >= server_.budget.used() / server_.shards.size() / 2;
-  }
-  // Evicts keys from one shard. With many shards it takes at most an eighth of its keys at a time,
-  // so that a large excess costs no shard its hot keys. REQUIRES: the shard is held.
-  void evict_from(Shard& shard);
-  // Visits the shards until done(), the one with the most candidates first. `visit` locks a shard
-  // and calls evict_from(). It returns false if the shard is busy. Maps with a limit give in a
-  // second pass. Of many shards the fullest of some samples come first, and are mostly enough.
-  void visit_fullest_first(const std::function<bool(Shard&)>& visit);
+  // Evicts until done(). `written`: a shard that this thread holds anyway; nullptr: none. Maps with
+  // a limit give in a second pass.
+  void run(Shard* written, const WithShardLock& with_lock);
 
  private:
   static constexpr uint64_t kVictimsPerLook = 16;  // between two reads of the clock
   static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
 
-  void visit_once(const std::function<bool(Shard&)>& visit);
-  void visit_samples(const std::function<bool(Shard&)>& visit);
+  bool is_over() const override { return done(); }
+  bool is_urgent() const override;
+  bool take_at_bar(Shard& shard, Group group) override;
+
+  uint64_t candidates_of(const Shard& shard) const;
+  std::optional<MapNumber> giving_group() const;
+  template <typename Evict>
+  EvictResult evict_from(Shard& shard, uint64_t victims_most, const Evict& evict);
+  void run_pass(Shard* written, const WithShardLock& with_lock);
+  void evict_from_fullest(const WithShardLock& with_lock);
   bool look_at_clock();
 
   Server& server_;
@@ -93,10 +92,10 @@ class EvictionRound {
   const EvictionSettings settings_;
   bool takes_limited_maps_ = false;
   uint64_t victims_ = 0;
+  uint64_t searches_ = 0;    // that have found nothing
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
   bool may_free_more_ = false;
-  bool has_more_ = false;  // the last shard has stopped only because it had given its eighth
 };
 
 // Shows to LATENCY how long its scope took, if that was long.

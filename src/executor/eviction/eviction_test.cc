@@ -220,9 +220,9 @@ TEST_CASE("during CLIENT PAUSE only the first loop keeps trying to evict, and as
 
   size_t visits = 0;
   EvictionRound round(full.server, 1000);
-  round.visit_fullest_first([&](Shard& shard) {
+  round.run(nullptr, [&](Shard& shard, const auto& work) {
     visits++;
-    round.evict_from(shard);
+    work(shard);
     return true;
   });
   CHECK(visits == 1);
@@ -235,17 +235,21 @@ TEST_CASE("during CLIENT PAUSE only the first loop keeps trying to evict, and as
   CHECK(full.used() <= full.maxmemory());
 }
 
-TEST_CASE("a shard with most keys gives first, also if keys take little of the memory") {
+TEST_CASE("the oldest keys go, not those of the fullest shard, also if keys take little memory") {
   Full full(256);
-  full.limit(0);
+  full.limit(full.used() - kValueBytes);
+  full.evict();  // the keys so far are older than the next ones
+  full.limit(full.used() + (200 << 20));
   for (int i = 0; i < 1000; i++) full.put("{a}" + std::to_string(i), kValueBytes);
   full.server.budget.publish(100 << 20);  // as an index does
   for (int i = 0; i < 50; i++) {
     full.limit(full.used() - 5 * kValueBytes);
     full.evict();
   }
-  for (const Shard* shard : full.server.shards)
-    CHECK((shard->keyspace.stats().evicted.get() > 0) == (shard == &full.shard_of("a")));
+  for (int i = 0; i < 1000; i++) {
+    const std::string name = "{a}" + std::to_string(i);
+    REQUIRE(full.shard_of("a").keyspace.peek(0, Key(name)));
+  }
 }
 
 TEST_CASE("a shard with slack seldom publishes, and never more than it uses") {
@@ -289,7 +293,7 @@ TEST_CASE("during CLIENT PAUSE a full map does not lock all of its shards") {
   const MapTablePointer table = full.server.maps.table();
   MapEvictionRound round(full.server, *table, table->find("m:*"), {.keys = 100}, 1000);
   size_t locks = 0;
-  CHECK(round.run([&](Shard& shard, const auto& work) {
+  CHECK(round.run(nullptr, [&](Shard& shard, const auto& work) {
     locks++;
     work(shard);
     return true;
@@ -304,7 +308,7 @@ TEST_CASE("a large map evicts up to three keys at once, also if its shards have 
   full.limit_only_map(kMapKeys);
   const MapTablePointer table = full.server.maps.table();
   std::set<int64_t> sizes;
-  for (int i = 0; i < kMapKeys + 30; i++) {
+  for (int i = 0; i < kMapKeys + 300; i++) {
     full.put("m:" + std::to_string(i), 10);
     if (i >= kMapKeys) sizes.insert(table->load(table->find("m:*")).keys.load());
   }

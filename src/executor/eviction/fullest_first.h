@@ -1,4 +1,4 @@
-// Chooses the shards that give keys when a limit is reached. They are not held meanwhile, so their
+// Orders the shards that give keys where no bar decides (R5). They are not held meanwhile, so their
 // weights are hints.
 #pragma once
 
@@ -9,26 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/random.h"
 #include "shard/shard_map.h"
 
 namespace cobnut {
 
 // With more shards than these, a look at all of them costs more than the eviction of a key.
 constexpr size_t kSampledShards = 8;
-
-// The heaviest of kSampledShards neighbours at a random place. `weigh` takes a const Shard&, and is
-// called once for each. REQUIRES: the map has more shards than that.
-template <typename Weigh>
-Shard& fullest_of_sample(const ShardMap& shards, Weigh weigh) {
-  const size_t first = fast_random(), mask = shards.size() - 1;
-  std::pair<uint64_t, Shard*> fullest{0, shards[first & mask]};
-  for (size_t i = 0; i < kSampledShards; i++) {
-    Shard* const shard = shards[(first + i) & mask];
-    if (const uint64_t weight = weigh(*shard); weight > fullest.first) fullest = {weight, shard};
-  }
-  return *fullest.second;
-}
 
 // Shards by their weight. Those without weight are left out.
 class FullestFirst {
@@ -43,7 +29,6 @@ class FullestFirst {
   }
 
   bool empty() const { return heap_.empty(); }
-  uint64_t weight_of_fullest() const { return empty() ? 0 : heap_.front().first; }
   std::pair<uint64_t, Shard*> take() {  // REQUIRES: !empty()
     std::ranges::pop_heap(heap_);
     const std::pair<uint64_t, Shard*> fullest = heap_.back();

@@ -1,15 +1,11 @@
 // One round of evictions in one map: until the map has room, or the time is up. A command makes one
 // before it runs (map_limits.h), and the loops make more in between (background_eviction.h).
-//
-// A shard chooses its victim among ten keys of the map (map_hand.h). If the shards have fewer, the
-// victim is the coldest of ten keys in several shards. These have their turns in order, so the
-// hands of all shards make their rounds at the same pace, and their keys can be compared.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <span>
 
+#include "executor/eviction/sweeper.h"
 #include "keyspace/maps/map_table.h"
 #include "server_state/server.h"
 
@@ -27,7 +23,7 @@ bool has_room(const MapTable& table, MapNumber map, const MapDemand& demand);
 // Whether the map's policy may evict some key in some shard. Any thread.
 bool has_candidates(const Server& server, MapNumber map);
 
-class MapEvictionRound {
+class MapEvictionRound final : SweepingRound {
  public:
   // `spared`: the positions of keys that stay, sorted.
   MapEvictionRound(Server& server, const MapTable& table, MapNumber map, const MapDemand& demand,
@@ -40,20 +36,21 @@ class MapEvictionRound {
         spared_(spared) {}
 
   bool done() const { return time_is_up_ || has_room(table_, map_, demand_); }
-  // Whether the shard has so much of the map that it can give without skewing the shares, and has
-  // enough keys to choose from.
-  bool has_its_share(const Shard& shard) const;
-  // Evicts at most an eighth of the shard's keys, so that all shards give. REQUIRES: it is held.
-  void evict_from(Shard& shard);
-  // Locks the shard and calls the function. False: the shard is busy.
-  using WithLock = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
-  // Evicts from any shards until done(). False: no key may go.
-  bool run(const WithLock& with_lock);
+  // Evicts until done(). `written`: a shard that this thread holds anyway; nullptr: none. False: no
+  // key may go.
+  bool run(Shard* written, const WithShardLock& with_lock);
 
  private:
-  Shard* choose_among_few(const WithLock& with_lock);
-  Shard* coldest_at_hand(const WithLock& with_lock, uint64_t& bytes_seen);
-  bool evict_from_fullest(const WithLock& with_lock);
+  bool is_over() const override { return done() || is_paused_ || is_importing_; }
+  bool is_urgent() const override;
+  bool take_at_bar(Shard& shard, Group group) override;
+
+  bool may_evict_in(const Shard& held);
+  template <typename Evict>
+  EvictResult evict_once(Shard& held, const Evict& evict);
+  bool evict_oversized(const WithShardLock& with_lock);
+  void evict_alone(Shard& held);
+  bool evict_from_fullest(const WithShardLock& with_lock);
   void look_at_clock();
 
   Server& server_;
@@ -66,8 +63,9 @@ class MapEvictionRound {
   MapDemand freed_;
   int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
   bool time_is_up_ = false;
-  bool met_emptied_ = false;  // another thread has taken the last candidate of a visited shard
-  bool is_paused_ = false;    // by CLIENT PAUSE, or for a failover
+  bool met_emptied_ = false;   // another thread has taken the last candidate of a visited shard
+  bool is_paused_ = false;     // by CLIENT PAUSE, or for a failover
+  bool is_importing_ = false;  // import-mode may last, so a full map refuses writes
 };
 
 }  // namespace cobnut

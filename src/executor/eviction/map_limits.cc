@@ -109,10 +109,8 @@ bool evict_for_map(const AdmissionRequest& attempt, const MapTable& table, MapNu
   MapEvictionRound round(attempt.server, table, map, demand,
                          eviction_budget_us(attempt.server.options.current()), named.positions());
   const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
-  const auto evict = [&](Shard& shard) { round.evict_from(shard); };
-  if (written != nullptr && round.has_its_share(*written)) held.try_with(*written, evict);
-  return round.done() ||
-         round.run([&](Shard& shard, const auto& work) { return held.try_with(shard, work); });
+  return round.run(written,
+                   [&](Shard& shard, const auto& work) { return held.try_with(shard, work); });
 }
 
 // False: nothing can be freed. Inside a script, keys are evicted only later.

@@ -4,7 +4,8 @@
 //
 // A map exceeds its limit by what admitted commands write. That may be much after the first write
 // of a transaction or script, since no key is evicted between two of its commands. A command is
-// also admitted if other threads hold the shards with the map's keys. The loops catch up.
+// also admitted if other threads hold the shards with the map's keys, or up to 0.5 % above the
+// limit those with its coldest keys. The loops catch up.
 //
 // A replica enforces nothing, since it keeps what its master has.
 #pragma once

@@ -8,6 +8,7 @@
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction.h"
+#include "executor/eviction/request_shards.h"
 #include "executor/home_loop.h"
 #include "executor/tier/loop_reads.h"
 #include "keyspace/cold/cold_values.h"
@@ -299,8 +300,8 @@ bool TierGate::promotes(const Cold& cold, MapNumber map, int64_t promoted_bytes)
   return is_tiered && is_recent && server.tier->writer.room() == tier::Room::kYes;
 }
 
-// Other values of the shard go down for a promoted one. Inside EXEC they might be those of the next
-// command, so there the loops do it later.
+// Other values go down for a promoted one. Inside EXEC they might be those of the next command, so
+// there the loops do it later.
 void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   constexpr int64_t kBudgetUs = 10'000;
   Server& server = attempt_.server;
@@ -308,9 +309,14 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   shard.publish_memory();
   if (server.maps.tiered() == 0 || (attempt_.client.never_waits && attempt_.script == nullptr))
     return;
+  const ShardsOfRequest held(attempt_.request, attempt_.keys, server);
+  const auto with_lock = [&](Shard& other, const auto& work) {
+    return &other == &shard ? (work(other), true) : held.try_with(other, work);
+  };
   const auto run = [&](const DemotionRound& round) {
     const auto bytes = static_cast<int64_t>(cold.load->weight());
-    while (DemotionRound(round).free_in_held(shard, bytes) == DemotionRound::End::kDiskBusy &&
+    while (DemotionRound(round).free_bytes(shard, bytes, with_lock) ==
+               DemotionRound::End::kDiskBusy &&
            await_write_buffer()) {
     }
   };

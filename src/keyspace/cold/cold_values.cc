@@ -22,32 +22,50 @@ EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value)
 
 // ---- down
 
-// Three values share the cost of one search, as in eviction.
 DemoteResult ColdValues::demote_coldest(MapSet maps) {
   const ShardMaps& known = parts_.maps;
   MapNumber map = kNoMap;
   for_maps(maps & known.table().sets().tiered, [&](MapNumber each) {
     if (known.weight(each).tierable_bytes > known.weight(map).tierable_bytes) map = each;
   });
-  if (map == kNoMap) return DemoteResult::kNone;
+  return map == kNoMap ? DemoteResult::kNone : demote_in(map, false);
+}
 
+DemoteResult ColdValues::demote_at_bar(MapNumber map) {
+  const bool has_values =
+      parts_.maps.table()[map].is_tiered && parts_.maps.weight(map).tierable > 0;
+  const DemoteResult demoted = has_values ? demote_in(map, true) : DemoteResult::kNone;
+  if (demoted == DemoteResult::kNone) parts_.sweeps.end_round({map, true});
+  const bool is_swept = demoted == DemoteResult::kNotYet && parts_.sweeps.is_swept({map, true});
+  return is_swept ? DemoteResult::kNone : demoted;
+}
+
+// Three values share the cost of one search, as in eviction.
+DemoteResult ColdValues::demote_in(MapNumber map, bool is_at_bar) {
+  const ShardMaps& known = parts_.maps;
+  const Group group{map, true};
   const uint64_t candidates = known.weight(map).tierable;
+  const auto demote_victim = [&](int db, Found found, bool is_of_hand) {
+    const DemoteResult demoted = demote(db, found);
+    if (demoted == DemoteResult::kYes) parts_.sweeps.count_victim(group, is_of_hand, candidates);
+    return demoted;
+  };
   KeyGroups::Choice choice;
   if (parts_.groups.follow_duel(map))
     choice = parts_.groups.choose(map, {candidates, known.weight(map).tierable_bytes});
-  if (choice.victim) return demote(choice.table->db(), choice.victim);
+  if (choice.victim) return demote_victim(choice.table->db(), choice.victim, false);
+  const size_t wanted_most = candidates >= 256 ? 3 : 1;
   MapHand::Sample sample;
-  const std::span<MapHand::Candidate> coldest_first = parts_.hands[map].search(
-      {parts_.segments, parts_.entries, map, known.table()[map], candidates, choice.ranking, true},
-      sample);
-  const size_t wanted = std::min<size_t>(candidates >= 256 ? 3 : 1, coldest_first.size());
+  const std::span<MapHand::Candidate> coldest_first = parts_.evictor.find_in_map(
+      parts_.evictor.search_in(group, choice.ranking, is_at_bar), is_at_bar, wanted_most, sample);
+  const size_t wanted = std::min(wanted_most, coldest_first.size());
   for (const MapHand::Candidate& candidate : coldest_first.first(wanted)) {
     const Table& table = *static_cast<Table*>(candidate.segment->owner);
     const Found found = table.found_at(candidate.spot);
     if (found->is_cold()) continue;                   // the sample has it twice
     if (known.of(table.db(), *found.entry) != map) {  // M1
       keyspace_.reassign_map(table.db(), found);
-    } else if (const DemoteResult demoted = demote(table.db(), found);
+    } else if (const DemoteResult demoted = demote_victim(table.db(), found, true);
                demoted != DemoteResult::kYes) {
       return demoted;
     }
@@ -68,7 +86,7 @@ DemoteResult ColdValues::demote(int db, Found found) {
   const std::optional<tier::SegmentWriter::Appended> appended =
       keyspace_.tier()->writer.append(tier::Lane::kDemoted, found->key(), value);
   if (!appended) return DemoteResult::kNoRoom;
-  const auto long_ago = static_cast<uint8_t>(round_ - 2);
+  const auto long_ago = static_cast<uint8_t>(cold_round() - 2);
   return make_stub(db, found, appended->stub, long_ago) ? DemoteResult::kYes : DemoteResult::kNone;
 }
 
@@ -107,7 +125,7 @@ Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::
 
 // Without memory for the stub, the value stays.
 void ColdValues::put_back(int db, Found found, const tier::ValueLoad& load) {
-  make_stub(db, found, load.stub(), round_);
+  make_stub(db, found, load.stub(), cold_round());
 }
 
 void ColdValues::keep(int db, Found found) {
@@ -120,12 +138,22 @@ void ColdValues::keep(int db, Found found) {
   if (content.encoding == Encoding::kCompressed) keyspace_.change_form(db, found, content);
 }
 
+uint8_t ColdValues::cold_round() const {
+  return parts_.sweeps.all().cold_round.load(std::memory_order_relaxed);
+}
+
+// The last surveys tell how many values are in memory.
 bool ColdValues::note_read(const tier::Stub& stub) {
-  const bool is_recent = static_cast<uint8_t>(round_ - stub.round) <= 1;
-  if (++reads_in_round_ > parts_.maps.tierable_keys.get() / 2) {
-    reads_in_round_ = 0;
-    round_++;
-  }
+  const bool is_recent = static_cast<uint8_t>(cold_round() - stub.round) <= 1;
+  uint64_t values = 0;
+  for_maps(parts_.maps.table().sets().tiered, [&](MapNumber map) {
+    values += parts_.sweeps.of({map, true}).keys();
+  });
+  Sweeps& all = parts_.sweeps.all();
+  uint64_t reads = all.cold_reads.fetch_add(1, std::memory_order_relaxed) + 1;
+  if (reads > std::max(values, parts_.maps.tierable_keys.get()) / 2 &&
+      all.cold_reads.compare_exchange_strong(reads, 0, std::memory_order_relaxed))
+    all.cold_round.fetch_add(1, std::memory_order_relaxed);
   return is_recent;
 }
 
@@ -152,7 +180,8 @@ void ColdValues::note_change(Found found, bool was_cold) {
   if (found->is_cold() == was_cold || !parts_.maps.table()[found->map()].is_tiered) return;
   const Spot spot = Spot::of(found.slot);
   // The stub was its ghost, so the use that follows settles the value.
-  was_cold ? parts_.hands[found->map()].begin_use(spot, Uses::kHitOnce) : MapHand::mark_stub(spot);
+  was_cold ? MapHand::begin_use(spot, parts_.sweeps.tick_of(found->map()), Uses::kHitOnce)
+           : MapHand::mark_stub(spot);
 }
 
 }  // namespace cobnut

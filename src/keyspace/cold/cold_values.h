@@ -3,8 +3,8 @@
 // It voids each Found of its key.
 //
 // A stub notes the round in which it was last read. A round lasts for half as many cold reads as
-// the shard has tierable values in memory. So a second read in the same round or the next one shows
-// a value that is read more often than the coldest of those.
+// all shards have tierable values in memory. So a second read in the same round or the next one
+// shows a value that is read more often than the coldest of those.
 //
 // Owner: the thread that holds the shard. REQUIRES (all): the keyspace has a tier.
 #pragma once
@@ -32,6 +32,8 @@ class ColdValues {
   // -- demotion
   // A few of the coldest values, from the one of these tiered maps that has most.
   DemoteResult demote_coldest(MapSet maps);
+  // The same for values at the bar of all shards. kNone: the shard is swept (R3).
+  DemoteResult demote_at_bar(MapNumber map);
   DemoteResult demote_anyway(int db, const Key& key);  // for DEBUG TIER
 
   // -- promotion. REQUIRES: the load is that of the key's stub, and has its value.
@@ -59,13 +61,13 @@ class ColdValues {
   void note_change(Found found, bool was_cold);
 
  private:
+  DemoteResult demote_in(MapNumber map, bool is_at_bar);
   DemoteResult demote(int db, Found found);
   bool make_stub(int db, Found found, tier::Stub stub, uint8_t round);
+  uint8_t cold_round() const;
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
-  uint8_t round_ = 0;
-  uint64_t reads_in_round_ = 0;
 };
 
 // The tags by which a segment of the tier tells which keys a sweep could evict there (T8). Each map

@@ -1,15 +1,15 @@
-// How old the keys of a shard are: what eviction goes by. Each key has an age. A hit makes it
+// How old the keys are: what eviction goes by. Each key has an age. A hit makes it
 // younger, and the oldest keys go (eviction.h).
 //
 // The eviction byte of a key's slot (segment.h) holds the tick at which the key was born. Its age
-// is the number of ticks since then. The clock ticks only while keys are evicted, so a key does not
-// grow old because time passes, but because others come.
+// is the number of ticks since then. All shards have one clock (R1). It ticks only while keys are
+// evicted, so a key does not grow old because time passes, but because others come.
 //
 //   recency     for *-lru and *-lrm. A hit ends the age. The byte also counts uses (usage.h)
 //   frequency   for *-lfu, with ticks of 7 bits. A hit halves the age, and a new key begins at half
 //               of the way, so that keys which are read once do not drive out popular ones
 //
-// Owner: the thread that holds the shard.
+// An object reads and writes bytes as of one tick. Pure.
 #pragma once
 
 #include <algorithm>
@@ -32,16 +32,9 @@ class Ages {
   static constexpr uint32_t kMost = 127;
   static constexpr uint32_t kIdleTicksMax = 20;  // 6 days. By recency, ages begin anew at 32
 
+  Ages(Favour favour, uint32_t now) : favour_(favour), now_(now) {}
+
   Favour favour() const { return favour_; }
-  void set_favour(Favour favour) {
-    favour_ = favour;
-    newborn_ = born(favour == Favour::kFrequency ? kOfNewKey : 0, 0);
-    youngest_ = static_cast<uint8_t>(born(0, 0) | (by_recency() ? usage::kUsesMask : 0));
-  }
-  void tick() {
-    now_++;
-    set_favour(favour_);
-  }
 
   uint32_t age(uint8_t byte) const {
     return distance(byte) >> (by_recency() ? usage::kUsesBits : 0);
@@ -49,16 +42,20 @@ class Ages {
   // The coldness of a key is scale(ranking)[distance(byte)]. Frequency has only one ranking.
   using Scale = std::array<uint16_t, kMost + 1>;
   const Scale& scale(Ranking ranking) const;
-  uint32_t distance(uint8_t byte) const { return (uint32_t{youngest_} - byte) & kMost; }
+  uint32_t distance(uint8_t byte) const { return (uint32_t{youngest(0)} - byte) & kMost; }
 
   uint8_t after_hit(uint8_t byte) const {
     return by_recency() ? usage::after_hit(now_, byte) : born(distance(byte) / 2, byte);
   }
-  uint8_t youngest(uint8_t byte) const { return youngest_ | (byte & kTtlBit); }
-  uint8_t of_new_key() const { return newborn_; }
+  // The byte of the warmest key that there can be.
+  uint8_t youngest(uint8_t byte) const {
+    return static_cast<uint8_t>(born(0, byte) | (by_recency() ? usage::kUsesMask : 0));
+  }
+  uint8_t of_new_key() const { return born(by_recency() ? 0 : kOfNewKey, 0); }
   // `left`: the byte of the slot that the key had before it went. It goes on as if it had stayed.
   uint8_t of_returning_key(uint8_t left) const {
-    return favour_ == Favour::kFrequency ? static_cast<uint8_t>(after_hit(left) & kMost) : newborn_;
+    return favour_ == Favour::kFrequency ? static_cast<uint8_t>(after_hit(left) & kMost)
+                                         : of_new_key();
   }
 
   // For keys that come with a past (AccessHistory). Ticks are no seconds, so these ages only put
@@ -66,7 +63,7 @@ class Ages {
   // tick.
   uint8_t after_idling(uint32_t seconds, uint8_t byte) const {
     const auto ticks = static_cast<uint32_t>(std::bit_width(seconds));
-    return born(age(newborn_) + std::min(ticks, kIdleTicksMax), byte);
+    return born(age(of_new_key()) + std::min(ticks, kIdleTicksMax), byte);
   }
   // `frequency` as in frequency.h. A key with that of a new key is as old as a new key.
   uint8_t of_frequency(uint32_t frequency, uint8_t byte) const {
@@ -84,10 +81,8 @@ class Ages {
     return static_cast<uint8_t>(((now_ - age) & kMost) | (old & kTtlBit));
   }
 
-  Favour favour_ = Favour::kFrequency;
-  uint8_t newborn_ = 0;           // born(kOfNewKey, 0)
-  uint8_t youngest_ = kOfNewKey;  // the byte of the warmest key that there can be
-  uint32_t now_ = kOfNewKey;
+  Favour favour_;
+  uint32_t now_;
 };
 
 }  // namespace cobnut

@@ -5,15 +5,19 @@
 #include <utility>
 
 #include "base/random.h"
+#include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
 namespace cobnut {
 namespace {
 
-constexpr uint32_t kRoundsPerTick[] = {1, 4};  // by Favour
-// By recency, the hand keeps older keys at this age, and forgets their uses. At most three ticks
-// pass until it is back.
-constexpr uint32_t kRecencyAgeMax = usage::kRounds - 4;
+// By recency, the hand keeps older keys at this age, and forgets their uses. It is back after three
+// periods (R3), and each of them may have a further tick for a rest.
+constexpr uint32_t kRecencyAgeMax = usage::kRounds - 7;
+
+bool is_near_wrap(const Ages& ages, uint32_t distance) {
+  return distance >> usage::kUsesBits > kRecencyAgeMax && ages.favour() == Favour::kRecency;
+}
 
 [[gnu::cold]] void cap_ages(const Ages& ages, Line* line, uint32_t among) {
   for_bits(among, [&](uint32_t i) {
@@ -35,30 +39,24 @@ void Eviction::set(const EvictionSettings& settings) {
   const Favour favour = by_recency ? Favour::kRecency : Favour::kFrequency;
   if (!counts_hits_) {
     ageless_ = 0;
-  } else if (!counted_hits || favour != ages_.favour()) {
+  } else if (!counted_hits || favour != favour_) {
     ageless_ = segments_.lines();
-    bar_ = static_cast<int32_t>(by_recency ? Ages::kIdleTicksMax : Ages::kOfNewKey) * kTick *
-           kBarSteps;
+    level_ = static_cast<int32_t>(by_recency ? Ages::kIdleTicksMax : Ages::kOfNewKey) * kTick *
+             kLevelSteps;
   }
   is_line_aged_ = many_are_sticky_ = false;
-  ages_.set_favour(favour);
+  favour_ = favour;
   fruitless_ = 0;
-}
-
-void Eviction::end_idle_period() {
-  if (idle_periods_ >= (ages_.favour() == Favour::kRecency ? 1 : kIdlePeriodsPerTick)) return;
-  idle_periods_++;
-  ages_.tick();
 }
 
 void Eviction::hit(Spot spot, bool write) const {
   if (settings_.order == EvictionOrder::kLrm && !write) return;
-  spot.change_eviction([this](uint8_t byte) { return ages_.after_hit(byte); });
+  spot.change_eviction([this](uint8_t byte) { return ages().after_hit(byte); });
 }
 
 void Eviction::spare(const Victim& victim) const {
   uint8_t& byte = victim.spot.line->eviction[victim.spot.index];
-  byte = ages_.youngest(byte);
+  byte = ages().youngest(byte);
 }
 
 // ---- the hand
@@ -70,16 +68,8 @@ Segment* Eviction::segment_at_hand() {
     const auto segment_class = static_cast<SegmentClass>(class_);
     if (segment_ < segments_.count(segment_class)) return segments_.at(segment_class, segment_);
     segment_ = line_ = 0;
-    if (++class_ < kSegmentClasses) continue;
-    class_ = 0;
-    end_round();
+    if (++class_ == kSegmentClasses) class_ = 0;
   }
-}
-
-void Eviction::end_round() {
-  if (++rounds_ < kRoundsPerTick[static_cast<uint32_t>(ages_.favour())]) return;
-  rounds_ = idle_periods_ = 0;
-  ages_.tick();
 }
 
 void Eviction::pass_segment() {
@@ -94,15 +84,18 @@ void Eviction::pass_line(const Segment& segment) {
   if (++line_ >= segment.line_count()) pass_segment();
 }
 
+uint8_t Eviction::byte_from_entry(const Entry& entry, uint8_t byte) const {
+  return entries_.counts_uses(entry) ? ages().of_frequency(entries_.frequency(entry), byte)
+                                     : ages().after_idling(entries_.idle_seconds(entry), byte);
+}
+
 void Eviction::age_line(Line* line) {
   if (std::exchange(is_line_aged_, true)) return;
   for_bits(line->present(), [&](uint32_t i) { prefetch(entries_.at(line->handles[i])); });
   for_bits(line->present(), [&](uint32_t i) {
     const Entry& entry = *entries_.at(line->handles[i]);
     if (passed_over_ & map_bit(entry.map())) return;
-    uint8_t& byte = line->eviction[i];
-    byte = entries_.counts_uses(entry) ? ages_.of_frequency(entries_.frequency(entry), byte)
-                                       : ages_.after_idling(entries_.idle_seconds(entry), byte);
+    line->eviction[i] = byte_from_entry(entry, line->eviction[i]);
   });
 }
 
@@ -142,11 +135,30 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
   return may_go;
 }
 
-Eviction::Search Eviction::next(Victim* victim, std::span<const Spot> except) {
+void Eviction::add_ranks(RankSample& sample) {
+  const Ages now = ages();
+  const Ages::Scale& scale = now.scale(sample.bar.ranking);
+  for_scattered_lines(segments_, [&](const Segment& segment, const Line& line) {
+    const uint32_t among = may_have_candidates(segment) ? candidates(line, {}) : 0;
+    for_bits(reads_entries() ? among : may_go(line, among), [&](uint32_t i) {
+      const Entry& entry = *entries_.at(line.handles[i]);
+      const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, 0) : line.eviction[i];
+      int64_t coldness = counts_hits_ ? scale[now.distance(byte)] : 0;
+      if (settings_.order == EvictionOrder::kTtl)
+        coldness = coldness_by_deadline(entry.expiry_ms());
+      sample.add(coldness, line.tags[i]);
+    });
+    return sample.goes_on_after(among != 0 || (reads_entries() && line.present() != 0));
+  });
+}
+
+Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot> except) {
   const uint64_t round = segments_.lines();
+  const uint64_t lines_max =
+      std::min(round, walk.lines_max - std::min(walk.lines_max, walk.passed));
   Best best;
   uint64_t passed = 0;
-  for (uint32_t steps = 0; steps < kLinesPerSearch && passed < round; steps++) {
+  for (uint32_t steps = 0; steps < kLinesPerSearch && passed < lines_max; steps++) {
     Segment* const segment = segment_at_hand();
     if (!may_have_candidates(*segment)) {
       passed += segment->line_count() - line_;
@@ -160,15 +172,14 @@ Eviction::Search Eviction::next(Victim* victim, std::span<const Spot> except) {
       age_line(line);
     if (reads_entries() && line->present() != 0) steps += kStepsToReadLine - 1;
     const uint32_t among = candidates(*line, except);
-    if (among != 0) {
-      fruitless_ = 0;
-      if (choose(segment, line, among, &best)) break;
-    } else {
-      fruitless_++;
-    }
+    fruitless_ = among != 0 ? 0 : fruitless_ + 1;
+    const bool is_over = among != 0 && choose(walk.bar, segment, line, among, &best);
+    if (is_over && best.stays) break;
     passed++;
     pass_line(*segment);
+    if (is_over) break;
   }
+  walk.passed += passed;
   if (best.victim.segment != nullptr) {
     *victim = best.victim;
     if (many_are_sticky_) many_are_sticky_ = std::exchange(has_met_sticky_, false);
@@ -181,39 +192,73 @@ Eviction::Search Eviction::next(Victim* victim, std::span<const Spot> except) {
 
 // ---- one line. True: the search is over.
 
-bool Eviction::choose(Segment* segment, Line* line, uint32_t among, Best* best) {
+bool Eviction::choose(const Bar& bar, Segment* segment, Line* line, uint32_t among, Best* best) {
+  if (bar.exists()) return choose_at_bar(bar, segment, line, among, best);
   if (settings_.order == EvictionOrder::kTtl) return choose_by_deadline(segment, line, among, best);
-  if (settings_.order != EvictionOrder::kRandom) return choose_by_age(segment, line, among, best);
+  if (settings_.order != EvictionOrder::kRandom)
+    return choose_by_age(bar.ranking, segment, line, among, best);
   uint64_t skipped = fast_random() % static_cast<uint64_t>(std::popcount(among));
   for (; skipped > 0; skipped--) among &= among - 1;
   best->victim = {segment, {line, static_cast<uint32_t>(std::countr_zero(among))}};
-  pass_line(*segment);
   return true;
 }
 
-// The hand stays at the line of a victim, which may have another one.
-bool Eviction::choose_by_age(Segment* segment, Line* line, uint32_t among, Best* best) {
+bool Eviction::choose_at_bar(const Bar& bar, Segment* segment, Line* line, uint32_t among,
+                             Best* best) {
+  uint32_t at_bar = 0;
+  const auto offer = [&](uint32_t i, int64_t coldness) {
+    const int64_t rank = bar.rank(coldness, line->tags[i]);
+    if (rank < bar.least_rank) return;
+    if (at_bar++ == 0 || rank > best->rank) *best = {{segment, {line, i}}, rank};
+  };
+  if (settings_.order == EvictionOrder::kTtl) {
+    for_bits(among, [&](uint32_t i) {
+      offer(i, coldness_by_deadline(entries_.at(line->handles[i])->expiry_ms()));
+    });
+  } else if (!counts_hits_) {
+    for_bits(among, [&](uint32_t i) { offer(i, 0); });
+  } else {
+    const Ages now = ages();
+    const Ages::Scale& scale = now.scale(bar.ranking);
+    uint32_t farthest = 0;
+    for_bits(among, [&](uint32_t i) {
+      const uint32_t distance = now.distance(line->eviction[i]);
+      farthest = std::max(farthest, distance);
+      offer(i, scale[distance]);
+    });
+    if (is_near_wrap(now, farthest)) cap_ages(now, line, among);
+  }
+  best->stays = at_bar > 1;
+  return at_bar > 0;
+}
+
+// The level sinks a little with each line that is passed, and rises with each victim. So the hand
+// passes one line for a victim.
+bool Eviction::choose_by_age(Ranking ranking, Segment* segment, Line* line, uint32_t among,
+                             Best* best) {
+  const Ages now = ages();
+  const Ages::Scale& scale = now.scale(ranking);
   constexpr uint32_t kIndexMax = 15;
   static_assert(kLineSlots <= kIndexMax + 1);
   uint32_t coldest = 0;  // its coldness . its inverted index, so that the first of equals wins
   uint32_t farthest = 0;
   for_bits(among, [&](uint32_t i) {
-    const uint32_t distance = ages_.distance(line->eviction[i]);
+    const uint32_t distance = now.distance(line->eviction[i]);
     farthest = std::max(farthest, distance);
-    coldest = std::max(coldest, (*scale_)[distance] * (kIndexMax + 1) + (kIndexMax - i));
+    coldest = std::max(coldest, scale[distance] * (kIndexMax + 1) + (kIndexMax - i));
   });
-  if (farthest >> usage::kUsesBits > kRecencyAgeMax && ages_.favour() == Favour::kRecency)
-    cap_ages(ages_, line, among);
+  if (is_near_wrap(now, farthest)) cap_ages(now, line, among);
   const int64_t coldness = coldest / (kIndexMax + 1);
   if (best->victim.segment == nullptr || coldness > best->rank) {
     best->victim = {segment, {line, ~coldest & kIndexMax}};
     best->rank = coldness;
   }
-  if (best->rank * kBarSteps >= bar_ || ++best->looks == kLinesWithKeysMax) {
-    bar_ += kTick;
+  if (best->rank * kLevelSteps >= level_ || ++best->looks == kLinesWithKeysMax) {
+    level_ += kTick;
+    best->stays = true;
     return true;
   }
-  bar_ -= kTick;
+  level_ -= kTick;
   return false;
 }
 
@@ -226,9 +271,7 @@ bool Eviction::choose_by_deadline(Segment* segment, Line* line, uint32_t among, 
     best->victim = {segment, {line, i}};
     best->rank = earliness;
   });
-  if (best->looks < kKeysByDeadline) return false;
-  pass_line(*segment);
-  return true;
+  return best->looks >= kKeysByDeadline;
 }
 
 }  // namespace cobnut

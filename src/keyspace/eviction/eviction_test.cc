@@ -59,16 +59,15 @@ std::string name(int i) { return "key:" + std::to_string(i); }
 }  // namespace
 
 TEST_CASE("a hit halves the age or ends it, and keeps the TTL bit") {
-  Ages ages;
-  ages.set_favour(Favour::kFrequency);
+  Ages ages(Favour::kFrequency, 0);
   const auto byte = static_cast<uint8_t>(ages.of_new_key() | kTtlBit);
-  for (int i = 0; i < 40; i++) ages.tick();
+  ages = Ages(Favour::kFrequency, 40);
   CHECK(ages.age(byte) == Ages::kOfNewKey + 40);
   CHECK(ages.age(ages.after_hit(byte)) == (Ages::kOfNewKey + 40) / 2);
   CHECK((ages.after_hit(byte) & kTtlBit) != 0);
   CHECK((ages.after_hit(byte & Ages::kMost) & kTtlBit) == 0);
   CHECK(ages.age(ages.of_new_key()) == Ages::kOfNewKey);
-  ages.set_favour(Favour::kRecency);
+  ages = Ages(Favour::kRecency, 40);
   CHECK(ages.age(ages.after_hit(byte)) == 0);
   CHECK((ages.after_hit(byte) & kTtlBit) != 0);
   CHECK(ages.age(ages.of_new_key()) == 0);

@@ -1,7 +1,6 @@
 #include "keyspace/eviction/evictor.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -9,12 +8,36 @@
 #include "tier/tier.h"
 
 namespace cobnut {
+namespace {
+
+uint32_t periods_per_tick(const Eviction& eviction) {
+  return eviction.ages().favour() == Favour::kRecency ? 1 : 4;
+}
+
+}  // namespace
 
 const EvictionSettings& Evictor::settings() const { return parts_.eviction.settings(); }
 
 void Evictor::set(const EvictionSettings& settings) {
   parts_.eviction.set(settings);
   keyspace_.follow_maps();
+}
+
+void Evictor::join(const Evictor& other) {
+  sweeps_.join(other.sweeps_);
+  parts_.eviction.set_clock(sweeps_.all().clocks[kNoMap]);
+}
+
+// All shards get new policies together, so the first one acts for them.
+void Evictor::note_new_policies() {
+  none_to_evict_at_.clear();
+  if (keyspace_.first_slot() != 0) return;
+  Sweeps& all = sweeps_.all();
+  const MapTable::Sets& sets = parts_.maps.table().sets();
+  all.own_hand.store(sets.own_hand);
+  all.evicted_first.store(sets.evicted_first);
+  all.evicted_last.store(sets.evicted_last);
+  for (Sweep& sweep : all.of_groups) sweep.forget_bar();
 }
 
 uint64_t Evictor::candidates_of_server(const EvictionSettings& settings) const {
@@ -39,6 +62,29 @@ uint64_t Evictor::bytes_of_server() const {
   for_maps(parts_.maps.table().sets().own_hand,
            [&](MapNumber map) { rest -= std::min(rest, parts_.maps.weight(map).bytes); });
   return rest;
+}
+
+// The ring of a tiered map chooses values to demote, and no keys to evict.
+bool Evictor::favours_probation(Group group) const {
+  return parts_.maps.table()[group.map].is_tiered == group.demotes &&
+         parts_.groups.favours_probation(group.map);
+}
+
+void Evictor::add_ranks(Group group, RankSample& sample) {
+  if (group.map == kNoMap) return parts_.eviction.add_ranks(sample);
+  MapHand::add_ranks(search_in(group, sample.bar.ranking, false), sample);
+}
+
+// A search may end without a round, if no key may go or only spared ones are left.
+EvictResult Evictor::evict_at_bar(MapNumber group, std::span<const Position> spared) {
+  EvictResult evicted = EvictResult::kNone;
+  if (group == kNoMap) {
+    evicted = evict_by_server_policy(spared, true);
+  } else if (parts_.maps.stats(group).candidates.get() > 0) {
+    evicted = evict_from_map(group, spared, true);
+  }
+  if (evicted == EvictResult::kNone) sweeps_.end_round({group});
+  return evicted;
 }
 
 // The keys under the server's policy are one group, and each map with an eviction of its own is
@@ -90,16 +136,13 @@ EvictResult Evictor::evict_hot_key(MapNumber map, std::span<const Position> spar
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
   const uint64_t hot_most = std::min(candidates, weight.keys - weight.cold);
   MapHand& hand = parts_.hands[map];
+  MapHand::Search search = search_in({map}, Ranking::kRecency, false);
+  search.candidates = hot_most;
+  search.spares_stubs = true;
   MapHand::Sample sample;
   for (uint64_t named = 0; named < hot_most && named <= spared.size();) {
-    const std::span<MapHand::Candidate> coldest_first =
-        hand.search({.segments = parts_.segments,
-                     .entries = parts_.entries,
-                     .map = map,
-                     .policy = parts_.maps.table()[map],
-                     .candidates = hot_most,
-                     .spares_stubs = true},
-                    sample);
+    const std::span<MapHand::Candidate> coldest_first = hand.search(search, sample);
+    sweeps_.count_lines({map}, hand.lines_of_last_search(), parts_.segments.lines());
     for (const MapHand::Candidate& candidate : coldest_first) {
       Table& t = *static_cast<Table*>(candidate.segment->owner);
       const Found found = t.found_at(candidate.spot);
@@ -108,6 +151,7 @@ EvictResult Evictor::evict_hot_key(MapNumber map, std::span<const Position> spar
       if (parts_.maps.is_reassigning() && keyspace_.reassign_map(t.db(), found))
         return EvictResult::kNotYet;
       take_out(t, key, found);
+      sweeps_.count_victim({map}, true, candidates);
       return EvictResult::kYes;
     }
     named += coldest_first.size();
@@ -129,43 +173,81 @@ bool Evictor::is_large(MapNumber map) const {
          policy.max_bytes / kKeysOfMap * weight.keys > weight.bytes;
 }
 
+MapHand::Search Evictor::search_in(Group group, Ranking ranking, bool is_at_bar) const {
+  const MapNumber map = group.map;
+  Bar bar = sweeps_.of(group).bar();
+  if (!is_at_bar || !bar.exists()) bar = {Bar::kNone, ranking, bar.salt};
+  return {.segments = parts_.segments,
+          .entries = parts_.entries,
+          .map = map,
+          .policy = parts_.maps.table()[map],
+          .candidates = group.demotes ? parts_.maps.weight(map).tierable
+                                      : parts_.maps.stats(map).candidates.get(),
+          .tick = sweeps_.tick_of(map),
+          .bar = bar,
+          .demotes = group.demotes};
+}
+
+std::span<MapHand::Candidate> Evictor::find_in_map(const MapHand::Search& search, bool is_at_bar,
+                                                   size_t wanted, MapHand::Sample& sample) {
+  const Group group{search.map, search.demotes};
+  const uint64_t lines = parts_.segments.lines();
+  if (is_at_bar && sweeps_.lines_to_sweep(group, lines) == 0) return {};
+  MapHand& hand = parts_.hands[search.map];
+  const std::span<MapHand::Candidate> found = hand.search(search, sample);
+  if (!is_at_bar) return found;
+  const auto at_bar = static_cast<size_t>(std::ranges::count_if(
+      found, [&](const MapHand::Candidate& each) { return each.rank >= search.bar.least_rank; }));
+  const bool has_met_all = found.size() >= search.candidates;
+  sweeps_.count_lines(group, has_met_all ? lines : hand.lines_of_last_search(), lines,
+                      search.bar.exists() && at_bar > wanted);
+  return found.first(at_bar);
+}
+
+// A key that alone is above the limit goes first, since evicting the others could not save it.
+bool Evictor::evict_oversized(MapNumber map, std::span<const Position> spared) {
+  const auto& noted = oversized_.read()[map];
+  if (noted == nullptr) return false;
+  Table* const t = keyspace_.table(noted->db);
+  const Key key(Bytes(noted->key));
+  const Found found = t == nullptr ? Found() : t->find(key);
+  const MapPolicy& policy = parts_.maps.table()[map];
+  const bool goes = found && parts_.maps.of(t->db(), *found.entry) == map && !found->is_sticky() &&
+                    (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
+                    keyspace_.weight_of(found).bytes > policy.max_bytes;
+  if (goes && std::ranges::binary_search(spared, key.position)) return false;
+  if (goes) keyspace_.drop(*t, key, found, Event::kEvicted);
+  oversized_.write()[map].reset();
+  sweeps_.set_oversized(map, false);
+  return goes;
+}
+
 // Three victims share the cost of one search, unless a ring saves most searches. A small map gives
 // no more than it has to.
 // After a sample of spared keys the hand goes on at once: only a whole round of them shows that no
 // key may go, and the next call would not know of these.
-// A key that alone is above the limit goes first, since evicting the others could not save it.
-EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spared) {
-  if (const auto& noted = oversized_.read()[map];
-      noted != nullptr && keyspace_.table(noted->db) != nullptr) {
-    Table& t = *keyspace_.table(noted->db);
-    const Key key(Bytes(noted->key));
-    const Found found = t.find(key);
-    const MapPolicy& policy = parts_.maps.table()[map];
-    const bool goes = found && parts_.maps.of(t.db(), *found.entry) == map && !found->is_sticky() &&
-                      (!policy.only_expiring || found->has_expiry()) && policy.max_bytes > 0 &&
-                      keyspace_.weight_of(found).bytes > policy.max_bytes;
-    if (!goes) {
-      oversized_.write()[map].reset();
-    } else if (!std::ranges::binary_search(spared, key.position)) {
-      keyspace_.drop(t, key, found, Event::kEvicted);
-      return EvictResult::kYes;
-    }
+EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spared,
+                                    bool is_at_bar) {
+  if (evict_oversized(map, spared)) return EvictResult::kYes;
+  if (spares_stubs(map)) {
+    const bool rests = is_at_bar && sweeps_.lines_to_sweep({map}, parts_.segments.lines()) == 0;
+    return rests ? EvictResult::kNone : evict_hot_key(map, spared);
   }
-  if (spares_stubs(map)) return evict_hot_key(map, spared);
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
   KeyGroups::Choice choice;
   if (!parts_.maps.table()[map].is_tiered && parts_.groups.follow_duel(map))
     choice = parts_.groups.choose(map, {candidates, parts_.maps.weight(map).bytes}, spared);
-  if (choice.victim) return evict_chosen(choice);
+  if (choice.victim) {
+    evict_chosen(choice);
+    sweeps_.count_victim({map}, false, candidates);
+    return EvictResult::kYes;
+  }
   const size_t wanted = choice.ranking != Ranking::kBesideRing && is_large(map) ? 3 : 1;
+  const MapHand::Search search = search_in({map}, choice.ranking, is_at_bar);
   MapHand::Sample sample;
   size_t victims = 0, named = 0, sorted = 0;
   do {
-    const std::span<MapHand::Candidate> coldest_first =
-        parts_.hands[map].search({parts_.segments, parts_.entries, map, parts_.maps.table()[map],
-                                  candidates, choice.ranking},
-                                 sample);
-    for (const MapHand::Candidate& candidate : coldest_first) {
+    for (const MapHand::Candidate& candidate : find_in_map(search, is_at_bar, wanted, sample)) {
       if (victims == wanted) break;
       Table& t = *static_cast<Table*>(candidate.segment->owner);
       const Found found = t.found_at(candidate.spot);
@@ -177,53 +259,64 @@ EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spa
         sorted++;
       } else {
         take_out(t, key, found);
+        sweeps_.count_victim({map}, true, candidates);
         victims++;
       }
     }
     if (victims > 0) return EvictResult::kYes;
+    if (is_at_bar) return sweeps_.is_swept({map}) ? EvictResult::kNone : EvictResult::kNotYet;
     if (named == 0 || sorted > 0) return EvictResult::kNotYet;
   } while (named < candidates);
   return EvictResult::kNone;
 }
 
-std::optional<int64_t> Evictor::coldness_in_map(MapNumber map, std::span<const Position> spared) {
-  const uint64_t candidates = parts_.maps.stats(map).candidates.get();
-  const Ranking ranking = parts_.maps.table()[map].is_tiered
-                              ? Ranking::kRecency
-                              : parts_.groups.ranking_across_shards(map);
-  MapHand::Sample sample;
-  for (const MapHand::Candidate& candidate : parts_.hands[map].search(
-           {parts_.segments, parts_.entries, map, parts_.maps.table()[map], candidates, ranking},
-           sample)) {
-    const Found found = static_cast<Table*>(candidate.segment->owner)->found_at(candidate.spot);
-    if (!std::ranges::binary_search(spared, parts_.entries.position_of(*found.slot)))
-      return candidate.coldness;
-  }
-  return std::nullopt;
+// A shard tells the sweep once a second at most. By frequency the clock is four times as slow, so
+// it has room for more rests.
+void Evictor::note_need() {
+  if (keyspace_.clock_ms() - evicted_ms_ < 1000) return;
+  evicted_ms_ = keyspace_.clock_ms();
+  sweeps_.end_rest({}, evicted_ms_, periods_per_tick(parts_.eviction));
 }
 
-EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
+void Evictor::count_victim_of_server(bool is_of_hand) {
+  const uint64_t keys = sweeps_.of({}).keys() > 0 ? 0 : candidates_of_server(settings());
+  sweeps_.count_victim({}, is_of_hand, keys, periods_per_tick(parts_.eviction));
+}
+
+EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared, bool is_at_bar) {
+  const EvictionSettings& rule = parts_.eviction.settings();
+  if (!rule.evicts() || none_to_evict_at_.get() == changes() + 1) return EvictResult::kNone;
+  note_need();
+  const KeyGroups::Choice choice =
+      parts_.groups.follow_duel(kNoMap)
+          ? parts_.groups.choose(kNoMap, {candidates_of_server(rule), bytes_of_server()}, spared)
+          : KeyGroups::Choice();
+  if (choice.victim) {
+    evict_chosen(choice);
+    count_victim_of_server(false);
+    return EvictResult::kYes;
+  }
+  Eviction::Walk walk{.bar = {.ranking = choice.ranking}};
+  if (!is_at_bar) return evict_by_hand(walk, spared);
+  const uint64_t lines = parts_.segments.lines();
+  walk.lines_max = sweeps_.lines_to_sweep({}, lines);
+  if (walk.lines_max == 0) return EvictResult::kNone;
+  if (const Bar bar = sweeps_.of({}).bar(); bar.exists()) walk.bar = bar;
+  const EvictResult evicted = evict_by_hand(walk, spared);
+  sweeps_.count_lines({}, walk.passed, lines);
+  return evicted;
+}
+
+EvictResult Evictor::evict_by_hand(Eviction::Walk& walk, std::span<const Position> spared) {
   constexpr size_t kSparedMax = 64;  // found in one search
   constexpr size_t kLooksMax = 2 * kSparedMax;
   Eviction& eviction = parts_.eviction;
-  if (!eviction.settings().evicts() || none_to_evict_at_.get() == changes() + 1)
-    return EvictResult::kNone;
-  constexpr int64_t kRestMs = 10'000;
-  if (keyspace_.clock_ms() - std::exchange(evicted_ms_, keyspace_.clock_ms()) > kRestMs)
-    eviction.end_idle_period();
-  const KeyGroups::Choice choice =
-      parts_.groups.follow_duel(kNoMap)
-          ? parts_.groups.choose(
-                kNoMap, {candidates_of_server(eviction.settings()), bytes_of_server()}, spared)
-          : KeyGroups::Choice();
-  if (choice.victim) return evict_chosen(choice);
-  eviction.set_ranking(choice.ranking);
   if (!eviction.is_searching()) search_began_at_ = changes();
   std::vector<Spot> except;  // where `spared` were found
   size_t staying = 0;
   for (size_t looks = 0; looks < kLooksMax && except.size() < kSparedMax; looks++) {
     Eviction::Victim victim;
-    switch (eviction.next(&victim, except)) {
+    switch (eviction.next(walk, &victim, except)) {
       case Eviction::Search::kNone:
         return except.empty() ? end_search() : EvictResult::kNone;
       case Eviction::Search::kNotYet:
@@ -248,6 +341,7 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
       continue;
     }
     take_out(t, key, found);
+    count_victim_of_server(true);
     searches_again_ = false;
     return EvictResult::kYes;
   }
@@ -255,9 +349,8 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared) {
   return EvictResult::kNotYet;
 }
 
-EvictResult Evictor::evict_chosen(const KeyGroups::Choice& choice) {
+void Evictor::evict_chosen(const KeyGroups::Choice& choice) {
   take_out(*choice.table, Key(choice.victim->key(), choice.position), choice.victim);
-  return EvictResult::kYes;
 }
 
 // A search has met all keys, and none may go. It may have missed one that has changed meanwhile: a
@@ -291,9 +384,10 @@ void Evictor::take_out(Table& t, const Key& key, const Found& found) {
 
 void Evictor::note_weight(int db, const Entry& entry, uint64_t bytes) {
   const uint64_t max_bytes = parts_.maps.table()[entry.map()].max_bytes;
-  if (max_bytes > 0 && bytes > max_bytes)
-    oversized_.write()[entry.map()] =
-        std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
+  if (max_bytes == 0 || bytes <= max_bytes) return;
+  oversized_.write()[entry.map()] =
+      std::make_unique<Oversized>(Oversized{db, std::string(entry.key())});
+  sweeps_.set_oversized(entry.map(), true);
 }
 
 }  // namespace cobnut

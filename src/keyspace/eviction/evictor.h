@@ -7,14 +7,15 @@
 
 #include <array>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 
 #include "base/lazy.h"
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/eviction/key_groups.h"
+#include "keyspace/eviction/shard_sweeps.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/maps/map_hand.h"
 
 namespace cobnut {
 
@@ -23,20 +24,28 @@ enum class EvictResult : uint8_t { kYes, kNotYet, kNone };
 
 class Evictor {
  public:
-  Evictor(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+  Evictor(Keyspace& keyspace, KeyspaceParts& parts, ShardSweeps& sweeps)
+      : keyspace_(keyspace), parts_(parts), sweeps_(sweeps) {}
 
   const EvictionSettings& settings() const;
   void set(const EvictionSettings& settings);
 
-  // Removes the key that is worth least, but none of a map with a limit. `spared`: the positions of
-  // keys that stay, sorted.
+  // -- with the other shards (sweep.h). `spared`: the positions of keys that stay, sorted.
+  void join(const Evictor& other);  // REQUIRES: there is no key yet
+  const ShardSweeps& sweeps() const { return sweeps_; }
+  // Removes a key of the group that is at its bar. kNone: the shard is swept.
+  EvictResult evict_at_bar(MapNumber group, std::span<const Position> spared);
+  bool evict_oversized(MapNumber map, std::span<const Position> spared);  // False: there is none
+  void add_ranks(Group group, RankSample& sample);
+  bool favours_probation(Group group) const;
+
+  // -- alone, where no key can be found at a bar (R5)
+  // Removes the key that is worth least, but none of a map with a limit.
   EvictResult evict(std::span<const Position> spared = {});
   // The same for the largest of these maps that has a key to give. A large map gives up to three.
   // REQUIRES: each has a hand of its own (map_table.h).
   EvictResult evict_from_maps(MapSet maps, std::span<const Position> spared = {});
-  // How cold the key is that the map would give next, to compare it with those of other shards.
-  // Nothing: the search has found none. REQUIRES: the same.
-  std::optional<int64_t> coldness_in_map(MapNumber map, std::span<const Position> spared);
+
   // At most so many keys may go by evict(). Any thread.
   uint64_t candidates(const EvictionSettings& of_server) const;
   uint64_t candidates_of_server(const EvictionSettings& settings) const;  // those of its hand
@@ -47,7 +56,14 @@ class Evictor {
 
   // -- for Keyspace
   void note_weight(int db, const Entry& entry, uint64_t bytes);
-  void note_new_policies() { none_to_evict_at_.clear(); }
+  void note_new_policies();
+
+  // -- for ColdValues too
+  // The search of a map's hand. `ranking` holds unless it goes by the bar of the group.
+  MapHand::Search search_in(Group group, Ranking ranking, bool is_at_bar) const;
+  // Its candidates that may go, the coldest first. The caller takes up to `wanted`.
+  std::span<MapHand::Candidate> find_in_map(const MapHand::Search& search, bool is_at_bar,
+                                            size_t wanted, MapHand::Sample& sample);
 
  private:
   uint64_t bytes_of_server() const;
@@ -55,16 +71,21 @@ class Evictor {
   bool is_large(MapNumber map) const;
   bool spares_stubs(MapNumber map) const;
   EvictResult evict_hot_key(MapNumber map, std::span<const Position> spared);
-  EvictResult evict_from_map(MapNumber map, std::span<const Position> spared);
-  EvictResult evict_by_server_policy(std::span<const Position> spared);
+  EvictResult evict_from_map(MapNumber map, std::span<const Position> spared,
+                             bool is_at_bar = false);
+  EvictResult evict_by_server_policy(std::span<const Position> spared, bool is_at_bar = false);
+  EvictResult evict_by_hand(Eviction::Walk& walk, std::span<const Position> spared);
+  void note_need();
+  void count_victim_of_server(bool is_of_hand);
   EvictResult end_search();
-  EvictResult evict_chosen(const KeyGroups::Choice& choice);
+  void evict_chosen(const KeyGroups::Choice& choice);
   void take_out(Table& table, const Key& key, const Found& found);
   uint64_t changes() const { return keyspace_.stats().dirty.get(); }
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
-  int64_t evicted_ms_ = INT64_MIN / 2;  // monotonic: the last search by the server's policy
+  ShardSweeps& sweeps_;
+  int64_t evicted_ms_ = INT64_MIN / 2;  // monotonic: the last note_need() that told the sweep
   uint64_t search_began_at_ = 0;        // changes() when it began to search all keys
   bool searches_again_ = false;         // because a key had changed during the search before
   // changes(), plus 1, when such a search found no key that may go. So it is until a key changes.

@@ -23,6 +23,10 @@ bool KeyGroups::favours_probation(MapNumber group) const {
   return duel != nullptr && duel->favours_probation();
 }
 
+Group KeyGroups::ring_group(MapNumber group) const {
+  return {group, group != kNoMap && parts_.maps.table()[group].is_tiered};
+}
+
 uint64_t KeyGroups::keys_at_most(MapNumber group) const {
   return group == kNoMap ? keyspace_.stats().keys.get() : parts_.maps.weight(group).keys;
 }
@@ -32,10 +36,11 @@ uint64_t KeyGroups::keys_at_most(MapNumber group) const {
 void KeyGroups::note_new_key(int db, Position position, Found found, size_t bytes) {
   const MapNumber group = group_of(found->map());
   const Spot spot = Spot::of(found.slot);
-  if (group != kNoMap) parts_.hands[group].begin_use(spot, Uses::kNew);
+  if (group != kNoMap) MapHand::begin_use(spot, parts_.sweeps.tick_of(group), Uses::kNew);
   if (Probation* const probation = probation_of(group)) {
     probation->take_ghost(position) ? spot.change_eviction(usage::settled)
                                     : probation->push(db, position, bytes);
+    parts_.sweeps.count_new_key(ring_group(group));
   }
   if (Duel* const duel = duel_of(group)) duel->note(KeyEvent::kInserted, position);
 }
@@ -46,8 +51,13 @@ void KeyGroups::note_removal(MapNumber map, Position position, Event event) {
   Probation* const probation = probation_of(group);
   if (probation != nullptr) probation->add_ghost(position);
   if (event == Event::kEvicted) return;
-  if (probation != nullptr && probation->is_too_large_for(keys_at_most(group)))
-    probations_[group].reset();
+  if (probation != nullptr) {
+    constexpr uint64_t kRingKeysPerKeyMax = 32;  // a ring alone has a tenth of them
+    const uint64_t keys = keys_at_most(group);
+    const uint64_t by_inflow = parts_.sweeps.keys_by_inflow(ring_group(group));
+    if (probation->is_too_large_for(std::clamp(by_inflow, keys, keys * kRingKeysPerKeyMax)))
+      probations_[group].reset();
+  }
   if (Duel* const duel = duel_of(group)) duel->note(KeyEvent::kDeleted, position);
 }
 
@@ -89,13 +99,11 @@ bool KeyGroups::follow_duel(MapNumber group) {
 
 KeyGroups::Choice KeyGroups::choose(MapNumber group, GroupSize size,
                                     std::span<const Position> spared) {
-  if (!fit_probation(group, size.keys).has_ring()) return {Ranking::kWithoutRing};
+  const uint64_t keys = parts_.sweeps.keys_for_ring(ring_group(group), size.keys);
+  if (!fit_probation(group, std::max(keys, size.keys)).has_ring()) return {Ranking::kWithoutRing};
+  if (keys != size.keys) size = {keys, size.bytes / std::max<uint64_t>(size.keys, 1) * keys};
   if (parts_.maps.is_reassigning()) return {Ranking::kBesideRing};  // the hands keep M1
   return choose_in_ring(group, size, spared);
-}
-
-Ranking KeyGroups::ranking_across_shards(MapNumber group) const {
-  return favours_probation(group) ? Ranking::kWithoutRing : Ranking::kRecency;
 }
 
 Probation& KeyGroups::fit_probation(MapNumber group, uint64_t keys) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "keyspace/eviction/probation.h"
+#include "keyspace/eviction/sweep.h"
 #include "keyspace/eviction/usage.h"
 #include "keyspace/keyspace.h"
 
@@ -40,13 +41,12 @@ class KeyGroups {
   bool follow_duel(MapNumber group);
   // `size.keys` counts only candidates. `spared`: the positions of keys that stay, sorted.
   Choice choose(MapNumber group, GroupSize size, std::span<const Position> spared = {});
-  // The ranking by which the keys of several shards are compared.
-  Ranking ranking_across_shards(MapNumber group) const;
+  bool favours_probation(MapNumber group) const;
 
  private:
   MapNumber group_of(MapNumber map) const;
   Duel* duel_of(MapNumber group) const;
-  bool favours_probation(MapNumber group) const;
+  Group ring_group(MapNumber group) const;
   Probation* probation_of(MapNumber group) const {
     return group < probations_.size() ? probations_[group].get() : nullptr;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
 namespace cobnut {
@@ -40,14 +41,50 @@ bool is_candidate(const Entry& entry, const MapHand::Search& search) {
   return !entry.is_sticky() && (!search.policy.only_expiring || entry.has_expiry());
 }
 
-}  // namespace
-
-void MapHand::begin_use(Spot spot, Uses uses) const {
-  spot.change_eviction([&](uint8_t byte) { return usage::byte_of(round_, uses, byte); });
+// It keeps the oldest keys at their age, which would otherwise begin anew before the hand is back
+// (R3). They lose their uses, or a key that was popular once might never become the coldest.
+uint32_t idle_ticks(uint32_t tick, uint8_t& byte) {
+  constexpr uint32_t kIdleTicksMax = kHandRounds - 4;
+  const uint32_t now = tick % kHandRounds, used_at = usage::round(byte);
+  if (used_at == kHandRounds) return kHandRounds;
+  const uint32_t ticks = now + (now < used_at ? kHandRounds : 0) - used_at;
+  if (ticks > kIdleTicksMax)
+    byte = usage::byte_of((used_at + ticks - kIdleTicksMax) % kHandRounds, Uses::kNew, byte);
+  return ticks;
 }
 
-void MapHand::note_use(Spot spot) const {
-  spot.change_eviction([this](uint8_t byte) { return usage::after_hit(round_, byte); });
+// The time of the last use stands for the idle time, so that a bar holds while time passes.
+int64_t coldness_of(const MapHand::Search& search, const Entry& entry, uint8_t& byte) {
+  constexpr int64_t kTicks = usage::kRounds;
+  const uint32_t ticks = idle_ticks(search.tick, byte);
+  if (search.bar.ranking != Ranking::kRecency)
+    return usage::coldness(search.bar.ranking, ticks, usage::uses(byte));
+  // Under LFU an entry knows its last use only to the minute.
+  const bool goes_by_idling = search.demotes && search.policy.order != EvictionOrder::kLfu;
+  switch (goes_by_idling ? EvictionOrder::kLru : search.policy.order) {
+    case EvictionOrder::kLru:
+      return (int64_t{search.entries.idle_seconds(entry)} - search.entries.clock_s()) * kTicks +
+             ticks;
+    case EvictionOrder::kLfu:
+      return ticks - search.entries.frequency(entry) * kTicks;
+    case EvictionOrder::kLrm:
+      return ticks;
+    case EvictionOrder::kTtl:
+      return coldness_by_deadline(entry.expiry_ms());
+    default:
+      return 0;
+  }
+}
+
+}  // namespace
+
+void MapHand::begin_use(Spot spot, uint32_t tick, Uses uses) {
+  spot.change_eviction(
+      [&](uint8_t byte) { return usage::byte_of(tick % kHandRounds, uses, byte); });
+}
+
+void MapHand::note_use(Spot spot, uint32_t tick) {
+  spot.change_eviction([&](uint8_t byte) { return usage::after_hit(tick % kHandRounds, byte); });
 }
 
 void MapHand::mark_stub(Spot spot) { spot.line->eviction[spot.index] |= kStubMark; }
@@ -65,36 +102,17 @@ Segment* MapHand::segment_at_hand(const Search& search) {
   }
 }
 
-// It keeps the oldest keys at their age, which would otherwise begin anew. They lose their uses, or
-// a key that was popular once might never become the coldest.
-uint32_t MapHand::idle_rounds(uint8_t& byte) const {
-  const uint32_t used_in = usage::round(byte);
-  if (used_in == kHandRounds) return kHandRounds;
-  const uint32_t rounds = round_ + (round_ < used_in ? kHandRounds : 0) - used_in;
-  if (rounds == kHandRounds - 1)
-    byte = usage::byte_of((used_in + 1) % kHandRounds, Uses::kNew, byte);
-  return rounds;
-}
-
-int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t& byte) const {
-  constexpr int64_t kRounds = usage::kRounds;
-  const uint32_t rounds = idle_rounds(byte);
-  if (search.ranking != Ranking::kRecency)
-    return usage::coldness(search.ranking, rounds, usage::uses(byte));
-  // Under LFU an entry knows its last use only to the minute.
-  const bool goes_by_idling = search.demotes && search.policy.order != EvictionOrder::kLfu;
-  switch (goes_by_idling ? EvictionOrder::kLru : search.policy.order) {
-    case EvictionOrder::kLru:
-      return search.entries.idle_seconds(entry) * kRounds + rounds;
-    case EvictionOrder::kLfu:
-      return rounds - search.entries.frequency(entry) * kRounds;
-    case EvictionOrder::kLrm:
-      return rounds;
-    case EvictionOrder::kTtl:
-      return -entry.expiry_ms();
-    default:
-      return static_cast<int64_t>(fast_random());
-  }
+void MapHand::add_ranks(const Search& search, RankSample& sample) {
+  for_scattered_lines(search.segments, [&](const Segment& segment, Line& line) {
+    const uint32_t slots = may_hold(segment, search) ? slots_to_read(line, search.demotes) : 0;
+    for_bits(slots, [&](uint32_t i) { prefetch(search.entries.at(line.handles[i])); });
+    for_bits(slots, [&](uint32_t i) {
+      const Entry& entry = *search.entries.at(line.handles[i]);
+      if (is_candidate(entry, search))
+        sample.add(coldness_of(search, entry, line.eviction[i]), line.tags[i]);
+    });
+    return sample.goes_on_after(slots != 0);
+  });
 }
 
 // The search stops when it has met every candidate, so it meets none twice, unless a wrong mark
@@ -102,6 +120,7 @@ int64_t MapHand::coldness_of(const Search& search, const Entry& entry, uint8_t& 
 std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& sample) {
   size_t found = 0;
   uint64_t lines = 0;
+  passed_ = 0;
   const auto goes_on = [&] { return found < std::min<uint64_t>(kSampleKeys, search.candidates); };
   const auto look_at = [&](Segment* segment, Line& line, MapSet& seen, bool skips_marked) {
     const uint32_t slots = slots_to_read(line, skips_marked);
@@ -110,8 +129,9 @@ std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& samp
       const Entry& entry = *search.entries.at(line.handles[i]);
       seen |= map_bit(entry.map());
       if (search.demotes && entry.is_cold() && entry.map() == search.map) mark_stub({&line, i});
-      if (is_candidate(entry, search))
-        sample[found++] = {segment, {&line, i}, coldness_of(search, entry, line.eviction[i])};
+      if (!is_candidate(entry, search)) return;
+      const int64_t coldness = coldness_of(search, entry, line.eviction[i]);
+      sample[found++] = {segment, {&line, i}, search.bar.rank(coldness, line.tags[i])};
     });
   };
   while (goes_on() && lines++ < kLinesPerSearch) {
@@ -122,19 +142,20 @@ std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& samp
       MapSet seen = 0;
       for (uint32_t ahead = 0; ahead < kLinesAhead; ahead++)
         prefetch_entries(search.entries, segment, line_ + ahead, skips_marked);
-      for (; line_ < segment->line_count() && goes_on(); line_++, lines++) {
+      for (; line_ < segment->line_count() && goes_on(); line_++, lines++, passed_++) {
         prefetch_entries(search.entries, segment, line_ + kLinesAhead, skips_marked);
         look_at(segment, segment->lines()[line_], seen, skips_marked);
       }
       if (line_ < segment->line_count()) break;
       if (sees_all) segment->lacks_maps = ~seen;
     }
+    passed_ += segment->line_count() - std::min(line_, segment->line_count());
     segment_++;
     line_ = 0;
   }
   if (search.spares_stubs && found > 0) fruitless_rounds_ = 0;
   const std::span<Candidate> coldest_first(sample.data(), found);
-  std::ranges::sort(coldest_first, std::greater(), &Candidate::coldness);
+  std::ranges::sort(coldest_first, std::greater(), &Candidate::rank);
   return coldest_first;
 }
 

@@ -93,7 +93,6 @@ class MapTable {
   struct alignas(64) Load {
     std::atomic<int64_t> keys{0}, bytes{0};
     std::atomic<int64_t> least_bytes{INT64_MAX};  // the lowest that eviction has seen
-    std::atomic<size_t> hand{0};  // the shard that eviction compares next, modulo their number
   };
   Load& load(MapNumber map) const { return loads_[map]; }
 

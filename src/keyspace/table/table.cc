@@ -292,8 +292,10 @@ namespace {
 
 // The room for a large value is made after it is there. It begins a tick younger than other new
 // keys, so that these go first and not the value itself.
-uint8_t age_with(const Entry& entry, const Ages& ages, uint8_t age) {
-  const bool yields = entry.block_bytes() > 0 && ages.favour() == Favour::kFrequency;
+uint8_t age_with(const Entry& entry, const Eviction& eviction, uint8_t age) {
+  if (entry.block_bytes() == 0) return age;
+  const Ages ages = eviction.ages();
+  const bool yields = ages.favour() == Favour::kFrequency;
   return yields && age == ages.of_new_key() ? (age + 1) & Ages::kMost : age;
 }
 
@@ -302,8 +304,9 @@ uint8_t age_with(const Entry& entry, const Ages& ages, uint8_t age) {
 // A slot keeps its tag when its key goes. If it has the tag of a new key, that one has probably
 // been here before, and goes on as if it had stayed.
 uint8_t Table::first_age(SegmentRef ref, Position position) const {
-  const Ages& ages = parts_.eviction.ages();
-  if (!parts_.eviction.counts_hits() || !ref) return ages.of_new_key();
+  if (!parts_.eviction.counts_hits()) return 0;
+  const Ages ages = parts_.eviction.ages();
+  if (!ref) return ages.of_new_key();
   const uint32_t home_index = home_of(position, ref.depth(), ref.homes());
   const Line* const home = ref.lines() + home_index;
   const uint8_t tag = tag_of(position, ref.depth());
@@ -324,7 +327,7 @@ bool Table::insert(Position position, Handle handle, Found* found) {
   const Entry* entry = parts_.entries.at(handle);
   const SegmentRef ref = leaf(position);
   const bool expires = parts_.maps.has_timer(*entry);
-  const uint8_t age = age_with(*entry, parts_.eviction.ages(), first_age(ref, position));
+  const uint8_t age = age_with(*entry, parts_.eviction, first_age(ref, position));
   const auto eviction = static_cast<uint8_t>(age | (expires ? kTtlBit : uint8_t{0}));
   const Spot spot = ref ? place_key(ref, position, handle, eviction) : Spot{};
   if (spot) {

@@ -36,7 +36,8 @@ struct Bench {
   EntryStore entries{pages, large_allocator(AllocatorKind::kPooled)};
   SegmentStore segments{pages};
   Wheel wheel{kNow};
-  Eviction eviction{segments, entries};
+  std::atomic<uint32_t> clock{0};
+  Eviction eviction{segments, entries, clock};
   ShardMaps maps;
   LastFound last;
   size_t table_bytes = 0;

@@ -29,7 +29,7 @@ def read_through(client: Client, keys: list[str]) -> None:
     for first in range(0, len(keys), 50):
         batch = keys[first:first + 50]
         lengths = client.call_all([("STRLEN", key) for key in batch])
-        client.call_all([("SETRANGE", key, 2000 + int(key[2:]) % 5 * 1000, "x")
+        client.call_all([("SETRANGE", key, 2000 + int(key.partition(":")[2]) % 5 * 1000, "x")
                          for key, length in zip(batch, lengths) if length == 0])
 
 
@@ -79,6 +79,21 @@ def predicts(fixture: HttpFixture) -> None:
         half, whole = run(8, *name), run(16, *name)
         assert whole[2] > half[2] + 1.5 * MARGIN, (half, whole)
         assert abs(half[3] - whole[2]) < MARGIN and abs(whole[1] - half[2]) < MARGIN, (half, whole)
+
+
+def tagged_keys(fixture: HttpFixture) -> None:
+    """a server whose keys share a hash tag predicts the hit ratio of a larger one"""
+    def run(megabytes: int) -> list:
+        server = fixture.server(*CACHE, "--maxmemory", f"{megabytes}mb")
+        client = fixture.connect(server)
+        read_through(client, [f"o:{number}" for number in range(megabytes * 300)])
+        read_through(client, drawn(4000, 10000, "{k}"))
+        client.ok("CONFIG RESETSTAT")
+        read_through(client, drawn(4000, 6000, "{k}"))
+        return ratios(server)
+
+    half, whole = run(8), run(16)
+    assert whole[2] > half[2] + 1.5 * MARGIN and abs(half[3] - whole[2]) < 1.5 * MARGIN, (half, whole)
 
 
 def lost_keys(fixture: HttpFixture) -> None:
@@ -133,7 +148,7 @@ def threads(fixture: HttpFixture) -> None:
     assert quarter < measured
 
 
-SUITE = Suite(__doc__, named([replies, predicts, lost_keys, overhead, threads]))
+SUITE = Suite(__doc__, named([replies, predicts, tagged_keys, lost_keys, overhead, threads]))
 
 
 def main() -> int:

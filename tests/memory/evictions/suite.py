@@ -1,9 +1,11 @@
-"""A full cache with transactions beside plain writes: every reader of changes hears of each eviction."""
+"""A full cache: every reader of changes hears of each eviction, and the coldest keys of all shards go."""
 from collections.abc import Callable
 
 from tests.harness import HOST, Client, Fixture, Runner, Server, Suite, until
 from tests.harness.marks import smoke
 from tests.harness.runner import named
+
+from . import uneven
 
 CACHE = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru", "--save", "", "--threads", 1]
 CLIENTS, ROUNDS, VALUE = 16, 200, "v" * 4000
@@ -91,7 +93,8 @@ def near_cache(fixture: Fixture) -> None:
         assert cached.difference(*messages_until(subscriber, [b"last"])) == kept
 
 
-SUITE = Suite(__doc__, named([replica, restart, notifications, near_cache]), sanitizers=("asan", "tsan"))
+SUITE = Suite(__doc__, named([replica, restart, notifications, near_cache, *uneven.SCENARIOS]),
+              sanitizers=("asan", "tsan"))
 
 
 def main() -> int:

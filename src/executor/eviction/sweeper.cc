@@ -1,0 +1,168 @@
+#include "executor/eviction/sweeper.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "keyspace/maps/shard_maps.h"
+
+namespace cobnut {
+namespace {
+
+constexpr auto kRelaxed = std::memory_order_relaxed;
+
+// So many of a group's keys are at its bar. The hand of a map reads entries, so it has to find more
+// victims among the keys that it passes. A small group gets a larger share, to save surveys.
+uint64_t keys_at_bar(Group group, uint64_t keys) {
+  constexpr uint64_t kFewKeys = 32, kManyKeys = 8192;
+  const uint64_t share = group.map == kNoMap ? keys / 16 : keys / (keys < kManyKeys ? 10 : 6);
+  return std::max({share, std::min(keys / 8, kFewKeys), uint64_t{1}});
+}
+
+uint64_t sample_size(uint64_t keys) {
+  constexpr uint64_t kLeast = 256, kMost = 1024;
+  return std::min(keys, std::clamp(keys / 32, kLeast, kMost));
+}
+
+// The rank that `at_bar` of all `keys` reach, as the sample tells.
+int64_t bar_in(std::vector<int64_t>& ranks, uint64_t at_bar, uint64_t keys) {
+  const uint64_t place = std::clamp<uint64_t>(ranks.size() * at_bar / keys, 1, ranks.size());
+  const auto at = ranks.begin() + static_cast<ptrdiff_t>(place - 1);
+  std::nth_element(ranks.begin(), at, ranks.end(), std::greater());
+  return *at;
+}
+
+}  // namespace
+
+// A shard counts its tierable keys only for all maps together.
+uint64_t Sweeper::keys_in(const Shard& shard) const {
+  if (group_.map == kNoMap)
+    return shard.keyspace.evictor().candidates_of_server(server_.maps.eviction());
+  const ShardMaps& maps = shard.keyspace.maps();
+  if (!group_.demotes) return maps.stats(group_.map).candidates.get();
+  const uint64_t bytes = maps.stats(group_.map).tierable_bytes.get();
+  const uint64_t bytes_each =
+      maps.tierable_bytes.get() / std::max<uint64_t>(maps.tierable_keys.get(), 1) + 1;
+  return (bytes + bytes_each - 1) / bytes_each;
+}
+
+// It gives up on a long run of warm keys, since other shards may have cold ones at hand.
+bool Sweeper::take_from(Shard& shard) {
+  met_busy_ |= !with_lock_(shard, [this](Shard& held) {
+    constexpr int kSearchesMax = 8;
+    for (int searches = 0; searches < kSearchesMax; searches++) {
+      searches_++;
+      has_taken_ = round_.take_at_bar(held, group_) || round_.is_over();
+      if (has_taken_ || sweeps_of(held).is_swept(group_)) return;
+    }
+  });
+  return has_taken_;
+}
+
+bool Sweeper::take_from_lagging() {
+  const uint32_t first = sweep_.next_lagging.load(kRelaxed);
+  if (first >= server_.shards.size()) return false;
+  uint32_t index = first;
+  for (; index < server_.shards.size(); index++) {
+    Shard& shard = *server_.shards[index];
+    if (!sweeps_of(shard).lags(group_) || keys_in(shard) == 0) continue;
+    met_busy_ = false;
+    take_from(shard);
+    if (!met_busy_ && (has_taken_ || sweeps_of(shard).lags(group_))) break;
+  }
+  if (index != first) sweep_.next_lagging.store(index, kRelaxed);
+  return has_taken_;
+}
+
+// The turn stays with a shard for as long as that gives keys.
+bool Sweeper::take_in_turn() {
+  const uint32_t first = sweep_.next_shard.load(kRelaxed);
+  const size_t count = server_.shards.size();
+  for (uint32_t passed = 0; passed < count; passed++) {
+    Shard& shard = *server_.shards[(first + passed) & (count - 1)];
+    if (sweeps_of(shard).is_swept(group_) || keys_in(shard) == 0 || !take_from(shard)) continue;
+    if (passed > 0) sweep_.next_shard.store(first + passed, kRelaxed);
+    return true;
+  }
+  return false;
+}
+
+Ranking Sweeper::ranking_of(const Shard& held, uint64_t keys, uint64_t keys_in_rings) const {
+  if (!held.keyspace.evictor().favours_probation(group_)) return Ranking::kRecency;
+  return keys_in_rings > keys / 2 ? Ranking::kBesideRing : Ranking::kWithoutRing;
+}
+
+// Each shard is sampled by its share of the keys, in draws of up to a line. Busy shards are left
+// out, and the epoch is shorter by their share. False: no key was found.
+bool Sweeper::survey(uint64_t widening) {
+  constexpr uint64_t kKeysPerDrawMax = 8, kRanksLeast = 8;
+  constexpr uint64_t kWorkOfShard = 1024, kWorkOfAll = 32 << 10;  // as RankSample counts it
+  uint64_t keys = 0, keys_in_rings = 0;
+  for (const Shard* shard : server_.shards) {
+    const uint64_t here = keys_in(*shard);
+    keys += here;
+    if (here >= Probation::kKeysForRingMin) keys_in_rings += here;
+  }
+  if (keys == 0) return sweep_.ask_for_survey(), false;
+
+  const size_t count = server_.shards.size();
+  const uint64_t size = sample_size(keys);
+  const uint64_t per_draw = std::clamp<uint64_t>(keys / count / 8, 1, kKeysPerDrawMax);
+  RankSample sample{.bar = sweep_.bar()};
+  sample.ranks.reserve(size + per_draw);
+  uint64_t credit = fast_random() % (keys * per_draw), asked = 0, keys_in_busy = 0;
+  for (Shard* shard : server_.shards) {
+    const uint64_t here = keys_in(*shard);
+    credit += here * size;
+    const uint64_t wanted = size == keys ? here : credit / (keys * per_draw) * per_draw;
+    credit %= keys * per_draw;
+    if (wanted == 0) continue;
+    const bool is_free = with_lock_(*shard, [&](Shard& held) {
+      if (!group_.demotes && held.keyspace.expiry_paused()) {
+        round_.take_at_bar(held, group_);  // which ends the round
+        return;
+      }
+      if (asked == 0) sample.bar.ranking = ranking_of(held, keys, keys_in_rings);
+      asked += wanted;
+      sample.size_max = sample.ranks.size() + wanted;
+      sample.work_max = kWorkOfShard + kWorkOfAll * wanted / size;
+      held.keyspace.evictor().add_ranks(group_, sample);
+    });
+    if (!is_free) keys_in_busy += keys * wanted / size;
+    if (is_free && asked == 0) break;
+  }
+  if (asked == 0) return sweep_.ask_for_survey(), true;
+
+  const uint64_t at_bar = keys_at_bar(group_, keys) << widening;
+  const bool has_bar = sample.ranks.size() >= std::min(asked, kRanksLeast);
+  const uint64_t victims = keys_at_bar(group_, keys - std::min(keys, keys_in_busy)) / 2;
+  sweep_.begin_epoch({.bar = has_bar ? bar_in(sample.ranks, at_bar, keys) : Bar::kNone,
+                      .ranking = sample.bar.ranking,
+                      .keys = keys,
+                      .victims = std::clamp<uint64_t>(victims, 1, keys / 32 + 16),
+                      .shards = count});
+  return !sample.ranks.empty() || keys_in_busy > 0;
+}
+
+// When all shards are swept, a new survey lowers the bar. The keys at that bar may all be named by
+// the request, so two more surveys lower it further.
+Sweeper::End Sweeper::take(Shard* written) {
+  constexpr uint64_t kWideningMax = 4, kSearchesMax = 4096;  // beside one for each shard and survey
+  has_taken_ = false;
+  searches_ = 0;
+  if (sweep_.claim_survey() && !survey(0)) return End::kNothing;
+  for (uint64_t widening = 0; searches_ < kSearchesMax + kWideningMax * server_.shards.size();) {
+    if (round_.is_over() || take_from_lagging() || (written != nullptr && take_from(*written)))
+      return End::kTaken;
+    const uint64_t searches = searches_;
+    met_busy_ = false;
+    if (take_in_turn()) return End::kTaken;
+    if (searches_ > searches) continue;
+    if (met_busy_ && !round_.is_urgent()) return End::kBusy;
+    if (widening > kWideningMax || !survey(widening)) break;
+    widening += 2;
+  }
+  return End::kNothing;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,108 @@
+// What all shards share of the eviction of one group of keys: a clock, a bar, and the pace of their
+// hands. keyspace/README.md describes the surveys and the choice of a shard.
+//
+//   R1  The rank of a key does not depend on its shard. Ages tick by one clock for the server, and
+//       by one for each map. It follows the victims of all hands.
+//   R2  A hand takes only keys at the bar, which a sample of all shards has set. So no shard gives
+//       a warm key because it is written or full.
+//   R3  A hand that has passed all keys in an epoch rests until the next one. A hand that has not
+//       ended a round for three periods gives first. So no cold key stays because nobody writes to
+//       its shard, and no age wraps around.
+//   R4  A shard's ring and ghosts follow its share of the new keys (probation.h). So probation
+//       lasts equally long everywhere.
+//   R5  All of this is only a hint. If no key is found at a bar, each shard chooses alone, and only
+//       that search can refuse a write.
+//
+// Any thread. Nothing waits here, and the stores of two threads may mix. Cost: 12 KiB a server.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "keyspace/eviction/bar.h"
+#include "keyspace/values/entry.h"
+
+namespace cobnut {
+
+// The keys among which one hand chooses: those of a map with a hand of its own, or with kNoMap all
+// others. The values that a tiered map could demote are a further group.
+struct Group {
+  MapNumber map = kNoMap;
+  bool demotes = false;
+
+  static constexpr size_t kCount = 2 * size_t{kMapNumbers};
+  size_t index() const { return 2 * size_t{map} + demotes; }
+};
+
+class alignas(64) Sweep {
+ public:
+  // -- epochs. Each begins with a survey, which sets the bar.
+  struct Survey {
+    int64_t bar = Bar::kNone;
+    Ranking ranking = Ranking::kRecency;
+    uint64_t keys = 0;     // of the group
+    uint64_t victims = 0;  // until the next survey
+    size_t shards = 1;
+  };
+  bool needs_survey() const { return needs_survey_.load(kRelaxed); }
+  bool claim_survey() { return needs_survey() && needs_survey_.exchange(false); }
+  void ask_for_survey() { needs_survey_.store(true); }
+  void begin_epoch(const Survey& survey);
+  void forget_bar();  // the policy may have changed
+
+  uint32_t epoch() const { return epoch_.load(kRelaxed); }
+  uint64_t keys() const { return keys_.load(kRelaxed); }  // at the last survey
+  Bar bar() const { return {bar_.load(kRelaxed), ranking_.load(kRelaxed), salt()}; }
+  uint8_t salt() const { return static_cast<uint8_t>(period() * 0x9e3779b9 >> 24); }
+
+  // -- periods. One ends when the hands have taken about an eighth of the keys.
+  uint32_t period() const { return period_.load(kRelaxed); }
+  // A shard reports its victims and its new keys when it has so many.
+  uint32_t batch() const { return batch_.load(kRelaxed); }
+  // `keys_least` stands in for a survey. True: a period has ended.
+  bool add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least);
+  // Notes that a victim is needed. True: none was needed for a time, and the clock is to tick.
+  bool end_rest(int64_t clock_ms, uint32_t rests_per_tick);
+  void note_tick() { rests_.store(0, kRelaxed); }
+  static constexpr int64_t kRestMs = 10'000;
+
+  void add_new_keys(uint32_t keys) { new_keys_.fetch_add(keys, kRelaxed); }
+  uint64_t new_keys() const { return new_keys_.load(kRelaxed); }  // while probation wins
+
+  // Where the searches among the shards go on.
+  std::atomic<uint32_t> next_shard{0}, next_lagging{0};
+  std::atomic<bool> may_have_oversized{false};  // a key that alone is above the limit of its map
+
+ private:
+  static constexpr auto kRelaxed = std::memory_order_relaxed;
+  static constexpr uint8_t kPeriodsPerTurnover = 8;
+
+  // Each eviction reads this cache line, which seldom changes.
+  alignas(64) std::atomic<int64_t> bar_{Bar::kNone};
+  std::atomic<uint64_t> keys_{0};
+  std::atomic<uint32_t> epoch_{1}, period_{0}, batch_{1};
+  std::atomic<Ranking> ranking_{Ranking::kRecency};
+  std::atomic<bool> needs_survey_{true};
+  std::atomic<uint8_t> periods_per_turnover_{kPeriodsPerTurnover};
+
+  alignas(64) std::atomic<int64_t> victims_left_{0};  // of the epoch
+  std::atomic<uint64_t> victims_of_period_{0}, new_keys_{0};
+  std::atomic<int64_t> needed_ms_{INT64_MIN / 2};  // monotonic: about the last victim
+  std::atomic<uint32_t> rests_{0};                 // since the last regular tick
+};
+
+struct Sweeps {
+  std::array<Sweep, Group::kCount> of_groups;
+  std::array<std::atomic<uint32_t>, kMapNumbers> clocks{};  // by map. Each hit reads one (R1)
+  // The MapTable::Sets of these names, for threads that hold no shard.
+  std::atomic<MapSet> own_hand{0}, evicted_first{0}, evicted_last{0};
+
+  // The round of cold reads, and how many it has had (cold/cold_values.h).
+  alignas(64) std::atomic<uint8_t> cold_round{0};
+  std::atomic<uint64_t> cold_reads{0};
+};
+
+}  // namespace cobnut
