@@ -5,7 +5,8 @@ transactions and in scripts. Others wait for the same keys, follow their changes
 operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
 In half of the rounds most keys are in maps, and the operator changes, clears and walks those. Independently of
-that, in half of them the log has small files, and one compaction after the other.
+that, in half of them the log has small files, and one compaction after the other. In half, keys under a few hash
+tags fill some shards.
 """
 import functools
 import random

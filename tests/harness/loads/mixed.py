@@ -97,6 +97,7 @@ class Round:
         keys = self.generator(random.Random(0)).arguments.all_keys + modules.all_keys()
         self.renamed = maps.spread(keys, random.Random(seed)) if has_maps else {}
         self.keys = [self.renamed.get(key, key) for key in keys]
+        self.has_tags = random.Random(f"{seed}/tags").random() < 0.5
         self.working = WORKERS
         self.problems: list[str] = []
 
@@ -106,6 +107,7 @@ class Round:
     def run(self) -> None:
         parts = [self.work] * WORKERS + [self.wait, self.wait, self.follow, self.operate, self.write_modules]
         parts += [self.operate_maps] if self.renamed else []
+        parts += [self.write_tagged] if self.has_tags else []
         threads = [threading.Thread(target=self.play, args=(i, part), daemon=True) for i, part in enumerate(parts)]
         for thread in threads:
             thread.start()
@@ -163,6 +165,14 @@ class Round:
         while self.working > 0 and not self.problems:
             requests = [map(str.encode, modules.any_write(client.chance)) for _ in range(10)]
             client.ask([[self.renamed.get(word, word) for word in words] for words in requests])
+
+    def write_tagged(self, client: Player) -> None:
+        """Keys under a few hash tags crowd some shards. They take more than the operator's maxmemory."""
+        prefixes = ["", maps.CACHE] if self.renamed else [""]
+        while self.working > 0 and not self.problems:
+            keys = [f"{client.chance.choice(prefixes)}{{tag{number % 3}}}:{number}".encode()
+                    for number in client.chance.sample(range(200), 4)]
+            client.ask([[b"SET", keys[0], b"v" * 20_000], [b"MGET", *keys]])
 
     def operate_maps(self, client: Player) -> None:
         while self.working > 0 and not self.problems:
