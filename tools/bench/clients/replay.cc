@@ -1,10 +1,10 @@
 // Replays a trace against a server on this machine: reads each key, and stores it after a miss.
 // Prints the number of misses.
 //
-//   replay TRACE FIRST END resp|memcached PORT CONNECTIONS PIPELINE SECONDS TTL_SECONDS
+//   replay TRACE FIRST END resp|memcached PORT CONNECTIONS PIPELINE SECONDS TTL_SECONDS [TAGS]
 //
 // It plays the requests from FIRST to before END, spread evenly over SECONDS. With 0 they go at
-// full speed. A TTL of 0 is none.
+// full speed. A TTL of 0 is none. With TAGS, each key has one of so many hash tags, up to 1,000.
 //
 // A plain pipeline would miss a key again before the first miss has stored it. So a window of
 // PIPELINE requests reads each of its keys once, and the further reads follow the window's writes.
@@ -35,22 +35,32 @@ size_t number_of(std::string_view text) {
   return number;
 }
 
-void append_key(std::string& out, uint32_t key) {
-  out += "key:000000000000";
-  for (auto digit = out.rbegin(); key != 0; key /= 10) *digit++ = static_cast<char>('0' + key % 10);
+void append_key(std::string& out, uint32_t key, size_t tags = 0) {
+  const auto write_digits = [&](size_t number, ptrdiff_t from_end) {
+    for (auto digit = out.rbegin() + from_end; number != 0; number /= 10)
+      *digit++ = static_cast<char>('0' + number % 10);
+  };
+  out += tags == 0 ? "key:000000000000" : "k{000}0000000000";
+  write_digits(key, 0);
+  if (tags > 0) write_digits(key % tags, 11);
 }
+
+struct Options {
+  size_t port, connections, pipeline, seconds, ttl_seconds, tags;
+};
 
 struct Resp {
   static constexpr std::string_view kStored = "+OK";
   static constexpr size_t kRefusalsMax = 0;
 
-  static void append_get(std::string& out, uint32_t key) {
-    append_key(out += "*2\r\n$3\r\nGET\r\n$16\r\n", key);
+  static void append_get(std::string& out, uint32_t key, const Options& options) {
+    append_key(out += "*2\r\n$3\r\nGET\r\n$16\r\n", key, options.tags);
     out += "\r\n";
   }
-  static void append_set(std::string& out, Request request, size_t ttl_seconds) {
+  static void append_set(std::string& out, Request request, const Options& options) {
+    const size_t ttl_seconds = options.ttl_seconds;
     out += ttl_seconds == 0 ? "*3" : "*5";
-    append_key(out += "\r\n$3\r\nSET\r\n$16\r\n", request.key);
+    append_key(out += "\r\n$3\r\nSET\r\n$16\r\n", request.key, options.tags);
     out.append("\r\n$").append(std::to_string(request.value_bytes)).append("\r\n");
     out.append(request.value_bytes, 'v').append("\r\n");
     if (ttl_seconds == 0) return;
@@ -72,13 +82,13 @@ struct Memcached {
   // A full memcached refuses a write now and then. That costs it at most one further miss.
   static constexpr size_t kRefusalsMax = 250;
 
-  static void append_get(std::string& out, uint32_t key) {
-    append_key(out += "get ", key);
+  static void append_get(std::string& out, uint32_t key, const Options& options) {
+    append_key(out += "get ", key, options.tags);
     out += "\r\n";
   }
-  static void append_set(std::string& out, Request request, size_t ttl_seconds) {
-    append_key(out += "set ", request.key);
-    out.append(" 0 ").append(std::to_string(ttl_seconds));
+  static void append_set(std::string& out, Request request, const Options& options) {
+    append_key(out += "set ", request.key, options.tags);
+    out.append(" 0 ").append(std::to_string(options.ttl_seconds));
     out.append(" ").append(std::to_string(request.value_bytes)).append("\r\n");
     out.append(request.value_bytes, 'v').append("\r\n");
   }
@@ -89,10 +99,6 @@ struct Memcached {
     connection.skip(number_of(line.substr(line.rfind(' ') + 1)) + strlen("\r\nEND\r\n"));
     return true;
   }
-};
-
-struct Options {
-  size_t port, connections, pipeline, seconds, ttl_seconds;
 };
 
 template <typename Protocol>
@@ -134,8 +140,8 @@ class Replay {
   // The writes of the previous window and the reads of this one share a round trip.
   void exchange(Connection& connection) {
     out_.clear();
-    for (const Request request : missed_) Protocol::append_set(out_, request, options_.ttl_seconds);
-    for (const Request request : reads_) Protocol::append_get(out_, request.key);
+    for (const Request request : missed_) Protocol::append_set(out_, request, options_);
+    for (const Request request : reads_) Protocol::append_get(out_, request.key, options_);
     connection.send_all(out_);
     for (; !missed_.empty(); missed_.pop_back()) {
       const std::string_view line = connection.next_line();
@@ -160,13 +166,14 @@ class Replay {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string_view protocol = argc == 10 ? argv[4] : "";
+  const std::string_view protocol = argc == 10 || argc == 11 ? argv[4] : "";
   if (protocol != "resp" && protocol != "memcached")
     errx(1,
          "usage: replay TRACE FIRST END resp|memcached PORT CONNECTIONS PIPELINE SECONDS "
-         "TTL_SECONDS");
+         "TTL_SECONDS [TAGS]");
   const Options options{number_of(argv[5]), number_of(argv[6]), number_of(argv[7]),
-                        number_of(argv[8]), number_of(argv[9])};
+                        number_of(argv[8]), number_of(argv[9]), argc == 11 ? number_of(argv[10]) : 0};
+  if (options.tags > 1000) errx(1, "TAGS must be at most 1000");
   if (options.connections == 0 || options.pipeline == 0)
     errx(1, "CONNECTIONS and PIPELINE must be at least 1");
   Trace trace = read_trace(argv[1]);

@@ -20,6 +20,7 @@ class Replay(NamedTuple):
     pipeline: int = 64
     seconds: int = 0
     ttl_seconds: int = 0
+    tags: int = 0
 
 
 class Setting(NamedTuple):
