@@ -6,7 +6,8 @@ operators do: it saves, reloads, pauses, kills clients, changes options. Every c
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.
 Dozens of further clients only wait: they are idle, blocked, watching, tracking or subscribed.
 In half of the rounds most keys are in maps, and the operator changes, clears and walks those. Independently of
-that, in half of them the log has small files, and one compaction after the other.
+that, in half of them the log has small files, and one compaction after the other. In half, keys under a few hash
+tags fill some shards.
 """
 import functools
 import random
