@@ -25,8 +25,8 @@ def ours(*patterns):
 def to_lint(*patterns: str) -> list[str]:
     """Like `ours`. If LINT_SINCE names a commit that this clone has, only the files that differ from it."""
     since = os.environ.get("LINT_SINCE", "")
-    diff = subprocess.run(["git", "diff", "--name-only", "--no-renames", "--end-of-options", f"{since}^{{commit}}", "--"],
-                          cwd=ROOT, capture_output=True, check=False, text=True)
+    command = ["git", "diff", "--name-only", "--no-renames", "--end-of-options", f"{since}^{{commit}}", "--"]
+    diff = subprocess.run(command, cwd=ROOT, capture_output=True, check=False, text=True)
     changed = set(diff.stdout.splitlines())
     if not since or diff.returncode != 0 or ".clang-tidy" in changed:
         return list(ours(*patterns))

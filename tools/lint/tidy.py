@@ -93,7 +93,7 @@ def check(group: list[str], flags: Flags) -> list[str]:
 
 
 def sources_to_check() -> list[str]:
-    """A header is checked as a part of a source. If no chosen source includes it, the nearest one that does is added."""
+    """A header is checked as a part of a source. If no chosen source includes it, the nearest one is added."""
     every, chosen = files.ours("src/*.cc", "tests/*.cc"), files.to_lint("src/*.cc", "tests/*.cc")
     included = {header for path in chosen for header in files.closure(path)}
     for header in files.to_lint("src/*.h", "tests/*.h"):

@@ -1,4 +1,4 @@
-"""Transactions stay whole while conditions change; pipelines; slow scripts; TIME and SCAN; clients that watch or wait."""
+"""Transactions stay whole while conditions change; pipelines; slow scripts; TIME and SCAN; WATCH and BLMOVE."""
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
