@@ -11,7 +11,7 @@ namespace {
 
 // The flags with which redis-cli reaches the plain port.
 std::string address_flags(const Options& options) {
-  const std::string port = "-p " + std::to_string(options.port);
+  std::string port = "-p " + std::to_string(options.port);
   const auto is_default = [](Bytes address) {
     return address == "127.0.0.1" || address == "*" || address == "0.0.0.0";
   };

@@ -78,7 +78,8 @@ bool ShardSnapshot::settle(Database& database, const Key& key) {
   if (!names.all.emplace(key.bytes).second) return false;
   const size_t bytes = kNameOverheadBytes + key.bytes.size();
   names.bytes += bytes;
-  if ((buffers_->names += bytes) % kNameBytesPerCall < bytes) on_put_aside_();
+  const size_t all_names = buffers_->names += bytes;
+  if (all_names % kNameBytesPerCall < bytes) on_put_aside_();
   return true;
 }
 
