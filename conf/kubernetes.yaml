@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: e40bbe3649890b80
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 9cb86f4697c46930
 ---
 apiVersion: v1
 kind: ConfigMap
