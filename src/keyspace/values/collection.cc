@@ -18,6 +18,10 @@ constexpr size_t kFreedAtOnceMost = 64;
   abort();
 }
 
+// A value may allocate while it is freed, as a stream does that reorders its producers. That must
+// not pay the debt, which would free the same value a second time.
+constinit thread_local bool is_freeing_collection = false;
+
 }  // namespace
 
 CollectionHeap::~CollectionHeap() {
@@ -69,7 +73,7 @@ void CollectionHeap::release(char* block, size_t bytes) {
 }
 
 void CollectionHeap::pay_debt(size_t bytes_max) {
-  if (!lazy_free_debt.is_due()) return;
+  if (!lazy_free_debt.is_due() || is_freeing_collection) return;
   const size_t before = used_bytes();
   while (free_step() && before - used_bytes() < bytes_max && lazy_free_debt.is_due()) {
   }
@@ -84,7 +88,9 @@ bool CollectionHeap::free_step() {
   } else if (!discarded_.empty()) {
     Collection* const collection = discarded_.back();
     const size_t before = collection->bytes();
+    is_freeing_collection = true;
     const bool has_more = collection->free_some(kFreedPerStep);
+    is_freeing_collection = false;
     const size_t freed = before - (has_more ? collection->bytes() : 0);
     waiting_bytes_ -= freed;
     lazy_free_debt.remove_waiting(freed);
