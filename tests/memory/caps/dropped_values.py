@@ -119,7 +119,7 @@ def test_import(fixture: Fixture) -> None:
 def test_value_allocates_while_freed(fixture: Fixture) -> None:
     """a stream reorders its idempotent producers while it is freed, and that must not free it again"""
     client = fixture.connect(fixture.add(create(fixture, "--shards", 1)))
-    for producers, drop in ((1, ["DEL", "stream"]), (40, ["SET", "stream", "text"]), (3, ["FLUSHDB"])):
-        adds = [["XADD", "stream", "IDMP", number % producers, number, "*", "field", TEXT] for number in range(100)]
-        run(client, [["MULTI"], *[["DEL", "stream"], *adds, drop] * 5, ["EXEC"]])
+    for producers, drop in ((1, "DEL stream"), (40, "SET stream text"), (3, "FLUSHDB")):
+        adds = [f"XADD stream IDMP {number % producers} {number} * field {TEXT}" for number in range(100)]
+        run(client, [line.split() for line in ["MULTI", *["DEL stream", *adds, drop] * 5, "EXEC"]])
         assert client.call("PING") == b"PONG"
