@@ -10,6 +10,7 @@
 #include "rdb/writer.h"
 #include "script/script_running.h"
 #include "server_state/flush_log.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {
