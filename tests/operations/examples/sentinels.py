@@ -12,7 +12,7 @@ from .procedure import BACKUP, MIGRATE, REPLICAS, Operator, blocks_of, start_ser
 from .restores import WITH_AOF, back_up, restore
 from .writer import Writer
 
-DOWN_AFTER_MS = 1000
+DOWN_AFTER_MS = 3000  # after a failover, a Sentinel may need a second to connect to the new master
 PLANNED_FAILOVER = "A planned failover under Sentinel"
 
 
@@ -56,8 +56,10 @@ class Site:
         if self.master.is_running() or not first.is_running():
             return
         first.order("SENTINEL", "SET", GROUP, "quorum", 1, "down-after-milliseconds", DOWN_AFTER_MS)
+        until("a replica is promoted", lambda: master_known_to(first) != self.master.port)
+        first.order("SENTINEL", "SET", GROUP, "quorum", QUORUM)  # so it cannot replace the new master alone
         until("the failover has ended", lambda: calm_master_of(first) not in (0, self.master.port))
-        first.order("SENTINEL", "SET", GROUP, "quorum", QUORUM, "down-after-milliseconds", PATIENT_MS)
+        first.order("SENTINEL", "SET", GROUP, "down-after-milliseconds", PATIENT_MS)
 
     def follow(self, block: str, server: Server, sentinel: int = 0) -> None:
         self.operator.follow(block.replace("mymaster", GROUP), server, {26379: self.sentinels[sentinel], 7000: server},
