@@ -1,1 +1,1 @@
-"""Tools that use `tests.harness` run as modules, from the root of the repository: `python3 -m tools.differ`."""
+"""Tools that use `tests.harness` run as modules, from the root of the repository: `python3 -m tools.bench`."""

@@ -30,7 +30,7 @@ add_test(NAME arm64_replicas COMMAND ${suite} replicas rounds --master cobnut ${
          --rounds 4 --seconds 2 --seed 1)
 add_test(NAME arm64_store_program COMMAND ${suite} store_program --binary ${emulated}/cobnut)
 # Not strings and hashes: their INCRBYFLOAT has more digits than that of the valkey-server for x86-64.
-add_test(NAME arm64_differ COMMAND python3 -m tools.differ --binary ${emulated}/cobnut --count 20000
+add_test(NAME arm64_differ COMMAND python3 -m tests.differ --binary ${emulated}/cobnut --count 20000
          --types set,stream,list,zset,geo,bitmap,hll WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 list(APPEND chosen arm64_beside_x86 arm64_replicas arm64_store_program arm64_differ)
 

@@ -19,7 +19,7 @@ function(cobnut_script_test name labels)  # the command follows
 endfunction()
 
 # These send the same random commands to valkey-server and to Cobnut.
-set(differ python3 -m tools.differ --binary $<TARGET_FILE:cobnut>)
+set(differ python3 -m tests.differ --binary $<TARGET_FILE:cobnut>)
 set(all_types --types string,key,hash,set,stream,list,zset,geo,bitmap,hll)
 cobnut_script_test(differ integration ${differ} --count 38000 ${all_types})
 cobnut_script_test(differ_briefly "integration;quick_asan" ${differ} --count 12000 --seed 2 ${all_types})
@@ -33,7 +33,7 @@ set_tests_properties(differ PROPERTIES COST 20)
 cobnut_script_test(suite_runner "" python3 -m tests.harness.runner_test)
 cobnut_script_test(suite_catalogue "" python3 -m tests.harness.suites_test)
 cobnut_script_test(compat_results "" env PYTHONPATH=. python3 redis-compat/module_results_test.py)
-cobnut_script_test(request_grammar "" python3 -m tools.differ.grammar_test)
+cobnut_script_test(request_grammar "" python3 -m tests.differ.grammar_test)
 cobnut_script_test(bench_pages "" python3 -m tools.bench.pages_test)
 cobnut_script_test(bench_commands integration python3 -m tools.bench.commands_test $<TARGET_FILE:cobnut>)
 cobnut_script_test(bench_traces integration

@@ -12,7 +12,7 @@ import sys
 import files
 
 UNTYPED = "tools/lint/untyped.txt"
-PACKAGES = ("tests/", "tools/__init__.py", "tools/bench/", "tools/differ/")
+PACKAGES = ("tests/", "tools/__init__.py", "tools/bench/")
 
 
 def is_python(path: str) -> bool:

@@ -1,6 +1,6 @@
 """All that the server can do at once, by clients that get in each other's way: `make mixed`.
 
-In each round a server gets random options. Some clients send the random requests of tools/differ: one by one, in
+In each round a server gets random options. Some clients send the random requests of tests/differ: one by one, in
 transactions and in scripts. Others wait for the same keys, follow their changes, or subscribe. One more does what
 operators do: it saves, reloads, pauses, kills clients, changes options. Every client has to get an answer, and the
 server may not end. Then the server is stopped, and the next one has to bring back the same keys from the data log.

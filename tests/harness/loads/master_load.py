@@ -2,8 +2,8 @@
 import random
 from collections.abc import Callable
 
+from tests.differ import generators
 from tests.harness import modules
-from tools.differ import generators
 
 Words = list[bytes]
 DATABASES = [0, 0, 0, 0, 1, 2, 9, 15]

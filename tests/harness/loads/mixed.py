@@ -4,9 +4,9 @@ import threading
 import time
 from collections.abc import Callable
 
+from tests.differ import generators
 from tests.harness import Client, Server, maps, modules, resp, until
 from tests.harness.loads.bystanders import Bystanders
-from tools.differ import generators
 
 Words = list[bytes]
 WORKERS = 4

@@ -8,14 +8,14 @@ import shutil
 from typing import Any
 from unittest import SkipTest
 
+from tests.differ.generators import extended_streams
+from tests.differ.generators.arguments import Arguments
 from tests.harness import HOST, Server, contents, programs, until
 from tests.harness.cluster import Cluster, Node
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.slots import tag_of
 from tests.harness.zips import zip_strict
-from tools.differ.generators import extended_streams
-from tools.differ.generators.arguments import Arguments
 
 from .fixture import PeerFixture, assert_failures, catch_up, do, flags_of, version_of
 

@@ -9,11 +9,11 @@ import os
 import random
 from collections.abc import Iterator
 
+from tests.differ import generators
 from tests.harness import Client, Runner, Server, Suite, programs, resp, until
 from tests.harness.loads import master_load
 from tests.harness.runner import named
 from tests.harness.zips import zip_strict
-from tools.differ import generators
 
 from . import conditions, streams
 from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of

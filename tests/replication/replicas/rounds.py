@@ -16,12 +16,12 @@ import random
 import time
 from collections.abc import Callable
 
+from tests.differ import generators
 from tests.harness import Fixture, contents, maps, modules, programs, resp, until
 from tests.harness.compactions import SEEN, Compactor
 from tests.harness.loads import master_load
 from tests.harness.marks import entry
 from tests.harness.runner import Counts
-from tools.differ import generators
 
 from . import load, stream
 from .peers import Peer

@@ -1,6 +1,6 @@
 """Compares what COMMAND tells of every command that we have with valkey-server 8.0.1, RESP2 and RESP3.
 
-usage: python3 -m tools.differ.command_table [--binary build/cobnut]
+usage: python3 -m tests.differ.command_table [--binary build/cobnut]
 
 COMMAND INFO: name, arity, flags, key positions, ACL categories, tips and key specifications must be
 equal, in their order too; not the notes of key specifications, which are sentences for readers.

@@ -1,4 +1,4 @@
-"""Tests the requests that are made from COMMAND DOCS: `python3 -m tools.differ.grammar_test`."""
+"""Tests the requests that are made from COMMAND DOCS: `python3 -m tests.differ.grammar_test`."""
 import random
 import re
 import unittest

@@ -1,6 +1,6 @@
 """Prints what redis-server tells of commands as rows of our command table (src/command_api/command.h).
 
-usage: python3 -m tools.differ.command_rows NAME...        e.g. hset "client|kill" xgroup
+usage: python3 -m tests.differ.command_rows NAME...        e.g. hset "client|kill" xgroup
 
 The facts are all there: arity, flags, keys, categories, versions, arguments (CommandSpec::syntax),
 tips. The sentences are not, because ours are our own: summary, complexity and the notes of the

@@ -1,6 +1,6 @@
 """Differential tester: the same random commands to a reference server and to ours, reply by reply.
 
-usage: python3 -m tools.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
+usage: python3 -m tests.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
                                [--count N] [--resp 2|3|both] [--all] [--compression]
 
 The reference is valkey-server 8.0.1, which answers as Redis 7.2 (redis-compat/fetch gets it); `redis` is Debian's
@@ -342,7 +342,7 @@ def documents(server):
 
 def arguments():
     parser = argparse.ArgumentParser(
-        prog="python3 -m tools.differ", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+        prog="python3 -m tests.differ", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--binary", default="build/cobnut")
     parser.add_argument("--reference", default="valkey", help="valkey, redis, or the path of a server")

@@ -1,6 +1,6 @@
 """Records what redis-server answers, as the steps of an in-process test (src/commands/testing/test_server.h).
 
-usage: python3 -m tools.differ.record [--resp 3] < lines > steps
+usage: python3 -m tests.differ.record [--resp 3] < lines > steps
 
 Each line is a request in testing.h's notation. The output is one C++ initializer a line. Time moves
 on a real server: record no PTTL of a relative expiry.
