@@ -6,6 +6,7 @@ project(cobnut CXX)
 
 option(BUILD_TESTING "build the tests and the clients of the benches too" ON)
 option(UNITY "compile files in groups" ON)
+option(DEV "the build of `make dev`, for the build type Debug" OFF)
 option(WERROR "fail on a warning" OFF)
 option(COBNUT_LIBFUZZER "build the fuzz targets with clang's libFuzzer instead of the smoke driver" OFF)
 set(SANITIZE "" CACHE STRING "address | undefined | address,undefined | thread | empty")
@@ -14,6 +15,9 @@ include_directories(src ${CMAKE_SOURCE_DIR})
 include(tools/cmake/compiler.cmake)
 include(tools/cmake/unity.cmake)
 include(tools/cmake/libraries.cmake)
+if(DEV)
+  include(tools/cmake/dev.cmake)
+endif()
 
 # The layers of src/LAYERS.md in three parts: what both programs use, the keys and values, and the rest of the server.
 file(GLOB types CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src src/types/*)
@@ -33,7 +37,9 @@ add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/emb
 add_library(console_files STATIC console_files.cc)
 
 cobnut_part(store_drivers STATIC ${STORE_DRIVER_FILES})
-target_compile_options(store_drivers PRIVATE -O1)  # it mostly waits for a database
+if(NOT DEV)
+  target_compile_options(store_drivers PRIVATE -O1)  # it mostly waits for a database
+endif()
 target_link_libraries(store_drivers INTERFACE store_libraries)
 
 add_executable(cobnut src/main/main.cc)
@@ -61,8 +67,13 @@ target_link_libraries(base INTERFACE base_libraries)
 target_link_libraries(data INTERFACE base server_libraries)
 target_link_libraries(server INTERFACE data console_files)
 
-if(BUILD_TESTING)
+if(BUILD_TESTING AND DEV)
+  include(tools/cmake/test_support.cmake)
+  include(tools/cmake/dev_tests.cmake)
+elseif(BUILD_TESTING)
   enable_testing()
+  cobnut_use_fast_linker()
+  include(tools/cmake/test_support.cmake)
   include(tools/cmake/tests.cmake)
   include(tools/cmake/suites.cmake)
   include(tools/cmake/labels.cmake)

@@ -7,7 +7,7 @@ ifndef JOBS
 JOBS := $(shell tools/jobs)
 endif
 export JOBS
-# UNITY=no compiles file by file, which is faster after small changes. WERROR=yes makes warnings errors.
+# UNITY=no compiles file by file, which finds missing includes. WERROR=yes makes warnings errors.
 # A build directory keeps the last value of both.
 UNITY ?=
 WERROR ?=
@@ -21,7 +21,7 @@ CHECK_TARGETS ?= all_tests bench_clients
 FUZZ_SECONDS ?= 60
 # What `make asan|ubsan|tsan` build and run: everything, or e.g. TARGETS=unit_tests TESTS='-LE integration'.
 # TESTS are ctest's options, for `make test`, `make check` and `make asan-integration` as well: TESTS='-R limits'.
-# `make test` then chooses among all tests.
+# `make test` then chooses among all tests. For `make dev`, TESTS names files or a suite: see tools/dev --help.
 TARGETS ?= all
 TESTS ?=
 # The options of these targets. Each suite has such a variable too: `make crash CRASH="--rounds 10"`.
@@ -37,6 +37,10 @@ UPDATE ?=
 MODE ?= external
 # The directories of the git clones with the suites for JSON, Bloom filters and search: redis-compat/README.md.
 CLONES ?=
+
+# The release that `make old-binary` and `make upgrades` build. OPTIMISED=yes gives it the flags of its own release build.
+VERSION ?=
+OPTIMISED ?=
 
 # Where `make install` puts things: Debian's folders for /usr, else all below PREFIX. DESTDIR goes before each path:
 # the root of an image or a package.
@@ -65,9 +69,11 @@ BUILD_MINUTES = $$((1 + 5 / $(JOBS)))
 ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its features, with JOBS=$(JOBS)." \
   "That takes $(BUILD_MINUTES) to $$((2 * $(BUILD_MINUTES))) minutes, and only the first time."
 
+OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised) "$(VERSION)"
+
 SUITES = backups chart cluster compaction compression crash follow maps mixed replicas search stores tier tls
 
-.PHONY: help run test program build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
+.PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \
   install install-files check-paths uninstall package package-files tarball image \
   arm64 arm64-configure arm64-package arm64-package-files
@@ -97,7 +103,7 @@ program:        ## only the server, as build/cobnut, and build/cobnut-store
 	@$(call BUILD,build,cobnut)
 
 clean:          ## remove the build folders
-	rm -rf build build-program build-check build-asan build-ubsan build-tsan build-fuzz build-arm64 .cache
+	rm -rf build build-dev build-program build-check build-asan build-ubsan build-tsan build-fuzz build-arm64 .cache
 
 ##@ Install and pack
 
@@ -162,6 +168,13 @@ tarball image: $(if $(filter build/cobnut,$(PROGRAM)),program)
 	@tools/pack/$@ "$(PROGRAM)" "$(PACKAGE_DIR)"
 
 ##@ Develop
+
+dev:            ## build file by file in build-dev/, for editors and gdb; runs TESTS=src/.../X_test.cc or TESTS="SUITE SCENARIO"
+	@tools/setup run build
+	@tools/dev $(TESTS)
+
+old-binary:     ## build the release VERSION=0.5.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes
+	@$(OLD_BINARY)
 
 build:          ## the release build with the test programs, in build/; UNITY=no compiles file by file
 	@tools/setup run build
@@ -259,6 +272,20 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@redis-compat/run --mode $(MODE) --units "$(UNITS)" --clones $(CLONES) $(if $(UPDATE),--update) $(COMPAT)
 	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus key_arrivals \
 	    browser browser_cluster browser_keys browser_health browser_health_phone
+
+# Each entry is a suite with its scenarios. The last ones are about the behaviour of 0.4.0, and need that release.
+UPGRADES = "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" "maps origin_at_replicas" \
+  "search aggregations_beside_previous_release" "stores released_version_sqlite \
+  $(if $(filter 0.4.0,$(VERSION)),deleted_row_released_sqlite half_upgraded_postgres half_upgraded_mysql)"
+
+upgrades:       ## the scenarios that run the release VERSION=0.5.0, or 0.4.0, beside this server
+	@$(OLD_BINARY)
+	@tools/setup run check
+	@$(CONFIGURE_TESTS)
+	@$(call BUILD,build,$(if $(filter build/cobnut,$(PROGRAM)),cobnut) preloads)
+	@old=$$($(OLD_BINARY)); failed=; for scenarios in $(UPGRADES); do \
+	  tests/run $$scenarios --binary "$(PROGRAM)" --old-binary "$$old" || failed="$$failed $${scenarios%% *}"; done; \
+	  test -z "$$failed" || { echo "These suites have failed:$$failed" >&2; exit 1; }
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
 	@tools/setup run check

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """The tools of the build: `build_test.py`. They get a /proc, a /sys and sources that the tests have made."""
+import collections
+import json
 import os
 import pathlib
 import shutil
@@ -111,6 +113,44 @@ class Ccache(InDirectory):
         for changed in (2, 3):
             (self.root / "all.h.gch").unlink(missing_ok=True)
             self.assertEqual((self.build_with(1), self.build_with(changed)), (1, changed))
+
+
+class DevBuild(InDirectory):
+    """Configures a copy of the sources, and compiles nothing."""
+
+    def test_each_source_is_compiled_alone(self) -> None:
+        for name in ("src", "tests", "tools"):
+            shutil.copytree(TOOLS.parent / name, self.root / name, ignore=shutil.ignore_patterns("__pycache__"))
+        for name in ("CMakeLists.txt", "CMakePresets.json"):
+            shutil.copy(TOOLS.parent / name, self.root)
+        subprocess.run(["cmake", "--preset", "dev"], cwd=self.root, stdout=subprocess.DEVNULL, check=True)
+
+        commands = json.loads((self.root / "build-dev/compile_commands.json").read_text())
+        counts = collections.Counter(pathlib.Path(command["file"]) for command in commands)
+        sources = [path for name in ("src", "tests") for path in (self.root.resolve() / name).rglob("*.cc")]
+        self.assertEqual([path for path in sources if counts[path] != 1], [])
+
+        # An edit of a source makes one object again. An edit of a source or a header must not run CMake.
+        edited = self.output("ninja", "-C", "build-dev", "-t", "query",
+                             self.root.resolve() / "src/commands/set/set_commands.cc")
+        self.assertRegex(edited, r"outputs:\s+\S+/set_commands\.cc\.o\s*$")
+        inputs_of_cmake = self.output("ninja", "-C", "build-dev", "-t", "query", "build.ninja")
+        self.assertNotRegex(inputs_of_cmake, r"/(src|tests)/\S+\.(cc|h)\n")
+
+
+class OldBinary(InDirectory):
+    def refusal(self, version: str) -> str:
+        shutil.copytree(TOOLS, self.root / "tools", dirs_exist_ok=True)
+        run = subprocess.run([self.root / "tools/old_binary", version], capture_output=True, text=True, check=False,
+                             env={"PATH": os.environ["PATH"], "COBNUT_CACHE": f"{self.root}/cache"})
+        self.assertEqual((run.returncode, run.stdout), (1, ""))
+        return run.stderr
+
+    def test_an_unknown_version_lists_the_releases(self) -> None:
+        self.assertIn("0.4.0 0.5.0", self.refusal("0.4"))
+
+    def test_a_missing_commit_is_explained(self) -> None:
+        self.assertIn("Use a full clone", self.refusal("0.5.0"))
 
 
 if __name__ == "__main__":

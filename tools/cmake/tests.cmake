@@ -2,63 +2,14 @@
 
 add_custom_target(unit_tests)    # every test program and fuzz smoke that needs no server
 add_custom_target(shared_tests)  # those of the folders whose state several threads share
-add_custom_target(preloads)      # the libraries that suites preload into a server
 add_custom_target(server_tests)  # what the tests over sockets need
 add_custom_target(all_tests)     # all that ctest needs
-add_dependencies(server_tests cobnut preloads)
+add_dependencies(server_tests cobnut preloads note_server)
 add_dependencies(all_tests unit_tests server_tests)
-
-# The many test programs link sooner with mold or gold.
-include(CheckLinkerFlag)
-check_cxx_symbol_exists(__GLIBC__ features.h HAS_GLIBC)
-set(linkers gold)
-if(HAS_GLIBC AND NOT CMAKE_CROSSCOMPILING)
-  list(PREPEND linkers mold)
-endif()
-foreach(linker ${linkers})
-  check_linker_flag(CXX -fuse-ld=${linker} HAS_${linker})
-  if(HAS_${linker} AND NOT COBNUT_LIBFUZZER)
-    get_directory_property(options LINK_OPTIONS)
-    if(linker STREQUAL "mold")  # Debian 12's warns of this option, which only musl needs
-      list(FILTER options EXCLUDE REGEX "stack-size")
-    endif()
-    set_directory_properties(PROPERTIES LINK_OPTIONS "${options};-fuse-ld=${linker}")
-    break()
-  endif()
-endforeach()
-
-function(cobnut_glob variable)  # the patterns follow
-  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${ARGN})
-  set(${variable} ${files} PARENT_SCOPE)
-endfunction()
-
-# ---- What tests share
 
 set(QUICK_TO_COMPILE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # for tests whose time is spent in the product
 
-add_library(doctest_main STATIC tests/support/doctest_main.cc)
-target_compile_options(doctest_main PUBLIC -fexceptions -frtti)
-target_compile_definitions(doctest_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)  # an assertion is one call
-
-add_library(fuzz_driver STATIC tests/support/fuzz_driver.cc)
-
-# cobnut_precompile(NAME headers...): the target _NAME_headers, which has nothing else to build, so nobody waits for more.
-# The underscore is for CMake 3.25, which wants the owner of precompiled headers to come before its users by name.
-function(cobnut_precompile name)
-  file(CONFIGURE OUTPUT empty.cc CONTENT "")
-  add_library(_${name}_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
-  target_link_libraries(_${name}_headers PRIVATE Threads::Threads)  # its flags must be those of its users
-  target_precompile_headers(_${name}_headers PRIVATE ${ARGN})
-endfunction()
 cobnut_precompile(fuzz ${STANDARD_HEADERS})
-cobnut_precompile(test <doctest/doctest.h> ${STANDARD_HEADERS})
-target_link_libraries(_test_headers PRIVATE doctest_main)
-
-add_library(linearizability STATIC tests/support/linearizability.cc)
-target_compile_options(linearizability PRIVATE $<$<CONFIG:Release>:-O3>)  # it searches long histories
-
-add_library(commands_testing STATIC src/commands/testing/test_server.cc)  # a server without sockets
-target_link_libraries(commands_testing PUBLIC server)
 
 # ---- Unit tests and fuzz targets
 
@@ -170,37 +121,15 @@ target_compile_options(world_test PRIVATE -O2)
 
 # ---- Tests over sockets
 
-# Preloaded into a server, to set its clock and to break its disk. That one may be built with a sanitizer, these are not.
-foreach(library clock_shift disk_faults tier_faults)
-  add_library(${library} MODULE tests/support/preload/${library}.cc)
-  target_compile_options(${library} PRIVATE -fno-sanitize=all)
-  target_link_options(${library} PRIVATE -fno-sanitize=all)
-  target_link_libraries(${library} PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
-  add_dependencies(preloads ${library})
-endforeach()
-target_compile_options(disk_faults PRIVATE -U_FORTIFY_SOURCE)  # with it, <fcntl.h> would define open()
-
 # The server with DEBUG_ASSERT, for a run of any suite by hand. It is much faster than one under a sanitizer.
 add_executable(cobnut-checked EXCLUDE_FROM_ALL src/main/main.cc)
 target_link_libraries(cobnut-checked PRIVATE server)
 
-# The server with a fourth kind of side data, for the suite `compaction`.
-add_executable(note_server tests/persistence/compaction/note_server.cc)
-target_link_libraries(note_server PRIVATE server)
-add_dependencies(server_tests note_server)
-
 # tests/*/*_test.cc run the built server over sockets: one program, one ctest entry per file.
-cobnut_glob(socket_tests tests/*/*_test.cc)
-list(FILTER socket_tests EXCLUDE REGEX "^tests/(simulator|support)/")
 if(TARGET hiredis)
-  cobnut_glob(support tests/support/*.cc)
-  list(FILTER support EXCLUDE REGEX "/(doctest_main|fuzz_driver|linearizability)")
   add_executable(integration_test)
-  cobnut_sources(integration_test ${support} ${socket_tests})
-  target_compile_definitions(integration_test PRIVATE COBNUT_BINARY="$<TARGET_FILE:cobnut>"
-                             COBNUT_CLOCK_LIBRARY="$<TARGET_FILE:clock_shift>"
-                             COBNUT_DISK_LIBRARY="$<TARGET_FILE:disk_faults>"
-                             COBNUT_SOURCES="${CMAKE_SOURCE_DIR}")
+  cobnut_sources(integration_test ${socket_support} ${socket_tests})
+  target_compile_definitions(integration_test PRIVATE ${SOCKET_TEST_DEFINITIONS})
   target_link_libraries(integration_test PRIVATE commands_testing linearizability doctest_main hiredis)
   target_compile_options(integration_test PRIVATE ${QUICK_TO_COMPILE})
   target_precompile_headers(integration_test REUSE_FROM _test_headers)

@@ -56,6 +56,15 @@ endfunction()
 set(STANDARD_HEADERS <algorithm> <array> <atomic> <bit> <chrono> <cstdint> <cstring> <deque> <functional> <map> <memory>
     <mutex> <optional> <set> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>)
 
+# cobnut_precompile(NAME headers...): the target _NAME_headers, which has nothing else to build, so nobody waits for more.
+# The underscore is for CMake 3.25, which wants the owner of precompiled headers to come before its users by name.
+function(cobnut_precompile name)
+  file(CONFIGURE OUTPUT empty.cc CONTENT "")
+  add_library(_${name}_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
+  target_link_libraries(_${name}_headers PRIVATE Threads::Threads)  # its flags must be those of its users
+  target_precompile_headers(_${name}_headers PRIVATE ${ARGN})
+endfunction()
+
 # cobnut_part(NAME STATIC|OBJECT files...): a library of the product's files. It is built if something needs it.
 function(cobnut_part name kind)
   add_library(${name} ${kind} EXCLUDE_FROM_ALL)
