@@ -7,9 +7,6 @@ set(UNITY OFF)
 # Its paths are relative to the root of the sources, so that clones can share ccache's results. Start gdb there.
 file(RELATIVE_PATH build_folder ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 add_compile_options(-gsplit-dwarf -fdebug-prefix-map=${CMAKE_BINARY_DIR}=${build_folder})
-if(CCACHE)  # after a miss, ccache then does not run the preprocessor before the compiler
-  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1)
-endif()
 
 cobnut_use_fast_linker()
 # Thin archives only name their objects. mold needs no index of their symbols either.
