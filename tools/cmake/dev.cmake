@@ -6,7 +6,7 @@ set(UNITY OFF)
 # The debug information stays in a .dwo file beside each object, so the linker does not copy gigabytes of it.
 # Its paths are relative to the root of the sources, so that clones can share ccache's results. Start gdb there.
 file(RELATIVE_PATH build_folder ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-add_compile_options(-gsplit-dwarf -fdebug-prefix-map=${CMAKE_BINARY_DIR}=${build_folder})
+add_compile_options(-gsplit-dwarf -ggnu-pubnames -fdebug-prefix-map=${CMAKE_BINARY_DIR}=${build_folder})
 
 cobnut_use_fast_linker()
 # Thin archives only name their objects. mold needs no index of their symbols either.
