@@ -21,7 +21,10 @@ constexpr size_t kSummedMax = 32;  // vectors in one Sum: half of their bytes ad
 // load(at)            the 16 bytes at any address
 // splat(byte)         16 times this byte
 // both(a, b)          the bitwise AND
+// differing(a, b)     the bitwise XOR
+// minus(a, b)         for each byte, a - b modulo 256
 // equal(a, b)         a mask: 0xff for each byte in which a and b agree, and 0 for the others
+// at_least(a, b)      a mask of the bytes in which a >= b, without sign
 // bits_of(mask)       bit i says whether byte i of the mask is set
 // is_full(mask)       whether all of its bytes are set
 // count_bits(bytes)   for each byte, how many of its bits are set
@@ -36,7 +39,10 @@ using Sum = __m128i;
 inline Vector load(const void* at) { return _mm_loadu_si128(static_cast<const __m128i*>(at)); }
 inline Vector splat(uint8_t byte) { return _mm_set1_epi8(static_cast<char>(byte)); }
 inline Vector both(Vector a, Vector b) { return _mm_and_si128(a, b); }
+inline Vector differing(Vector a, Vector b) { return _mm_xor_si128(a, b); }
+inline Vector minus(Vector a, Vector b) { return _mm_sub_epi8(a, b); }
 inline Vector equal(Vector a, Vector b) { return _mm_cmpeq_epi8(a, b); }
+inline Vector at_least(Vector a, Vector b) { return equal(_mm_max_epu8(a, b), a); }
 inline uint32_t bits_of(Vector mask) { return static_cast<uint32_t>(_mm_movemask_epi8(mask)); }
 inline bool is_full(Vector mask) { return bits_of(mask) == 0xffff; }
 // SSE2 has no instruction for it. This adds neighbouring groups of 1, 2 and 4 bits.
@@ -59,7 +65,10 @@ using Sum = uint16x8_t;
 inline Vector load(const void* at) { return vld1q_u8(static_cast<const uint8_t*>(at)); }
 inline Vector splat(uint8_t byte) { return vdupq_n_u8(byte); }
 inline Vector both(Vector a, Vector b) { return vandq_u8(a, b); }
+inline Vector differing(Vector a, Vector b) { return veorq_u8(a, b); }
+inline Vector minus(Vector a, Vector b) { return vsubq_u8(a, b); }
 inline Vector equal(Vector a, Vector b) { return vceqq_u8(a, b); }
+inline Vector at_least(Vector a, Vector b) { return vcgeq_u8(a, b); }
 // NEON has no instruction for it. Each byte keeps one bit of its own, and each half is added up.
 inline uint32_t bits_of(Vector mask) {
   const Vector bits = both(mask, vreinterpretq_u8_u64(vdupq_n_u64(0x8040201008040201)));

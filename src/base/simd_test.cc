@@ -33,15 +33,22 @@ TEST_CASE("simd: random bytes give what a loop over them gives") {
     simd::Sum sum{};
     uint32_t total = 0;
     for (size_t added = 0; added < simd::kSummedMax; added++) {
-      Sixteen a, b, anded, counts;
+      Sixteen a, b, anded, xored, difference, not_less, counts;
       for (size_t i = 0; i < simd::kBytes; i++) {
         a[i] = static_cast<uint8_t>(random());
         b[i] = static_cast<uint8_t>(random());
         anded[i] = a[i] & b[i];
+        xored[i] = a[i] ^ b[i];
+        difference[i] = static_cast<uint8_t>(a[i] - b[i]);
+        not_less[i] = a[i] >= b[i] ? 0xff : 0;
         counts[i] = static_cast<uint8_t>(std::popcount(a[i]));
         total += a[i];
       }
-      REQUIRE(bytes_in(simd::both(simd::load(a.data()), simd::load(b.data()))) == anded);
+      const simd::Vector left = simd::load(a.data()), right = simd::load(b.data());
+      REQUIRE(bytes_in(simd::both(left, right)) == anded);
+      REQUIRE(bytes_in(simd::differing(left, right)) == xored);
+      REQUIRE(bytes_in(simd::minus(left, right)) == difference);
+      REQUIRE(bytes_in(simd::at_least(left, right)) == not_less);
       REQUIRE(bytes_in(simd::count_bits(simd::load(a.data()))) == counts);
       sum = simd::add(sum, simd::load(a.data()));
       REQUIRE(simd::total(sum) == total);

@@ -43,6 +43,12 @@ class Ages {
   using Scale = std::array<uint16_t, kMost + 1>;
   const Scale& scale(Ranking ranking) const;
   uint32_t distance(uint8_t byte) const { return (uint32_t{youngest(0)} - byte) & kMost; }
+  // Returns a lower bound for the distance of a key that is at least this cold.
+  uint32_t least_distance(Ranking ranking, uint32_t coldness) const {
+    if (!by_recency()) return (coldness + usage::kColdnessPerRound - 1) / usage::kColdnessPerRound;
+    const uint32_t per_half_round = usage::coldness(ranking, 0, Uses::kNew);  // new keys cool first
+    return (coldness + per_half_round - 1) / per_half_round / 2 << usage::kUsesBits;
+  }
 
   uint8_t after_hit(uint8_t byte) const {
     return by_recency() ? usage::after_hit(now_, byte) : born(distance(byte) / 2, byte);

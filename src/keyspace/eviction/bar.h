@@ -19,6 +19,7 @@ struct Bar {
   uint8_t salt = 0;
 
   bool exists() const { return least_rank != kNone; }
+  int64_t coldness() const { return least_rank >> 8; }
   // The tag of the key's slot breaks ties, so that equal keys go evenly from all shards.
   int64_t rank(int64_t coldness, uint8_t tag) const { return coldness * 256 + (tag ^ salt); }
 };
@@ -35,8 +36,9 @@ struct RankSample {
     if (ranks.size() < size_max) ranks.push_back(bar.rank(coldness, tag));
   }
   // False: the shard has given enough.
-  bool goes_on_after(bool has_read_line) {
-    work_max -= std::min(work_max, has_read_line ? kWorkToReadLine : 1);
+  bool goes_on_after(bool has_read_line) { return spend(has_read_line ? kWorkToReadLine : 1); }
+  bool spend(uint64_t work) {
+    work_max -= std::min(work_max, work);
     return work_max > 0 && ranks.size() < size_max;
   }
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "keyspace/eviction/line_filter.h"
 #include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
@@ -84,6 +85,34 @@ void Eviction::pass_line(const Segment& segment) {
   if (++line_ >= segment.line_count()) pass_segment();
 }
 
+// The filter also lets through the keys whose age is about to wrap around, so that it gets capped.
+LineFilter Eviction::filter_for(const Bar& bar) const {
+  if (!bar.exists() || settings_.order == EvictionOrder::kTtl) return {};
+  if (!counts_hits_) return LineFilter::by_tag(bar);
+  constexpr uint32_t kNearWrap = (kRecencyAgeMax + 1) << usage::kUsesBits;
+  return LineFilter::by_age(bar, ages(),
+                            favour_ == Favour::kRecency ? kNearWrap : LineFilter::kNever);
+}
+
+// Moves the hand to the next line in which the filter finds a key, and returns how many lines it
+// has passed. It stops at the last line of the segment.
+uint32_t Eviction::pass_warm_lines(Segment* segment, const LineFilter& filter, uint64_t lines_max) {
+  const Line* const first = segment->lines() + line_;
+  const Line* const last = first + std::min<uint64_t>(segment->line_count() - line_, lines_max) - 1;
+  const bool only_expiring = needs_ttl();
+  const Line* line = first;
+  uint32_t met = 0;
+  for (; line < last; line++) {
+    const uint32_t keys = only_expiring ? expiring_keys(*line) : line->present();
+    if (keys != 0 && (keys & filter.cold_slots(*line)) != 0) break;
+    met |= keys;
+  }
+  const auto passed = static_cast<uint32_t>(line - first);
+  line_ += passed;
+  fruitless_ = met != 0 ? 0 : fruitless_ + passed;
+  return passed;
+}
+
 uint8_t Eviction::byte_from_entry(const Entry& entry, uint8_t byte) const {
   return entries_.counts_uses(entry) ? ages().of_frequency(entries_.frequency(entry), byte)
                                      : ages().after_idling(entries_.idle_seconds(entry), byte);
@@ -106,23 +135,16 @@ bool Eviction::may_have_candidates(const Segment& segment) const {
 }
 
 uint32_t Eviction::candidates(const Line& line, std::span<const Spot> except) {
-  uint32_t among = line.present();
+  uint32_t among = needs_ttl() ? expiring_keys(line) : line.present();
   for (const Spot& spot : except)
     among &= ~(static_cast<uint32_t>(spot.line == &line) << spot.index);
-  if (settings_.only_expiring || settings_.order == EvictionOrder::kTtl) {
-    uint32_t expiring = 0;
-    for_bits(among, [&](uint32_t i) {
-      expiring |= static_cast<uint32_t>((line.eviction[i] & kTtlBit) != 0) << i;
-    });
-    among = expiring;
-  }
   return reads_entries() ? may_go(line, among) : among;
 }
 
 // Without the keys that stay, and with volatile-* without those of which only members expire. For
 // volatile-ttl, which looks at the entries anyway, these would win again and again.
 uint32_t Eviction::may_go(const Line& line, uint32_t among) {
-  const bool any_deadline = !settings_.only_expiring && settings_.order != EvictionOrder::kTtl;
+  const bool any_deadline = !needs_ttl();
   for_bits(among, [&](uint32_t i) { prefetch(entries_.at(line.handles[i])); });
   uint32_t may_go = 0;
   for_bits(among, [&](uint32_t i) {
@@ -135,20 +157,35 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
   return may_go;
 }
 
-void Eviction::add_ranks(RankSample& sample) {
+// Returns false if the sample is complete.
+bool Eviction::add_ranks_of_line(RankSample& sample, const Line& line) {
   const Ages now = ages();
   const Ages::Scale& scale = now.scale(sample.bar.ranking);
-  for_scattered_lines(segments_, [&](const Segment& segment, const Line& line) {
-    const uint32_t among = may_have_candidates(segment) ? candidates(line, {}) : 0;
-    for_bits(reads_entries() ? among : may_go(line, among), [&](uint32_t i) {
-      const Entry& entry = *entries_.at(line.handles[i]);
-      const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, 0) : line.eviction[i];
-      int64_t coldness = counts_hits_ ? scale[now.distance(byte)] : 0;
-      if (settings_.order == EvictionOrder::kTtl)
-        coldness = coldness_by_deadline(entry.expiry_ms());
-      sample.add(coldness, line.tags[i]);
+  const uint32_t among = candidates(line, {});
+  for_bits(reads_entries() ? among : may_go(line, among), [&](uint32_t i) {
+    const Entry& entry = *entries_.at(line.handles[i]);
+    const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, 0) : line.eviction[i];
+    int64_t coldness = counts_hits_ ? scale[now.distance(byte)] : 0;
+    if (settings_.order == EvictionOrder::kTtl) coldness = coldness_by_deadline(entry.expiry_ms());
+    sample.add(coldness, line.tags[i]);
+  });
+  return sample.goes_on_after(among != 0 || (reads_entries() && line.present() != 0));
+}
+
+// If a segment has only a few keys with a TTL, they are as good a sample as scattered ones. Reading
+// its lines in order is much faster.
+void Eviction::add_ranks(RankSample& sample, uint64_t keys) {
+  constexpr uint64_t kSparseLinesPerKey = 16;
+  if (!needs_ttl() || keys * kSparseLinesPerKey > segments_.lines()) {
+    return for_scattered_lines(segments_, [&](const Segment& segment, const Line& line) {
+      return may_have_candidates(segment) ? add_ranks_of_line(sample, line) : sample.spend(1);
     });
-    return sample.goes_on_after(among != 0 || (reads_entries() && line.present() != 0));
+  }
+  for_scattered_segments(segments_, [&](Segment& segment) {
+    if (!may_have_candidates(segment)) return sample.spend(1);
+    for (const Line& line : std::span(segment.lines(), segment.line_count()))
+      if (expiring_keys(line) != 0 && !add_ranks_of_line(sample, line)) return false;
+    return sample.spend(segment.line_count());
   });
 }
 
@@ -156,6 +193,7 @@ Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot
   const uint64_t round = segments_.lines();
   const uint64_t lines_max =
       std::min(round, walk.lines_max - std::min(walk.lines_max, walk.passed));
+  const LineFilter filter = filter_for(walk.bar);
   Best best;
   uint64_t passed = 0;
   for (uint32_t steps = 0; steps < kLinesPerSearch && passed < lines_max; steps++) {
@@ -167,13 +205,19 @@ Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot
       pass_segment();
       continue;
     }
+    if (ageless_ > 0) [[unlikely]] {
+      age_line(segment->lines() + line_);
+    } else {
+      const uint32_t warm = pass_warm_lines(segment, filter, lines_max - passed);
+      passed += warm;
+      steps += warm;
+    }
     Line* const line = segment->lines() + line_;
-    if (ageless_ > 0) [[unlikely]]
-      age_line(line);
     if (reads_entries() && line->present() != 0) steps += kStepsToReadLine - 1;
     const uint32_t among = candidates(*line, except);
     fruitless_ = among != 0 ? 0 : fruitless_ + 1;
-    const bool is_over = among != 0 && choose(walk.bar, segment, line, among, &best);
+    const uint32_t cold = among & filter.cold_slots(*line);
+    const bool is_over = cold != 0 && choose(walk.bar, segment, line, cold, &best);
     if (is_over && best.stays) break;
     passed++;
     pass_line(*segment);

@@ -35,6 +35,7 @@
 namespace cobnut {
 
 class Duel;
+class LineFilter;
 
 // maxmemory-policy is split into this order and `only_expiring`.
 enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
@@ -82,7 +83,8 @@ class Eviction {
   // The next victim. The caller takes it out, spares it, or asks for another one. `except`: these
   // keys are no candidates. They were found before, and nothing has changed since.
   Search next(Walk& walk, Victim* victim, std::span<const Spot> except);
-  void add_ranks(RankSample& sample);
+  // `keys`: about so many keys of the shard are candidates.
+  void add_ranks(RankSample& sample, uint64_t keys);
   // The key may not go. It becomes the youngest, so that the hand meets others first.
   void spare(const Victim& victim) const;
   // Many keys in a row had to be spared. So the search looks at the entries, which takes longer,
@@ -111,7 +113,13 @@ class Eviction {
   bool reads_entries() const {
     return many_are_sticky_ || passed_over_ != 0 || settings_.order == EvictionOrder::kTtl;
   }
+  bool needs_ttl() const {
+    return settings_.only_expiring || settings_.order == EvictionOrder::kTtl;
+  }
+  bool add_ranks_of_line(RankSample& sample, const Line& line);
+  LineFilter filter_for(const Bar& bar) const;
   Segment* segment_at_hand();
+  uint32_t pass_warm_lines(Segment* segment, const LineFilter& filter, uint64_t lines_max);
   void pass_line(const Segment& segment);
   void pass_segment();
   bool may_have_candidates(const Segment& segment) const;

@@ -71,7 +71,8 @@ bool Evictor::favours_probation(Group group) const {
 }
 
 void Evictor::add_ranks(Group group, RankSample& sample) {
-  if (group.map == kNoMap) return parts_.eviction.add_ranks(sample);
+  if (group.map == kNoMap)
+    return parts_.eviction.add_ranks(sample, candidates_of_server(settings()));
   MapHand::add_ranks(search_in(group, sample.bar.ranking, false), sample);
 }
 
