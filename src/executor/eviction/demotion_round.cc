@@ -95,7 +95,7 @@ bool DemotionRound::take_at_bar(Shard& shard, Group group) {
   const DemoteResult demoted = shard.keyspace.cold_values().demote_at_bar(group.map);
   if (demoted == DemoteResult::kNoRoom) end_at_bar_ = end_at(server_.tier->writer.room());
   wanted_at_bar_ -= static_cast<int64_t>(before - tierable_in(shard));
-  shard.keyspace.upkeep().free_piece();  // of a large value, or of a flushed table with stubs
+  shard.keyspace.upkeep().free_piece();  // Frees part of a large value or a flushed table.
   shard.publish_all_memory();
   is_time_up();
   return demoted == DemoteResult::kYes || demoted == DemoteResult::kNoRoom;
@@ -200,7 +200,7 @@ DemotionRound::End DemotionRound::demote_from(Shard& shard, int64_t bytes) {
     const DemoteResult demoted = shard.keyspace.cold_values().demote_coldest(maps_);
     if (demoted == DemoteResult::kNone) end = End::kExhausted;
     if (demoted == DemoteResult::kNoRoom) end = end_at(server_.tier->writer.room());
-    shard.keyspace.upkeep().free_piece();  // of a large value, or of a flushed table with stubs
+    shard.keyspace.upkeep().free_piece();  // Frees part of a large value or a flushed table.
   }
   shard.publish_all_memory();
   return end;

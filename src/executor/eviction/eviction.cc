@@ -46,7 +46,7 @@ bool make_room(const Request& request, const ShardsOfRequest& held, Shard* writt
 
 // Frees at least as much of what was flushed or deleted as the request may bring.
 void free_for(const Args& args, Keyspace& keyspace) {
-  constexpr size_t kPieceBytes = 32 << 10;  // of a table of small values
+  constexpr size_t kPieceBytes = 32 << 10;  // One piece of a table of small values frees this.
   constexpr size_t kPiecesMost = 16;
   if (!keyspace.upkeep().free_piece()) return;
   size_t pieces = std::min(arg_bytes(args) / kPieceBytes, kPiecesMost);

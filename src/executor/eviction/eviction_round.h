@@ -1,5 +1,6 @@
-// One round of evictions: until less than maxmemory is used, or its time is up. A command makes one
-// before it runs (eviction.h), and the loops make more in between (background_eviction.h).
+// Evicts keys until less than maxmemory is used, or a time budget ends. A command runs one such
+// round before it executes (eviction.h). The loops run more between commands
+// (background_eviction.h).
 #pragma once
 
 #include <algorithm>
@@ -16,11 +17,13 @@
 
 namespace cobnut {
 
-// How much of maxmemory may be withheld from the data (memory/budget.h). What is withheld may come
-// from a higher maxmemory, until the next look at the process's memory.
+// Returns the most bytes of maxmemory that may be withheld from the data (memory/budget.h). The
+// budget may withhold more after maxmemory was lowered, until the process's memory is next
+// measured.
 constexpr size_t withheld_most(size_t maxmemory) { return maxmemory / 12; }
 
-// maxmemory; 0: none. A replica has none, since it keeps what its master has.
+// Returns maxmemory, or 0 for no limit. A replica has no limit, because it keeps all its master's
+// keys.
 inline uint64_t own_limit(const Server& server) {
   return server.replication.is_replica.load() ? 0 : server.options.current().maxmemory;
 }
@@ -46,7 +49,7 @@ inline uint64_t data_limit(const Server& server) {
   return withheld == 0 ? limit : limit - std::min(withheld_most(limit), withheld);
 }
 
-// Clients that write have to wait when the first of these is above the second.
+// Clients that write must wait while growth_above_limit() exceeds growth_tolerated().
 inline uint64_t growth_above_limit(Server& server) {
   return server.budget.growth_above(server.options.current().maxmemory);
 }
@@ -56,22 +59,22 @@ inline uint64_t growth_tolerated(const Server& server) {
 
 class EvictionRound final : SweepingRound {
  public:
-  // `spared`: the positions of keys that stay, sorted.
+  // `spared` lists the positions of keys to keep, sorted.
   EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared = {});
 
   int64_t excess() const { return static_cast<int64_t>(server_.budget.used()) - limit_; }
   bool done() const { return excess() <= 0 || time_is_up_; }
-  // False: no key may go. True: a shard has given all that was asked of it, or was busy, or its
-  // search has not ended, or CLIENT PAUSE keeps all keys.
+  // Returns false if no key can be evicted. Returns true if a later round may succeed: a shard gave
+  // all that was asked, was busy or did not finish its search, or CLIENT PAUSE stopped eviction.
   bool may_free_more() const { return may_free_more_; }
 
-  // Evicts until done(). `written`: a shard that this thread holds anyway; nullptr: none. Maps with
-  // a limit give in a second pass.
+  // Evicts until done(). `written` is a shard that this thread already holds, or nullptr. Maps with
+  // a limit of their own lose keys only in a second pass.
   void run(Shard* written, const WithShardLock& with_lock);
 
  private:
-  static constexpr uint64_t kVictimsPerLook = 16;  // between two reads of the clock
-  static constexpr size_t kPiecesFreed = 32;       // at once: of 1 MiB each, in 30 us
+  static constexpr uint64_t kVictimsPerLook = 16;  // Victims between two reads of the clock.
+  static constexpr size_t kPiecesFreed = 32;       // Freed at once. A piece of 1 MiB takes 30 us.
 
   bool is_over() const override { return done(); }
   bool is_urgent() const override;
@@ -92,13 +95,14 @@ class EvictionRound final : SweepingRound {
   const EvictionSettings settings_;
   bool takes_limited_maps_ = false;
   uint64_t victims_ = 0;
-  uint64_t searches_ = 0;    // that have found nothing
-  int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
+  uint64_t searches_ = 0;    // Counts the searches that found no victim.
+  int64_t deadline_us_ = 0;  // Stays 0 until the clock is first read.
   bool time_is_up_ = false;
   bool may_free_more_ = false;
 };
 
-// Shows to LATENCY how long its scope took, if that was long.
+// Reports its own lifetime to the LATENCY monitor as an eviction-cycle, if that reaches the
+// threshold.
 class EvictionSpike {
  public:
   explicit EvictionSpike(Server& server);

@@ -192,7 +192,8 @@ TEST_CASE("of many shards none is emptied for a lower maxmemory") {
   while (evict_in_background(full.server, full.mailbox, 60'000'000)) {
   }
   CHECK(full.used() <= full.maxmemory());
-  for (const Shard* shard : full.server.shards) CHECK(shard->keyspace.size(0) >= 16);  // of 62
+  for (const Shard* shard : full.server.shards)
+    CHECK(shard->keyspace.size(0) >= 16);  // Each had 62.
 }
 
 TEST_CASE("while all of many shards are held, only the first loop keeps trying to evict") {

@@ -80,8 +80,8 @@ bool MapEvictionRound::take_at_bar(Shard& shard, Group group) {
   const Sweep& sweep = sweeps_of(shard).of(group);
   while (!done() && !sweep.needs_survey() && evict_once(shard, at_bar) == EvictResult::kYes) {
   }
-  shard.keyspace.upkeep()
-      .free_piece();  // of a large victim, since something else comes in its place
+  // A large victim's memory is needed at once for the value that replaces it.
+  shard.keyspace.upkeep().free_piece();
   shard.publish_memory();
   return true;
 }

@@ -1,5 +1,6 @@
-// Leads one round of evictions or demotions to the shards that have keys at the bar of their group,
-// and sets that bar by surveys. keyspace/eviction/sweep.h has the rules R1 to R5.
+// Chooses the shards from which a round of evictions or demotions takes its victims. These are the
+// shards with keys at the group's bar, which the Sweeper sets by sampling all shards.
+// keyspace/eviction/sweep.h has the rules R1 to R5.
 #pragma once
 
 #include <atomic>
@@ -15,20 +16,20 @@
 
 namespace cobnut {
 
-// Locks the shard and calls the function. False: the shard is busy.
+// Locks the shard and calls the function. Returns false without a call if the shard is busy.
 using WithShardLock = std::function<bool(Shard&, const std::function<void(Shard&)>&)>;
 
 inline const ShardSweeps& sweeps_of(const Shard& shard) {
   return shard.keyspace.evictor().sweeps();
 }
 
-// What a Sweeper needs of its round.
+// The interface through which a Sweeper drives a round of evictions or demotions.
 class SweepingRound {
  public:
   virtual bool is_over() const = 0;
-  // Whether so much is above the limit that keys in busy shards cannot be awaited.
+  // Returns true if memory is so far above the limit that the round cannot wait for busy shards.
   virtual bool is_urgent() const = 0;
-  // Takes keys at the bar from a held shard. False: one search has found none.
+  // Takes keys at the bar from a locked shard. Returns false if one search found none.
   virtual bool take_at_bar(Shard& shard, Group group) = 0;
 
  protected:
@@ -45,11 +46,11 @@ class Sweeper {
         with_lock_(with_lock) {}
 
   enum class End : uint8_t {
-    kTaken,    // a shard has given keys, or the round is over
-    kBusy,     // the keys at the bar are in busy shards
-    kNothing,  // no key was found at a bar. Some may still go (R5)
+    kTaken,    // A shard gave victims, or the round is over.
+    kBusy,     // All keys at the bar are in busy shards.
+    kNothing,  // No key was found at the bar. A shard may still find one by itself (R5).
   };
-  // `written`: a shard that this thread holds anyway; nullptr: none.
+  // Takes victims from one shard. `written` is a shard that this thread already holds, or nullptr.
   End take(Shard* written);
 
  private:
@@ -69,8 +70,9 @@ class Sweeper {
   bool has_taken_ = false, met_busy_ = false;
 };
 
-// The group with the most bytes in all shards; `maps` may have kNoMap. `weigh` takes a const Shard&
-// and a MapNumber. With many shards `hint` mostly stands in for the sums.
+// Returns the group among `maps` that has the most bytes in all shards. `maps` may include kNoMap.
+// weigh(const Shard&, MapNumber) returns a group's bytes in one shard. With many shards, most calls
+// return the cached `hint` and skip the sums.
 template <typename Weigh>
 MapNumber largest_group(const Server& server, MapSet maps, bool demotes,
                         std::atomic<MapNumber>& hint, Weigh weigh) {

@@ -1,5 +1,6 @@
-// The rank of a key says how soon it should go. Ranks of one group mean the same in every shard
-// (R1), and the bar is the least rank that may go (R2). sweep.h has the rules.
+// A key's rank says how soon it should be evicted, the highest first. The bar is the threshold for
+// eviction, that is the lowest rank that may be evicted (R2). Within one group of keys, a rank
+// means the same in every shard (R1). sweep.h has these rules.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,7 @@
 namespace cobnut {
 
 struct Bar {
-  static constexpr int64_t kNone = INT64_MIN;  // a hand then compares only neighbours
+  static constexpr int64_t kNone = INT64_MIN;  // No bar is set, so a hand compares neighbours.
 
   int64_t least_rank = kNone;
   Ranking ranking = Ranking::kRecency;
@@ -20,22 +21,24 @@ struct Bar {
 
   bool exists() const { return least_rank != kNone; }
   int64_t coldness() const { return least_rank >> 8; }
-  // The tag of the key's slot breaks ties, so that equal keys go evenly from all shards.
+  // Returns a key's rank. The tag byte of its slot breaks ties, so equally cold keys leave all
+  // shards evenly.
   int64_t rank(int64_t coldness, uint8_t tag) const { return coldness * 256 + (tag ^ salt); }
 };
 
-// What a survey asks of one shard: the ranks of some keys of a group, chosen evenly.
+// Collects the ranks of evenly chosen keys of a group. A survey sets the bar from this sample.
 struct RankSample {
-  Bar bar;                // only its ranking and its salt
-  size_t size_max = 0;    // of `ranks`
-  uint64_t work_max = 0;  // it limits the search where few keys belong to the group
+  Bar bar;                // Only its ranking and its salt are used.
+  size_t size_max = 0;    // Maximum size of `ranks`.
+  uint64_t work_max = 0;  // Remaining search effort, which matters if the group has few keys.
   std::vector<int64_t> ranks;
 
-  static constexpr uint64_t kWorkToReadLine = 8;  // with its entries. Passing a line is 1
+  // Work to read a line and its entries. Skipping a line costs 1.
+  static constexpr uint64_t kWorkToReadLine = 8;
   void add(int64_t coldness, uint8_t tag) {
     if (ranks.size() < size_max) ranks.push_back(bar.rank(coldness, tag));
   }
-  // False: the shard has given enough.
+  // These two charge `work_max`. They return false once the sample is full or the work is used up.
   bool goes_on_after(bool has_read_line) { return spend(has_read_line ? kWorkToReadLine : 1); }
   bool spend(uint64_t work) {
     work_max -= std::min(work_max, work);
@@ -43,7 +46,8 @@ struct RankSample {
   }
 };
 
-// The limit keeps the rank within 64 bits. It lies 500,000 years ahead.
+// Under volatile-ttl, an earlier expiry is colder. The clamp, at 500,000 years, keeps the rank
+// within 64 bits.
 constexpr int64_t coldness_by_deadline(int64_t expiry_ms) {
   return -std::clamp<int64_t>(expiry_ms, 0, int64_t{1} << 54);
 }

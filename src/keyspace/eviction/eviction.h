@@ -1,9 +1,9 @@
-// Chooses the keys of a shard that go when maxmemory is reached. A hand walks over the lines of the
-// table, one after the other, and takes the keys that are at the bar of all shards (bar.h). So it
-// reads about two cache lines for a victim, and no entry but the victim's.
+// Chooses the keys of a shard to evict at maxmemory. A hand walks over the lines of the table, as
+// in the CLOCK algorithm. It takes the keys that have reached the bar, a threshold that all shards
+// share (bar.h). So it reads a few cache lines for each victim, and only the victim's entry.
 //
-// Without a bar the hand compares neighbours. The oldest key of a line (ages.h) then goes if it is
-// as old as the recent victims, and else the oldest of eight lines.
+// Without a bar, the hand compares neighbours. It evicts the oldest key of a line (ages.h) if that
+// is as old as the recent victims. Otherwise it evicts the oldest key of eight lines.
 //
 //   *-lru        while probation wins, keys with few uses count as older (key_groups.h)
 //   volatile-*   only keys with a deadline are candidates
@@ -11,13 +11,14 @@
 //   *-random     all keys are equally old, so the tie decides
 //   volatile-ttl the deadline stands for the age
 //
-// Ages tick only while keys are evicted. When that begins again after a pause, they tick once, so
-// that the keys that came while there was room are older than those that come now.
+// Ages tick only while keys are evicted. They also tick once when eviction resumes after a pause.
+// So the keys that were stored during the pause are older than those stored now.
 //
-// Ages are kept only while they matter, and those by recency say little to frequency. So after a
-// change of maxmemory or the policy, the hand's first round takes each age from the entry.
+// Ages are maintained only while the policy uses them, and LRU ages do not convert to LFU ages. So
+// after a change of maxmemory or the policy, the hand's first round computes each age from the
+// key's entry.
 //
-// The hand passes over the keys of maps that have a hand of their own (map_hand.h).
+// The hand skips the keys of maps that have a hand of their own (map_hand.h).
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -43,7 +44,7 @@ enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
 struct EvictionSettings {
   EvictionOrder order = EvictionOrder::kNone;
   bool only_expiring = false;  // volatile-*
-  bool limited = false;        // there is a maxmemory, so that ages matter
+  bool limited = false;        // maxmemory is set, so ages must be maintained.
   FrequencyRule frequency;
 
   bool evicts() const { return order != EvictionOrder::kNone; }
@@ -58,11 +59,12 @@ class Eviction {
   const EvictionSettings& settings() const { return settings_; }
   void set(const EvictionSettings& settings);
   void pass_over(MapSet maps) { passed_over_ = maps; }
-  // That of the keys of this hand; nullptr: none. It is kept here, since each hit needs it.
+  // Returns the duel between recency and probation for this hand's keys, or nullptr. The pointer is
+  // kept here because each hit needs it.
   Duel* duel() const { return duel_; }
   void set_duel(Duel* duel) { duel_ = duel; }
   Ages ages() const { return {favour_, clock_->load(std::memory_order_relaxed)}; }
-  // Whether uses of keys are to be told by hit().
+  // Returns true if the caller must report each use of a key to hit().
   bool counts_hits() const { return counts_hits_; }
   void hit(Spot spot, bool write) const;
 
@@ -72,25 +74,26 @@ class Eviction {
   };
   enum class Search : uint8_t {
     kFound,
-    kNotYet,  // so many lines had no candidate that the search goes on with the next call
-    kNone,    // a whole round met no candidate
+    kNotYet,  // The search hit its limit of lines, and continues with the next call.
+    kNone,    // A whole round of the hand found no candidate.
   };
   struct Walk {
     Bar bar;
     uint64_t lines_max = UINT64_MAX;
-    uint64_t passed = 0;  // next() adds the lines that the hand passes
+    uint64_t passed = 0;  // next() adds the number of lines that the hand passed.
   };
-  // The next victim. The caller takes it out, spares it, or asks for another one. `except`: these
-  // keys are no candidates. They were found before, and nothing has changed since.
+  // Finds the next victim. The caller then removes it, spares it, or asks for another one. The
+  // search skips the slots in `except`, which it found earlier in the unchanged table.
   Search next(Walk& walk, Victim* victim, std::span<const Spot> except);
-  // `keys`: about so many keys of the shard are candidates.
+  // Adds the ranks of some candidates to the sample. `keys` estimates how many the shard has.
   void add_ranks(RankSample& sample, uint64_t keys);
-  // The key may not go. It becomes the youngest, so that the hand meets others first.
+  // Makes a key that must stay the youngest, so that the hand finds other keys first.
   void spare(const Victim& victim) const;
-  // Many keys in a row had to be spared. So the search looks at the entries, which takes longer,
-  // and passes over such keys until it meets none.
+  // Tells the search that many victims in a row had to be spared. It then reads the entries, which
+  // is slower, and skips such keys until it meets no more of them.
   void read_entries() { many_are_sticky_ = true; }
-  // Whether the last search met no candidate, and goes on with the next call of next().
+  // Returns true if the last search found no candidate and will continue with the next call of
+  // next().
   bool is_searching() const { return fruitless_ > 0; }
   void begin_search() { fruitless_ = 0; }
 
@@ -99,15 +102,17 @@ class Eviction {
   static constexpr int32_t kLevelSteps = 8;          // level_ moves by an eighth of a tick
   static constexpr uint32_t kLinesWithKeysMax = 8;   // The search for one victim reads no more.
   static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl compares so many keys.
-  static constexpr uint32_t kLinesPerSearch = 4096;  // 15 ns each
-  static constexpr uint32_t kStepsToReadLine = 16;   // with its entries
+  static constexpr uint32_t kLinesPerSearch = 4096;  // Bounds the time of one call of next().
+  // Reading a line's entries counts as this many lines.
+  static constexpr uint32_t kStepsToReadLine = 16;
 
-  // What a search has met so far.
+  // The best victim that a search has found so far.
   struct Best {
     Victim victim;
-    int64_t rank = 0;    // the coldness, or how early the key expires
-    uint32_t looks = 0;  // lines with candidates, or candidates (volatile-ttl)
-    bool stays = false;  // the line at the hand may have another victim
+    int64_t rank = 0;  // The victim's coldness, or how early it expires.
+    // Counts the lines with candidates. Under volatile-ttl it counts candidates.
+    uint32_t looks = 0;
+    bool stays = false;  // The hand stays on this line, which may have another victim.
   };
 
   bool reads_entries() const {
@@ -141,16 +146,17 @@ class Eviction {
   SegmentStore& segments_;
   const EntryStore& entries_;
 
-  // The hand: the line to look at next.
+  // These three fields are the hand. They locate the next line to look at.
   uint32_t class_ = 0;
   uint32_t segment_ = 0;
   uint32_t line_ = 0;
-  uint64_t fruitless_ = 0;        // lines without a candidate in a row
-  uint64_t ageless_ = 0;          // lines that the hand has to pass until all keys have an age
-  bool many_are_sticky_ = false;  // read_entries() was called
-  bool has_met_sticky_ = false;   // since the last victim, while entries are read
-  bool is_line_aged_ = true;      // the one at the hand
-  int32_t level_ = Ages::kOfNewKey * kTick * kLevelSteps;  // of the recent victims without a bar
+  uint64_t fruitless_ = 0;        // Number of consecutive lines that had no candidate.
+  uint64_t ageless_ = 0;          // Lines still to pass until every key has an age.
+  bool many_are_sticky_ = false;  // read_entries() was called, and still applies.
+  bool has_met_sticky_ = false;   // may_go() has ruled out a key since the last victim.
+  bool is_line_aged_ = true;      // The keys in the hand's current line have their ages.
+  // Follows the coldness of the recent victims that were chosen without a bar.
+  int32_t level_ = Ages::kOfNewKey * kTick * kLevelSteps;
 };
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
-// Removes keys of one shard under a limit of memory. It decides between the server's policy
-// (eviction.h) and the hands of the maps (map_hand.h), which each choose among their own keys.
-// A key that has failed its probation (key_groups.h) goes before a hand is asked.
+// Evicts keys from one shard to keep a memory limit. It chooses between the server's policy
+// (eviction.h) and the maps with a policy of their own (map_hand.h). Each of these has a hand that
+// walks over its own keys. A key that has failed its probation (key_groups.h) is evicted first.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -19,7 +19,8 @@
 
 namespace cobnut {
 
-// kNotYet: the search takes longer, call again. kNone: no key may go.
+// kYes means that a key was evicted. kNotYet means that the search is unfinished, so the caller
+// should call again. kNone means that no key can be evicted.
 enum class EvictResult : uint8_t { kYes, kNotYet, kNone };
 
 class Evictor {
@@ -30,38 +31,46 @@ class Evictor {
   const EvictionSettings& settings() const;
   void set(const EvictionSettings& settings);
 
-  // -- with the other shards (sweep.h). `spared`: the positions of keys that stay, sorted.
-  void join(const Evictor& other);  // REQUIRES: there is no key yet
+  // -- Eviction across all shards (sweep.h). `spared` lists the positions of keys to keep, sorted.
+  // Shares the sweeps of `other`. REQUIRES: this shard has no key yet.
+  void join(const Evictor& other);
   const ShardSweeps& sweeps() const { return sweeps_; }
-  // Removes a key of the group that is at its bar. kNone: the shard is swept.
+  // Evicts a key of the group that has reached the bar. Returns kNone if this shard has no more
+  // such keys in this epoch.
   EvictResult evict_at_bar(MapNumber group, std::span<const Position> spared);
-  bool evict_oversized(MapNumber map, std::span<const Position> spared);  // False: there is none
+  // Evicts a key that alone exceeds the map's limit. Returns false if there is none.
+  bool evict_oversized(MapNumber map, std::span<const Position> spared);
   void add_ranks(Group group, RankSample& sample);
   bool favours_probation(Group group) const;
 
-  // -- alone, where no key can be found at a bar (R5)
-  // Removes the key that is worth least, but none of a map with a limit.
+  // -- Eviction within this shard alone, for when no shard finds a key at the bar (R5).
+  // Evicts the least valuable key, except from maps that have a limit of their own.
   EvictResult evict(std::span<const Position> spared = {});
-  // The same for the largest of these maps that has a key to give. A large map gives up to three.
-  // REQUIRES: each has a hand of its own (map_table.h).
+  // Evicts from the largest of these maps that has an evictable key. A large map loses up to three
+  // keys. REQUIRES: each map has a hand of its own (map_table.h).
   EvictResult evict_from_maps(MapSet maps, std::span<const Position> spared = {});
 
-  // At most so many keys may go by evict(). Any thread.
+  // Returns an upper bound for the number of keys that evict() could remove. Any thread may call
+  // it.
   uint64_t candidates(const EvictionSettings& of_server) const;
-  uint64_t candidates_of_server(const EvictionSettings& settings) const;  // those of its hand
+  // Returns how many keys the server's own policy could evict.
+  uint64_t candidates_of_server(const EvictionSettings& settings) const;
 
-  // Evicts this key, whose cold value is damaged or has to make room in the tier. False: its policy
-  // keeps it, or expiry is paused, as on a replica. REQUIRES: changes are recorded (I19).
+  // Evicts a key whose cold value is damaged, or must make room in the tier. Returns false if the
+  // key's policy keeps it, or if expiry is paused, as on a replica. REQUIRES: changes are recorded
+  // (I19).
   bool evict_if_allowed(int db, const Key& key);
 
-  // -- for Keyspace
+  // -- Keyspace calls these.
   void note_weight(int db, const Entry& entry, uint64_t bytes);
   void note_new_policies();
 
-  // -- for ColdValues too
-  // The search of a map's hand. `ranking` holds unless it goes by the bar of the group.
+  // -- ColdValues calls these too.
+  // Describes a search for the hand of a map. With `is_at_bar`, the ranking of the group's bar
+  // replaces `ranking`.
   MapHand::Search search_in(Group group, Ranking ranking, bool is_at_bar) const;
-  // Its candidates that may go, the coldest first. The caller takes up to `wanted`.
+  // Runs the search and returns the evictable keys that it found, the coldest first. The caller
+  // evicts at most `wanted` of them.
   std::span<MapHand::Candidate> find_in_map(const MapHand::Search& search, bool is_at_bar,
                                             size_t wanted, MapHand::Sample& sample);
 
@@ -85,12 +94,14 @@ class Evictor {
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
   ShardSweeps& sweeps_;
-  int64_t evicted_ms_ = INT64_MIN / 2;  // monotonic: the last note_need() that told the sweep
-  uint64_t search_began_at_ = 0;        // changes() when it began to search all keys
-  bool searches_again_ = false;         // because a key had changed during the search before
-  // changes(), plus 1, when such a search found no key that may go. So it is until a key changes.
+  int64_t evicted_ms_ = INT64_MIN / 2;  // Monotonic time at which note_need() last told the sweep.
+  uint64_t search_began_at_ = 0;  // Value of changes() when the current search of all keys began.
+  bool searches_again_ = false;   // A key changed during the last search, so it is repeated.
+  // Holds changes() + 1 if a search of all keys found nothing to evict. No search is made again
+  // until a key changes.
   Counter none_to_evict_at_;
-  // For each map, the last key that alone has outweighed its limit. It may have changed since.
+  // Names, for each map, the last key that alone exceeded the map's limit. That key may have
+  // changed since.
   struct Oversized {
     int db = 0;
     std::string key;

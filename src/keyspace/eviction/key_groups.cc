@@ -124,7 +124,7 @@ bool KeyGroups::may_go(MapNumber group, const Entry& entry) const {
 
 KeyGroups::Choice KeyGroups::choose_in_ring(MapNumber group, GroupSize size,
                                             std::span<const Position> spared) {
-  constexpr int kItemsPerChoiceMax = 32;  // of two cache misses each
+  constexpr int kItemsPerChoiceMax = 32;  // Each item costs two cache misses.
   Probation& probation = *probations_[group];
   for (int i = 0; i < kItemsPerChoiceMax && probation.is_due(size); i++) {
     const Probation::Item due = probation.oldest();

@@ -1,5 +1,6 @@
-// What all shards share of the eviction of one group of keys: a clock, a bar, and the pace of their
-// hands. keyspace/README.md describes the surveys and the choice of a shard.
+// Holds the state that all shards share to evict from one group of keys. That is a clock for the
+// ages, the bar (bar.h), and the pace of the hands. keyspace/README.md describes the surveys and
+// the choice of a shard.
 //
 //   R1  The rank of a key does not depend on its shard. Ages tick by one clock for the server, and
 //       by one for each map. It follows the victims of all hands.
@@ -13,7 +14,8 @@
 //   R5  All of this is only a hint. If no key is found at a bar, each shard chooses alone, and only
 //       that search can refuse a write.
 //
-// Any thread. Nothing waits here, and the stores of two threads may mix. Cost: 12 KiB a server.
+// Any thread may use this state. Nothing blocks, and the stores of two threads may interleave. It
+// takes 12 KiB for each server.
 #pragma once
 
 #include <algorithm>
@@ -27,8 +29,8 @@
 
 namespace cobnut {
 
-// The keys among which one hand chooses: those of a map with a hand of its own, or with kNoMap all
-// others. The values that a tiered map could demote are a further group.
+// Identifies the keys among which one hand chooses. A map with a hand of its own is one group, and
+// kNoMap stands for all other keys. The values that a tiered map could demote are a further group.
 struct Group {
   MapNumber map = kNoMap;
   bool demotes = false;
@@ -39,42 +41,46 @@ struct Group {
 
 class alignas(64) Sweep {
  public:
-  // -- epochs. Each begins with a survey, which sets the bar.
+  // -- An epoch begins with a survey, which samples all shards and sets the bar.
   struct Survey {
     int64_t bar = Bar::kNone;
     Ranking ranking = Ranking::kRecency;
-    uint64_t keys = 0;     // of the group
-    uint64_t victims = 0;  // until the next survey
+    uint64_t keys = 0;     // Number of keys in the group.
+    uint64_t victims = 0;  // Number of victims after which the next survey is due.
     size_t shards = 1;
   };
   bool needs_survey() const { return needs_survey_.load(kRelaxed); }
   bool claim_survey() { return needs_survey() && needs_survey_.exchange(false); }
   void ask_for_survey() { needs_survey_.store(true); }
   void begin_epoch(const Survey& survey);
-  void forget_bar();  // the policy may have changed
+  void forget_bar();  // Call it when the policy may have changed.
 
   uint32_t epoch() const { return epoch_.load(kRelaxed); }
-  uint64_t keys() const { return keys_.load(kRelaxed); }  // at the last survey
+  uint64_t keys() const { return keys_.load(kRelaxed); }  // The group's size at the last survey.
   Bar bar() const { return {bar_.load(kRelaxed), ranking_.load(kRelaxed), salt()}; }
   uint8_t salt() const { return static_cast<uint8_t>(period() * 0x9e3779b9 >> 24); }
 
-  // -- periods. One ends when the hands have taken about an eighth of the keys.
+  // -- A period ends when the hands have evicted about an eighth of the group's keys.
   uint32_t period() const { return period_.load(kRelaxed); }
-  // A shard reports its victims and its new keys when it has so many.
+  // A shard reports its victims and its new keys in batches of this size.
   uint32_t batch() const { return batch_.load(kRelaxed); }
-  // `keys_least` stands in for a survey. True: a period has ended.
+  // Counts victims, and returns true if that ends a period. `of_hands` of them were chosen by a
+  // hand. `keys_least` is a lower bound for the group's size, in case no survey has counted it.
   bool add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least);
-  // Notes that a victim is needed. True: none was needed for a time, and the clock is to tick.
+  // Notes that a victim is needed now. Returns true if none was needed for kRestMs, so that the
+  // caller must tick the clock.
   bool end_rest(int64_t clock_ms, uint32_t rests_per_tick);
   void note_tick() { rests_.store(0, kRelaxed); }
   static constexpr int64_t kRestMs = 10'000;
 
   void add_new_keys(uint32_t keys) { new_keys_.fetch_add(keys, kRelaxed); }
-  uint64_t new_keys() const { return new_keys_.load(kRelaxed); }  // while probation wins
+  // Counts only while probation wins.
+  uint64_t new_keys() const { return new_keys_.load(kRelaxed); }
 
-  // Where the searches among the shards go on.
+  // The shards at which the next searches for a victim and for a lagging hand begin.
   std::atomic<uint32_t> next_shard{0}, next_lagging{0};
-  std::atomic<bool> may_have_oversized{false};  // a key that alone is above the limit of its map
+  // Some key may exceed the limit of its map by itself.
+  std::atomic<bool> may_have_oversized{false};
 
  private:
   static constexpr auto kRelaxed = std::memory_order_relaxed;
@@ -88,19 +94,21 @@ class alignas(64) Sweep {
   std::atomic<bool> needs_survey_{true};
   std::atomic<uint8_t> periods_per_turnover_{kPeriodsPerTurnover};
 
-  alignas(64) std::atomic<int64_t> victims_left_{0};  // of the epoch
+  alignas(64) std::atomic<int64_t> victims_left_{0};  // Victims until the epoch ends.
   std::atomic<uint64_t> victims_of_period_{0}, new_keys_{0};
-  std::atomic<int64_t> needed_ms_{INT64_MIN / 2};  // monotonic: about the last victim
-  std::atomic<uint32_t> rests_{0};                 // since the last regular tick
+  // Approximate monotonic time at which a victim was last needed.
+  std::atomic<int64_t> needed_ms_{INT64_MIN / 2};
+  std::atomic<uint32_t> rests_{0};  // Ticks by end_rest() since the last regular tick.
 };
 
 struct Sweeps {
   std::array<Sweep, Group::kCount> of_groups;
-  std::array<std::atomic<uint32_t>, kMapNumbers> clocks{};  // by map. Each hit reads one (R1)
-  // The MapTable::Sets of these names, for threads that hold no shard.
+  // The clock of each map's ages. Each hit reads one (R1).
+  std::array<std::atomic<uint32_t>, kMapNumbers> clocks{};
+  // These copy the fields of MapTable::Sets, for threads that hold no shard.
   std::atomic<MapSet> own_hand{0}, evicted_first{0}, evicted_last{0};
 
-  // The round of cold reads, and how many it has had (cold/cold_values.h).
+  // The current round of reads from the tier, and their number in it (cold/cold_values.h).
   alignas(64) std::atomic<uint8_t> cold_round{0};
   std::atomic<uint64_t> cold_reads{0};
 };
