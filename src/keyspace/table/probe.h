@@ -1,5 +1,6 @@
-// What a lookup computes from a position before it reads a line of the table (segment.h). A batch
-// keeps it between its prefetch steps. It is void after the next change of the table.
+// The home line and the tag of a key (segment.h), which a lookup computes from the key's position
+// before it reads any line. A batch keeps them between its prefetch steps. The next change of the
+// table invalidates them.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,7 @@ namespace cobnut {
 struct Line;
 
 struct TableProbe {
-  Line* home;  // nullptr: no segment has this position
+  Line* home;  // nullptr if no segment covers the key's position
   uint8_t tag;
 };
 

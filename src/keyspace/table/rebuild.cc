@@ -135,8 +135,8 @@ bool Rebuild::fill(Position base, uint32_t depth, SegmentClass smallest, Item* b
 }
 
 bool Rebuild::split(Position base, uint32_t depth, Item* begin, Item* end) {
-  // While a range spans slots its split changes no home: as long as one side gets all keys, go on
-  // without trying.
+  // Splitting a range of several hash slots changes no key's home. So while one half gets all keys,
+  // split again without trying to fit them.
   for (;;) {
     if (depth >= Table::kDepthMax) return false;
     const Position bit = Position{1} << (63 - depth);
@@ -175,7 +175,7 @@ Rebuild::Fit Rebuild::fit(Position base, uint32_t depth, SegmentClass segment_cl
   return Fit::kYes;
 }
 
-// Writes the earliest tick of each cell; what the wheel is told of them waits for publish().
+// Stores the earliest tick of each cell. The wheel gets its items only in publish().
 bool Rebuild::arm_cells(Segment* segment, const Item* begin, const Item* end) {
   for (const Item* item = begin; item != end; item++) {
     if (item->tick == 0) continue;
@@ -198,7 +198,8 @@ WheelTick Rebuild::old_tick(Position start) const {
   return 0;
 }
 
-// An item of an old cell that starts where a new one does goes on to serve it, if it fires in time.
+// Adds wheel items for the segment's cells. The item of an old cell is reused if that cell starts
+// at the same position, and the item fires early enough.
 void Rebuild::inherit_armed(Segment* segment) {
   if (segment->armed == kNoHandle) return;
   WheelTick* ticks = table_.armed_ticks(segment);

@@ -46,7 +46,7 @@ void RetiredTables::pin(std::span<const std::unique_ptr<Table>> tables) {
   for (const std::unique_ptr<Table>& table : tables) pinned_.push_back(table.get());
 }
 
-// Keeps the sums up with what the table takes now.
+// Updates the totals with the memory that the table uses now.
 void RetiredTables::weigh(Retired& retired) {
   const Table& table = *retired.table;
   // Without keys it takes none, though a value that was moved away may still be in its account.

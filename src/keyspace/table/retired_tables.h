@@ -1,5 +1,6 @@
-// The tables of one shard that no database has any more, since they were flushed or are empty. They
-// are freed in steps. A snapshot may pin tables, and those are freed only after it has ended.
+// Holds the hash tables of one shard that were detached from their databases, because they were
+// flushed or became empty, and frees them in small steps. A snapshot may pin tables. A pinned table
+// is freed only after the snapshot has ended.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -20,21 +21,25 @@ class RetiredTables {
   RetiredTables& operator=(const RetiredTables&) = delete;
   ~RetiredTables();
 
-  // The caller may have to free as many bytes as the table has (lazy_free_debt.h).
+  // Takes over a table, to free it later. If lazy freeing has fallen behind, this call itself frees
+  // up to as many bytes as the table holds (lazy_free_debt.h).
   void add(std::unique_ptr<Table> table);
-  bool free_step();  // about 40 us. False: there was nothing to free
+  // Frees part of a table, for about 40 us. Returns false if there was nothing to free.
+  bool free_step();
 
-  void pin(std::span<const std::unique_ptr<Table>> tables);  // in place of those before
+  // Pins these tables, and unpins those that were pinned before.
+  void pin(std::span<const std::unique_ptr<Table>> tables);
   const std::vector<const Table*>& pinned() const { return pinned_; }
 
-  // What they still take, besides EntryStore::retired_bytes().
+  // Returns the bytes that the retired tables still use for themselves and their segments.
+  // EntryStore::retired_bytes() counts their entries.
   size_t metadata_bytes() const { return metadata_bytes_; }
 
  private:
   struct Retired {
     std::unique_ptr<Table> table;
-    size_t entry_bytes = 0, metadata_bytes = 0;  // its share of the sums
-    uint64_t cold_bytes = 0;                     // of its values in the tier, when it was flushed
+    size_t entry_bytes = 0, metadata_bytes = 0;  // what this table adds to the two totals
+    uint64_t cold_bytes = 0;  // size of its values in the SSD tier at the time of the flush
   };
   void weigh(Retired& retired);
   void pay_debt(size_t bytes_max);
@@ -43,8 +48,8 @@ class RetiredTables {
   LazyFreeStats& values_;
   size_t metadata_bytes_ = 0;
   std::vector<Retired> to_free_;
-  std::vector<const Table*> pinned_;  // by the database that they were in then
-  std::vector<Retired> kept_;         // those that are pinned
+  std::vector<const Table*> pinned_;  // indexed by each table's database at the time of pin()
+  std::vector<Retired> kept_;         // retired tables that are still pinned
 };
 
 }  // namespace cobnut

@@ -10,7 +10,7 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kLinesPerKey = 10;  // looked at for each key asked for, as Redis's COUNT
-constexpr int kXAt = kHashBits - kScanHashBits;  // of x in a position
+constexpr int kXAt = kHashBits - kScanHashBits;  // bit offset of a cursor's x in a position
 static_assert(kXAt == kUnplacedBits);
 
 // The first x (or, in a slot's own segment, position) whose home is at least `home`: the inverse of
@@ -166,10 +166,10 @@ Handle nth_key_of_segment(SegmentRef ref, uint64_t nth) {
 
 }  // namespace
 
-// A segment with the chance of its share of the keys, by the counts of the slots (a sum over at
-// most 16384 numbers that lie side by side); then a slot of its lines until one is taken. In a
-// slot's directory each segment stands for itself once, by its first entry, and a small segment
-// misses for the lines that it lacks.
+// Picks a hash slot with a probability in proportion to its keys, by summing at most 16384 adjacent
+// counters. Then it draws slots of that hash slot's lines until one holds a key. In a directory,
+// only the first element that refers to a segment counts. A draw of a line that a small segment
+// lacks is repeated.
 const Entry* Table::random_entry(uint64_t random) const {
   ASSERT_OP(keys_, >, size_t{0});
   const uint64_t nth = (static_cast<unsigned __int128>(next_random(&random)) * keys_) >> 64;

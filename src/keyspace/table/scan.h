@@ -1,14 +1,15 @@
-// The cursor of SCAN. All of its state is in the number, which is below 2^53 because clients may
-// read it as a double. It is valid for all shards, since these are ranges of slots.
+// The cursor of SCAN. The number holds the whole state of the scan. It is below 2^53, because
+// clients may parse it as a double. One cursor serves all shards, since each shard is a range of
+// hash slots.
 //
-//   bits 38-52  a range of slots: 2^d + i stands for the slots from i * 2^(14 - d) to before
-//               (i + 1) * 2^(14 - d); 0: the beginning
-//   bits  0-37  x, the top bits of a hash
+//   bits 38-52  a range of hash slots. The value 2^d + i stands for the slots in
+//               [i * 2^(14 - d), (i + 1) * 2^(14 - d)), and 0 for the start of the scan
+//   bits  0-37  x, the top 38 bits of a key's hash
 //
-// It says that all slots before the range are done, and in the range all keys whose hash is below
-// x. Keys whose hashes share these 38 bits are returned together. Growth, splits and merges of
-// segments do not change the order of keys. So every key that is there from the first call to the
-// last is returned, normally once.
+// A cursor says that the scan has returned all keys of the slots before the range, and those keys
+// in the range whose top hash bits are below x. Keys whose hashes share these 38 bits are returned
+// together. Growth, splits and merges of segments do not change the order of keys. So every key
+// that exists from the first call to the last is returned, normally once.
 #pragma once
 
 #include <bit>
@@ -22,9 +23,9 @@ constexpr uint64_t kScanEnd = 0;
 constexpr int kScanHashBits = 38;
 
 struct ScanPoint {
-  uint32_t slot = 0;  // first of the range
-  // log2 of the slots in the range. kUnknown: nothing of it is done yet, so any width may be
-  // chosen.
+  uint32_t slot = 0;  // first hash slot of the range
+  // log2 of the number of slots in the range. kUnknown means that the scan has not begun the range
+  // yet, so it may choose any width.
   int width_log2 = kUnknown;
   uint64_t x = 0;
   static constexpr int kUnknown = -1;
@@ -50,9 +51,9 @@ inline uint64_t scan_x(Position position) {
   return (position & kHashMask) >> (kHashBits - kScanHashBits);
 }
 
-// The slot at which a cursor goes on, so the shard that handles it.
+// Returns the hash slot at which a cursor continues. That slot decides which shard handles it.
 inline uint32_t scan_cursor_slot(uint64_t cursor) { return scan_point(cursor).slot; }
-// The cursor at the beginning of a slot; kScanEnd after the last.
+// Returns the cursor for the start of a hash slot, or kScanEnd if `slot` is past the last one.
 inline uint64_t scan_cursor_at(uint32_t slot) {
   return slot >= kSlots ? kScanEnd : scan_cursor({.slot = slot});
 }

@@ -1,8 +1,9 @@
-// Which keys a walk by cursors has passed.
+// Remembers which keys a walk with SCAN cursors has already passed.
 //
-// A cursor alone does not tell. A segment of several slots may split while the walk pauses in it.
-// The walk then goes through both halves, and through the second one from its beginning. A caller
-// that wants each key once also asks has_passed() for every key that the walk meets.
+// The cursor alone is not enough for that. A segment that covers several hash slots may split while
+// the walk is paused in it. The walk then goes through both halves, and starts the second half from
+// its beginning, so it meets some keys again. A caller that wants each key only once calls
+// has_passed() for every key that the walk meets.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +20,8 @@ class ScanProgress {
     const ScanPoint at = scan_point(cursor);
     const bool begun = at.width_log2 != ScanPoint::kUnknown;
     const uint32_t range_end = begun ? at.slot + (1u << at.width_log2) : at.slot;
-    const auto before = part_of(at.slot);  // of a segment that has split since
+    // Exists if the walk paused in a segment that has split since.
+    const auto before = part_of(at.slot);
     const uint64_t x = std::max(at.x, before == parts_.end() ? 0 : before->x);
     const auto is_ahead = [&](const Part& part) { return part.end > range_end; };
     parts_.erase(parts_.begin(), std::ranges::find_if(parts_, is_ahead));
@@ -33,7 +35,8 @@ class ScanProgress {
   }
 
  private:
-  // From the end of the part before to this slot, all keys whose hash is below x.
+  // A range of hash slots, from the previous part's `end` up to this `end`. The walk has passed all
+  // keys in it whose scan_x() is below `x`.
   struct Part {
     uint32_t end;
     uint64_t x;
@@ -42,7 +45,8 @@ class ScanProgress {
     return std::ranges::find_if(parts_, [&](const Part& part) { return slot < part.end; });
   }
 
-  std::vector<Part> parts_;  // in the order of slots; at most one for each split of a range
+  // Sorted by slot. Each split of a range adds at most one part.
+  std::vector<Part> parts_;
 };
 
 }  // namespace cobnut

@@ -5,8 +5,8 @@ namespace {
 
 uint32_t lowest(uint32_t bits) { return static_cast<uint32_t>(std::countr_zero(bits)); }
 
-// Whether more slots are free in the second. std::popcount() is a call of 35 instructions where the
-// processor is not known to have its own.
+// Whether `next` has more bits set than `here`. It avoids std::popcount(), which is a call of 35
+// instructions unless the target processor is known to have a popcount instruction.
 bool more_free(uint32_t next, uint32_t here) {
   static_assert(kLineSlots <= 16);
   uint32_t both = next << 16 | here;  // counted side by side, 16 bits each

@@ -1,20 +1,67 @@
-// Where the table keeps its keys: in lines of one cache line each, with room for 10 keys, and in
-// segments of 64 or 93 lines. With very many shards, the only segment of a table may have 32.
+// The memory layout of the hash table. A "line" is a bucket: one 64-byte cache line with 10 slots
+// for keys. (These slots are not the hash slots of Redis Cluster.) A "segment" is a small hash
+// table of lines, and table.h says how a key's segment is found.
 //
-// The position of a key says which line is its home (home_of). Higher positions have later homes,
-// so the lines are in the order of the keys. A key is in one of three places:
+// A line:
 //
-//   its home line
-//   the next line, where it is marked as foreign
-//   the stash, the last 4 lines of the segment; the home line has hints that say which of them
+//   byte  0        4              14             24                             64
+//         +--------+--------------+--------------+------------------------------+
+//         | meta   | tags         | eviction     | handles                      |
+//         | 4 B    | 10 x 1 B     | 10 x 1 B     | 10 x 4 B                     |
+//         +--------+--------------+--------------+------------------------------+
 //
-// So a lookup reads one or two lines.
+//   meta, bit  31           24 23         20 19              10 9                0
+//             +---------------+-------------+------------------+------------------+
+//             | stashed keys  | stash hints | foreign          | present          |
+//             +---------------+-------------+------------------+------------------+
 //
-// A position is the slot of the key and 50 bits of its hash, of which the low 12 decide nothing
-// here. A line keeps 8 bits of the hash of each key, the tag. These are the bits after the six or
-// so that follow from the home, so that a segment can grow from 64 to 93 lines without reading most
-// of its keys (known_spread). Cost: a line has 64 bytes and is 0.7 to 0.88 full while a table
-// grows, which makes 7.3 to 9.1 bytes a key.
+//   present       one bit for each slot, set if the slot holds a key
+//   foreign       one bit for each slot, set if the key's home is the previous line
+//   stash hints   one bit for each stash line, set if it may hold keys whose home is this line
+//   stashed keys  the number of keys in the stash whose home is this line
+//   tag           8 bits of the key's hash
+//   eviction      kTtlBit in bit 7, and the key's age for eviction in bits 0-6
+//   handle        the 32-bit address of the key's entry (entry.h) in the shard's pool
+//
+// A segment with H home lines:
+//
+//   byte  0        64       128            64 H       64 (H + 1)          64 (H + 5)
+//         +--------+--------+--------+-----+----------+---------+-----+---------+
+//         | header | home 0 | home 1 | ... | home H-1 | stash 0 | ... | stash 3 |
+//         +--------+--------+--------+-----+----------+---------+-----+---------+
+//
+//   header, byte  0       8      16      20      24     26      27      28           32       64
+//                 +-------+------+-------+-------+------+-------+-------+------------+--------+
+//                 | owner | base | index | armed | keys | depth | class | lacks_maps | unused |
+//                 +-------+------+-------+-------+------+-------+-------+------------+--------+
+//
+//   class   lines   H  slots  bytes
+//   kTiny      32  27    310   2048  only as a table's sole segment, with over 256 shards
+//   kSmall     64  59    630   4096
+//   kBig       93  88    920   5952
+//
+// A key's 64-bit "position" is its hash slot (14 bits) followed by 50 bits of its hash. The
+// position chooses the key's home line (home_of), and its low 12 bits play no part in that. Higher
+// hashes have later homes, so the lines of a segment are in the order of the hashes. A key is
+// stored in its home line, or in the next line as a foreign key, or else in the stash. So a lookup
+// reads one or two lines, and a stash line only if the home line has a hint for it.
+//
+// About six bits of the hash choose the home, and the tag is the next eight. Home and tag together
+// therefore reveal enough of the hash for a segment to grow from 64 to 93 lines without reading
+// most of its keys (known_spread).
+//
+// The nearest known design is Dash (Lu et al., VLDB 2020), which Dragonfly uses too. It also has
+// segments under extendible hashing, a choice of two neighbouring buckets, displacement, and stash
+// buckets. A line compares all its tags at once with SIMD, as Abseil's Swiss tables and Folly's
+// F14FastMap do. This table differs from Dash in these ways:
+//
+//   - A bucket is a single cache line, because it holds 4-byte handles instead of keys and values.
+//   - Segments are ordered by hash slot, so listing a slot's keys needs no second index.
+//   - A full segment grows by about half before it splits, which keeps the lines fuller.
+//   - Buckets have no locks or version numbers, because the shard's lock protects the table.
+//   - The state for eviction and expiry is part of the lines and segments.
+//
+// Cost: lines are 70 to 88 % full while a table grows, which makes 7.3 to 9.1 bytes a key.
 #pragma once
 
 #include <atomic>
@@ -32,23 +79,26 @@
 namespace cobnut {
 
 constexpr int kSlotBits = 64 - kHashBits;
-constexpr int kUnplacedBits = 12;  // low bits of a position that place nothing
+// Low bits of a position that choose neither its segment nor its line.
+constexpr int kUnplacedBits = 12;
 constexpr Position kPlacingMask = ~((Position{1} << kUnplacedBits) - 1);
 
-// -- the line
+// -- lines
 
 constexpr uint32_t kLineSlots = 10;
 constexpr uint32_t kStashLines = 4;
-constexpr uint8_t kTtlBit = 0x80;  // of the eviction byte: the key or members of it expire; the
-                                   // rest says how old it is (ages.h)
+// This bit of a slot's eviction byte is set if the key or some of its members can expire. The other
+// seven bits hold the key's age (ages.h).
+constexpr uint8_t kTtlBit = 0x80;
 
 struct alignas(64) Line {
   static constexpr uint32_t kMask = (1u << kLineSlots) - 1;
-  static constexpr int kHintsAt =
-      2 * kLineSlots;  // 4 bits: stash lines that hold keys of this home
-  static constexpr int kStashedAt = kHintsAt + kStashLines;  // 8 bits: how many (at most 40)
+  // Offsets of two bit fields in `meta`. The 4 hint bits say which stash lines hold keys of this
+  // home, and the 8 bits after them count those keys (at most 40).
+  static constexpr int kHintsAt = 2 * kLineSlots;
+  static constexpr int kStashedAt = kHintsAt + kStashLines;
 
-  uint32_t meta;  // present 10 . foreign 10 . stash hints 4 . stashed keys 8
+  uint32_t meta;  // four bit fields, drawn at the top of this file
   uint8_t tags[kLineSlots];
   uint8_t eviction[kLineSlots];
   Handle handles[kLineSlots];
@@ -56,12 +106,15 @@ struct alignas(64) Line {
   uint32_t present() const { return meta & kMask; }
   uint32_t foreign() const { return meta >> kLineSlots & kMask; }
   uint32_t free() const { return ~meta & kMask; }
-  uint32_t own() const { return present() & ~(meta >> kLineSlots); }  // keys at home
-  uint32_t guests() const { return present() & foreign(); }           // keys of the line before
+  // Returns a mask of the slots whose keys have this line as their home.
+  uint32_t own() const { return present() & ~(meta >> kLineSlots); }
+  // Returns a mask of the slots whose keys have the previous line as their home.
+  uint32_t guests() const { return present() & foreign(); }
   uint32_t hints() const { return meta >> kHintsAt & ((1u << kStashLines) - 1); }
-  uint32_t matches(uint8_t tag) const {  // among all slots, present or not
-    // The 16 bytes reach into `eviction`, which readers write. The mask drops these, but
-    // ThreadSanitizer would report them.
+  // Returns a mask of the slots that have this tag, including free slots.
+  uint32_t matches(uint8_t tag) const {
+    // The 16-byte SIMD load reaches into `eviction`, which readers write concurrently. The mask
+    // discards those bytes, but ThreadSanitizer would report a race.
     if constexpr (kHasThreadSanitizer) {
       uint8_t copy[simd::kBytes] = {};
       memcpy(copy, tags, sizeof tags);
@@ -86,7 +139,8 @@ struct alignas(64) Line {
 };
 static_assert(sizeof(Line) == 64);
 
-constexpr size_t kPlaceBytes = sizeof(Line) / kLineSlots;  // of one key
+// One key's share of a line, rounded down.
+constexpr size_t kPlaceBytes = sizeof(Line) / kLineSlots;
 
 // Calls f(index) for each bit that is set.
 template <typename F>
@@ -94,13 +148,14 @@ inline void for_bits(uint32_t bits, F f) {
   for (; bits != 0; bits &= bits - 1) f(static_cast<uint32_t>(std::countr_zero(bits)));
 }
 
-// -- the segment
+// -- segments
 
 enum class SegmentClass : uint8_t { kTiny, kSmall, kBig };
 constexpr uint32_t kSegmentClasses = 3;
-// Lines, the header included. 93, because eleven such segments fill a span of 64 KiB except for 64
-// bytes, and because two steps of growth leave the fewest lines empty if each is by the square root
-// of two: 64 to 93, and 93 to 128.
+// The number of lines in a segment of each class, including the header. The largest has 93 for two
+// reasons. Eleven such segments fill a 64 KiB span except for 64 bytes. And doubling in two steps
+// leaves the fewest lines empty if each step grows by the square root of two: 64 to 93, and 93 to
+// 128.
 constexpr uint32_t kSegmentLines[kSegmentClasses] = {32, 64, 93};
 constexpr uint32_t homes_of(SegmentClass c) {
   return kSegmentLines[static_cast<uint32_t>(c)] - 1 - kStashLines;
@@ -114,7 +169,7 @@ constexpr size_t segment_bytes(SegmentClass c) {
 
 struct Segment;
 
-// Is told when the store moves a segment that it uses.
+// The owner of a segment is notified when SegmentStore moves that segment to another address.
 class SegmentOwner {
  public:
   virtual void segment_moved(Segment* segment) = 0;
@@ -123,29 +178,30 @@ class SegmentOwner {
   ~SegmentOwner() = default;
 };
 
-// Expiry is armed for 64 equal parts of a segment's range (cells.h) and not for its lines, so that
-// nothing changes when the segment gets more lines.
+// Expiry timers are kept for each of 64 equal parts of a segment's range, called cells (cells.h).
+// They are not kept for each line, so they stay valid when the segment gets more lines.
 constexpr uint32_t kCells = 64;
 
 struct alignas(64) Segment {
-  SegmentOwner* owner;  // nullptr: not published yet
-  Position base;        // first position of its range
-  uint32_t index;       // in its class, SegmentStore's own
-  Handle armed;         // kCells armed ticks in a block of the pool, or kNoHandle
+  SegmentOwner* owner;  // nullptr until the segment is published in a table
+  Position base;        // first position of the range that the segment covers
+  uint32_t index;       // index among the segments of its class; only SegmentStore uses it
+  Handle armed;  // a pool block with the timer tick of each of the kCells cells, or kNoHandle
   uint16_t keys;
-  uint8_t depth;  // bits of the position that all of its keys share
+  uint8_t depth;  // number of leading position bits that all its keys share
   SegmentClass segment_class;
-  uint32_t lacks_maps;  // a bit for each map that is known to have no key here (map_hand.h)
+  uint32_t lacks_maps;  // one bit for each map that is known to have no key here (map_hand.h)
 
   uint32_t homes() const { return homes_of(segment_class); }
-  Line* lines() { return reinterpret_cast<Line*>(this + 1); }  // homes, then the stash
+  Line* lines() { return reinterpret_cast<Line*>(this + 1); }  // the home lines, then the stash
   uint32_t line_count() const { return kSegmentLines[static_cast<uint32_t>(segment_class)] - 1; }
 };
 static_assert(sizeof(Segment) == 64);
 
-// A place in the root: it leads to a segment, or to the directory of one slot. It also has the
-// depth and the class of the segment, so that a lookup need not read the segment's header. Pointers
-// have 48 bits and are aligned to 64 bytes, which leaves 6 bits for the depth.
+// A tagged pointer in a table's root or in a directory. It points to a segment, or to the
+// directory of one hash slot. It also holds the segment's depth and class, so that a lookup need
+// not read the segment's header. Pointers have 48 bits and are aligned to 64 bytes, which leaves
+// the low 6 bits for the depth.
 class SegmentRef {
  public:
   SegmentRef() = default;
@@ -163,7 +219,7 @@ class SegmentRef {
   SegmentRef* directory() const { return reinterpret_cast<SegmentRef*>(bits_ & kPointerMask); }
   Segment* segment() const { return reinterpret_cast<Segment*>(bits_ & kPointerMask); }
   Line* lines() const { return segment()->lines(); }
-  uint32_t depth() const { return bits_ & 63; }  // of a directory: log2 of its entries
+  uint32_t depth() const { return bits_ & 63; }  // for a directory, log2 of its length
   SegmentClass segment_class() const { return static_cast<SegmentClass>(bits_ >> kClassAt & 3); }
   uint32_t homes() const { return static_cast<uint32_t>(bits_ >> kHomesAt); }
   explicit operator bool() const { return (bits_ & kPointerMask) != 0; }
@@ -177,17 +233,17 @@ class SegmentRef {
   uint64_t bits_ = 0;
 };
 
-// -- placing
+// -- from a position to a line
 
-// By how many bits a position is shifted left, so that the bits come first that say where in its
-// segment a key is. If a segment has several slots (depth below 14), only the hash decides that:
-// otherwise the keys of one hash tag would all be in a few lines.
+// Returns how far to shift a position left, so that it begins with the bits that choose a line in
+// its segment. If a segment covers several hash slots (depth below 14), only the hash chooses the
+// line. Otherwise all keys with one hash tag would crowd into a few lines.
 inline uint32_t spread_shift(uint32_t depth) { return depth < kSlotBits ? kSlotBits : depth; }
-// The placing bits below the prefix, left-aligned.
+// Returns the bits of a position that choose a line and a tag in its segment, left-aligned.
 inline uint64_t spread(Position position, uint32_t depth) {
   return (position & kPlacingMask) << spread_shift(depth);
 }
-constexpr int kKnownBits = 14;  // of a spread: 6, and the tag
+constexpr int kKnownBits = 14;  // the top bits of spread() that home (6) and tag (8) cover
 inline uint8_t tag_of(Position position, uint32_t depth) {
   return static_cast<uint8_t>(position << spread_shift(depth) >> (64 - kKnownBits));
 }
@@ -199,25 +255,27 @@ inline Position base_of(Position position, uint32_t depth) {
   return depth == 0 ? 0 : position >> (64 - depth) << (64 - depth);
 }
 
-// The top kKnownBits of spread() for the keys that have this home and this tag. kSpreadUnknown: two
-// such keys may differ in them (never with 93 lines, one key in six with 64, always with 32).
+// known_spread() returns the top kKnownBits of spread() for the keys that have this home and this
+// tag. It returns kSpreadUnknown if two such keys may differ in those bits. That happens never with
+// 93 lines, for one key in six with 64 lines, and always with 32.
 constexpr uint32_t kSpreadUnknown = UINT32_MAX;
 uint32_t known_spread(uint32_t home, uint32_t homes, uint8_t tag);
 
-// A slot of a line.
+// Identifies one slot of one line.
 struct Spot {
   Line* line = nullptr;
   uint32_t index = 0;
   explicit operator bool() const { return line != nullptr; }
-  // Sets the eviction byte to change(byte). Readers that share the shard may do so at the same
-  // time, and one change may be lost. A line that is only read stays with all cores.
+  // Sets the eviction byte to change(byte). Readers that share the shard may do so concurrently,
+  // and one of their changes may be lost. An unchanged byte is not written, so that all cores keep
+  // their copies of the cache line.
   template <typename Change>
   void change_eviction(Change change) const {
     const std::atomic_ref<uint8_t> byte(line->eviction[index]);
     const uint8_t before = byte.load(std::memory_order_relaxed), after = change(before);
     if (after != before) byte.store(after, std::memory_order_relaxed);
   }
-  // The spot of a handle that stands in a line.
+  // Returns the Spot for a pointer to an element of Line::handles.
   static Spot of(Handle* slot) {
     auto* const line =
         reinterpret_cast<Line*>(reinterpret_cast<uintptr_t>(slot) & ~(alignof(Line) - 1));
@@ -225,14 +283,14 @@ struct Spot {
   }
 };
 
-// Puts a key into its home line, the next one, or the stash. May move one other key to make room.
-// No spot: the segment is full.
+// Puts a key into its home line, the next line, or the stash. It may move one other key to make
+// room. Returns an empty Spot if the segment has no room for the key.
 Spot place_key(SegmentRef ref, Position position, Handle handle, uint8_t eviction);
-// Takes the key at `spot` out.
+// Removes the key at `spot` from its segment.
 void clear_key(SegmentRef ref, Position position, Spot spot);
 
-// Calls f(spot, in_stash) for every key whose home is `home`. Keys in the stash may have another
-// home, which the caller has to check.
+// Calls f(spot, in_stash) for every key whose home is `home`. It also reports the other keys in the
+// same stash lines, so the caller has to check the home of a key in the stash.
 template <typename F>
 inline void for_keys_of_home(SegmentRef ref, uint32_t home, F f) {
   Line* lines = ref.lines();

@@ -69,7 +69,7 @@ void SegmentStore::release(Segment* segment) {
     segment->owner->segment_moved(segment);
   }
   std::vector<char*>& pieces = pieces_[static_cast<uint32_t>(segment_class)];
-  // Half a span is kept against going back and forth.
+  // Half a span is kept in reserve, so that spans are not freed and allocated in quick succession.
   const uint32_t keep = count <= sheets_max_ ? 0 : per_span(segment_class) / 2;
   if (count < sheets_max_) {
     pages_.sheets(segment_bytes(segment_class)).release(pieces.back());

@@ -1,10 +1,13 @@
-// The memory for the segments of one shard. The segments of each class stand in spans of 64 KiB
-// without a gap: when one is freed, the last of its class moves into its place, and its owner is
-// told. All segments of a table grow at about the same time, so without this the places of the
-// smaller ones would stay unused: 11 to 15 bytes a key instead of 7.4 to 9.2.
+// Allocates the hash table segments of one shard. The segments of each size class are packed into
+// 64 KiB spans without gaps. When one is freed, the last segment of its class moves into the hole,
+// and the owner of the moved segment is notified. This matters because all segments of a table grow
+// at about the same time. The memory of the outgrown segments would otherwise stay unused, and a
+// key would cost 11 to 15 bytes instead of 7.4 to 9.2.
 //
-// With many shards the unused parts of their spans would add up. There each of the first segments
-// of a class is a sheet (memory/sheets.h). Owner: the thread that holds the shard.
+// With many shards, the unused ends of their spans would add up. In that case the first segments of
+// each class are allocated one by one, as sheets (memory/sheets.h).
+//
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <vector>
@@ -21,34 +24,39 @@ class SegmentStore {
   SegmentStore(const SegmentStore&) = delete;
   SegmentStore& operator=(const SegmentStore&) = delete;
 
-  // What a table begins with. A tiny segment saves 2 KiB, which counts with very many shards.
+  // Returns the size class of a table's first segment. A tiny segment saves 2 KiB, which matters
+  // with very many shards.
   SegmentClass first_class() const {
     return pages_.shards() > 256 ? SegmentClass::kTiny : SegmentClass::kSmall;
   }
-  // Empty lines, no owner; the newest of its class until it is published. nullptr: no memory.
+  // Returns an empty segment without an owner, or nullptr if memory runs out. The new segment is
+  // the last of its class.
   Segment* allocate(SegmentClass segment_class);
-  // Moves the last segment of the class into its place. REQUIRES: `segment` is in no root any more,
-  // and the segment that is moved is published, or is `segment` itself. If two segments of one
-  // class go, the one with the higher index must go first.
+  // Frees a segment, and moves the last segment of its class into the hole.
+  // REQUIRES: no table refers to `segment` any more, and that last segment is published or is
+  // `segment` itself. To free two segments of one class, free the one with the higher index first.
   void release(Segment* segment);
 
-  // For a walk over all segments. They stand in no order, and move when one is released.
+  // count() and at() serve to iterate over all segments. The segments are in no particular order,
+  // and release() moves them.
   uint32_t count(SegmentClass segment_class) const {
     return counts_[static_cast<uint32_t>(segment_class)];
   }
   Segment* at(SegmentClass segment_class, uint32_t index) const;  // REQUIRES: index < count()
-  uint64_t lines() const;                                         // of all segments
+  uint64_t lines() const;  // total number of lines in all segments, without their headers
 
-  size_t used_bytes() const { return used_bytes_; }  // segments in use
-  size_t committed_bytes() const;                    // sheets and spans held
+  size_t used_bytes() const { return used_bytes_; }  // size of the segments in use
+  size_t committed_bytes() const;  // size of all sheets and spans that are allocated
 
  private:
-  size_t capacity(SegmentClass segment_class) const;  // segments that its pieces have room for
+  // Returns how many segments fit into the memory that the class already has.
+  size_t capacity(SegmentClass segment_class) const;
 
   size_t used_bytes_ = 0;
   uint32_t counts_[kSegmentClasses] = {};
-  const uint32_t sheets_max_;                   // of a class
-  std::vector<char*> pieces_[kSegmentClasses];  // its sheets, and then its spans
+  const uint32_t sheets_max_;  // how many segments of each class are allocated as sheets
+  // The memory of each class: first its sheets, then its spans.
+  std::vector<char*> pieces_[kSegmentClasses];
   PagePool& pages_;
 };
 

@@ -12,12 +12,12 @@ namespace {
 // Keys that a segment is rebuilt to hold: two thirds of its slots, so that it neither grows again
 // at once nor is merged again at once.
 constexpr uint32_t comfortable_keys(SegmentClass c) { return slots_of_class(c) * 2 / 3; }
-constexpr size_t kErasedMin = 256;  // keys erased before a walk is worth its misses
-constexpr int kLeavesPerStep = 32;  // looked at without work in one step
+constexpr size_t kErasedMin = 256;  // with fewer erased keys, a pass is not worth its cache misses
+constexpr int kLeavesPerStep = 32;  // segments that one step examines if none needs work
 
 }  // namespace
 
-// To the next smaller class, when that will do.
+// Rebuilds the segment in the next smaller class, if its keys fit well.
 bool Table::shrink_segment(Position base, SegmentRef ref) {
   if (ref.segment_class() <= smallest_class(ref.depth())) return false;
   const auto smaller = static_cast<SegmentClass>(static_cast<int>(ref.segment_class()) - 1);
@@ -27,8 +27,8 @@ bool Table::shrink_segment(Position base, SegmentRef ref) {
   return rebuild.fill_one(base, ref.depth(), smaller) && rebuild.publish();
 }
 
-// Two neighbours of one depth -> one, in no more lines than they have. The left one starts at
-// `base`.
+// Merges two neighbouring segments of equal depth, if the result needs no more lines than they
+// have. The left one starts at `base`.
 bool Table::merge_buddies(Position base, SegmentRef left) {
   const uint32_t depth = left.depth();
   const SegmentRef right = leaf(base | Position{1} << (64 - depth));
@@ -60,7 +60,7 @@ bool Table::shrink_step() {
     const Position base = base_of(walk_, depth);
     const bool is_left = depth > top_depth() && (base >> (64 - depth) & 1) == 0;
     if (is_left && merge_buddies(base, ref)) {
-      // The merged one may be a left or right buddy in its turn: back to where its buddy begins.
+      // The merged segment may be able to merge again, so go back to the start of its pair.
       walk_ = depth - 1 > top_depth() ? base_of(base, depth - 2) : base;
       return true;
     }

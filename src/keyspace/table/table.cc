@@ -73,7 +73,7 @@ size_t Table::metadata_bytes() const {
   return sizeof(Table) + root_.size() * (sizeof(SegmentRef) + sizeof(uint32_t)) + directory_bytes_;
 }
 
-// -- account
+// -- memory accounting
 
 void Table::settle() const {
   const auto change = static_cast<int64_t>(parts_.entries.take_change());
@@ -92,7 +92,7 @@ size_t Table::entry_bytes() const {
 
 // -- root
 
-// Each slot gets a place of its own.
+// Gives each hash slot its own element of the root.
 void Table::widen_root() {
   if (root_.size() == parts_.slot_count) return;
   parts_.table_bytes -= metadata_bytes();
@@ -138,7 +138,8 @@ void Table::drop_directory(uint32_t slot_index) {
   std::free(ref.directory());
 }
 
-// After this publish() of a leaf of that depth at `base` cannot fail.
+// Makes the directory large enough that publish() of a segment with this base and depth cannot
+// fail.
 bool Table::reserve_directory(Position base, uint32_t depth) {
   if (depth > top_depth()) widen_root();
   if (depth <= kSlotBits) return true;
@@ -147,8 +148,8 @@ bool Table::reserve_directory(Position base, uint32_t depth) {
   const uint32_t bits = depth - kSlotBits;
   const uint32_t old_bits = old.is_directory() ? old.depth() : 0;
   if (bits <= old_bits) return true;
-  // With a keyed hash the leaves of a slot differ by a few in depth; what asks for much more is
-  // refused, not paid for.
+  // With a keyed hash, the segments of one hash slot differ only a little in depth. So a request
+  // for a much deeper directory is refused rather than allocated.
   if (bits > static_cast<uint32_t>(std::bit_width(slot_keys_[slot_index] / 256)) + 8) return false;
   SegmentRef* entries = allocate_directory(bits);
   if (entries == nullptr) return false;
@@ -275,7 +276,7 @@ std::pair<Found, Position> Table::find_by_bits(Position bits, Position mask) con
   return result;
 }
 
-// Where a key that is there sits, by its handle.
+// Finds a key's slot by the handle of its entry. REQUIRES: the key is in the table.
 Found Table::locate(Position position, Handle handle) const {
   const SegmentRef ref = leaf(position);
   Spot spot;
@@ -290,8 +291,8 @@ Found Table::locate(Position position, Handle handle) const {
 
 namespace {
 
-// The room for a large value is made after it is there. It begins a tick younger than other new
-// keys, so that these go first and not the value itself.
+// Eviction makes room for a large value only after the value is stored. So the value starts one
+// tick younger than other new keys, and those are evicted before it.
 uint8_t age_with(const Entry& entry, const Eviction& eviction, uint8_t age) {
   if (entry.block_bytes() == 0) return age;
   const Ages ages = eviction.ages();
@@ -301,8 +302,8 @@ uint8_t age_with(const Entry& entry, const Eviction& eviction, uint8_t age) {
 
 }  // namespace
 
-// A slot keeps its tag when its key goes. If it has the tag of a new key, that one has probably
-// been here before, and goes on as if it had stayed.
+// A slot keeps its tag when its key is removed. If a free slot has the tag of a new key, that key
+// has probably been here before, and continues with its old age.
 uint8_t Table::first_age(SegmentRef ref, Position position) const {
   if (!parts_.eviction.counts_hits()) return 0;
   const Ages ages = parts_.eviction.ages();

@@ -22,7 +22,7 @@ constexpr int64_t kNow = 1'700'000'000'000;
 
 size_t g_keys_looked_at = 0;
 
-// A key of 8 bytes that is its position: positions of any choice.
+// Makes an 8-byte key whose bytes are its position, so that a test can choose any position.
 Position position_in_key(Bytes key) {
   g_keys_looked_at++;
   Position position = 0;
@@ -90,7 +90,7 @@ TEST_CASE("a scan cursor says its slot and its place, below 2^53") {
       if (slot > 0) CHECK(scan_cursor_slot(scan_cursor_at(slot)) == slot);
     }
   }
-  // Whatever a client sends is a place.
+  // Any number that a client sends is a valid cursor.
   std::mt19937_64 random(1);
   for (int i = 0; i < 10'000; i++) CHECK(scan_cursor_slot(random()) < kSlots);
 }
@@ -265,7 +265,8 @@ TEST_CASE("keys that no split can separate are refused, and nothing else is lost
     REQUIRE(b.insert(there.back()));
   }
   const size_t segments_before = b.segments.used_bytes();
-  // Equal in all bits that place: two lines and the stash hold them, 60 at most.
+  // These keys agree in all bits that choose a line. Two lines and the stash hold at most 60 of
+  // them.
   const Position clash = at(77, 0x1234567890000ull);
   size_t stored = 0;
   for (uint64_t i = 0; i < 1000; i++) stored += b.insert(clash + i);
