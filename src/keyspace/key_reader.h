@@ -1,8 +1,8 @@
-// A view of one database of a Keyspace that only reads. It removes no key, counts no hit and no
-// use, and tells no listener. So a listener may use it in the middle of a change. A key that has
-// expired is not found, and stays where it is.
+// A read-only view of one database of a Keyspace. It removes no key, counts no hit and no use, and
+// notifies no listener. So a listener may use it in the middle of a change. An expired key is not
+// found, but is not removed either.
 //
-// Owner: the thread that holds the shard. The view is void after the next change of the keyspace.
+// Owner: the thread that holds the shard. The next change of the keyspace invalidates the view.
 #pragma once
 
 #include <cstdint>
@@ -17,35 +17,39 @@ namespace cobnut {
 
 class Keyspace;
 
-// The Unix time at which no key and no member has expired.
+// A Unix time so early that no key or member counts as expired.
 constexpr int64_t kBeforeAllExpiry = 0;
 
 class KeyReader {
  public:
-  // The same view, which also shows the keys that have expired and are still there.
+  // Returns a view that also shows the keys that have expired but are not removed yet.
   KeyReader with_expired() const { return {keyspace_, table_, db_, kBeforeAllExpiry}; }
 
-  const Entry* find(const Key& key) const;  // nullptr: there is no such key
-  // As on Redis, a key lives through the millisecond of its deadline.
+  const Entry* find(const Key& key) const;  // returns nullptr if the key does not exist
+  // As in Redis, a key is still alive during the millisecond of its deadline.
   bool is_expired(const Entry& entry) const {
     return (entry.has_expiry() && now_ms_ > entry.expiry_ms()) ||
            (entry.map() != kNoMap && has_idled_too_long(entry));
   }
 
-  // -- walks. `visit` must not change the keyspace. sliced_walk.h has one that meets no key twice.
+  // -- iteration
+  // `visit` must not change the keyspace. For a walk in steps that visits no key twice, see
+  // sliced_walk.h.
   using Visit = std::function<void(Bytes key, const Entry& entry)>;
-  // SCAN over the slots of this shard; scan.h says what a cursor is. Visits about `count` keys.
-  // Returns the next cursor, whose scan_cursor_slot() may be in the next shard, or kScanEnd after
-  // slot 16383.
+  // Runs one step of SCAN over the hash slots of this shard, and visits about `count` keys. Returns
+  // the next cursor (scan.h), which may point into the next shard, or kScanEnd after slot 16383.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
   void for_each(const Visit& visit) const;
-  void for_each_at(Position position, const Visit& visit) const;  // nearly always one key or none
+  // Visits the keys that have this position, which are nearly always one or none.
+  void for_each_at(Position position, const Visit& visit) const;
   void for_each_in_slot(uint32_t slot, size_t limit, const Visit& visit) const;
 
-  // -- these include the keys that have expired and are still there
-  bool random_key(uint64_t random, std::string* key) const;  // each has the same chance
+  // -- functions that also see the keys that have expired but are not removed yet
+  // Picks each key with the same probability. Returns false if the database is empty.
+  bool random_key(uint64_t random, std::string* key) const;
   uint32_t keys_in_slot(uint32_t slot) const;
-  // Of all slots of the shard, from its first. It is faster than asking for each.
+  // Returns the key count of each hash slot of the shard, starting with its first slot. This is
+  // faster than calling keys_in_slot() for each.
   std::vector<uint32_t> keys_by_slot() const;
 
  private:
@@ -57,7 +61,7 @@ class KeyReader {
   uint64_t end_cursor() const;
 
   const Keyspace& keyspace_;
-  const Table* table_;  // nullptr: the database has no keys
+  const Table* table_;  // nullptr if the database has no table, and so no keys
   int db_;
   int64_t now_ms_;
 };

@@ -14,7 +14,8 @@
 namespace cobnut {
 namespace {
 
-// A shard may be filled at once, and then only be read.
+// The mean entry size is also updated during inserts, because a shard may be filled at once and
+// then only be read.
 constexpr uint64_t kKeysPerLookAtSizes = 16;
 
 [[gnu::always_inline]] inline EntryContent content_to_put(const Key& key, Found found,
@@ -55,7 +56,8 @@ Value string_value(Bytes bytes) {
 
 Value integer_value(int64_t integer) { return {.encoding = Encoding::kInt, .integer = integer}; }
 
-// With many shards, nearly each visit brings a new time. Without maps the parts need only seconds.
+// With many shards, nearly every lock of a shard brings a new time. Without maps, the components
+// need an update only when the second changes.
 void Keyspace::change_time(const Timestamp& now) {
   now_ms_ = now.unix_ms;
   clock_ms_ = std::max(now.clock_ms, reader_clock_ms_.load(std::memory_order_relaxed));
@@ -73,7 +75,7 @@ void Keyspace::set_unix_time(int64_t unix_ms) {
   parts_->maps.set_time({.clock_ms = clock_ms_, .unix_ms = unix_ms});
 }
 
-// Any reader. Returns the latest second that a reader has brought.
+// Any reader may call this. Returns the latest second that any reader has reported.
 uint32_t Keyspace::raise_reader_clock(uint32_t clock_s) {
   const int64_t mine_ms = int64_t{clock_s} * 1000;
   int64_t latest_ms = reader_clock_ms_.load(std::memory_order_relaxed);
@@ -155,8 +157,8 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
     parts_->groups.note_sampled_hit(*found.entry, position, event);
 }
 
-// For eviction and for the statistics of maps, or not at all. LFU takes the longer way of maps, so
-// that this function makes only tail calls, and saves few registers.
+// Counts a use for eviction and for the statistics of maps. LFU goes through the slower path for
+// maps, so that this function makes only tail calls, and saves few registers.
 [[gnu::noinline, gnu::flatten]] void Keyspace::count_use(const Key& key, Found found, bool write) {
   if (has_maps_ || counts_uses(*found.entry)) return count_use_with_maps(key, found, write);
   const bool counts = parts_->entries.touch(found.entry);
@@ -181,7 +183,7 @@ bool Keyspace::counts_uses(const Entry& entry) const { return parts_->entries.co
 uint32_t Keyspace::frequency(const Entry& entry) const { return parts_->entries.frequency(entry); }
 
 void Keyspace::set_access_history(Found found, const AccessHistory& use) {
-  constexpr int64_t kIdleMax = (1u << 24) - 1;  // what an entry can tell
+  constexpr int64_t kIdleMax = (1u << 24) - 1;  // the longest idle time that an entry can store
   const Spot spot = Spot::of(found.slot);
   uint8_t& byte = spot.line->eviction[spot.index];
   const Ages ages = parts_->eviction.ages();
@@ -244,7 +246,8 @@ Found Keyspace::edit(int db, const Key& key) {
   return found;
 }
 
-// Removes what has expired before a write. False: the key is gone, or counts as gone.
+// Removes the key or its members before a write, if they have expired. Returns false if the key was
+// removed, or has expired while expiry is paused.
 [[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
                                                       const Found& found) {
   if (reader(t.db()).is_expired(*found.entry)) {
@@ -258,7 +261,7 @@ Found Keyspace::edit(int db, const Key& key) {
   return true;
 }
 
-// True: the key is still there.
+// Removes some expired members. Returns true if the key still exists.
 bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   constexpr size_t kReapedAtOnce = 256;
   Collection* collection = found->collection();
@@ -319,7 +322,7 @@ void Keyspace::publish_counts(int db) {
   counts.expiring.set(expiring_size(db));
 }
 
-// The entry dies last: the key may be a view into it.
+// The entry is destroyed last, because `key` may be a view into it.
 [[gnu::noinline]] void Keyspace::take_out(Table& t, const Key& key, const Found& found,
                                           Event event) {
   const Handle handle = t.handle_of(found);
@@ -336,7 +339,7 @@ void Keyspace::publish_counts(int db) {
   parts_->entries.destroy(handle);
 }
 
-// For expiry and eviction.
+// Removes a key that has expired or is evicted.
 void Keyspace::drop(Table& t, const Key& key, const Found& found, Event event) {
   if (has_listeners_) notify_before(t.db(), key, ChangedBy::kKeyspace);
   take_out(t, key, found, event);
@@ -362,7 +365,7 @@ WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
     parts_->entries.begin_use(parts_->entries.at(handle));
   }
   if (!t.insert(key.position, handle, found)) {
-    // Still the caller's.
+    // The caller still owns the Collection or the block.
     if (content.collection != nullptr || content.block_bytes > 0)
       parts_->entries.forget_value(handle);
     parts_->entries.destroy(handle);
@@ -391,7 +394,7 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
   if (deadline_ms != INT64_MAX && !t.arm(key.position, deadline_ms)) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
   const bool has_timer =
-      deadline_ms != INT64_MAX || found->may_hold_expired();  // before or afterwards
+      deadline_ms != INT64_MAX || found->may_hold_expired();  // before or after the write
   t.charge();
   const Handle old = t.handle_of(found);
   Handle now = old;

@@ -69,14 +69,15 @@ void Keyspace::drop_keys(int db) {
   publish_counts(db);
 }
 
-// Its wheel items fire into nothing, or, the id used again, harmlessly.
+// The table's items stay in the wheel. They do nothing when they fire, and are harmless even if
+// another table has reused the id.
 void Keyspace::retire_table(int db) {
   std::unique_ptr<Table>& t = tables_[static_cast<size_t>(db)];
   parts_->table_by_id[t->id()] = nullptr;
   parts_->retired.add(std::move(t));
 }
 
-// Wheel items name tables, not databases: they stay right.
+// Wheel items refer to tables and not to databases, so they stay valid.
 void Keyspace::swap(int db_a, int db_b) {
   DEBUG_ASSERT(may_change());
   if (recorder_ != nullptr) recorder_->on_swap(db_a, db_b);
@@ -144,7 +145,7 @@ void Keyspace::discard_block(char* block, size_t bytes) {
   parts_->entries.discard_block(block, bytes);
 }
 
-// -- account
+// -- memory accounting
 
 size_t Keyspace::memory_of(int db, const Found& found) const {
   return parts_->entries.bytes_of(table(db)->handle_of(found)) + kPlaceBytes;

@@ -1,4 +1,4 @@
-// What listeners hear before a change is complete (mutation.h), and who hears of a miss.
+// Notifies listeners of coming changes, of new keys and of misses (mutation.h).
 #include "base/prefetch.h"
 #include "keyspace/keyspace_parts.h"
 

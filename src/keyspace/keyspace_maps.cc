@@ -65,7 +65,7 @@ void Keyspace::follow_maps() {
 
 // ---- writes
 
-// The expiry with which put() goes on. `entry`: nullptr for a new key.
+// Returns the expiry time that put() is to use. `entry` is nullptr for a new key.
 int64_t Keyspace::expiry_with_maps(int db, const Entry* entry, int64_t expiry_ms) {
   sets_expiry_ = expiry_ms != kKeepExpiry;
   const bool is_given = expiry_ms != kNoExpiry && expiry_ms != kKeepExpiry;
@@ -92,7 +92,8 @@ WriteResult Keyspace::insert_with_maps(int db, const Key& key, Found* found, Ent
   return written;
 }
 
-// After a change in place. The command may still use the entry, so a TTL that would move it waits.
+// Updates the map after a change in place. The command may still use the entry, so a new TTL, which
+// could move the entry, is put off until the command ends.
 void Keyspace::commit_with_maps(int db, const Key& key, bool is_write) {
   const Found found = stored(db, key);
   if (!found) return;
@@ -193,7 +194,7 @@ void Keyspace::subtract_weights(const Table& t) {
     parts_->maps.add(map, MapWeight{} - (*t.map_weights)[map]);
 }
 
-// ---- M1
+// ---- reassigning keys to maps (M1)
 
 void Keyspace::begin_reassigning() {
   parts_->maps.reassignments++;

@@ -1,4 +1,5 @@
-// What Keyspace is made of. Only keyspace*.cc and the classes that keyspace.h names include this.
+// The components of a Keyspace. Only keyspace*.cc and the classes that keyspace.h names include
+// this header.
 #pragma once
 
 #include "keyspace/cold/cold_values.h"
@@ -28,10 +29,13 @@ struct KeyspaceParts {
   ValueDefrag value_defrag{entries, segments, defrag.counts()};
   ShardMaps maps;
   std::array<MapHand, kMapNumbers> hands;
-  MapWeight weight_before;  // of the entry that a Reweigh watches
+  MapWeight weight_before;  // the entry's weight when the current Reweigh began
   Compressor compressor{entries};
-  std::vector<Table*> table_by_id;     // of wheel items; nullptr: free or retired
-  alignas(64) size_t table_bytes = 0;  // the tables' own without segments, and the Probations
+  // Finds the table of a wheel item by its id. An element is nullptr if the id is free or its table
+  // is retired.
+  std::vector<Table*> table_by_id;
+  // Memory of the tables without their segments, plus that of the Probation queues.
+  alignas(64) size_t table_bytes = 0;
   RetiredTables retired{entries};
   Upkeep upkeep;
   Evictor evictor;
@@ -48,7 +52,8 @@ struct KeyspaceParts {
         cold_values(keyspace, *this) {}
 };
 
-// Keeps the weight of a key's map right (M2) while its scope changes or replaces the entry.
+// A scope guard for code that changes or replaces an entry. It applies the change in the entry's
+// size to the totals of the key's map (M2).
 class Keyspace::Reweigh {
  public:
   Reweigh(Keyspace& keyspace, Table& table, const Found& found)

@@ -214,7 +214,7 @@ class World {
     }
   }
 
-  // A running scan owes nothing to a key that may expire under it.
+  // A running scan need not return a key that may expire during the scan.
   void note_gone(int db, const std::string& text, int64_t expiry_ms) {
     if (db == 0 && expiry_ms != kNoExpiry) must_.erase(text);
   }

@@ -1,6 +1,7 @@
-// How Keyspace tells its listeners of changes, while the shard is held: once before a key changes,
-// and with a record afterwards. Commands change keys only through Keyspace, so none can forget to
-// tell a listener. The same holds for whole databases.
+// The interface by which Keyspace notifies its listeners of changes, while the shard is held. It
+// calls them once before a key changes, and again with a Mutation afterwards. It also reports
+// flushes and swaps of whole databases. Commands change keys only through Keyspace, so no command
+// can forget to notify a listener.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@ namespace cobnut {
 
 class Entry;
 
-// The keyspace event of Redis that a change is announced as. mutation.cc has a row for each.
+// The Redis keyspace event that announces a change. mutation.cc has a table row for each event.
 enum class Event : uint8_t {
   kNone,  // a change that Redis does not announce
   kSet,
@@ -108,67 +109,71 @@ enum class Event : uint8_t {
   kJsonArrinsert,
   kJsonArrpop,
   kJsonArrtrim,
-  kInvalidated,  // its row may have changed in its store. It is announced as an eviction
-  // These two are not announced.
-  kLoaded,    // from a store
-  kOutdated,  // the same as kInvalidated, for an absent key. It gets no record
+  // The key's row may have changed in its backing store. Clients see this event as an eviction.
+  kInvalidated,
+  // kLoaded and kOutdated send no keyspace notification.
+  kLoaded,    // the key was loaded from a backing store
+  kOutdated,  // like kInvalidated, but for an absent key; it is not recorded
   kCount,
 };
 const char* event_name(Event event);
-char event_letter(Event event);  // what notify-keyspace-events calls its kind
+char event_letter(Event event);  // returns the event's class in notify-keyspace-events
 
 struct Mutation {
   enum class Kind : uint8_t {
-    kPut,      // the key has this value (and expiry)
-    kRemoved,  // the key is gone
-    kExpiry,   // only its expiry changed
-    kNotice,   // no change: a second event for one (SET EX: "expire"), or a key that is not there
+    kPut,      // the key has a new value, and perhaps a new expiry time
+    kRemoved,  // the key was removed
+    kExpiry,   // only the key's expiry time changed
+    kNotice,   // an event without a change, such as "expire" after SET EX, or a miss
   };
   Kind kind;
   Event event;
   uint16_t db;
-  Key key;            // a view, valid during the call
-  bool made = false;  // kPut: there was no such key before
-  // kPut: what the TTL of the key's map means for this change.
+  Key key;            // a view that is valid only during the call
+  bool made = false;  // for kPut, whether the change created the key
+  // How a kPut is affected by the TTL of the key's map.
   enum class MapTtl : uint8_t {
     kNone,
-    kApplied,  // the key has got it, although the command has given none
-    kOwed,     // the key gets it when the command ends: Keyspace::restart_ttl()
+    kApplied,  // the key got the map's TTL, because the command gave none
+    kOwed,     // the key will get the map's TTL when the command ends (Keyspace::restart_ttl())
   };
   MapTtl map_ttl = MapTtl::kNone;
-  bool sets_expiry = false;  // with maps: the expiry from before, if any, no longer counts
-  // The members that have expired, with the events hexpired, sexpired and zexpired. Only the
-  // recorder is told them (Keyspace::set_recorder).
+  // Whether the change replaces the key's previous TTL, if it had one. It is meaningful only with
+  // maps.
+  bool sets_expiry = false;
+  // The expired members, for the events hexpired, sexpired and zexpired. They are collected only
+  // for the recorder (Keyspace::set_recorder).
   std::span<const std::string> members = {};
-  // kPut and kExpiry: the key as it is now, valid during the call. The recorder does not get it. A
-  // collection that has lost its last member is shown empty, and is removed next.
+  // For kPut and kExpiry, the key's entry after the change. It is valid only during the call, and
+  // the recorder does not get it. A collection that has lost its last member appears empty here,
+  // and is removed next.
   const Entry* entry = nullptr;
 };
 
 enum class ChangedBy : uint8_t {
-  kCaller,    // a command, a loader, a store
-  kKeyspace,  // expiry or eviction
+  kCaller,    // a command, a loader or a backing store changes the key
+  kKeyspace,  // the keyspace itself expires or evicts it
 };
 
-// Is called while the shard is held. It may not wait, lock a shard or change the keyspace. It
-// looks keys up by Keyspace::reader(), which removes none.
+// A listener is called while the shard is held. It must not wait, lock a shard or change the
+// keyspace. It looks keys up with Keyspace::reader(), which never removes one.
 class MutationListener {
  public:
   virtual ~MutationListener() = default;
-  // The key may be about to change. The entry is the one that it has, even if that has expired, or
-  // nullptr. The call may be repeated, and the change may not come. One call may serve several
-  // changes by the same command. The recorder is not told.
+  // Called when a key may be about to change. The Entry is the key's current one, even if it has
+  // expired, or nullptr if there is none. The call may be repeated, and the change may never come.
+  // One call may cover several changes by the same command. The recorder does not get this call.
   virtual void before_change(int, const Key&, const Entry*, ChangedBy) {}
-  // The key was absent, and is in its table from now on. Its value may still be incomplete. The
-  // recorder is not told.
+  // Called when a new key has been added to its table. Its value may still be incomplete. The
+  // recorder does not get this call.
   virtual void on_insert(int, const Key&) {}
   virtual void on_mutation(const Mutation&) {}
-  // All keys of a database are about to go, or two databases to change places. These are called
-  // before it happens: the listener may look keys up. Every shard tells of its part.
+  // Called before a database is flushed, or before two databases are swapped, so the listener can
+  // still look keys up. Each shard makes its own call.
   virtual void on_flush(int) {}
   virtual void on_swap(int, int) {}
-  // All databases are about to lose their keys. Only the recorder is told so, instead of on_flush()
-  // for each of them.
+  // Called before all databases are flushed. Only the recorder gets this call, instead of one
+  // on_flush() for each database.
   virtual void on_flush_all() {}
 };
 

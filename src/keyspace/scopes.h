@@ -1,5 +1,7 @@
-// Scopes in which a Keyspace departs from its usual rules. Nothing else can change these rules, so
-// no departure outlasts its caller. Scopes may nest. Owner: the thread that holds the shards.
+// Scope guards that make a Keyspace depart from its usual rules. Nothing else can change these
+// rules, so no exception outlasts the code that asked for it. Scopes may nest.
+//
+// Owner: the thread that holds the shards.
 #pragma once
 
 #include <optional>
@@ -9,7 +11,7 @@
 
 namespace cobnut {
 
-// Some keyspaces are in a Keyspace::Mode.
+// Puts one or more keyspaces into a Keyspace::Mode until the scope ends.
 class ModeScope {
  public:
   explicit ModeScope(Keyspace::Mode mode) : mode_(mode) {}
@@ -29,12 +31,14 @@ class ModeScope {
 
  private:
   const Keyspace::Mode mode_;
-  Keyspace* first_ = nullptr;  // most scopes have no other, and allocate nothing
+  // Kept apart from others_, so that a scope with a single keyspace allocates nothing.
+  Keyspace* first_ = nullptr;
   std::vector<Keyspace*> others_;
 };
 
-// The holder of some keyspaces may change them, because it tells the listeners of the server, if
-// there are any (I19). Only builds with DEBUG_ASSERT check that: Keyspace::require_permit_while().
+// Declares that the holder of some keyspaces may change them, because it passes the changes on to
+// the log, the replicas and the server's other listeners (I19). Only builds with DEBUG_ASSERT check
+// this, through Keyspace::require_permit_while().
 class ChangePermit {
  public:
 #if COBNUT_DEBUG_ASSERTS
@@ -52,7 +56,7 @@ class ChangePermit {
 #endif
 };
 
-// The keyspace goes by another Unix time, such as that of a record in the log.
+// Makes a keyspace use another Unix time until the scope ends, such as the time of a log record.
 class TimeOverride {
  public:
   TimeOverride(Keyspace& keyspace, int64_t unix_ms)
@@ -68,8 +72,9 @@ class TimeOverride {
   const int64_t before_ms_;
 };
 
-// Lookups find what has expired and is still there, and they remove nothing. Unless it `applies`,
-// the scope has no effect. A caller that changes nothing takes KeyReader::with_expired() instead.
+// In this scope, lookups find expired keys that are still stored, and remove nothing. The scope has
+// no effect if `applies` is false. Code that only reads should use KeyReader::with_expired()
+// instead.
 struct IgnoreExpiry : TimeOverride {
   explicit IgnoreExpiry(Keyspace& keyspace, bool applies = true)
       : TimeOverride(keyspace, applies ? kBeforeAllExpiry : keyspace.now_ms()) {}

@@ -18,7 +18,7 @@ bool Upkeep::run(int64_t budget_us) {
   return more || free_slice(deadline_us);  // shrinking retires empty tables
 }
 
-// cells.h says where needless items come from.
+// Drops the stale items of the expiry wheel if there are many. cells.h says how they arise.
 void Upkeep::drop_needless_items() {
   constexpr size_t kFew = 32;
   const SegmentStore& segments = parts_.segments;
@@ -68,7 +68,7 @@ int64_t Upkeep::next_expiry_ms() const {
   return active_expire_ ? parts_.wheel.next_ms() : INT64_MAX;
 }
 
-// Only a holder of the shard can end a hold of expiry.
+// A pause of expiry needs no timer, because only a holder of the shard can end it.
 int64_t Upkeep::watch_deadlines(WorkFlag* flag) {
   const bool expires = flag != nullptr && active_expire_ && keyspace_.expiry_pauses_ == 0;
   const int64_t expiry_ms = expires ? parts_.wheel.next_ms() : INT64_MAX;
@@ -123,7 +123,7 @@ bool Upkeep::defragment(const DefragLimits& limits, int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const auto run = [&](auto& defrag) {
     bool more = defrag.due(limits);
-    if (more) keyspace_.last_found_.found = {};  // it may move
+    if (more) keyspace_.last_found_.found = {};  // defragmentation may move the cached entry
     while (more && monotonic_clock_us() < deadline_us) {
       defrag.step(limits);
       more = defrag.due(limits);

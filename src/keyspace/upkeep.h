@@ -1,5 +1,5 @@
-// The background work that every keyspace needs: it removes what has expired, frees what was
-// deleted or flushed, makes tables smaller, and moves entries together.
+// The background work that every keyspace needs. It removes expired keys, frees deleted and flushed
+// values, shrinks the hash tables, and defragments memory.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -16,30 +16,33 @@ class Upkeep {
  public:
   Upkeep(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
 
-  // All of it except defragment(), for about `budget_us`. True: more is due.
+  // Expires, frees and shrinks for about `budget_us`, but does not defragment. Returns true if more
+  // work is due.
   bool run(int64_t budget_us);
 
-  void remove_expired_keys(
-      int64_t budget_us);  // removes keys that have expired, if there may be some
-  // Removes what has expired of this key and its members, in all databases. REQUIRES: expiry is not
-  // paused.
+  // Removes expired keys for about `budget_us`, if the expiry wheel says that there may be some.
+  void remove_expired_keys(int64_t budget_us);
+  // Removes this key if it has expired, or else its expired members, in all databases.
+  // REQUIRES: expiry is not paused.
   void expire_key(const Key& key);
-  int64_t next_expiry_ms() const;  // when run() has to look for those, or INT64_MAX
-  // Returns when work becomes due although nobody holds the shard: Unix ms, or INT64_MAX. The flag
-  // is raised once if a key gets an earlier deadline. nullptr: nobody watches any more.
+  // Returns the Unix time at which run() next has to look for expired keys, or INT64_MAX for never.
+  int64_t next_expiry_ms() const;
+  // Returns the Unix time at which work becomes due even if nobody uses the shard, or INT64_MAX for
+  // never. `flag` is raised once if a key gets an earlier deadline. Pass nullptr to stop watching.
   int64_t watch_deadlines(WorkFlag* flag);
-  uint64_t changes() const;  // of keys, with expiry and eviction. Any thread
-  // DEBUG SET-ACTIVE-EXPIRE. Lookups still remove keys that have expired.
+  // Counts all changes of keys, including expiry and eviction. Any thread may call it.
+  uint64_t changes() const;
+  // Implements DEBUG SET-ACTIVE-EXPIRE. While it is off, lookups still remove expired keys.
   void set_active_expire(bool active) { active_expire_ = active; }
   bool active_expire() const { return active_expire_; }
 
-  // Frees a piece of what was flushed or deleted, about 40 us. True: more may be left. For a
-  // write under maxmemory, so that new data does not come in faster than old data goes.
+  // Frees some flushed or deleted data, for about 40 us. Returns true if more may be left. Writes
+  // under maxmemory call this, so that new data does not arrive faster than old data is freed.
   bool free_piece();
 
-  // Moves entries together, so that memory becomes free for the system, for about `budget_us`.
-  // True: more is due. Costs nothing to speak of when nothing is. After a round that has gained
-  // nothing it backs off until the keys change.
+  // Compacts entries for about `budget_us`, so that memory can be returned to the system. Returns
+  // true if more work is due. The call is very cheap if there is nothing to do. After a round that
+  // has gained nothing, it backs off until the keys change.
   bool defragment(const DefragLimits& limits, int64_t budget_us);
   DefragCounts& defrag_counts() const;
 
@@ -53,7 +56,7 @@ class Upkeep {
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
   uint64_t defrag_changes_ = 0;          // changes() at the last defragment()
-  int64_t defrag_retry_ms_ = INT64_MAX;  // Unix
+  int64_t defrag_retry_ms_ = INT64_MAX;  // Unix time at which the backoff is reset
   bool active_expire_ = true;
 };
 

@@ -20,7 +20,7 @@ EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value)
 
 }  // namespace
 
-// ---- down
+// ---- demotion
 
 DemoteResult ColdValues::demote_coldest(MapSet maps) {
   const ShardMaps& known = parts_.maps;
@@ -99,7 +99,7 @@ bool ColdValues::make_stub(int db, Found found, tier::Stub stub, uint8_t round) 
       db, found, content_in_form(*found.entry, Encoding::kCold, {packed.data(), packed.size()}));
 }
 
-// ---- up
+// ---- promotion
 
 bool ColdValues::swap_in(int db, Found stub, const tier::ValueLoad& load) {
   ASSERT_EQ(stub->stub().address, load.stub().address);
@@ -179,7 +179,7 @@ void ColdValues::note_change(Found found, bool was_cold) {
     keyspace_.tier()->segments.add_tags(found->stub().address, sweep_tags_of(*found.entry));
   if (found->is_cold() == was_cold || !parts_.maps.table()[found->map()].is_tiered) return;
   const Spot spot = Spot::of(found.slot);
-  // The stub was its ghost, so the use that follows settles the value.
+  // For probation, the stub counts as the value's ghost, so the next use makes the key kSettled.
   was_cold ? MapHand::begin_use(spot, parts_.sweeps.tick_of(found->map()), Uses::kHitOnce)
            : MapHand::mark_stub(spot);
 }

@@ -1,8 +1,9 @@
-// An entry with its value, whether that is hot or cold. For a stub it is a temporary entry outside
-// of the keyspace, so nothing is promoted. The value is read in place (T6), unless a ReadAhead
-// keeps its load. A hot entry costs one test.
+// Gives access to an entry with its value, whether the value is in memory or on the SSD. For a cold
+// value it builds a temporary entry outside of the keyspace, so nothing is promoted. The value is
+// read synchronously (T6), unless a ReadAhead has loaded it already. For a value in memory, the
+// cost is one test.
 //
-// Owner: a thread that holds or shares the shard. The entry of a PinnedStub needs no shard.
+// Owner: a thread that holds or shares the shard. No lock is needed for the entry of a PinnedStub.
 #pragma once
 
 #include <memory>
@@ -27,8 +28,9 @@ class MaterializedEntry {
 
   tier::Fault fault() const { return fault_; }
   explicit operator bool() const { return fault_ == tier::Fault::kNone; }
-  // REQUIRES: there is no fault. For a stub, it lives as long as this object. It is only to be
-  // read: its block can be neither lent nor taken over.
+  // Returns the entry. The temporary entry of a cold value lives as long as this object. It is
+  // read-only, and its value's block can be neither lent nor taken over.
+  // REQUIRES: there is no fault.
   const Entry& operator*() const { return *entry_; }
   const Entry* operator->() const { return entry_; }
 
@@ -41,8 +43,8 @@ class MaterializedEntry {
   std::unique_ptr<Entry[]> block_;
 };
 
-// A copy of a stub that outlives its key, and keeps its record (T2). It serves as the entry of a
-// MaterializedEntry or a ReadAhead. Any thread may destroy it.
+// A copy of a stub that may outlive its key, and keeps the value's record in the tier from being
+// reused (T2). Pass its entry() to a MaterializedEntry or a ReadAhead. Any thread may destroy it.
 class PinnedStub {
  public:
   PinnedStub(const Keyspace& keyspace, const Entry& stub);

@@ -1,5 +1,5 @@
-// What a command or a walk does with a key whose cold value cannot be read: it evicts the key and
-// goes on, or it fails and names the key.
+// Handles a key whose value cannot be read from the SSD. The command or walk either evicts the key
+// and continues, or fails with an error that names the key.
 //
 // Owner: the thread that holds the key's shard.
 #pragma once
@@ -17,12 +17,15 @@ class UnreadableValue {
  public:
   UnreadableValue(Bytes key, tier::Fault fault) : key_(key), fault_(fault) {}
 
-  // True: the value is lost, and the policy has let its key go. No other fault evicts.
-  // REQUIRES: changes are recorded (I19), the caller is no listener, and no walk is in its step.
+  // Evicts the key if its value is damaged and its eviction policy allows that, and returns true if
+  // it did. Other faults never evict.
+  // REQUIRES: changes are recorded (I19), and the call comes neither from a listener nor from
+  // inside a step of a walk.
   bool evict(Keyspace& home, int db) const;
 
-  std::string error() const;         // for a reply
-  std::string logged_error() const;  // it follows hide-user-data-from-log
+  std::string error() const;  // the error text for a reply
+  // The error text for the log, which obeys hide-user-data-from-log.
+  std::string logged_error() const;
 
  private:
   std::string key_;

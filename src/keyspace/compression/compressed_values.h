@@ -1,6 +1,6 @@
 // Counts the compressed values of one shard, and keeps their dictionaries alive (Z2). EntryStore
-// calls it for each such entry that it makes or frees, so the values of a flushed table count until
-// they are freed.
+// calls it whenever it creates or frees a compressed entry. So the values of a flushed table count
+// until they are freed.
 //
 // Owner: the thread that holds the shard. Any thread may read the Counters.
 #pragma once
@@ -25,7 +25,7 @@ class CompressedValues {
   void add(Bytes compressed);
   void remove(Bytes compressed);
 
-  // By the map of the dictionary.
+  // Returns the counts of the values that were compressed with this map's dictionaries.
   const Counts& of(MapNumber map) const { return of_maps_.read()[map]; }
   const Counts& total() const { return total_; }
 
@@ -37,7 +37,7 @@ class CompressedValues {
 
   void count(MapNumber map, Bytes compressed, uint64_t sign);
 
-  std::vector<Use> uses_;  // by the id of the dictionary
+  std::vector<Use> uses_;  // indexed by the dictionary's id
   Lazy<std::array<Counts, kMapNumbers>> of_maps_;
   Counts total_;
 };

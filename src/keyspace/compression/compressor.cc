@@ -51,7 +51,7 @@ const Compressor::MapState* Compressor::state_of(MapNumber map) const {
   return compressed_maps_ & map_bit(map) ? &states_[map] : nullptr;
 }
 
-// nullptr: this value of the map is not to be tried.
+// Returns nullptr if this value should not be compressed, or is skipped as probably incompressible.
 Compressor::MapState* Compressor::state_for_try(MapNumber map) {
   if (state_of(map) == nullptr) return nullptr;
   MapState& state = states_[map];
@@ -127,7 +127,8 @@ bool Compressor::must_leave_dictionary(MapNumber map, const Entry& entry) const 
   return state == nullptr || !state->model.keeps(compression::dictionary_of(entry.stored()));
 }
 
-// Values that came just before a new dictionary have its shape, but the dictionary before it.
+// A value that was written just before a new dictionary resembles that dictionary's samples, but is
+// compressed with the previous one. So it may shrink too.
 bool Compressor::may_shrink(MapNumber map, const Entry& entry) const {
   const MapState* const state = state_of(map);
   if (state == nullptr) return false;

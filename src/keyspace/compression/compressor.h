@@ -1,19 +1,21 @@
-// Decides for one shard which strings are compressed, and compresses them. It keeps a copy of what
-// each map's Trainer has found out, so that a write takes no mutex. It changes no entry:
-// keyspace_compression.cc does that, also for the walk (repacker.h).
+// Decides for one shard which strings are compressed, and compresses them. It keeps a copy of each
+// map's trained model (Trainer), so that a write takes no mutex. It changes no entry itself, which
+// is left to keyspace_compression.cc. "The walk" is the background pass of the Repacker
+// (repacker.h), which brings existing values up to date.
 //
 //   Z1  Compressed bytes never leave their entry. Replies, records and files get the plain text,
-//       and what estimates their size asks Entry::plain_size().
-//   Z2  A shard keeps a dictionary alive while it has a value of it, also in a flushed table. So
-//       whoever may read an entry may decompress it.
-//   Z3  A dictionary compresses only values of its map, since sizes tell about its content. RENAME,
-//       COPY and MOVE unpack a value. After a change of the maps, the walk does.
-//   Z4  A map has at most four dictionaries. With the fourth, the walk takes all values away from
-//       the oldest.
-//   Z5  The walk makes a new entry, which keeps the expiry, the map, the last use and the location
-//       in the log. It tells no listener. It never writes to the old block, which may be lent.
-//   Z6  The walk lets a value grow only where a client could write. If nothing may be evicted, it
-//       leaves some room to the clients.
+//       and code that estimates their size uses Entry::plain_size().
+//   Z2  A shard keeps a dictionary alive while any of its values needs it, even in a flushed table.
+//       So any thread that may read an entry can decompress it.
+//   Z3  A dictionary compresses only values of its own map, since compressed sizes reveal something
+//       about its content. RENAME, COPY and MOVE decompress a value, and so does the walk after a
+//       change of the maps.
+//   Z4  A map has at most four dictionaries. When it gets the fourth, the walk rewrites all values
+//       that use the oldest.
+//   Z5  The walk creates a new entry, which keeps the expiry, the map, the last use and the log
+//       location. It notifies no listener. It never writes to the old block, which may be lent.
+//   Z6  The walk lets a value grow only if a client could write too. If nothing may be evicted, it
+//       leaves some memory for the clients.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -33,33 +35,39 @@ class Compressor {
   explicit Compressor(const EntryStore& entries) : entries_(entries) {}
 
   void follow(const MapTable& table);
-  // Whether a map has got or lost its compression, or has another dictionary, since the last call.
+  // Whether any map had its compression switched on or off, or got a new dictionary, since the last
+  // call.
   bool take_changes();
-  bool train_if_due();  // waits for the training. False: none was due
+  // Trains the dictionaries that are due, and blocks until that is done. Returns false if none was
+  // due.
+  bool train_if_due();
 
-  // Both replace the plain value of `content` by a compressed one in `buffer`, if that pays.
-  // `keys`: about so many are in the map, on all shards.
+  // Both functions replace the plain value of `content` by a compressed one in `buffer`, if that
+  // saves enough memory. compress_new() is for a value that is being written, and compress_old()
+  // for one that is stored already. `keys` estimates the number of the map's keys in all shards.
   void compress_new(MapNumber map, EntryContent& content, TextBuffer& buffer, uint64_t keys);
   void compress_old(MapNumber map, EntryContent& content, TextBuffer& buffer);
 
   // -- for tests
-  // DEBUG COMPRESS-ALL-STRINGS, for the whole process: a map that has a dictionary also compresses
-  // new strings that are short, or that grow by it. Integers and empty strings stay as they are.
+  // Implements DEBUG COMPRESS-ALL-STRINGS, for the whole process. While it is on, a map that has a
+  // dictionary compresses even new strings that are short or would grow. Integers and empty strings
+  // stay as they are.
   static void set_compresses_all(bool on);
   static bool compresses_all();
   void compress_anyway(MapNumber map, EntryContent& content, TextBuffer& buffer);
 
-  // -- for the walk
-  // Whether the entry is compressed by a dictionary that has retired, or is another map's.
+  // -- for the Repacker
+  // Whether the entry is compressed with a dictionary that is retired, or belongs to another map.
   bool must_leave_dictionary(MapNumber map, const Entry& entry) const;
   bool may_shrink(MapNumber map, const Entry& entry) const;
 
  private:
   struct MapState {
-    std::shared_ptr<compression::Trainer> trainer;  // nullptr: the map is not compressed
+    std::shared_ptr<compression::Trainer> trainer;  // nullptr if the map is not compressed
     compression::Model model;
     compression::Tally unreported;
-    uint32_t passed_over = 0;  // values of an incompressible map, since one was tried
+    // Values skipped since the last try, while the map counts as incompressible.
+    uint32_t passed_over = 0;
   };
 
   const MapState* state_of(MapNumber map) const;
@@ -71,7 +79,8 @@ class Compressor {
 
   const EntryStore& entries_;
   MapSet compressed_maps_ = 0;
-  std::vector<MapState> states_;  // by map, up to the highest that was ever compressed
+  // Indexed by map number, up to the highest map that was ever compressed.
+  std::vector<MapState> states_;
   bool has_changes_ = false;
 };
 

@@ -1,5 +1,6 @@
-// The walk of Z3 to Z6 (compressor.h) over one shard. It compresses the values that are older than
-// their map's dictionary, and takes values away from dictionaries that have to go.
+// The background walk that recompresses the values of one shard (Z3 to Z6 in compressor.h). It
+// compresses the values that were stored before their map had its dictionary, and rewrites the
+// values whose dictionary has to go.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -18,31 +19,34 @@ class Repacker {
  public:
   explicit Repacker(Keyspace& keyspace) : keyspace_(keyspace) {}
 
-  // Whether the values of a map may grow. kSoon: once eviction has made room.
+  // Whether there is memory for a map's values to grow. kSoon means after eviction has made room.
   enum class Room : uint8_t { kYes, kSoon, kNo };
   using RoomOf = std::function<Room(MapNumber map)>;
-  bool run(int64_t budget_us, const RoomOf& room_of);   // true: more is due
-  bool is_running() const { return runs_.get() != 0; }  // any thread
+  // Works for about `budget_us`, and returns true if more work is due.
+  bool run(int64_t budget_us, const RoomOf& room_of);
+  bool is_running() const { return runs_.get() != 0; }  // any thread may call it
   bool waits_for_room() const { return postponed_ != 0; }
 
-  // A loader calls this between two keys. It trains as soon as a sample is full, and finishes the
-  // walk, so that plain values do not pile up. Only this function waits, despite I2.
+  // A loader calls this between two keys. It trains a dictionary as soon as a sample is full, and
+  // runs the walk to its end, so that uncompressed values do not pile up. This is the only function
+  // here that blocks, as an exception to I2.
   void compress_loaded();
-  void recompress(int db, Found found,
-                  compression::Recompressor& recompressor);  // compresses it harder
+  // Compresses an already compressed value again with more effort, and keeps the result if it is
+  // smaller.
+  void recompress(int db, Found found, compression::Recompressor& recompressor);
 
  private:
   bool begin(const RoomOf& room_of);
   bool repack(int db, const Key& key, const RoomOf& room_of);
 
   Keyspace& keyspace_;
-  uint64_t reassignments_ = 0;  // ShardMaps::reassignments at the last look
-  bool is_wanted_ = false;      // another walk, from the beginning
+  uint64_t reassignments_ = 0;  // ShardMaps::reassignments when it was last checked
+  bool is_wanted_ = false;      // whether a new walk from the beginning is needed
   std::optional<SlicedWalk> walk_;
-  Counter runs_;                   // 1 while there is a walk
-  std::vector<std::string> keys_;  // of its last step, which are still to be done
-  MapSet postponed_ = 0;           // maps in which it has passed over values for lack of memory
-  int64_t ended_ms_ = 0;           // monotonic
+  Counter runs_;                   // 1 while a walk is in progress, otherwise 0
+  std::vector<std::string> keys_;  // keys from the walk's last step that are not rewritten yet
+  MapSet postponed_ = 0;           // maps in which the walk skipped values for lack of memory
+  int64_t ended_ms_ = 0;           // monotonic time at which the last walk ended
 };
 
 }  // namespace cobnut

@@ -1,5 +1,6 @@
-// A cache of one size with one rule of eviction, which holds only sampled keys. Each of its keys is
-// in a queue, or is met by a hand that walks over the table, or is pinned.
+// Simulates a cache of one size with one eviction rule, for the sampled keys only. Each key of the
+// model is in a FIFO queue, or under a clock hand that sweeps the table, or pinned against
+// eviction.
 #pragma once
 
 #include <cstddef>
@@ -12,16 +13,20 @@
 namespace cobnut::curve {
 
 enum class Rule : uint8_t {
-  kRecency,    // each use sends a key to the end of the queue
-  kLastWrite,  // only a write does
-  kProbation,  // a new key needs two uses in a short queue, or a ghost, to get under the hand
+  kRecency,    // LRU, where each use moves a key to the end of the queue
+  kLastWrite,  // only a write moves a key to the end of the queue
+  // As in eviction/probation.h, a new key waits in a short queue. It moves under the clock hand if
+  // it is used twice there, or at once if it was removed recently.
+  kProbation,
   kRandom,
-  kDeadline,  // the key that expires first among the next few at the hand
+  kDeadline,  // evicts the key that expires first among the next few at the clock hand
 };
 
 class CacheModel {
  public:
-  static constexpr size_t kBytesPerSlot = 2;  // A ghost takes one more.
+  // Memory for each slot of the sample. A ghost, which remembers a removed key, takes one more
+  // byte.
+  static constexpr size_t kBytesPerSlot = 2;
 
   CacheModel(KeySample& sample, Rule rule, size_t ghosts_max);
 
@@ -31,18 +36,22 @@ class CacheModel {
   void set_room(int64_t weight) { room_ = weight; }
 
   bool holds(size_t slot) const { return marks_[slot] != kAbsent; }
-  // It evicts other keys first. If that makes no room, it refuses the key. REQUIRES: !holds()
+  // Adds a key, after evicting others to make room. Refuses the key if there is still no room.
+  // REQUIRES: !holds(slot).
   void store(size_t slot);
 
-  // -- REQUIRES: holds()
+  // -- functions for a key that the model holds. REQUIRES: holds(slot).
   void use(size_t slot, bool is_write);
   void remove(size_t slot);
-  void remove_with_ghost(size_t slot);               // for a key that is deleted or has expired
-  void add_weight(size_t slot, int64_t difference);  // The key's weight changes by so much.
+  // Removes a deleted or expired key, and remembers it as a ghost under kProbation.
+  void remove_with_ghost(size_t slot);
+  void add_weight(size_t slot, int64_t difference);  // changes the key's weight by `difference`
   void restart_ttl(size_t slot) { states_[slot].ticks_left = SampledKey::kTicksPerTtl; }
-  void pass_ticks(size_t slot, uint16_t ticks);  // It removes a key that expires.
+  // Counts its TTL down, and removes it if it expires.
+  void pass_ticks(size_t slot, uint16_t ticks);
 
-  bool make_room(int64_t weight);  // False: only pinned keys are left.
+  // Evicts keys until `weight` more fits. Returns false if only pinned keys are left.
+  bool make_room(int64_t weight);
 
  private:
   enum Mark : uint8_t { kUnderHand = SlotQueue::kMarks, kPinned, kAbsent };
@@ -64,10 +73,10 @@ class CacheModel {
   KeySample& sample_;
   const Rule rule_;
   bool has_filled_ = false;
-  std::vector<uint8_t> marks_;    // by slot
-  std::vector<State> states_;     // by slot
-  std::vector<uint32_t> ghosts_;  // buckets of four fingerprints
-  size_t ghost_buckets_ = 1;      // So many are in use.
+  std::vector<uint8_t> marks_;    // each slot's Mark, or its generation in queue_
+  std::vector<State> states_;     // indexed by slot
+  std::vector<uint32_t> ghosts_;  // fingerprints of recently removed keys, in buckets of four
+  size_t ghost_buckets_ = 1;      // number of buckets of ghosts_ that are in use
   SlotQueue queue_;
   size_t hand_ = 0;
   size_t keys_ = 0, keys_under_hand_ = 0;

@@ -1,9 +1,10 @@
-// The curve of one limit, as all threads share it. A thread appends its events to a buffer. The one
-// that completes a batch plays it, unless another thread is at the models. So no command waits for
-// them. An event that finds the buffer full is lost, and counted.
+// Estimates the hit ratio at other cache sizes, for one limit (maxmemory, or the limit of a map).
+// All threads share a Curve, and append the events of sampled keys to its buffer. The thread that
+// completes a batch of events feeds it to the cache models, unless another thread is using them. So
+// no command waits for the models. If the buffer is full, an event is dropped and counted.
 //
 // A hot key adds only its first few events to a batch. The later ones would change no model, and
-// are dropped after one load.
+// are dropped at the cost of one load.
 #pragma once
 
 #include <array>
@@ -26,12 +27,13 @@ class Curve {
   uint32_t rank_bound() const { return rank_bound_.load(std::memory_order_relaxed); }
   bool samples(Position position) const { return rank_of(position) < rank_bound(); }
 
-  // -- for shards
+  // -- calls from the shards
   void record(const SampleEvent& event);
   void flush(int db);
   void swap(int db_a, int db_b);
 
-  // -- as in Estimator. The budget includes this object and its buffers.
+  // -- calls that are passed on to the Estimator
+  // `budget_bytes` also has to cover this object and its buffers.
   void update(const Measurement& now, size_t budget_bytes);
   void reset_counts();
   CurveStats stats() const;
@@ -45,17 +47,21 @@ class Curve {
 
   const Limit limit_;
   std::atomic<uint32_t> rank_bound_{0};
-  // The keys of this batch: a hash of the key and its state, and in the lowest bits a count.
+  // Detects repeated events in the current batch. Each word holds a hash of a key and its state,
+  // and a count of its events in the lowest bits.
   alignas(64) std::array<std::atomic<uint32_t>, 32> repetitions_{};
 
-  alignas(64) mutable Mutex buffer_mutex_;                     // It is taken after models_mutex_.
-  std::vector<SampleEvent> buffer_ GUARDED_BY(buffer_mutex_);  // It never outgrows its capacity.
+  alignas(64) mutable Mutex buffer_mutex_;  // lock it after models_mutex_ if both are needed
+  // Never grows beyond its reserved capacity.
+  std::vector<SampleEvent> buffer_ GUARDED_BY(buffer_mutex_);
   uint64_t lost_events_ GUARDED_BY(buffer_mutex_) = 0;
 
   mutable Mutex models_mutex_;
   std::vector<SampleEvent> batch_ GUARDED_BY(models_mutex_);
   Estimator estimator_ GUARDED_BY(models_mutex_);
-  uint64_t used_databases_ GUARDED_BY(models_mutex_) = 0;  // The last bit stands for all others.
+  // One bit for each database that may have sampled keys. The last bit stands for database 63 and
+  // above.
+  uint64_t used_databases_ GUARDED_BY(models_mutex_) = 0;
 };
 
 }  // namespace cobnut::curve

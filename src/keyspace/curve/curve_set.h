@@ -1,5 +1,5 @@
-// The curves that the shards feed. Each key counts for at most one. The set changes only while all
-// shards are held.
+// The hit ratio curves to which the shards report their sampled keys. Each key counts for at most
+// one curve. The set changes only while all shards are held.
 #pragma once
 
 #include <array>
@@ -11,8 +11,10 @@
 namespace cobnut {
 
 struct CurveSet {
-  std::array<std::unique_ptr<curve::Curve>, kMapNumbers> by_map;  // kNoMap: that of maxmemory
-  // The maps with a limit or a tier. Another maxmemory would not change which keys they have.
+  // The curve of each map. The element kNoMap is the curve for maxmemory.
+  std::array<std::unique_ptr<curve::Curve>, kMapNumbers> by_map;
+  // The maps that have their own limit or use the tier. Their keys do not count for the curve of
+  // maxmemory, because another maxmemory would not change which keys they hold.
   MapSet apart = 0;
 
   curve::Curve* of_keys_in(MapNumber map) const {

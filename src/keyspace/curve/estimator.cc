@@ -26,7 +26,7 @@ std::span<const Rule> rules_of(EvictionOrder order) {
 }  // namespace
 
 void Estimator::update(const Measurement& now, size_t budget_bytes) {
-  constexpr double kHalfLifeReads = 32768;  // of sampled keys
+  constexpr double kHalfLifeReads = 32768;  // counts only reads of sampled keys
   const double misses = real(now.misses - std::min(now.misses, last_.misses));
   const double reads = misses + real(now.hits - std::min(now.hits, last_.hits));
   last_ = now;
@@ -37,7 +37,8 @@ void Estimator::update(const Measurement& now, size_t budget_bytes) {
   fade(std::exp2(-std::min(sampled_reads / kHalfLifeReads, 8.0)));
   if (simulation_) look_for_settled_models(sampled_reads);
   fit_simulation(budget_bytes);
-  // Few keys with much traffic would keep the loops at the models. Updates come ten times a second.
+  // With few keys and much traffic, the loops would spend too long in the models, so the rate is
+  // lowered. Updates come ten times a second.
   constexpr double kBusyReads = 10'000, kKeysWhenBusy = 400;
   if (simulation_ && sampled_reads > kBusyReads) {
     const double rate = simulation_->rate() * 0.75;

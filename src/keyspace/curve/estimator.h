@@ -1,8 +1,9 @@
-// Turns a simulation into hit ratios. It chooses the size of the sample, lets old counts fade, and
-// knows which points can be trusted.
+// Turns the results of a Simulation into hit ratios. It chooses the size of the sample, lets old
+// counts decay, and decides which points of the curve can be trusted.
 //
-// The point at the limit is measured. The models only tell how many misses another size adds or
-// saves. So it does not matter whether a hot key is in the sample: it fares the same at all sizes.
+// The hit ratio at the actual limit is measured. The models only estimate how many misses another
+// size would add or save. So it does not matter whether a hot key is in the sample, because such a
+// key is a hit at every size.
 #pragma once
 
 #include <array>
@@ -20,30 +21,32 @@ namespace cobnut::curve {
 
 struct Limit {
   uint64_t amount = 0;
-  bool is_in_keys = false;  // else in bytes
+  bool is_in_keys = false;  // whether `amount` counts keys rather than bytes
   EvictionOrder order{};
   bool only_expiring = false;
 
   bool operator==(const Limit&) const = default;
 };
 
-// The real cache at one moment.
+// The counters of the real cache at one moment.
 struct Measurement {
-  uint64_t hits = 0, misses = 0;  // since the start or CONFIG RESETSTAT
-  uint64_t keys = 0, bytes = 0;   // of the keys that the models stand for
-  uint64_t fixed_bytes = 0;       // They count against the limit, and would not grow with it.
-  uint64_t table_bytes = 0;       // They count too, and grow with the keys.
+  uint64_t hits = 0, misses = 0;  // counted since the start or CONFIG RESETSTAT
+  uint64_t keys = 0, bytes = 0;   // count and size of all keys that the curve covers
+  uint64_t fixed_bytes = 0;  // overhead that counts against the limit, and would not grow with it
+  uint64_t table_bytes = 0;  // overhead that counts against the limit, and grows with the keys
 };
 
 class Estimator {
  public:
   Estimator(const Limit& limit, const Measurement& now) : limit_(limit), last_(now) {}
 
-  // To be called often. The simulation may take `budget_bytes`.
+  // Takes in a new measurement, and should be called often. The simulation may use up to
+  // `budget_bytes` of memory.
   void update(const Measurement& now, size_t budget_bytes);
-  void reset_counts();  // The real counters are at 0 again.
+  void reset_counts();  // call it when the server's hit and miss counters were reset
 
-  Simulation* simulation() const { return simulation_.get(); }  // nullptr: too small a budget
+  // Returns nullptr if the memory budget is too small for a simulation.
+  Simulation* simulation() const { return simulation_.get(); }
   std::array<CurvePoint, kCurvePoints> points() const;
 
  private:
@@ -62,10 +65,11 @@ class Estimator {
   Measurement last_;
   std::unique_ptr<Simulation> simulation_;
   double planned_rate_ = 1;
-  double reads_ = 0, misses_ = 0;  // They are measured, and fade with the misses of the models.
-  bool counts_warm_up_ = true;     // The counts go back to when the models were empty.
+  // Measured in the real cache, and decayed along with the models' misses.
+  double reads_ = 0, misses_ = 0;
+  bool counts_warm_up_ = true;  // whether the counts include the time when the models were empty
   std::array<bool, kCurvePoints> is_settled_{};
-  double reads_in_period_ = 0;  // of sampled keys
+  double reads_in_period_ = 0;  // sampled reads since the models' growth was last checked
   std::array<size_t, kCurvePoints> keys_before_period_{};
 };
 

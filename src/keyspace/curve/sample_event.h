@@ -1,4 +1,5 @@
-// What has happened to a sampled key. It names the key only by its hash.
+// An access to a sampled key, as it is reported to a hit ratio curve. The event identifies the key
+// only by its hash.
 #pragma once
 
 #include <bit>
@@ -8,7 +9,7 @@
 
 namespace cobnut::curve {
 
-// A number in 16 bits, rounded to within 0.4 %: the upper half of a float.
+// A number stored in 16 bits, with an error of at most 0.4 %. It is the upper half of a float.
 class Rounded {
  public:
   Rounded() = default;
@@ -23,8 +24,8 @@ class Rounded {
   uint16_t bits_ = 0;
 };
 
-// The sample has the keys whose rank is below a bound. The lowest 16 bits of the position weigh
-// most, so a shard rules out nearly all keys by one comparison.
+// A key is sampled if its rank is below a bound. The low 16 bits of the position become the high
+// bits of the rank, so a shard can rule out nearly all keys with one 16-bit comparison.
 inline uint32_t rank_of(Position position) {
   return std::rotl(static_cast<uint32_t>(position), 16);
 }
@@ -34,14 +35,15 @@ struct SampleEvent {
   enum class Kind : uint8_t { kHit, kMiss, kWrite, kNewTtl, kDelete };
 
   Position position = 0;
-  int64_t clock_ms = 0;  // monotonic
+  int64_t clock_ms = 0;  // monotonic time of the event
   uint16_t db = 0;
   Kind kind = Kind::kMiss;
-  // The other fields describe the key, if the server has it.
-  bool is_pinned : 1 = false;   // the policy may not evict it
-  bool ttl_slides : 1 = false;  // each read restarts the TTL, which stands for max-idle
-  Rounded weight{};             // bytes, or 1 under a limit in keys
-  Rounded ttl_ms{};             // what is left of it; 0: none
+  // The remaining fields describe the key, and are set only if the server has it.
+  bool is_pinned : 1 = false;  // whether the eviction policy may not evict the key
+  // Whether each read restarts the TTL, which is how max-idle is modelled.
+  bool ttl_slides : 1 = false;
+  Rounded weight{};  // the key's size in bytes, or 1 if the limit counts keys
+  Rounded ttl_ms{};  // the remaining TTL, or 0 if the key has none
 };
 
 }  // namespace cobnut::curve

@@ -1,12 +1,13 @@
-// Plays the events of the sampled keys in a model for each point of a curve and each rule. A sample
-// with a hundredth of the keys gets a hundredth of the room, and each of its misses counts 100
-// times.
+// Replays the events of the sampled keys in one cache model for each size on the curve and each
+// eviction rule. If the sample has a hundredth of the keys, a model gets a hundredth of the memory,
+// and each of its misses counts 100 times.
 //
-// The events come from clients of the real cache, who would act otherwise at another size:
+// The events come from clients of the real cache, which would act differently at another size. The
+// simulation corrects for that:
 //
-//   the server hits, a model misses    the model stores the key, with a whole TTL
+//   the server hits, a model misses    the model stores the key, with a full TTL
 //   the server misses, a model hits    the model ignores the write that follows
-//   the server deletes an absent key   the models lose it too
+//   the server deletes an absent key   the models that hold the key delete it
 #pragma once
 
 #include <array>
@@ -26,7 +27,8 @@ class Simulation {
  public:
   static constexpr size_t kRulesMax = 2;
   static constexpr size_t kSlotsMin = 2 * KeySample::kReach, kSlotsMax = 16384;
-  static size_t slots_within(size_t bytes, size_t rules);  // 0: the bytes are too few
+  // Returns how many slots a simulation can have within `bytes`, or 0 if that is too little memory.
+  static size_t slots_within(size_t bytes, size_t rules);
 
   Simulation(std::span<const Rule> rules, size_t slots);
   Simulation(const Simulation&) = delete;
@@ -35,17 +37,21 @@ class Simulation {
   size_t slots() const { return sample_.slots(); }
   size_t memory_bytes() const;
 
-  // The share of all keys that is sampled. It also falls when the table of the sample is full.
+  // Returns the fraction of all keys that is sampled. Besides lower_rate(), a full sample table
+  // also lowers it.
   double rate() const { return rank_bound_ / kRanks; }
   uint32_t rank_bound() const { return rank_bound_; }
   void lower_rate(double rate);
-  void set_rooms(const PerPoint& weights);  // of whole caches
+  // Sets the capacity at each point of the curve. The weights are for the whole cache, and are
+  // scaled down to the sample here.
+  void set_rooms(const PerPoint& weights);
 
   void play(const SampleEvent& event);
   void flush(int db);
   void swap(int db_a, int db_b);
 
-  const CacheModel& model(size_t point) const { return models_[point]; }  // with the first rule
+  // Returns the model of the first eviction rule at this point of the curve.
+  const CacheModel& model(size_t point) const { return models_[point]; }
   double misses(size_t rule, size_t point) const { return misses_[rule * kCurvePoints + point]; }
   void fade(double factor);
 
@@ -63,7 +69,7 @@ class Simulation {
 
   KeySample sample_;
   std::vector<CacheModel> models_;
-  std::array<double, kRulesMax * kCurvePoints> misses_{};  // by model
+  std::array<double, kRulesMax * kCurvePoints> misses_{};  // indexed like models_
   PerPoint rooms_{};
   Rounded weight_max_;
   uint32_t rank_bound_ = UINT32_MAX;

@@ -1,8 +1,9 @@
-// A nearly exact FIFO queue of the slots of a table, in one byte for each slot. Slots that are
-// pushed at about the same time form a generation, and their byte holds its mark. A generation is
-// about a sixteenth of the queue. Its slots leave in the order of the table.
+// An approximate FIFO queue of the slots of a table, which takes one byte for each slot. Slots that
+// are pushed at about the same time form a "generation", and their bytes hold that generation's
+// "mark". A generation is about a sixteenth of the queue. Within a generation, slots leave in the
+// order of the table.
 //
-// The caller owns the bytes, and may give marks from kMarks on to slots outside of the queue.
+// The caller owns the bytes, and may use values from kMarks on for slots that are not in the queue.
 #pragma once
 
 #include <array>
@@ -12,7 +13,8 @@
 
 namespace cobnut::curve {
 
-// The next slot with this mark, from `from` on and around the end. REQUIRES: there is one.
+// Returns the first slot at or after `from` that has this mark, wrapping around at the end.
+// REQUIRES: some slot has the mark.
 size_t find_mark(std::span<const uint8_t> marks, uint8_t mark, size_t from);
 
 class SlotQueue {
@@ -21,10 +23,11 @@ class SlotQueue {
 
   SlotQueue();
 
-  size_t size() const { return size_; }  // at most 65,535
+  size_t size() const { return size_; }  // number of queued slots, at most 65,535
   bool is_newest(uint8_t mark) const { return mark == order_[generations_ - 1]; }
   void push(std::span<uint8_t> marks, size_t slot);
-  void remove(uint8_t mark) {  // The caller gives the slot another mark.
+  // Removes a slot that has this mark from the queue. The caller must overwrite the slot's mark.
+  void remove(uint8_t mark) {
     sizes_[mark]--;
     size_--;
   }
@@ -34,8 +37,8 @@ class SlotQueue {
   void merge_smallest_neighbours(std::span<uint8_t> marks);
   void end_generation(size_t place);
 
-  std::array<uint8_t, kMarks> order_{};   // the marks in use, oldest first, and then the free ones
-  std::array<uint16_t, kMarks> sizes_{};  // by mark
+  std::array<uint8_t, kMarks> order_{};   // the marks in use, oldest first, then the unused marks
+  std::array<uint16_t, kMarks> sizes_{};  // number of slots that have each mark
   size_t generations_ = 1;
   size_t size_ = 0;
   size_t hand_ = 0;

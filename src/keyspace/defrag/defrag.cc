@@ -147,13 +147,15 @@ void Defrag::reopen() {
   for (; span_ < end; span_++) has_left_blocks_ |= pool_.reopen(span_);
   if (span_ < pool_.span_limit()) return;
   pool_.shrink_tables();
-  // Without a gain the next round would try the same. Spans for new keys do not count. Deletes
-  // merge segments, and the round has missed keys then: another one may gain more.
+  // Back off if the round gained nothing, because the next one would do the same. Spans that were
+  // added for new keys do not count as a loss. But deletes merge segments, which makes a round miss
+  // keys, so after deletes another round may gain more.
   const size_t used = pool_.used_bytes();
   const size_t grown = std::max(used, used_before_) - used_before_;
   const bool gained = pool_.committed_bytes() + retired_ * kFrameBytes / 4 < held_before_ + grown;
   const bool missed = used < used_before_ - used_before_ / 64;
-  // The table also shrinks long after the deletes. A few missed keys keep all retired spans.
+  // Retry a few times, because the table also shrinks long after the deletes, and a few missed keys
+  // are enough to keep all retired spans allocated.
   retries_ = has_left_blocks_ && !gained && retries_ < kRetriesMax ? retries_ + 1 : 0;
   backoff_.set(gained || missed || retries_ > 0 ? 0 : waste());
   phase_ = Phase::kIdle;

@@ -1,19 +1,21 @@
-// Moves entries out of thin spans, so that these spans go back to the system. Deletes leave most
-// spans of the pool with a few entries, and a span can only be given back when it is empty.
+// Defragments a shard's pool. It moves entries out of sparsely used spans, so that those spans can
+// be returned to the system. Deletes leave a few entries in most spans, and only an empty span can
+// be returned.
 //
-// A round looks at how full each span is. It retires the thinnest ones: as many as would be empty
-// if the others were full. Then it walks over the segments of all tables, whose lines have the
-// handles, and moves each block that lies in a retired span. So nothing is looked up or hashed.
-// Segments may move, split and merge between two slices, and the round may miss some keys then.
-// The spans that still hold something are reopened at the end, and the next round has its turn.
+// A round first measures how full each span is. Then it "retires" the emptiest spans, which closes
+// them to new allocations. It retires as many as would be empty if the others were full. Next it
+// walks over the segments of all hash tables, whose lines hold the handles, and moves each block
+// that lies in a retired span. So no key is looked up or hashed. Segments may move, split and merge
+// between two time slices, so a round may miss some keys. Retired spans that are not empty at the
+// end are reopened, and left to the next round.
 //
 // A round also retires the spans that are too large for a pool that has shrunk.
 //
-// Between two slices nobody has a pointer to an entry, except for LastFound, which Keyspace
-// forgets. The expiry wheel and SCAN name positions, not handles. Besides entries the pool holds
-// only the armed ticks of segments (cells.h), and the header of the segment has their handle.
+// Moving is safe because no pointer to an entry survives between two slices, except for LastFound,
+// which Keyspace clears. The expiry wheel and SCAN use positions, not handles. Besides entries, the
+// pool holds only the timer ticks of segments (cells.h), whose handle is in the segment's header.
 //
-// Owner: the thread that holds the shard. Cost: a key takes 2 ns to pass and about 150 ns to move.
+// Owner: the thread that holds the shard. Cost: 2 ns to check a key, and about 150 ns to move it.
 #pragma once
 
 #include <algorithm>
@@ -25,34 +27,38 @@
 
 namespace cobnut {
 
-// From which waste on defragmentation begins. The waste is what the spans have beyond their blocks.
-// Then rounds follow until a quarter of ignore_bytes is left, or until they gain nothing.
+// The thresholds at which defragmentation begins. "Waste" is the memory of the pool's spans that
+// holds no block. Once begun, rounds continue until the waste is down to a quarter of ignore_bytes,
+// or until they gain nothing.
 struct DefragLimits {
-  bool on = true;              // false: a round that has begun is given up
-  size_t ignore_bytes = 0;     // of the shard's pool
-  uint64_t lower_percent = 0;  // of the bytes in use
-  size_t heap_gaps = 0;        // bytes, if the heap has more gaps than that (value_defrag.h)
+  bool on = true;              // if this is false, even a round in progress is abandoned
+  size_t ignore_bytes = 0;     // the shard's pool must waste more than this
+  uint64_t lower_percent = 0;  // the waste must also exceed this percentage of the bytes in use
+  // Bytes in the gaps of the heap if these need defragmenting (value_defrag.h), otherwise 0.
+  size_t heap_gaps = 0;
 };
 
 struct DefragCounts {
-  Counter moved;   // entries, and armed ticks
-  Counter stayed;  // keys that a round has passed
+  Counter moved;   // blocks that were moved, including the segments' timer ticks
+  Counter stayed;  // keys that a round checked and left in place
 };
 
-// The waste that a round could not mend. The next round waits until there is a quarter more.
+// Remembers the waste that a round could not reclaim. The next round waits until the waste has
+// grown by a quarter.
 class DefragBackoff {
  public:
-  void set(size_t waste) { waste_ = waste; }  // 0: no backoff
+  void set(size_t waste) { waste_ = waste; }  // 0 switches the backoff off
   bool is_on() const { return waste_ > 0; }
   bool is_ended_by(size_t waste) {
     waste_ = std::min(waste_, waste);
     return waste > waste_ + waste_ / 4;
   }
-  // Keys have changed. After 900 calls, a minute or two of writes, the same waste ends the backoff.
+  // Call this when keys have changed. After 900 calls, which is a minute or two of writes, the
+  // backoff ends even if the waste has not grown.
   void shorten() { waste_ -= waste_ / 4096; }
 
  private:
-  size_t waste_ = 0;  // bytes
+  size_t waste_ = 0;  // in bytes
 };
 
 class Defrag {
@@ -61,9 +67,9 @@ class Defrag {
   Defrag(const Defrag&) = delete;
   Defrag& operator=(const Defrag&) = delete;
 
-  // True: a round has begun, or is worth it.
+  // Returns true if a round is in progress, or if the waste justifies a new one.
   bool due(const DefragLimits& limits);
-  // About 10 us of a round. REQUIRES: due().
+  // Runs about 10 us of a round. REQUIRES: due().
   void step(const DefragLimits& limits);
 
   DefragCounts& counts() { return counts_; }
@@ -86,21 +92,27 @@ class Defrag {
   SegmentStore& segments_;
   DefragCounts counts_;
   Phase phase_ = Phase::kIdle;
-  bool underway_ = false;         // rounds follow each other
-  bool has_left_blocks_ = false;  // in spans that this round has retired
+  bool underway_ = false;         // whether a series of rounds is in progress
+  bool has_left_blocks_ = false;  // whether blocks remain in spans that this round retired
   uint8_t retries_ = 0;
-  size_t held_before_ = 0;  // when the round began: bytes in spans, and in blocks
+  // The pool's committed bytes and used bytes when the round began.
+  size_t held_before_ = 0;
   size_t used_before_ = 0;
   DefragBackoff backoff_;
 
-  uint32_t span_ = 0;                // where survey(), retire() and reopen() go on
-  uint32_t frames_by_fill_[kFills];  // of the spans that are so many 64ths full
-  uint32_t fill_retired_ = 0;        // emptier spans are retired, and of this fill so many frames:
+  uint32_t span_ = 0;  // the span at which survey(), retire() and reopen() continue
+  // A histogram. Element i is the total size, in frames, of the spans that are i/64 full.
+  uint32_t frames_by_fill_[kFills];
+  // Spans with a lower fill than fill_retired_ are retired. Among the spans with exactly that fill,
+  // last_retired_ frames are still to be retired.
+  uint32_t fill_retired_ = 0;
   uint32_t last_retired_ = 0;
-  uint32_t retired_ = 0;  // frames
+  uint32_t retired_ = 0;  // size of the spans that this round has retired, in frames
 
-  uint32_t class_ = 0;    // where move() goes on: from the last segment of a class to the first
-  uint32_t segment_ = 0;  // the one before this
+  // These three fields say where move() continues. It goes from the last segment of a class to the
+  // first.
+  uint32_t class_ = 0;
+  uint32_t segment_ = 0;  // index of the current segment plus one
   uint32_t line_ = 0;
 };
 

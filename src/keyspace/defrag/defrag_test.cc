@@ -73,7 +73,7 @@ struct Shard {
     const Key k(key);
     keyspace.remove(0, k, keyspace.edit(0, k), Event::kDel);
   }
-  // Keys without what 9 of 10 had.
+  // Removes nine keys in ten.
   void thin_out(int keys) {
     for (int i = 0; i < keys; i++) set(i);
     for (int i = 0; i < keys; i++) {

@@ -1,14 +1,14 @@
-// Moves long strings together, so that the heap gets free pages, which go back to the system.
-// Strings of more than 2 KiB have blocks of the heap (memory/large.h). Neighbours share pages, and
-// a page is free only when all of them are gone. After many evictions or deletes few pages are.
+// Defragments the heap blocks of long strings, so that pages become free and go back to the system.
+// A string of more than 2 KiB has a block on the heap (memory/large.h). Neighbouring blocks share
+// pages, and a page is free only when all its blocks are. So even many evictions or deletes free
+// few pages.
 //
-// A round walks over the segments of all tables, and asks the heap for each long string whether it
-// should move. Segments may move between two slices, and the round may miss some strings then.
-// Rounds follow each other until one moves few. Defrag (defrag.h) does the same for the
-// pool, and what it says about pointers holds here too. Large collections stay where they are.
+// A round walks over the segments of all hash tables, and asks the heap for each long string
+// whether it should move. Segments may move between two time slices, so a round may miss some
+// strings. Rounds repeat until one of them moves only a few. Defrag (defrag.h) does the same for
+// the pool, and moving is safe here for the same reasons. Large collections are never moved.
 //
-// Owner: the thread that holds the shard. Cost: a long string takes 0.2 us to pass and 1 us to
-// move.
+// Owner: the thread that holds the shard. Cost: 0.2 us to check a long string, and 1 us to move it.
 #pragma once
 
 #include <cstdint>
@@ -24,9 +24,10 @@ class ValueDefrag {
   ValueDefrag(EntryStore& entries, SegmentStore& segments, DefragCounts& counts)
       : entries_(entries), segments_(segments), counts_(counts) {}
 
-  // True: a round has begun, or is worth it.
+  // Returns true if a round is in progress, or if the heap's gaps justify a new one.
   bool due(const DefragLimits& limits);
-  // The strings of one line. REQUIRES: due().
+  // Checks the long strings of one line of the hash table, and moves those that should move.
+  // REQUIRES: due().
   void step(const DefragLimits& limits);
   DefragBackoff& backoff() { return backoff_; }
 
@@ -38,9 +39,10 @@ class ValueDefrag {
   DefragCounts& counts_;
   bool underway_ = false;
   DefragBackoff backoff_;
-  uint64_t looked_at_ = 0, moved_ = 0;  // in this round
+  uint64_t looked_at_ = 0, moved_ = 0;  // long strings checked and moved in this round
 
-  uint32_t class_ = 0;  // where the round goes on
+  // The segment class, segment and line at which the round continues.
+  uint32_t class_ = 0;
   uint32_t segment_ = 0;
   uint32_t line_ = 0;
 };

@@ -1,15 +1,18 @@
-// Decides whether recency or probation (probation.h) serves a group of keys better. Probation wins
-// on most traffic. But it is much worse for keys that are written once and read a little later, as
-// sessions are. So recency leads until it has lost.
+// Decides which of two eviction rules serves a group of keys better: recency (LRU) or probation
+// (probation.h). The idea is like set dueling in CPU caches. Probation wins on most traffic. But it
+// is much worse for keys that are written once and read a little later, as sessions are. So recency
+// is used until it has clearly lost.
 //
-// A sample of the keys, chosen by their hash, is played through a small model of each rule. The
-// models stand to the sample as the cache stands to all keys. A read that only one model serves is
-// a point for its rule. Both see the same requests, so few points decide, and the shards do not
-// matter. The models count keys, not bytes.
+// The requests for a sample of the keys, chosen by their hash, are replayed in a small model of
+// each rule. A model holds the same fraction of the sample as the cache holds of all keys. A read
+// that is a hit in only one model scores a point for that rule. Both models see the same requests,
+// so a few points are enough to decide, and the spread of keys over shards does not matter. The
+// models count keys, not bytes.
 //
-// Any thread. None waits: a request that finds its part of the models busy is left out.
-// Cost: 8 KiB. Nothing is sampled before the first eviction. Then the models hold an eighth of the
-// keys, but at least 64 and at most 1,024.
+// Any thread may use a Duel, and none waits. A request is left out if its part of the models is
+// busy.
+// Cost: 8 KiB. Nothing is sampled before the first eviction. From then on the models hold an
+// eighth of the keys, but at least 64 and at most 1,024.
 #pragma once
 
 #include <array>
@@ -24,18 +27,19 @@ namespace cobnut {
 
 enum class KeyEvent : uint8_t {
   kRead,
-  kWritten,  // the key was there before
+  kWritten,  // an existing key was written
   kMissed,
   kInserted,
-  kReadAfterLoad,  // it was inserted for this read, from the store of its map
-  kDeleted,        // or it has expired
+  kReadAfterLoad,  // the read for which the key was just loaded from its map's backing store
+  kDeleted,        // the key was deleted or has expired
 };
 
 class Duel {
  public:
-  static constexpr uint64_t kFewKeys = 128;  // so small a group keeps to recency
+  // A group with at most this many keys always uses recency.
+  static constexpr uint64_t kFewKeys = 128;
 
-  // `count_keys` tells how many keys the group has in all shards. Any thread may call it.
+  // `count_keys` returns the number of the group's keys in all shards. Any thread may call it.
   explicit Duel(std::function<uint64_t()> count_keys) : count_keys_(std::move(count_keys)) {}
 
   bool favours_probation() const { return favours_probation_.load(std::memory_order_relaxed); }
@@ -46,17 +50,20 @@ class Duel {
     if (samples(position)) [[unlikely]]
       play(event, position);
   }
-  // Counts the keys. REQUIRES: the group has to evict, so they are as many as fit.
+  // Counts the group's keys, and adapts the sampling rate to that number.
+  // REQUIRES: the group has to evict, so that its key count is its capacity.
   void fit_sample();
   bool is_fitted() const { return keys_.load(std::memory_order_relaxed) != 0; }
-  void pause();  // until the next fit_sample(), since the limit may have changed
+  // Stops sampling until the next fit_sample(). Call it when the memory limit may have changed.
+  void pause();
 
  private:
   static constexpr uint32_t kWays = 64, kSetsMax = 16;
-  using Tag = uint16_t;  // some bits of a key's hash; 0: no key
+  using Tag = uint16_t;  // 16 bits of a key's hash, or 0 for an empty way
   using Tags = std::array<Tag, kWays>;
 
-  // In both models, find() returns the way of the key, or kWays.
+  // Each model is a small cache with kWays places, called ways. In both models, find() returns the
+  // way that holds the key, or kWays if the key is absent.
   class RecencyModel {
    public:
     uint32_t find(Tag tag) const { return find_in(tags_, tag); }
@@ -64,13 +71,14 @@ class Duel {
     void remove(uint32_t way);
 
    private:
-    Tags tags_{};  // the last used comes first
+    Tags tags_{};  // ordered from most to least recently used
   };
 
   class ProbationModel {
    public:
     uint32_t find(Tag tag) const { return find_in(tags_, tag); }
-    bool hit(uint32_t way);  // False: the key had the highest count already
+    // Counts a hit, and returns false if the key's count was at its maximum already.
+    bool hit(uint32_t way);
     void insert(Tag tag);
     void remove(uint32_t way);
 
@@ -79,19 +87,21 @@ class Duel {
     uint32_t free_way() const;
     void settle(Tag tag);
 
-    Tags tags_{};  // the ring, and then the settled keys
+    Tags tags_{};  // kRingWays keys on probation, then the keys that have passed it
     Tags ghosts_{};
     std::array<uint8_t, kWays> hits_{};
     uint8_t oldest_ = 0, hand_ = kRingWays, oldest_ghost_ = 0;
   };
 
-  // Each sampled key belongs to one set.
+  // One independent pair of models. Each sampled key belongs to one set, chosen by its hash.
   struct alignas(64) Set {
-    int play(KeyEvent event, Tag tag);  // returns the point: 1 for probation, -1 for recency, or 0
+    // Replays one event. Returns 1 if probation scores a point, -1 if recency does, and otherwise
+    // 0.
+    int play(KeyEvent event, Tag tag);
 
-    std::atomic<Tag> hottest{0};       // a further hit of this key would change nothing
-    std::atomic<Tag> absent{0};        // nor would a further miss of this one
-    std::atomic<bool> is_busy{false};  // it guards the fields below
+    std::atomic<Tag> hottest{0};       // a key for which another hit would change nothing
+    std::atomic<Tag> absent{0};        // a key for which another miss would change nothing
+    std::atomic<bool> is_busy{false};  // a try-lock for the fields below
     Tag last_inserted = 0;
     int point_of_last_inserted = 0;
     RecencyModel recency;
@@ -102,13 +112,13 @@ class Duel {
   void play(KeyEvent event, Position position);
   void add_point(int point);
 
-  // Every request reads this cache line, which seldom changes.
+  // Every request reads the following fields, so they share a cache line that seldom changes.
   std::atomic<uint32_t> sampled_below_{0}, set_count_{1};
   std::atomic<bool> favours_probation_{false};
-  std::atomic<uint64_t> keys_{0};  // for which the sample was fitted
+  std::atomic<uint64_t> keys_{0};  // the key count that fit_sample() last used, or 0
   const std::function<uint64_t()> count_keys_;
 
-  alignas(64) std::atomic<int> lead_{0};  // of probation, in points
+  alignas(64) std::atomic<int> lead_{0};  // points by which probation leads recency
   std::array<Set, kSetsMax> sets_;
 };
 

@@ -1,7 +1,7 @@
-// How often a key is used, as Redis counts it for its LFU policies: OBJECT FREQ shows it, and
-// `redis-cli --hotkeys` sorts by it. The 24 bits in which an entry otherwise keeps the time of its
-// last use hold 16 bits of minutes and 8 bits of a counter then. The counter is logarithmic: the
-// higher it is, the less likely a use raises it. It sinks by one for each period without a use.
+// Redis's LFU counter, which says how often a key is used. OBJECT FREQ shows it, and `redis-cli
+// --hotkeys` sorts by it. Under LFU, the entry's 24-bit access field holds a "word" of 16 bits for
+// the minute of the last use and 8 bits for the counter. The counter is logarithmic, so the higher
+// it is, the less likely a use raises it. It drops by one for each decay period without a use.
 #pragma once
 
 #include <algorithm>
@@ -10,15 +10,16 @@
 namespace cobnut {
 
 struct FrequencyRule {
-  uint32_t log_factor = 10;    // lfu-log-factor
-  uint32_t decay_minutes = 1;  // lfu-decay-time; 0: the counter never sinks
+  uint32_t log_factor = 10;    // the option lfu-log-factor
+  uint32_t decay_minutes = 1;  // the option lfu-decay-time; 0 means no decay
 
   static constexpr uint32_t kOfNewKey = 5;  // Redis's LFU_INIT_VAL
   static constexpr uint32_t kMost = 255;
-  static constexpr uint32_t kIdleMinutesMost = 0xffff;  // what a word can tell
+  static constexpr uint32_t kIdleMinutesMost = 0xffff;  // longest idle time that a word can hold
 
   static uint32_t word(uint32_t minutes, uint32_t count) { return (minutes & 0xffff) << 8 | count; }
-  // For a key of which only the time of its last use is known: it counts as new at that time.
+  // Returns the word for a key that has only an idle time and no counter. The key counts as if it
+  // had been created at its last use.
   static uint32_t word_after_idling(uint32_t minutes, uint32_t idle_minutes) {
     return word(minutes - std::min(idle_minutes, kIdleMinutesMost), kOfNewKey);
   }

@@ -1,7 +1,8 @@
-// Applies probation to the keys of one shard. A group is the keys of one hand: those of a map with
-// a hand of its own, or all others, which have the number kNoMap. A group under an LRU policy has a
-// duel (duel.h), which all shards share. While probation wins it, each shard that evicts from the
-// group has a Probation for it. In a tiered map, that chooses the values that go down.
+// Applies probation (probation.h) to the keys of one shard. A "group" is a set of keys that compete
+// for eviction. Each map that evicts by itself (MapPolicy::has_own_hand) is a group, and all other
+// keys form the group kNoMap. A group under an LRU policy has a Duel (duel.h), which all shards
+// share. While probation wins that duel, each shard that evicts from the group keeps a Probation
+// for it. In a tiered map, the Probation chooses the values that move to the SSD.
 //
 // Owner: the thread that holds the shard. Readers may call note_miss() and note_sampled_hit().
 #pragma once
@@ -23,23 +24,27 @@ class KeyGroups {
  public:
   KeyGroups(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
 
-  // -- for Keyspace
+  // -- calls from Keyspace
   void note_new_key(int db, Position position, Found found, size_t bytes);
   void note_removal(MapNumber map, Position position, Event event);
   void note_miss(MapNumber map, Position position) const;
   void note_sampled_hit(const Entry& entry, Position position, KeyEvent event) const;
-  void drop_needless();  // after a flush, or a change of the policies
+  // Frees the Probations that are no longer needed, after a flush or a change of the policies.
+  void drop_needless();
 
-  // -- for eviction and demotion
+  // -- calls for eviction and demotion
   struct Choice {
-    Ranking ranking = Ranking::kRecency;  // for the hand, if there is no victim
-    Found victim;                         // it has failed its probation, and may go
+    // How the caller should rank keys in its own search, if there is no victim.
+    Ranking ranking = Ranking::kRecency;
+    Found victim;  // a key that has failed its probation and may be evicted, or nothing
     Table* table = nullptr;
     Position position = 0;
   };
-  // To be called when the group has to give a key. True: probation wins, so choose() is next.
+  // Call this when the group has to evict a key. Returns true if probation is winning the duel, in
+  // which case the caller calls choose() next.
   bool follow_duel(MapNumber group);
-  // `size.keys` counts only candidates. `spared`: the positions of keys that stay, sorted.
+  // Looks for a key that has failed its probation. `size.keys` counts only the keys that may be
+  // evicted. `spared` holds the sorted positions of keys that must not be chosen.
   Choice choose(MapNumber group, GroupSize size, std::span<const Position> spared = {});
   bool favours_probation(MapNumber group) const;
 
@@ -57,7 +62,7 @@ class KeyGroups {
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
-  std::vector<std::unique_ptr<Probation>> probations_;  // by group
+  std::vector<std::unique_ptr<Probation>> probations_;  // indexed by group
 };
 
 }  // namespace cobnut

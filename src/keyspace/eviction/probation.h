@@ -1,19 +1,22 @@
-// The ring and the ghosts of one group of keys in one shard. The idea is that of S3-FIFO (Yang and
-// others, SOSP 2023), without its list through all keys.
+// Keeps new keys "on probation", so that keys which are hardly used are evicted early. One object
+// serves one group of keys (key_groups.h) in one shard. The idea is that of S3-FIFO (Yang and
+// others, SOSP 2023), without its main queue of all keys. There are two parts:
 //
-//   ring    the positions of the newest keys. The oldest is due while they are more than a tenth of
-//           the group, in keys or in bytes. It is evicted unless it had two hits (usage.h)
-//   ghosts  one byte of the hash of each key that was removed lately, in buckets of four. A new key
-//           that finds its ghost skips the ring. One in 64 others finds a wrong one
+//   ring    A FIFO queue with the positions of the newest keys. Its oldest key is "due" while the
+//           ring has more than a tenth of the group, in keys or in bytes. A due key is evicted
+//           unless it has had two hits (usage.h).
+//   ghosts  One byte of the hash of each recently removed key, in buckets of four. A new key that
+//           finds its ghost skips the ring. One in 64 other keys matches a ghost by chance.
 //
 // Invariants:
-// - Both are only hints. The hand can evict every key, so losing them refuses no write.
-// - Nothing updates the ring when a key goes. Its item then names no key, or one that has returned
-//   and is settled by its ghost.
-// - Memory is touched and counted step by step, at most 16 bytes for each key that comes or goes.
-//   So a full cache does not jump above its limit when probation begins.
+// - Ring and ghosts are only hints. The search of the table (eviction.h) can evict every key, so
+//   losing them never causes a write to be refused.
+// - The ring is not updated when a key is removed. Its item then refers to no key, or to a key that
+//   was stored again and has skipped probation thanks to its ghost.
+// - Memory is touched and counted gradually, at most 16 bytes for each key that is added or
+//   removed. So a full cache does not jump above its limit when probation begins.
 //
-// Owner: the thread that holds the shard. Cost: two bytes for each key, and 80 bytes.
+// Owner: the thread that holds the shard. Cost: two bytes for each key, plus 80 bytes.
 #pragma once
 
 #include <cstddef>
@@ -30,12 +33,14 @@ struct GroupSize {
 
 class Probation {
  public:
-  static constexpr uint64_t kKeysMax = 1 << 26;  // more keys get no more than these 128 MiB
+  // Ring and ghosts stop growing at this many keys, where they take 128 MiB.
+  static constexpr uint64_t kKeysMax = 1 << 26;
   static constexpr uint64_t kKeysForRingMin = 32;
   static constexpr int kDatabaseBits = 12, kSizeBits = 6;
   static constexpr Position kKeptBits = ~Position{0} << (kDatabaseBits + kSizeBits);
 
-  // It adds its bytes to `account` for as long as it lives. Without memory it remembers nothing.
+  // Sizes the ring and the ghosts for `keys` keys. Their memory is added to `account` while this
+  // object lives. If an allocation fails, that part simply remembers nothing.
   Probation(uint64_t keys, size_t& account);
   ~Probation();
   Probation(const Probation&) = delete;
@@ -46,36 +51,42 @@ class Probation {
     return keys > keys_ + keys_ / 2 + kSlackKeys && keys_ < kKeysMax;
   }
 
-  // -- the ring
+  // -- the ring of new keys
   struct Item {
     int db;
-    Position position;  // only its kKeptBits
+    Position position;  // only the bits in kKeptBits are set
   };
   bool has_ring() const { return capacity_ > 0; }
-  void push(int db, Position position, size_t bytes);  // a full ring forgets its oldest item
+  // Appends a new key. A full ring drops its oldest item first.
+  void push(int db, Position position, size_t bytes);
   bool is_due(GroupSize group) const;
-  // These two REQUIRE an item. One is left after the pop() of an item that was due.
+  // REQUIRES: the ring is not empty, for both oldest() and pop(). If is_due() was true, the ring
+  // still has an item after one pop().
   Item oldest() const;
   void pop();
 
-  // -- the ghosts
+  // -- the ghosts of removed keys
   void add_ghost(Position position);
   bool take_ghost(Position position);
 
  private:
-  static constexpr uint64_t kSlackKeys = 8;  // the few keys of a shard vary much
+  // Tolerance for resizing, because a shard's key count varies widely when it is small.
+  static constexpr uint64_t kSlackKeys = 8;
 
   uint32_t* bucket_of(Position position) const;
 
   size_t& account_;
-  const uint64_t keys_;  // it was made for so many
+  const uint64_t keys_;  // the number of keys that it was sized for
 
-  std::unique_ptr<uint64_t[]> items_;  // position . log2 of the size . database
+  // The ring. From the high bits down, an item holds the position, log2 of the size, and the
+  // database.
+  std::unique_ptr<uint64_t[]> items_;
   uint32_t capacity_ = 0, touched_items_ = 0;
   uint32_t first_ = 0, count_ = 0;
-  uint64_t item_bytes_ = 0;  // the sum of the sizes, each rounded down to a power of two
+  uint64_t item_bytes_ = 0;  // total size of the ring's keys, each rounded down to a power of two
 
-  std::unique_ptr<uint32_t[]> buckets_;  // the lowest byte is the newest ghost; 0: none
+  // Four ghosts each, with the newest in the lowest byte. A byte of 0 is empty.
+  std::unique_ptr<uint32_t[]> buckets_;
   uint32_t bucket_count_ = 0, touched_buckets_ = 0;
 };
 

@@ -1,5 +1,6 @@
-// Visits the lines of a shard in a scattered order, for a survey. Keys with one hash tag stand side
-// by side, so neighbours are no sample.
+// Visits the hash table lines of a shard in a scattered order, so that eviction can take a fair
+// sample of the keys. Neighbouring lines would be a biased sample, because keys with the same hash
+// tag are stored together.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +11,8 @@
 
 namespace cobnut {
 
-// Calls visit(Segment&, Line&) at most once for each line, until it returns false. The step is the
-// golden section of the lines, which spreads any number of visits evenly.
+// Calls visit(Segment&, Line&) at most once for each line, until it returns false. The stride is
+// the number of lines divided by the golden ratio, which spreads any number of visits evenly.
 template <typename Visit>
 void for_scattered_lines(SegmentStore& segments, Visit visit) {
   const uint64_t lines = segments.lines();

@@ -1,18 +1,19 @@
-// How the expiry wheel finds keys: the range of a segment is cut into 64 equal cells, and the wheel
-// has at most one item for each cell, not for each key. The segment keeps the tick of that item in
-// an array; 0: there is none. Always true:
+// How the expiry wheel (wheel.h) finds expired keys. The range of a segment is divided into 64
+// equal "cells", and the wheel has one current item for each cell with a deadline, instead of one
+// for each key. A cell is "armed" for the tick of that item. The segment keeps these ticks in the
+// array `armed`, where 0 means not armed. Two invariants hold:
 //
-//   a key with an expiry is in a cell that is armed for the key's tick or an earlier one;
-//   if armed[cell] is t, the wheel has the item (t, wheel_item(cell_start, table)).
+//   - A key with a TTL is in a cell that is armed for the key's tick or an earlier one.
+//   - If armed[cell] is t, the wheel has the item (t, wheel_item(cell_start, table)).
 //
-// Cells do not change when a segment gets more lines, and a split cuts them in half from the same
-// start. So a growing table goes on using its items. Old items do remain when a cell is armed anew,
-// when segments merge and when a table is flushed. When an item fires, its tick is compared with
-// that of the cell, and an old one is dropped. When there are more old items than cells, all items
-// fire at once (Wheel::renew): else keys with a short time to live would fill the wheel until those
-// with a long one expire.
+// Cells do not change when a segment gets more lines, and a split halves each cell and keeps its
+// start. So a growing table keeps using its items. But stale items stay in the wheel when a cell is
+// armed again, when segments merge, and when a table is flushed. An item that fires is compared
+// with its cell's tick, and is dropped if it is stale. When stale items outnumber the cells, all
+// items are fired at once (Wheel::renew). Otherwise keys with a short TTL would fill the wheel with
+// stale items until the keys with a long TTL expire.
 //
-// Cost: 256 bytes for a segment with expiries (0.4 a key), and one item for 8 to 12 keys.
+// Cost: 256 bytes for a segment that has TTLs (0.4 bytes a key), and one item for 8 to 12 keys.
 #pragma once
 
 #include "keyspace/expiry/wheel.h"
@@ -20,8 +21,8 @@
 
 namespace cobnut {
 
-// A key that has expired goes at most so much after its deadline: Table::tick_of() takes every
-// second tick.
+// The longest delay from a key's deadline to its timer. It is two ticks of the wheel, because
+// Table::tick_of() uses only every second tick.
 constexpr int64_t kExpiryTickMs = 2 * kWheelTickMs;
 
 inline uint32_t cell_of(Position position, uint32_t depth) {

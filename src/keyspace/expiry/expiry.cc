@@ -7,10 +7,10 @@
 
 namespace cobnut {
 
-// The first or second tick at which a key has expired. It lives through the millisecond of its
-// deadline. The lowest bit is the wheel's generation. So when the wheel is renewed, the first of
-// several items for one cell and time arms the cell for another tick, and the others are old. Never
-// 0, which is `not armed`.
+// Returns the first or second tick at which a key with this deadline has expired. A key is alive
+// during the millisecond of its deadline. The tick's lowest bit is the wheel's generation. So after
+// the wheel is renewed, the first of several equal items arms its cell for a different tick, which
+// makes the others stale. The result is never 0, which means "not armed".
 WheelTick Table::tick_of(int64_t deadline_ms) const {
   const int64_t due_ms = deadline_ms == INT64_MAX ? deadline_ms : deadline_ms + 1;
   const WheelTick due = std::clamp<WheelTick>(parts_.wheel.tick_of(due_ms), 1, kTickHorizon - 1);

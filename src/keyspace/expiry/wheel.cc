@@ -129,8 +129,8 @@ void Wheel::renew() {
   generation_ ^= 1;
 }
 
-// An item that is added meanwhile may lie in a slot that is still to be emptied. It fires early
-// then, once: its slot is behind us when it is added again.
+// An item that is added during a renewal may land in a slot that is still to be emptied. It then
+// fires early, but only once, because that slot is finished when the item is added again.
 bool Wheel::detach_old() {
   if (renews_heap_) detach_heap();
   if (due_ != nullptr) return true;
@@ -267,8 +267,8 @@ Wheel::Chunk* Wheel::detach(uint32_t level, uint32_t slot) {
   return list;
 }
 
-// 256 bytes that malloc does not have end the process, as everywhere outside of the pool: a lost
-// item would leave keys behind that nobody removes.
+// If malloc fails, the process ends, as for every allocation outside of the pool. Dropping the item
+// instead would leave expired keys that nobody removes.
 Wheel::Chunk* Wheel::new_chunk(Chunk* next) {
   auto* chunk = static_cast<Chunk*>(malloc(sizeof(Chunk)));
   ASSERT(chunk != nullptr);

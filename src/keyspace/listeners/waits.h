@@ -1,12 +1,12 @@
-// Clients that wait for keys, as BLPOP does. A shard has one table of them: who waits for which
-// key, in the order in which they came, and which of these keys have changed. Like WatchTable it
+// The table of the clients that are blocked on keys of one shard, as by BLPOP. It records who waits
+// for which key, in order of arrival, and which of those keys have changed. Like WatchTable, it
 // listens to the shard's changes only while it is not empty.
 //
-// For each slot, it also sums up the keys in other slots to which its clients would move elements,
-// as BLMOVE does. So a writer finds the shards of these targets without looking at the clients.
+// A client in BLMOVE waits for a "source" key, and will push to a "target" key. For each hash slot,
+// the table also collects the targets that lie in other slots. So a writer finds the shards of
+// those targets without looking at each client.
 //
-// The table does not know how a client is served: executor/waits/key_waits.h does. Owner: the
-// thread that holds the shard.
+// executor/waits/key_waits.h serves the clients. Owner: the thread that holds the shard.
 #pragma once
 
 #include <algorithm>
@@ -23,14 +23,15 @@
 
 namespace cobnut {
 
-struct KeyWait;  // executor/waits/key_waits.h
+struct KeyWait;  // defined in executor/waits/key_waits.h
 
 class WaitTable final : public MutationListener {
  public:
   explicit WaitTable(Keyspace& keyspace) : keyspace_(keyspace) {}
 
-  // The number of the client's wait, then the place of the key among those that it waits for.
-  // Numbers rise while the key's shard is held, so this is the order in which the clients came.
+  // A waiter's place in a key's queue. It is the sequence number of the client's wait, and then the
+  // key's index among the keys of that wait. Sequence numbers are assigned while the key's shard is
+  // held, so places sort in the order in which the clients arrived.
   using Place = std::pair<uint64_t, size_t>;
   struct Target {
     uint32_t shard;
@@ -38,49 +39,57 @@ class WaitTable final : public MutationListener {
   };
   struct Waiter {
     std::shared_ptr<KeyWait> wait;
-    std::optional<Target> target;  // the key that gets what it takes
-    bool minds_absence = false;    // it wants to know when the key has gone
-    bool is_polled = false;        // the key may come to have something for it without a change
+    std::optional<Target> target;  // the key to which the client will move its element
+    bool minds_absence = false;    // whether the client must be woken if the key is deleted
+    // Whether the client can become servable without any change of the key, as with XREADGROUP
+    // CLAIM.
+    bool is_polled = false;
   };
-  // A key that somebody waits for. It stays where it is until settle() or remove().
+  // A key on which clients are blocked. Its address stays valid until settle() or remove().
   struct WaitedKey {
     int db;
     std::string name;
     Position position;
     std::map<Place, Waiter> waiters;
-    size_t moving = 0;           // how many waiters have a `target`
-    size_t minding_absence = 0;  // and `minds_absence`
-    uint64_t changed = 0;        // when, among all changes; 0: not since take_changed()
+    size_t moving = 0;           // number of waiters that have a `target`
+    size_t minding_absence = 0;  // number of waiters that have `minds_absence` set
+    // Sequence number, over all shards, of the key's first change since take_changed(). 0 means
+    // unchanged.
+    uint64_t changed = 0;
     Key key() const { return Key(name, position); }
   };
 
-  // The targets that the waiters of one slot have in one shard.
+  // The target keys in one shard, for the clients that are blocked on keys of one hash slot.
   struct TargetKeys {
     std::unordered_map<Position, size_t> waiter_counts;
-    // The sources_version_ of that shard at which none of them was the source of a further move.
+    // The sources_version_ of the targets' shard when sources_among() last found that none of them
+    // is a source.
     mutable uint64_t checked_version = 0;
   };
   using TargetsByShard = std::map<uint32_t, TargetKeys>;
 
   void add(int db, const Key& key, Place place, Waiter waiter);
-  void remove(int db, const Key& key, Place place);  // if it is there
+  void remove(int db, const Key& key, Place place);  // does nothing if there is no such waiter
   bool empty() const { return keys_.empty(); }
 
-  // The targets of waiters, by the slot of their source. Targets in that same slot are left out.
+  // Returns the waiters' targets, grouped by the hash slot of their source. Targets in the same
+  // slot as their source are left out.
   const std::unordered_map<uint32_t, TargetsByShard>& targets_by_slot() const { return targets_; }
   bool any_cross_slot_moves() const { return !targets_.empty(); }
   // Whether a client waits to move an element from this key, in any database.
   bool is_source(Position position) const;
-  // Returns those of `targets` that are sources too. REQUIRES: they are keys of this shard, and the
-  // shard whose table has `targets` is held too.
+  // Returns those of `targets` that are also the source of another client's move.
+  // REQUIRES: they are keys of this shard, and the shard whose table owns `targets` is held too.
   std::vector<Position> sources_among(const TargetKeys& targets) const;
 
-  // The keys that have changed, in the order of their changes over all shards.
+  // The changed keys form a queue, ordered by a sequence number that all shards share.
+  // first_change() returns the lowest such number in this shard, or kNoChange.
   static constexpr uint64_t kNoChange = UINT64_MAX;
   uint64_t first_change() const { return changed_.empty() ? kNoChange : changed_.begin()->first; }
   bool any_changed() const { return !changed_.empty(); }
   WaitedKey& take_changed();
-  // The caller has erased some of its waiters, and does not use it any more.
+  // erase() removes one waiter of a key. Call settle() when you are done with the key, so that it
+  // is dropped if no waiter is left.
   std::map<Place, Waiter>::iterator erase(WaitedKey& waited, std::map<Place, Waiter>::iterator at);
   void settle(WaitedKey& waited);
 
@@ -90,7 +99,8 @@ class WaitTable final : public MutationListener {
     for (const auto& [position, waited] : keys_) f(waited);
   }
 
-  // Treats each key as changed that has a polled waiter for which may_serve(const KeyWait&) holds.
+  // Marks a key as changed if it has a waiter with `is_polled` for which may_serve(const KeyWait&)
+  // returns true.
   template <typename F>
   void poll(F may_serve) {
     const auto asks = [&](const auto& at) {
@@ -100,9 +110,10 @@ class WaitTable final : public MutationListener {
       if (std::ranges::any_of(waited.waiters, asks)) mark_changed(waited);
     }
   }
-  bool any_polled() const { return polled_count_.get() > 0; }  // any thread
+  bool any_polled() const { return polled_count_.get() > 0; }  // any thread may call it
 
-  // For INFO, any thread: keys that are waited for, and those whose absence matters to somebody.
+  // Return, for INFO, the number of keys with waiters, and the number with a waiter that has
+  // `minds_absence` set. Any thread may call them.
   uint64_t keys() const { return key_count_.get(); }
   uint64_t keys_minding_absence() const { return minding_count_.get(); }
 
@@ -122,7 +133,7 @@ class WaitTable final : public MutationListener {
   Keys keys_;
   std::map<uint64_t, WaitedKey*> changed_;
   std::unordered_map<uint32_t, TargetsByShard> targets_;
-  uint64_t sources_version_ = 1;  // rises when a key becomes a source
+  uint64_t sources_version_ = 1;  // incremented whenever a key becomes the source of a move
   Counter key_count_, minding_count_, polled_count_;
 };
 

@@ -1,4 +1,5 @@
-// What a reply about a key waits for, as bits. The key's map decides (I28).
+// Bit flags that say whether a reply about a key has to wait for the disk, for the backups, or for
+// both. The key's map decides that (I28).
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 namespace cobnut {
 namespace {
 
-constexpr uint32_t kLinesAhead = 3;  // whose entries are on their way into the cache
+constexpr uint32_t kLinesAhead = 3;  // the entries of so many lines ahead are prefetched
 
 constexpr uint8_t kStubMark = Ages::kMost;
 constexpr uint32_t kHandRounds = usage::round(kStubMark);  // so no use looks like the mark
@@ -41,8 +41,9 @@ bool is_candidate(const Entry& entry, const MapHand::Search& search) {
   return !entry.is_sticky() && (!search.policy.only_expiring || entry.has_expiry());
 }
 
-// It keeps the oldest keys at their age, which would otherwise begin anew before the hand is back
-// (R3). They lose their uses, or a key that was popular once might never become the coldest.
+// Returns the ticks since the key's last use. It caps the stored age of the oldest keys, which
+// would otherwise wrap around before the hand returns (R3). Those keys also lose their count of
+// uses, or else a key that was once popular might never become the coldest.
 uint32_t idle_ticks(uint32_t tick, uint8_t& byte) {
   constexpr uint32_t kIdleTicksMax = kHandRounds - 4;
   const uint32_t now = tick % kHandRounds, used_at = usage::round(byte);

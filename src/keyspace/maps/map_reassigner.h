@@ -1,5 +1,5 @@
-// The walk of M1 (shard_maps.h): after a change of the maps, it gives the old entries of one shard
-// their new numbers. Owner: the thread that holds the shard.
+// The background walk that updates the map numbers in the entries of one shard after the maps have
+// changed (M1 in shard_maps.h). Owner: the thread that holds the shard.
 #pragma once
 
 #include "keyspace/sliced_walk.h"
@@ -10,7 +10,8 @@ class MapReassigner {
  public:
   explicit MapReassigner(Keyspace& keyspace) : keyspace_(keyspace) {}
 
-  bool run(int64_t deadline_us);  // of the monotonic clock. True: more is due
+  // Works until the monotonic clock reaches `deadline_us`. Returns true if more work is due.
+  bool run(int64_t deadline_us);
 
  private:
   Keyspace& keyspace_;

@@ -1,8 +1,9 @@
-// The maps in force: the policy of each, and which map a key is in. The longest prefix wins, then
-// the map of the key's database.
+// The current set of maps. A map is a group of keys with its own policy for TTL, eviction and more
+// (README.md). This table holds each map's policy, and finds the map of a key. The longest matching
+// prefix wins, and if none matches, the map of the key's database applies.
 //
-// A table never changes. All shards get the next one at the same moment, so a thread that holds a
-// shard reads it without a lock. Cost: match() is a binary search over at most 31 prefixes.
+// A table is immutable. All shards switch to the next one at the same moment, so a thread that
+// holds a shard reads it without a lock. Cost: match() is a binary search over at most 31 prefixes.
 #pragma once
 
 #include <array>
@@ -22,22 +23,27 @@ namespace compression {
 class Trainer;
 }
 
-// A definition with the server's options filled in. The default is that of keys outside of maps.
+// The settings of one map, with the server's options filled in where the map sets none. The default
+// values are those for keys outside of maps.
 struct MapPolicy {
-  std::string name;  // empty: no map has this number
+  std::string name;  // empty if no map has this number
   int64_t ttl_ms = 0;
   bool ttl_on_write = false;
   uint32_t max_idle_s = 0;
-  uint64_t max_keys = 0, max_bytes = 0;  // 0: no limit
-  bool names_eviction = false;           // else the next two are the server's
+  uint64_t max_keys = 0, max_bytes = 0;  // 0 means no limit
+  // Whether the map sets its own eviction policy. If not, `order` and `only_expiring` are the
+  // server's.
+  bool names_eviction = false;
   EvictionOrder order = EvictionOrder::kNone;
   bool only_expiring = false;
   bool is_logged = true;
   bool is_tiered = false;
   Awaits awaits = kAwaitsBoth;
-  // It goes from one table to the next while the map is compressed. nullptr: the map is not.
+  // Trains the map's compression dictionaries, and is nullptr if the map is not compressed. The
+  // next MapTable inherits it while the map stays compressed.
   std::shared_ptr<compression::Trainer> trainer;
-  // It goes from one table to the next too. nullptr: the map has no hand that goes by last uses.
+  // Decides between recency and probation for this map, and is nullptr unless the map chooses keys
+  // by their last use, for eviction or for the tier. The next MapTable inherits it.
   std::shared_ptr<Duel> duel;
 
   bool is_limited() const { return max_keys > 0 || max_bytes > 0; }
@@ -56,61 +62,65 @@ class MapTable {
   const MapPolicy& operator[](MapNumber map) const { return policies_[map]; }
   MapNumber match(int db, Bytes key) const;
   const MapPolicy& policy_of(int db, Bytes key) const { return policies_[match(db, key)]; }
-  MapNumber find(Bytes name) const;  // kNoMap: there is none
+  MapNumber find(Bytes name) const;  // returns kNoMap if no map has this name
   MapNumber of_database(int db) const;
 
   // -- persistence
-  // Whether this table may log a key that the map of another table holds.
+  // Whether, under this table, the AOF may get a key that belongs to `map` under the table `other`.
   bool may_log_keys_of(const MapTable& other, MapNumber map) const;
-  // The prefixes that take keys away from the map, although they match it too.
+  // Returns the prefixes of other maps that win over `map` for some of the keys that it matches.
   std::vector<Bytes> stronger_prefixes(MapNumber map) const;
-  // The names of maps that had no persistence, until a compaction has written their keys. The log
-  // may lack any key that one of them matches.
+  // Returns the names of the maps that had persistence off, and whose keys no compaction has
+  // written since. The AOF may lack any key that one of them matches.
   const std::vector<std::string>& refilled() const { return refilled_; }
   bool is_refilled(int db, Bytes key) const;
 
-  // The maps that have some property.
+  // For each property, the set of the maps that have it.
   struct Sets {
     MapSet all = 0;
     MapSet limited = 0;
-    MapSet idling = 0;        // with max-idle
-    MapSet ttl_on_write = 0;  // with a TTL that every write restarts
+    MapSet idling = 0;        // maps with max-idle
+    MapSet ttl_on_write = 0;  // maps with a TTL that every write restarts
     MapSet unlogged = 0;
     MapSet tiered = 0;
-    MapSet compressed = 0;    // only this set may have kNoMap
-    MapSet weaker = 0;        // their replies wait for less than those about other keys
-    MapSet by_frequency = 0;  // their entries count uses
-    // A limit, the tier or an eviction of its own takes a map away from the server's hand
-    // (eviction.h). At maxmemory, such a map gives keys together with those outside of maps, after
-    // them, or never.
+    MapSet compressed = 0;  // the only one of these sets that may contain kNoMap
+    // Maps whose replies do not wait for the disk or not for the backups (awaits.h).
+    MapSet weaker = 0;
+    MapSet by_frequency = 0;  // maps under LFU, whose entries count their uses
+    // A map that has a limit, the tier or its own eviction policy is in `own_hand`. It chooses its
+    // own victims (map_hand.h), and the server's search (eviction.h) skips its keys. At maxmemory,
+    // the maps in `evicted_first` lose keys along with the keys outside of maps, those in
+    // `evicted_last` only afterwards, and the rest never.
     MapSet own_hand = 0;
     MapSet evicted_first = 0;
     MapSet evicted_last = 0;
   };
   const Sets& sets() const { return sets_; }
 
-  // What a limited map takes in all shards together. Each shard adds its changes at once.
+  // The keys and bytes of a map with a limit, summed over all shards. Each shard adds its changes
+  // immediately.
   struct alignas(64) Load {
     std::atomic<int64_t> keys{0}, bytes{0};
-    std::atomic<int64_t> least_bytes{INT64_MAX};  // the lowest that eviction has seen
+    // The lowest `bytes` that background eviction has seen.
+    std::atomic<int64_t> least_bytes{INT64_MAX};
   };
   Load& load(MapNumber map) const { return loads_[map]; }
 
  private:
-  // The first 16 bytes of a text, as a number that sorts as they do. Missing bytes are zero.
+  // The first 16 bytes of a text, padded with zeros, as a number that sorts like the text.
   using Head = unsigned __int128;
   static Head head_of(Bytes text);
 
   struct Prefix {
-    Head head, mask;  // the bytes of a key's head that count
+    Head head, mask;  // `mask` selects the bytes of a key's Head that must equal `head`
     Bytes text;
     MapNumber map;
-    int shorter;  // the place of the longest other prefix with which this one begins; -1: none
+    int shorter;  // index of the longest other prefix with which this one begins, or -1
   };
 
   const MapPolicies policies_;
   const std::vector<std::string> refilled_;
-  std::vector<Prefix> prefixes_;  // sorted
+  std::vector<Prefix> prefixes_;  // sorted by text
   std::vector<std::pair<int, MapNumber>> databases_;
   Sets sets_;
   mutable std::array<Load, kMapNumbers> loads_;

@@ -11,7 +11,7 @@
 namespace cobnut::testing {
 namespace {
 
-// Of few letters, so that many texts begin with each other.
+// The texts use only a few letters, so that many of them are prefixes of each other.
 std::string text_of_few_letters(std::mt19937_64& random, size_t length_max) {
   constexpr char kLetters[] = {'a', 'b', '\0', '\xff'};
   std::string text(random() % (length_max + 1), ' ');

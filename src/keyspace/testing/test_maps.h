@@ -1,4 +1,5 @@
-// For tests of maps: a keyspace with a clock that the test sets, and a check of what maps weigh.
+// Helpers for tests of maps. They provide a keyspace whose clock the test sets, and a check of the
+// maps' key and byte counts.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -18,7 +19,8 @@
 
 namespace cobnut::testing {
 
-// The maps get the numbers 1, 2, ... A policy without a name leaves its number free.
+// Builds a table in which the maps have the numbers 1, 2, ... A policy without a name leaves its
+// number unused.
 inline MapTablePointer map_table_of(const std::vector<MapPolicy>& maps,
                                     std::vector<std::string> refilled = {}) {
   MapPolicies policies;
@@ -34,7 +36,8 @@ inline bool could_go_down(const Keyspace& keyspace, const Entry& entry) {
          entry.plain_size() <= keyspace.tier()->geometry.value_bytes_max();
 }
 
-// What breaks the rules M1 and M2 of keyspace/maps/shard_maps.h; empty: nothing.
+// Describes a violation of the rules M1 and M2 (keyspace/maps/shard_maps.h), or returns an empty
+// string if there is none.
 inline std::string fault_in_maps(Keyspace& keyspace) {
   const ShardMaps& maps = keyspace.maps();
   MapWeights sums;
@@ -70,7 +73,7 @@ inline std::string fault_in_maps(Keyspace& keyspace) {
 
 class MapFixture {
  public:
-  static constexpr int64_t kStartMs = 1'700'000'040'000;  // a whole minute
+  static constexpr int64_t kStartMs = 1'700'000'040'000;  // falls on a whole minute
 
   explicit MapFixture(const std::vector<MapPolicy>& maps = {}) {
     keyspace.set_now_ms(kStartMs);
@@ -89,7 +92,7 @@ class MapFixture {
     ASSERT(keyspace.put(db, key, keyspace.edit(db, key), string_value("some bytes"), expiry_ms,
                         Event::kSet) == WriteResult::kOk);
   }
-  // The keys <prefix>0, <prefix>1, ...
+  // Stores the keys <prefix>0, <prefix>1, ...
   void fill(const std::string& prefix, int count, int db = 0) {
     for (int i = 0; i < count; i++) set(prefix + std::to_string(i), kNoExpiry, db);
   }

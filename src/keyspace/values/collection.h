@@ -1,10 +1,12 @@
-// The form of a large hash, list, set, sorted set or stream: an object of its own, to which the
-// entry of the key has an 8-byte pointer. A small collection is no Collection, but a run of bytes
-// in the entry, like a string.
+// The base class of large hashes, lists, sets, sorted sets and streams. Each is an object of its
+// own, and the key's entry holds an 8-byte pointer to it. A small collection is not a Collection.
+// Its bytes are packed into the entry, like a string.
 //
-// Its memory comes from the CollectionHeap of its shard, which counts it. RENAME to a key of
-// another shard moves the object without copying its elements. Owner: the thread that holds the
-// shard. Readers that share the shard call const functions side by side, so these write nothing.
+// A Collection allocates from the CollectionHeap of its shard, which counts the memory. RENAME to a
+// key in another shard moves the object without copying its elements.
+//
+// Owner: the thread that holds the shard. Readers that share the shard call const functions
+// concurrently, so those must not write anything.
 #pragma once
 
 #include <cstddef>
@@ -27,16 +29,17 @@ namespace cobnut {
 class Collection;
 class MemberObserver;
 
-// Counts values that are freed in slices: large ones, and all of a flushed database. Written by the
-// thread that holds the shard, read by INFO from any thread.
+// Counts the values that are freed incrementally, which are large values and all values of a
+// flushed database. The thread that holds the shard writes the counters, and INFO reads them from
+// any thread.
 struct LazyFreeStats {
-  Counter waiting;  // lazyfree_pending_objects
-  Counter freed;    // lazyfreed_objects
+  Counter waiting;  // lazyfree_pending_objects in INFO
+  Counter freed;    // lazyfreed_objects in INFO
 };
 
-// The memory of a shard's collections, and the values that wait to be freed in slices. If the
-// system has no memory left, the process ends here, as Redis does. maxmemory prevents that: it is
-// checked before every command that may need memory.
+// Allocates and counts the memory of a shard's collections, and queues the values that wait to be
+// freed incrementally. If the system has no memory left, an allocation ends the process, as in
+// Redis. maxmemory prevents that, because it is checked before every command that may need memory.
 class CollectionHeap {
  public:
   explicit CollectionHeap(LargeAllocator& allocator)
@@ -46,18 +49,19 @@ class CollectionHeap {
   ~CollectionHeap();
 
   size_t used_bytes() const { return used_bytes_ + discarded_blocks_.held_bytes(); }
-  // The same without what was discarded.
+  // Returns used_bytes() without the discarded values that wait to be freed.
   size_t living_bytes() const { return used_bytes_ - waiting_bytes_; }
 
-  // Frees a value that no entry holds any more: a small one at once, a large one in slices. One
-  // that is observed counts as discarded at once, but stays intact until its observer leaves.
-  // lazy_free_debt.h says when the caller frees a part of what waits.
+  // Frees a collection that no entry refers to any more. A small one is freed at once, and a large
+  // one incrementally. An observed one counts as discarded at once, but stays intact until its
+  // observation ends. This call may also free values that were discarded earlier
+  // (lazy_free_debt.h).
   void discard(Collection* collection);
-  // The same for a block of the shard's allocator.
+  // Frees a block of the shard's allocator, either at once or incrementally if it is large.
   void discard(char* block, size_t bytes);
   // Call it before a value of this shard grows by `bytes`. It may free discarded values.
   void before_growth(size_t bytes);
-  // Frees one slice, which takes some microseconds. True: more is left.
+  // Frees a part of the discarded values, for some microseconds. Returns true if more is left.
   bool free_step();
   LazyFreeStats& lazy_free_stats() { return lazy_free_stats_; }
 
@@ -68,8 +72,8 @@ class CollectionHeap {
   void pay_debt(size_t bytes_max);
 
   LargeAllocator& allocator_;
-  size_t used_bytes_ = 0;     // of all collections, those that wait to be freed included
-  size_t waiting_bytes_ = 0;  // of those
+  size_t used_bytes_ = 0;     // size of all collections, including the discarded ones
+  size_t waiting_bytes_ = 0;  // the part of used_bytes_ that is discarded and waits to be freed
   std::vector<Collection*> discarded_;
   DiscardedBlocks discarded_blocks_;
   LazyFreeStats lazy_free_stats_;
@@ -78,12 +82,15 @@ class CollectionHeap {
     MemberObserver* observer;
     bool is_discarded = false;
   };
-  std::unordered_map<const Collection*, Observation> observed_;  // saves each collection a pointer
+  // The observed collections. Keeping their observers here saves a pointer in every Collection.
+  std::unordered_map<const Collection*, Observation> observed_;
 };
 
 class Collection {
  public:
-  // REQUIRES: every block was released. Inline, as reap(): tests derive from it with RTTI.
+  // REQUIRES: every block was released.
+  // The destructor and reap() are inline, because tests that are built with RTTI derive from this
+  // class.
   virtual ~Collection() {
     ASSERT_EQ(bytes_, size_t{object_bytes_});
     heap_->used_bytes_ -= bytes_;
@@ -92,31 +99,34 @@ class Collection {
   Collection& operator=(const Collection&) = delete;
 
   virtual size_t elements() const = 0;
-  // Releases blocks that hold about `elements` elements, in any order. False: nothing is left, the
-  // object may be deleted. Between the first call and the last nothing else is called.
+  // Releases blocks that hold about `elements` elements, in any order. Returns false when nothing
+  // is left, and the object may then be deleted. After the first call, no other function is called
+  // until the last.
   virtual bool free_some(size_t elements) = 0;
-  virtual Collection* copy(CollectionHeap& to) const = 0;  // all of it: O(n)
+  virtual Collection* copy(CollectionHeap& to) const = 0;  // makes a deep copy in O(n)
 
-  // Prefetches what lookups of these members read first, so that their cache misses overlap. Only a
-  // hint, for at most kPrefetchMost members.
+  // prefetch() loads into the cache what lookups of these members read first, so that their cache
+  // misses overlap. It is only a hint, and takes at most kPrefetchMost members.
   static constexpr size_t kPrefetchMost = 32;
   virtual void prefetch(std::span<const Bytes> /*members*/) const {}
 
-  // The earliest deadline of a member (Unix ms), or INT64_MAX. The keyspace calls reap() soon after
-  // it. It may be too early, if that member was removed or got a later deadline, but never too
-  // late.
+  // Returns the earliest deadline of any member in Unix ms, or INT64_MAX if there is none. The
+  // keyspace calls reap() soon after that time. The result may be too early, if that member was
+  // removed or got a later deadline, but it is never too late.
   virtual int64_t next_expiry_ms() const { return INT64_MAX; }
-  // Removes about `limit` of the members that have expired at now_ms. Returns how many. `reaped`
-  // sees each before it goes; it may be empty.
+  // reap() removes up to about `limit` members that have expired at `now_ms`, and returns how many
+  // it removed. It calls `reaped` before it removes each one, unless `reaped` is an empty function.
   using Reaped = std::function<void(Bytes member)>;
   virtual size_t reap(int64_t /*now_ms*/, size_t /*limit*/, const Reaped& /*reaped*/) { return 0; }
 
-  // The object and its blocks, as they are rounded up.
+  // Returns the size of the object and its blocks, including the allocator's rounding.
   size_t bytes() const { return bytes_; }
-  // The size with which it counts in its map (M2 of shard_maps.h). 0: it has not been counted.
+  // Returns the size that was last added to the totals of the key's map (M2 in shard_maps.h), or 0
+  // if the collection has not been counted yet.
   size_t counted_bytes() const { return counted_bytes_; }
   void count_bytes() { counted_bytes_ = bytes_ & ((uint64_t{1} << 47) - 1); }
-  void move_to(CollectionHeap& heap);  // to another shard. REQUIRES: both shards are held
+  // Hands the collection over to another shard's heap. REQUIRES: both shards are held.
+  void move_to(CollectionHeap& heap);
   bool is_on(const CollectionHeap& heap) const { return heap_ == &heap; }
 
   // A collection has at most one observer (member_observer.h).
@@ -128,12 +138,13 @@ class Collection {
   static void operator delete(void* object, size_t bytes);
 
  protected:
-  // `object_bytes`: sizeof the derived class.
+  // `object_bytes` is the sizeof of the derived class.
   Collection(CollectionHeap& heap, size_t object_bytes);
 
-  char* allocate(size_t bytes);  // aligned to 16, never nullptr
+  char* allocate(size_t bytes);  // returns a block aligned to 16 bytes, never nullptr
   char* reallocate(char* block, size_t old_bytes, size_t bytes);
-  void release(char* block, size_t bytes);  // `bytes` as allocated; nullptr with 0 is fine
+  // Frees a block. `bytes` must be the size that was allocated, and release(nullptr, 0) is allowed.
+  void release(char* block, size_t bytes);
 
   MemberObserver& observer() const;  // REQUIRES: is_observed()
 

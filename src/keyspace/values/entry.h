@@ -1,25 +1,31 @@
-// One key with its value: a single block of the shard's pool.
+// An entry is one key with its value, stored in a single block of the shard's pool.
 //
 //   offset  0  type and encoding  1 B  type in the high 4 bits, encoding in the low 4
 //           1  flags              2 B  see EntryFlag
-//           3  access             3 B  when the key was last used, in seconds modulo 2^24 (194
-//                                      days), or how often (kCountsUses); written only on change
-//           6  key length         1 B  2 B more at 8 when kWideKey (keys of 256 B to 1 KiB)
-//           7  value length       1 B  1 or 3 B more after that: kValueLength2, kLargeValue
+//           3  access             3 B  time of the last use, in seconds modulo 2^24 (194 days), or
+//                                      an LFU counter (kCountsUses); written only if it changes
+//           6  key length         1 B  2 more bytes at 8 with kWideKey (keys of 256 B to 1 KiB)
+//           7  value length       1 B  then 1 more byte with kValueLength2, or 3 with kLargeValue
 //           8  [rest of the lengths] [location 4 B] [expiry 6 | 8 B] key value
 //
-// The header has 8 bytes if key and value are shorter than 256 bytes: a key of 16 bytes and a value
-// of 64 take 88 bytes, in a block of 96. Longer values than kInlineValueMax and longer keys than
-// kInlineKeyMax have a block of their own (memory/large.h), and the entry has an ExternalBlock of
-// 12 bytes instead. An expiry takes 6 bytes, or 8 from 2^48 ms on, since Redis stores any int64. An
-// integer takes 8 bytes. A small collection is a run of bytes like a string, called its blob; for a
-// large one the value is an 8-byte pointer to a Collection. Only entries that were made or copied
-// while the log was on have a location (log_location.h). A string may be compressed, and all
-// lengths are then those of that form (compression/dictionary.h). A cold entry has a stub of 13
-// bytes in place of its value (tier/stub.h). Owner: the thread that holds the shard.
+// The header has 8 bytes if key and value are shorter than 256 bytes. For example, a 16-byte key
+// with a 64-byte value takes 88 bytes, in a block of 96. An expiry time takes 6 bytes, or 8 from
+// 2^48 ms on, since Redis accepts any int64. Only entries that were created or copied while the AOF
+// was on have a location (log_location.h).
 //
-// Readers that share the shard note their use in the header, while others read it (read_context.h).
-// That changes only the access and kCountsUses. Code that needs these two as a pair takes header().
+// A value longer than kInlineValueMax or a key longer than kInlineKeyMax gets a separate block
+// (memory/large.h), and the entry holds a 12-byte ExternalBlock in its place. The value can also
+// take these forms:
+//
+//   integer            8 bytes
+//   small collection   packed bytes, stored like a string and called a "blob"
+//   large collection   an 8-byte pointer to a Collection
+//   compressed string  the compressed bytes, which all lengths refer to (compression/dictionary.h)
+//   cold value         a 13-byte "stub" that locates the value on the SSD (tier/stub.h)
+//
+// Owner: the thread that holds the shard. Readers that share the shard record their access in the
+// header while other readers read it (read_context.h). They change only the access field and
+// kCountsUses. Code that needs a consistent pair of these two calls header().
 #pragma once
 
 #include <bit>
@@ -41,52 +47,55 @@ namespace cobnut {
 
 class Collection;
 
-constexpr size_t kInlineValueMax = 2048;  // bytes
-constexpr size_t kInlineKeyMax = 1024;    // bytes
-constexpr size_t kEmbstrMax = 44;         // bytes, Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT
+constexpr size_t kInlineValueMax = 2048;  // longest value stored inside its entry, in bytes
+constexpr size_t kInlineKeyMax = 1024;    // longest key stored inside its entry, in bytes
+// Longest embstr in bytes, as Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT.
+constexpr size_t kEmbstrMax = 44;
 constexpr int64_t kNoExpiry = -1;
 
-// The number of a map (map_table.h), and a set of such numbers with one bit for each.
+// A MapNumber identifies a map (map_table.h). A MapSet has one bit for each MapNumber.
 using MapNumber = uint8_t;
 using MapSet = uint32_t;
 constexpr MapNumber kNoMap = 0, kMapNumbers = 32;
 constexpr MapSet map_bit(MapNumber map) { return MapSet{1} << map; }
 
-// The six bits that move the key come first, so that they index a table of offsets.
+// The six flags that affect the key's offset come first, so that they can index a table of offsets.
 enum EntryFlag : uint16_t {
   kExpiry6 = 1 << 0,
   kExpiry8 = 1 << 1,
-  kMapExpiry = kExpiry6 | kExpiry8,  // both bits: 6 bytes, and the TTL is that of a map
+  // Both bits mean a 6-byte expiry time that comes from the TTL of the key's map.
+  kMapExpiry = kExpiry6 | kExpiry8,
   kWideKey = 1 << 2,
   kValueLength2 = 1 << 3,
-  kLargeValue = 1 << 4,  // an ExternalBlock stands for the value, whose length has 4 bytes
+  kLargeValue = 1 << 4,  // the value is in an ExternalBlock, and its length takes 4 bytes
   kHasLocation = 1 << 5,
-  kLargeKey = 1 << 6,  // an ExternalBlock stands for the key
+  kLargeKey = 1 << 6,  // the key is in an ExternalBlock
   kNoEvict = 1 << 7,
   kCollection = 1 << 8,     // the value is a pointer to a Collection
   kMembersExpire = 1 << 9,  // some member of the collection may have a deadline
-  kCountsUses = 1 << 10,    // access holds a frequency, and no time
-  kMapBits = 31 << 11,      // the number of its map
+  kCountsUses = 1 << 10,    // the access field holds an LFU counter instead of a time
+  kMapBits = 31 << 11,      // five bits for the MapNumber of the key's map
 };
 constexpr uint16_t kEntryShapeFlags = 63;
 constexpr uint16_t kEntryLengthFlags = kWideKey | kValueLength2 | kLargeValue;
 constexpr int kMapBitsAt = 11;
 constexpr uint32_t kAccessMask = (1u << 24) - 1;
 
-// What stands in the entry for bytes that live outside of it.
+// Refers to a key or value that is too long to be stored inside its entry.
 struct [[gnu::packed]] ExternalBlock {
   char* block;
-  uint32_t bytes;  // of the block: a key's length, a value's capacity
+  uint32_t bytes;  // size of the block, which is the length of a key or the capacity of a value
 };
 static_assert(sizeof(ExternalBlock) == 12);
 
-// Room for the text of a string that its entry holds in another form: as an integer, or compressed.
-// The caller of Entry::text() supplies it, and may use it for one string after the other. It takes
-// heap memory only for a compressed string, and at most 1 MiB. Owner: one thread.
+// Scratch space in which Entry::text() produces the text of a string that is stored as an integer
+// or compressed. The caller supplies the buffer, and may reuse it for one string after another. It
+// allocates only for a compressed string, and at most 1 MiB. Owner: one thread.
 class TextBuffer {
  public:
-  // Uninitialized bytes. What an earlier call has returned is void. Under AddressSanitizer each
-  // call frees it, so that a stale view is reported instead of showing the next string.
+  // Returns uninitialized space, and invalidates the result of the previous call. Under
+  // AddressSanitizer each call frees the previous space, so that a stale view is reported
+  // instead of showing the next string.
   char* room_for(size_t bytes) {
     if (!kHasAddressSanitizer && bytes <= sizeof digits_) return digits_;
     if (kHasAddressSanitizer || bytes > capacity_) {
@@ -102,7 +111,8 @@ class TextBuffer {
   size_t capacity_ = 0;
 };
 
-// What commands may ask of an entry. Only EntryStore lays it out, on behalf of Keyspace.
+// The view that commands have of a key and its value. Only EntryStore writes the layout, on
+// behalf of Keyspace.
 class alignas(8) Entry {
  public:
   Type type() const { return static_cast<Type>(type_encoding() >> 4); }
@@ -114,62 +124,72 @@ class alignas(8) Entry {
   }
   bool has_key(Bytes bytes) const { return same_bytes(key(), bytes); }
   bool has_expiry() const { return (flags() & (kExpiry6 | kExpiry8)) != 0; }
-  int64_t expiry_ms() const;  // Unix ms, or kNoExpiry
-  // Whether a map has given the expiry, and no client. That stays so if the key leaves the map.
+  int64_t expiry_ms() const;  // the expiry time in Unix ms, or kNoExpiry
+  // Whether the expiry time comes from the TTL of a map rather than from a client. This stays true
+  // if the key leaves the map.
   bool has_map_ttl() const { return (flags() & kMapExpiry) == kMapExpiry; }
   int64_t client_expiry_ms() const { return has_map_ttl() ? kNoExpiry : expiry_ms(); }
-  // A key's deadline or its members'.
+  // Whether the key has a TTL, or some of its members may have one.
   bool has_deadline() const { return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire)) != 0; }
-  // A key in a map may also idle too long. These two test for both at once, so that other keys pay
-  // nothing for maps.
+  // may_expire() and may_hold_expired() are also true for any key in a map, since such a key can
+  // expire by being idle. Each is a single test of the flags, so keys outside of maps pay nothing
+  // for that. may_hold_expired() covers members with a TTL too.
   bool may_expire() const { return (flags() & (kExpiry6 | kExpiry8 | kMapBits)) != 0; }
   bool may_hold_expired() const {
     return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire | kMapBits)) != 0;
   }
-  int64_t next_deadline_ms() const;  // the earlier of both, or INT64_MAX
-  int64_t integer() const;           // REQUIRES: Encoding::kInt
-  // Type::kString is 0, so these tests need not take the byte apart.
+  // Returns the earliest deadline of the key or any of its members, or INT64_MAX if there is none.
+  int64_t next_deadline_ms() const;
+  int64_t integer() const;  // REQUIRES: Encoding::kInt
+  // Type::kString is 0, so this test and stores_text() need not mask the type out of the byte.
   bool is_compressed() const { return type_encoding() == static_cast<int>(Encoding::kCompressed); }
-  // Whether a string is no integer, not compressed and not cold, so that stored() is its text.
+  // Whether stored() is the text of this string, which is so unless it is an integer, compressed or
+  // cold.
   bool stores_text() const { return type_encoding() > static_cast<int>(Encoding::kInt); }
-  // A stub has its sizes, but no bytes and no text (T5). cold/materialized_entry.h gives those.
+  // Whether the value is on the SSD, and the entry holds only a stub. A stub knows the value's
+  // size, but not its bytes (T5). cold/materialized_entry.h reads those.
   bool is_cold() const { return encoding() == Encoding::kCold; }
   bool is_cold_or_compressed() const { return (type_encoding() & 14) == 0; }
-  tier::Stub stub() const;        // REQUIRES: is_cold()
-  Encoding hot_encoding() const;  // encoding(), or what it was before the value went down
-  Bytes stored() const;           // the value as it lies in memory
-  // The bytes of a plain string, the blob of a small collection. REQUIRES: neither Encoding::kInt
-  // nor compressed nor cold nor a Collection.
+  tier::Stub stub() const;  // REQUIRES: is_cold()
+  // Like encoding(), but for a cold value it returns the encoding that the value had in memory.
+  Encoding hot_encoding() const;
+  Bytes stored() const;  // the value's bytes as they are stored, possibly compressed
+  // Returns the bytes of a plain string, or the blob of a small collection.
+  // REQUIRES: the value is not Encoding::kInt, compressed, cold, or a Collection.
   Bytes bytes() const {
     ASSERT(!is_cold_or_compressed());
     return stored();
   }
-  size_t plain_size() const;  // of stored(), if the value were neither compressed nor cold
-  // The size of the block outside of the entry that has stored(). 0: the entry has it.
+  size_t plain_size() const;  // size of the value when it is in memory and not compressed
+  // Returns the size of the value's external block, or 0 if the value is stored inside the entry.
   size_t block_bytes() const;
   bool has_block() const { return (flags() & kLargeValue) != 0; }
-  // A collection in its scalable form; nullptr: it is a blob (or a string).
+  // Returns the Collection of a large value, or nullptr if the value is a blob or a string.
   Collection* collection() const;
-  // The text of a string of any encoding. It lies in the entry's memory or in `buffer`.
+  // Returns the text of a string in any encoding. The view points into the entry or into `buffer`.
   Bytes text(TextBuffer& buffer) const;
-  size_t text_size() const;  // without decompressing it
-  // `clock_ms` is monotonic. If the last use was under an LFU policy, only its minute is known.
+  size_t text_size() const;  // length of text(), computed without decompressing
+  // Returns the seconds since the key was last used. `clock_ms` is the monotonic time. If that use
+  // was under an LFU policy, it is known only to the minute.
   uint32_t idle_seconds(int64_t clock_ms) const;
-  bool is_sticky() const { return (flags() & kNoEvict) != 0; }  // eviction spares it
+  // Whether the key is exempt from eviction.
+  bool is_sticky() const { return (flags() & kNoEvict) != 0; }
   MapNumber map() const { return static_cast<MapNumber>(flags() >> kMapBitsAt); }
 
-  // Its last whole record in the log. An entry without room for that never has a location.
+  // The location says where the AOF has the key's last whole record (log_location.h). An entry that
+  // was created without room for that field has no location.
   bool has_room_for_location() const { return (flags() & kHasLocation) != 0; }
   LogLocation location() const;
   void set_location(LogLocation location);
 
-  // A copy of the first 8 bytes, by one atomic load. It has no key, no value and no expiry time.
+  // Returns a copy of the 8-byte header, read by one atomic load. Do not ask the copy for its key,
+  // value or expiry time.
   Entry header() const {
     return std::bit_cast<Entry>(
         __atomic_load_n(reinterpret_cast<const uint64_t*>(this), __ATOMIC_ACQUIRE));
   }
-  // It writes nothing if both are equal. `compares`: by a compare-and-swap, which fails if the
-  // header is no longer `before`.
+  // Replaces the header by `after`, unless that equals `before`. If `compares` is set, it uses a
+  // compare-and-swap, and returns false if the header is no longer `before`.
   bool change_header(Entry before, Entry after, bool compares) {
     auto expected = std::bit_cast<uint64_t>(before);
     const auto wanted = std::bit_cast<uint64_t>(after);
@@ -184,9 +204,10 @@ class alignas(8) Entry {
   friend class EntryStore;
   friend struct EntryShape;
 
-  // A part of the header. A plain load is enough, since a reader's change_header() writes the same
-  // bits again, except for the use. ThreadSanitizer cannot know that, so it gets an atomic load.
-  // Other builds do not, since the compiler would repeat that load for each test of a flag.
+  // Reads one field of the header. A plain load is enough, since a reader's change_header()
+  // rewrites the same bits, except for the access field and kCountsUses. ThreadSanitizer cannot
+  // know that, so its builds use an atomic load. Other builds do not, since the compiler would
+  // repeat an atomic load for each test of a flag.
   template <typename Field>
   [[gnu::always_inline]] Field field_at(size_t offset) const {
     Field field;
@@ -200,18 +221,19 @@ class alignas(8) Entry {
   }
   uint8_t type_encoding() const { return field_at<uint8_t>(offsetof(Entry, type_encoding_)); }
   uint16_t flags() const { return field_at<uint16_t>(offsetof(Entry, flags_)); }
-  // When the key was last used, or how often. Reads four bytes at once, since assembling three
-  // would stall on store forwarding.
+  // Returns the time of the key's last use, or its LFU counter. Reads four bytes at once, since
+  // assembling three would stall on store forwarding.
   uint32_t access() const { return field_at<uint32_t>(offsetof(Entry, access_)) & kAccessMask; }
   uint8_t key_length_byte() const { return field_at<uint8_t>(offsetof(Entry, key_length_)); }
   uint8_t value_length_byte() const { return field_at<uint8_t>(offsetof(Entry, value_length_)); }
   void set_flags(uint16_t flags) { memcpy(flags_, &flags, sizeof(flags)); }
-  // An entry keeps its form of access until its next use, also if the policy changes.
+  // The access field holds either a time or an LFU counter. After a change of the eviction policy,
+  // it keeps its old form until the key's next use.
   void set_time_of_use(uint32_t seconds) {
-    memcpy(access_, &seconds, sizeof(access_));  // modulo 2^24, by the three low bytes
+    memcpy(access_, &seconds, sizeof(access_));  // keeps the low three bytes, so modulo 2^24
     set_flags(flags() & static_cast<uint16_t>(~kCountsUses));
   }
-  void set_count_of_uses(uint32_t word) {  // frequency.h
+  void set_count_of_uses(uint32_t word) {  // frequency.h describes `word`
     memcpy(access_, &word, sizeof(access_));
     set_flags(flags() | kCountsUses);
   }
@@ -221,7 +243,7 @@ class alignas(8) Entry {
   size_t key_offset() const;
   size_t value_offset() const;
   size_t value_length() const;
-  size_t key_stored_bytes() const;  // in the entry: of the key or of what stands for it
+  size_t key_stored_bytes() const;  // bytes that the key or its ExternalBlock takes in the entry
   size_t long_key_stored_bytes() const;
   size_t long_value_length() const;
   ExternalBlock outside_at(size_t offset) const;
@@ -230,29 +252,30 @@ class alignas(8) Entry {
   uint8_t type_encoding_;
   uint8_t flags_[2];
   uint8_t access_[3];
-  uint8_t key_length_;    // lowest byte
-  uint8_t value_length_;  // lowest byte
+  uint8_t key_length_;    // lowest byte of the key's length
+  uint8_t value_length_;  // lowest byte of the value's length
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) == 8);  // access_ begins at byte 3
 static_assert(Type::kString == Type{0} && Encoding::kInt == Encoding{2});
 
-// The result of a lookup: an entry, or nothing. Void after the next change of the keyspace. It has
-// two words because these are returned in registers; a third would go through memory.
+// The result of a lookup, which is an entry or nothing. The next change of the keyspace invalidates
+// it. It has only two words, so that it is returned in registers.
 struct Found {
-  Entry* entry = nullptr;  // nullptr: no such key
-  Handle* slot = nullptr;  // of the entry; table's own
+  Entry* entry = nullptr;  // nullptr if the key does not exist
+  // Where the hash table stores the entry's handle; not for use by commands.
+  Handle* slot = nullptr;
 
   explicit operator bool() const { return entry != nullptr; }
   const Entry* operator->() const { return entry; }
 };
 
-// The result of the shard's last lookup, in any of its tables, since a pipeline often uses one key
-// again and again.
+// LastFound caches the result of the shard's last lookup, in any of its tables, since a pipeline
+// often uses the same key many times.
 class Table;
 struct LastFound {
   uint64_t position = 0;
   const Table* table = nullptr;
-  Found found;  // forgotten by whatever moves entries or takes them out
+  Found found;  // cleared by any code that moves or removes entries
 };
 
 namespace internal {

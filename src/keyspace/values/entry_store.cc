@@ -15,7 +15,7 @@ namespace cobnut {
 struct EntryShape {
   uint16_t flags = 0;
   size_t key_stored = 0;    // bytes of the key or of its ExternalBlock
-  size_t value_stored = 0;  // likewise
+  size_t value_stored = 0;  // bytes of the value or of its ExternalBlock
   size_t key_at = 0;
 
   size_t value_at() const { return key_at + key_stored; }
@@ -109,7 +109,8 @@ void set_expiry(char* block, uint16_t flags, size_t key_at, int64_t expiry_ms) {
   memcpy(block + key_at - bytes, &expiry_ms, bytes);
 }
 
-// The bytes of a value, the rest zero, as it is already from `zero_behind` on. The two may overlap.
+// Copies `value`, and pads it with zeros to `bytes`. The memory from `zero_behind` on is already
+// zero. Source and destination may overlap.
 [[gnu::always_inline]] inline void copy_value(char* to, Bytes value, size_t bytes,
                                               size_t zero_behind = SIZE_MAX) {
   if (!value.empty()) memmove(to, value.data(), value.size());
@@ -129,7 +130,7 @@ char* EntryStore::allocate_large(size_t bytes) {
 }
 
 void EntryStore::release_large(char* block, size_t bytes) {
-  if (block == nullptr) return;  // forget_value()
+  if (block == nullptr) return;  // forget_value() has cleared the pointer
   large_bytes_ -= large_.held_bytes(block, bytes);
   if (!leave_to_borrowers(block, bytes, large_)) heap_.discard(block, bytes);
 }
@@ -301,8 +302,8 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   Entry* entry = at(handle);
   const uint16_t flags = entry->flags();
   constexpr uint16_t kOfContent = kExpiryFlags | kValueLength2 | kLargeValue | kCollection;
-  // Only where nothing but the value's bytes and length changes: they may be a view into this very
-  // block.
+  // Overwrite only if nothing but the value's bytes and length changes, because the new value may
+  // be a view into this very block.
   if (content.collection != nullptr || content.block_bytes > 0 ||
       (flags & kOfContent) !=
           (EntryShape::value_flags(content.value_bytes) | EntryShape::expiry_flag(content))) {
@@ -400,8 +401,8 @@ bool EntryStore::grow_outside(Entry* entry, size_t bytes) {
   return false;
 }
 
-// A value that stays in its entry, with a length of as many bytes: what is before it is moved as
-// it stands. nullptr: no memory.
+// Resizes a value that stays inside its entry, and whose length field keeps its width. Everything
+// before the value is copied unchanged. Returns nullptr if memory runs out.
 Entry* EntryStore::resize_inline(Handle* handle, size_t bytes) {
   Entry* entry = at(*handle);
   const size_t value_at = entry->value_offset();

@@ -1,13 +1,16 @@
-// Makes the threads that drop large values free them, when the background does not keep up or does
-// not run, as in a pipeline, a script, a loader or a scratch keyspace.
+// Applies backpressure to lazy freeing. Threads that drop large values have to free them too, if
+// the background work falls behind or cannot run. That happens in a pipeline, a script, a loader or
+// a scratch keyspace.
 //
-// The debt is the net growth of collections and long strings while dropped values wait to be freed.
-// While it is positive, an allocation first frees as many waiting bytes of its shard as it takes,
-// and a drop frees as many as it adds. So a value that is built and dropped again and again waits
-// only once, also in changing shards. A drop without such growth before it frees nothing.
+// The "debt" is the net growth of collections and long strings while dropped values wait to be
+// freed. While the debt is positive, an allocation first frees as many waiting bytes of its shard
+// as it allocates. Likewise, dropping a value frees as many bytes as it adds to the queue. So if a
+// value is built and dropped repeatedly, only one copy waits at a time, even if the shard differs
+// each time. A drop frees nothing if no such growth came before it.
 //
-// There is one account for the process. Any thread. Races only make the debt inexact. Cost: one
-// load for each allocation and release, and an atomic addition while values wait.
+// The process has a single LazyFreeDebt, which any thread may use. Races only make the debt
+// inexact. Cost: one load for each allocation and release, and an atomic addition while values
+// wait.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +25,8 @@ class alignas(64) LazyFreeDebt {
   bool values_wait() const { return waiting_.load(std::memory_order_relaxed) != 0; }
   bool is_due() const { return values_wait() && debt_.load(std::memory_order_relaxed) > 0; }
 
-  // Counts bytes that were dropped and can be freed. The debt never exceeds what waited before.
+  // Counts bytes that were dropped and can be freed. It also caps the debt at the number of bytes
+  // that were already waiting.
   void add_waiting(size_t bytes) {
     if (bytes == 0) return;
     const auto before = static_cast<int64_t>(waiting_.fetch_add(bytes, std::memory_order_relaxed));

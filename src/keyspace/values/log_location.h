@@ -1,12 +1,13 @@
-// Where the append-only log has the last whole record of a key: one that alone gives the value,
-// such as SET or the first HSET. A compaction leaves that record where it is, if the value has not
-// changed since (persist/aof/compactor/README.md).
+// Tracks where the append-only log has the last "whole record" of each key. A whole record gives
+// the complete value by itself, such as SET or the first HSET. A compaction leaves that record
+// where it is, if the value has not changed since (persist/aof/compactor/README.md).
 //
-// An entry has no room for the name of a file. So each shard numbers its whole records, and the
-// entry keeps the low bits of that number. LogLocations knows which numbers lie in which file.
+// An entry has no room for a file name. So each shard numbers its whole records, and the entry
+// keeps the low bits of that number. LogLocations knows which numbers lie in which file.
 //
-//   A1  Each whole record that the log gets is counted, in the order of the log. A reader counts
-//       them in the same way, so the n-th number of a file is its n-th whole record of this shard.
+//   A1  Each whole record that the log gets is counted, in the order of the log. Code that reads
+//       the log counts in the same way, so the n-th number of a file is its n-th whole record
+//       for this shard.
 //   A2  A key gets its location while its record is made. Each later change marks it as changed.
 //   A3  It is always safe for a key to have no location, since the next compaction copies it.
 //
@@ -23,10 +24,12 @@ namespace cobnut {
 
 class LogLocation {
  public:
-  // Each area numbers its records by itself. kYoung and kOld are the two generations of kept files.
+  // The group of log files that holds the record. Each area has its own sequence of record numbers.
+  // kYoung and kOld are the two generations of files that compactions keep.
   enum class Area : uint8_t { kNone, kStream, kYoung, kOld };
   static constexpr size_t kAreas = 4;
-  static constexpr uint64_t kNumbers = uint64_t{1} << 29;  // A location tells so many apart.
+  // How many record numbers a location can distinguish.
+  static constexpr uint64_t kNumbers = uint64_t{1} << 29;
 
   LogLocation() = default;
   LogLocation(Area area, uint64_t number)
@@ -53,21 +56,21 @@ class LogLocation {
 };
 static_assert(sizeof(LogLocation) == 4);
 
-// The numbers of one shard.
+// Hands out the record numbers of one shard, and remembers which log file holds which numbers.
 class LogLocations {
  public:
   using Area = LogLocation::Area;
-  // The records that the shard has in one file. `file` is the serial of a file of the stream
-  // (log_stream.h), or the number of a kept file.
+  // The consecutive record numbers that the shard has in one file. `file` is the serial number of a
+  // file of the stream (log_stream.h), or the number of a file that a compaction has kept.
   struct Run {
     uint64_t first;
     uint32_t count;
     uint32_t file;
   };
 
-  // Counts one whole record.
+  // Counts one whole record, and returns its location.
   LogLocation count(Area area) { return {area, of(area).next++}; }
-  // What was counted since the last call lies in this file.
+  // Notes that `file` holds all records that were counted since the previous call.
   void note_file(Area area, uint32_t file) {
     Numbers& numbers = of(area);
     if (numbers.next == numbers.noted) return;
@@ -76,19 +79,19 @@ class LogLocations {
     numbers.runs.back().count += static_cast<uint32_t>(numbers.next - numbers.noted);
     numbers.noted = numbers.next;
   }
-  // Drops the runs of files that are gone. REQUIRES: no entry has its location in them.
+  // Drops the runs of deleted files. REQUIRES: no entry has a location in those files.
   template <typename IsGone>
   void forget_files(Area area, IsGone is_gone) {
     std::erase_if(of(area).runs, [&](const Run& run) { return is_gone(run.file); });
   }
 
   uint64_t next(Area area) const { return of(area).next; }
-  std::span<const Run> runs(Area area) const { return of(area).runs; }  // by rising numbers
-  // How far the oldest number that an entry may hold lies behind.
+  std::span<const Run> runs(Area area) const { return of(area).runs; }  // sorted by record number
+  // Returns the distance from the oldest record number that an entry may still hold to next().
   uint64_t spread(Area area) const {
     return runs(area).empty() ? 0 : next(area) - runs(area).front().first;
   }
-  // REQUIRES: spread() <= LogLocation::kNumbers.
+  // Returns the full record number of a location. REQUIRES: spread() <= LogLocation::kNumbers.
   uint64_t number_of(LogLocation location) const {
     const uint64_t last = next(location.area()) - 1;
     return last - (last - location.low_number()) % LogLocation::kNumbers;

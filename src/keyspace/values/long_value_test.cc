@@ -46,7 +46,8 @@ TEST_CASE("a block becomes a value without a copy, over whatever was there") {
   const size_t empty = s.keyspace.entry_bytes();
   for (const size_t bytes : {size_t{3000}, kMiB, 5 * kMiB}) {
     CAPTURE(bytes);
-    for (const char fill : {'a', 'b'}) {  // made, then over one of the same length
+    // The first pass creates the key, and the second overwrites it.
+    for (const char fill : {'a', 'b'}) {
       const Value value = block_value(s, bytes, fill);
       REQUIRE(s.put("key", value) == WriteResult::kOk);
       CHECK(s.found("key")->bytes().data() == value.bytes.data());
@@ -102,7 +103,7 @@ TEST_CASE("a long value is freed in slices, and counts no longer once it is dele
       CHECK(heap.used_bytes() < used);
       used = heap.used_bytes();
     }
-    // One piece where memory cannot be had back in parts.
+    // The block is freed in one step if the allocator cannot release parts of it.
     const bool in_parts = large_allocator(AllocatorKind::kPooled).releases_parts();
     CHECK(steps >= (in_parts ? 10 : 1));
     CHECK(heap.used_bytes() == 0);
