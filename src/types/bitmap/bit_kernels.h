@@ -1,6 +1,6 @@
-// The loops of BITCOUNT, BITPOS and BITOP, in each instruction set that helps.
+// The inner loops of BITCOUNT, BITPOS and BITOP, with one version for each useful instruction set.
 //
-// All kernels give the same results, at any length and alignment. Any thread.
+// All versions give the same results, at any length and alignment. Any thread may call them.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,11 @@
 
 namespace cobnut {
 
-// kDiff: in the first source, in no other   kDiff1: not in the first, in another
-// kAndOr: in the first and another          kOne: in exactly one
+// The operations of BITOP. The last four set a result bit if that bit is set:
+//   kDiff   in the first source, and in no other
+//   kDiff1  not in the first source, but in another
+//   kAndOr  in the first source, and in another
+//   kOne    in exactly one source
 enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
 struct BitKernels {
@@ -21,12 +24,14 @@ struct BitKernels {
   uint64_t (*count)(Bytes bytes);
   // Counts the leading bytes that equal `byte`.
   size_t (*skip)(Bytes bytes, uint8_t byte);
-  // Writes the bytes [at, end) of `out`. REQUIRES: there is a source, and all have these bytes.
+  // Combines the bytes [at, end) of the sources into the same bytes of `out`.
+  // REQUIRES: there is at least one source, and every source has at least `end` bytes.
   void (*combine)(BitOperation operation, std::span<const Bytes> sources, char* out, size_t at,
                   size_t end);
 };
 
-// Those that this processor can run. The first is plain C++, and the last is the fastest.
+// Returns the kernels that this processor can run. The first is plain C++, and the last is the
+// fastest.
 std::vector<BitKernels> usable_bit_kernels();
 
 }  // namespace cobnut

@@ -17,7 +17,7 @@ unsigned char bitmap_byte(Bytes bytes, uint64_t index) {
   return static_cast<unsigned char>(bytes[index]);
 }
 
-// What of the byte-th byte lies within first..last.
+// Returns a mask of those bits of byte number `byte` that lie in [first, last].
 unsigned mask_within(uint64_t byte, uint64_t first, uint64_t last) {
   unsigned mask = 0xff;
   if (byte == first >> 3) mask &= bits_from(static_cast<unsigned>(first & 7));

@@ -9,11 +9,12 @@
 namespace cobnut::bloom {
 namespace {
 
-constexpr uint64_t kCountMax = uint64_t{1} << 46;  // of a layer's bits or items, so sums fit
+// Limit on a layer's bytes or items, so that sums fit 64 bits.
+constexpr uint64_t kCountMax = uint64_t{1} << 46;
 constexpr double kRedisTightening = 0.5;
 constexpr uint32_t kScalingOptions = 5, kFixedOptions = 13;
 
-// Each make rounds in its own way, and Redis has its own digits of ln 2.
+// Redis and Valkey each round in their own way, and Redis has its own digits of ln 2.
 std::optional<Layer> layer_for(Flavor kind, double capacity, double error_rate) {
   using std::numbers::ln2;
   if (!(error_rate > 0 && error_rate < 1) || capacity > kCountMax) return std::nullopt;

@@ -1,11 +1,12 @@
-// A scalable Bloom filter (Almeida and others, 2007), as one blob. When its last layer is full,
-// another follows, with a larger capacity and a lower error rate.
+// A scalable Bloom filter (Almeida and others, 2007), stored as one blob. It consists of layers,
+// each a plain Bloom filter. When the last layer is full, a new one is appended, with a larger
+// capacity and a lower error rate.
 //
 //   Head   [Seeding, for Flavor::kValkey]   then for each layer: Layer, and its bits
 //
-// Bits cannot be hashed anew, so a filter keeps the sizes and hash functions of the server whose
-// kind it has. Bit 0 of a byte is its lowest. The blob exists only in memory, and is not aligned.
-// Any number of threads may read one filter.
+// A filter cannot be rehashed, so it keeps the sizes and hash functions of its Flavor, which is
+// Redis or Valkey. Bit 0 of a byte is its least significant bit. This layout exists only in memory,
+// and is not aligned. Any number of threads may read one filter.
 #pragma once
 
 #include <array>
@@ -21,7 +22,8 @@ namespace cobnut::bloom {
 
 enum class Flavor : uint8_t { kRedis, kValkey };
 
-// Of all layers together. Rates that halve reach the smallest double with 600,000 hashes.
+// Limits on the layers of a filter, and on the hash functions of all its layers together. An error
+// rate that halves with each layer reaches the smallest double at 600,000 hash functions.
 constexpr uint64_t kLayersMax = UINT16_MAX, kHashesMax = 1 << 20;
 
 struct Head {
@@ -33,7 +35,7 @@ struct Head {
 
 struct Seeding {
   double error_rate = 0;
-  double tightening = 0.5;  // each layer has the rate of the one before, times this
+  double tightening = 0.5;  // factor between the error rates of one layer and the next
   std::array<char, 32> seed = {};
 
   double rate_of_layer(int number) const { return error_rate * std::pow(tightening, number); }
@@ -43,13 +45,14 @@ struct Seeding {
 struct Layer {
   uint64_t capacity = 0, items = 0;
   uint64_t bits = 0;
-  double error_rate = 0, bits_per_item = 0;  // only Flavor::kRedis needs these two
+  double error_rate = 0, bits_per_item = 0;  // used only by Flavor::kRedis
   uint64_t hashes = 0;
 
   size_t bytes() const { return bits / 8; }
 };
 
-// Nothing: the numbers are beyond any memory.
+// Returns the first layer of a new filter, or nullopt if the error rate is out of range or the
+// layer is too large for any memory.
 std::optional<Layer> first_layer(const Head& head, uint64_t capacity, double error_rate);
 
 struct Hashes {
@@ -66,7 +69,7 @@ class Filter {
     return sizeof(Head) + (kind == Flavor::kValkey ? sizeof(Seeding) : 0);
   }
 
-  // Calls visit(const Layer&, Bytes bits) for each, the oldest first.
+  // Calls visit(const Layer&, Bytes bits) for each layer, the oldest first.
   template <typename Visit>
   void each_layer(Visit visit) const {
     for (size_t at = head_bytes(head().kind); at < blob_.size();) {
@@ -79,10 +82,11 @@ class Filter {
 
   Hashes hashes_of(Bytes item) const;
   bool has(Hashes item) const;
-  // False: the last layer is full. REQUIRES: the caller may write to the blob, which lacks the
-  // item.
+  // Adds the item to the last layer. Returns false if that layer is full.
+  // REQUIRES: the caller may write to the blob, and the filter does not have the item.
   bool add(Hashes item) const;
-  std::optional<Layer> next_layer() const;  // nothing: the filter is at a limit
+  // Returns the layer to append next, or nullopt if the filter has reached a limit.
+  std::optional<Layer> next_layer() const;
 
  private:
   Bytes last_bits() const;
@@ -90,12 +94,13 @@ class Filter {
   Bytes blob_;
 };
 
-// A blob begins with this, and gets its layers by put_layer(). That writes one at `end`, whose bits
-// stay as they are, and returns the new end.
+// Returns the start of a filter's blob. The caller appends the layers with put_layer().
 std::string blob_without_layers(Head head, const Seeding& seeding = {});
+// Writes a layer's header at offset `end`, and returns the offset after the layer's bits. It does
+// not initialize those bits.
 size_t put_layer(char* blob, size_t end, const Layer& layer);
 
-// Checks the layers of a filter that comes from outside.
+// Validates the layers of a filter that comes from an untrusted source.
 class LayerCheck {
  public:
   explicit LayerCheck(const Head& head) : head_(head) {}
@@ -108,8 +113,10 @@ class LayerCheck {
   uint64_t layers_ = 0, hashes_ = 0, items_ = 0;
 };
 
-// Redis's word of options, in files and in BF.SCANDUMP. Nothing: one of an older version.
+// Returns the options field that Redis writes to RDB files and in BF.SCANDUMP.
 uint32_t redis_options(const Head& head);
+// Decodes Redis's options field. Returns nullopt for the options of an older Redis version, or if
+// the expansion exceeds 32 bits.
 std::optional<Head> redis_head(uint64_t options, uint64_t expansion);
 
 }  // namespace cobnut::bloom

@@ -35,7 +35,7 @@ uint32_t collect_bits(uint64_t bits) {
 
 // A cell of 2^steps by 2^steps.
 struct Cell {
-  uint32_t x, y;  // of longitude, latitude
+  uint32_t x, y;  // x counts steps of longitude, y of latitude
 };
 struct Edges {
   double west, east, south, north;  // degrees
@@ -60,8 +60,9 @@ Edges edges_of(const Cell& cell, uint32_t steps) {
           edge_of(cell.y, kLatitudeMax, steps), edge_of(cell.y + 1, kLatitudeMax, steps)};
 }
 
-// Around the earth, and over a pole to the other edge. The largest longitude and latitude lie one
-// step after the last cell, as on Redis: only that step holds them, so it is left as it is.
+// Returns the adjacent cell, wrapping around at the edges of the map. As in Redis, the largest
+// longitude and latitude lie one step after the last cell. So a coordinate that does not move is
+// not wrapped.
 Cell neighbour(const Cell& cell, int dx, int dy, uint32_t steps) {
   const uint32_t mask = (1u << steps) - 1;
   return {dx == 0 ? cell.x : (cell.x + static_cast<uint32_t>(dx)) & mask,
@@ -144,8 +145,8 @@ bool reaches(const Cell& cell, uint32_t steps, const Edges& bounds) {
          edges_of(neighbour(cell, -1, 0, steps), steps).west <= bounds.west;
 }
 
-// A sorted set that was not made by GEOADD may hold any score: what the processor makes of those
-// that no cell has, as in redis-server on x86-64.
+// Converts a score to cell bits. A sorted set that GEOADD did not make may hold any score. Scores
+// out of range convert as they do in redis-server on x86-64.
 uint64_t bits_of(double score) {
   constexpr double kEnd = 0x1p63;
   if (score >= kEnd) return score < 2 * kEnd ? static_cast<uint64_t>(score) : 0;
@@ -206,8 +207,8 @@ bool Shape::contains(const Coordinates& point, double* distance) const {
     return true;
   }
   if (!is_box) {
-    // The way along a meridian is the shortest between two latitudes. Without a sine, it spares
-    // most of what is outside the rest; a hair more, since both are rounded.
+    // The distance in latitude is a lower bound that needs no sine, and rejects most outside
+    // points. The small margin allows for rounding.
     if (latitude_distance(point.latitude, center.latitude) > radius_m * (1 + 1e-9)) return false;
     *distance = distance_m(center, point);
     return *distance <= radius_m;

@@ -8,7 +8,7 @@
 
 namespace cobnut::geo {
 
-inline std::optional<double> meters_of_unit(Bytes name) {  // in any case
+inline std::optional<double> meters_of_unit(Bytes name) {  // the name is case-insensitive
   struct Unit {
     Bytes name;
     double meters;

@@ -33,7 +33,7 @@ HashEdit::Set set_pair(S& storage, Bytes field_text, Bytes value_text) {
   return replace(storage, at, pair[1]) ? HashEdit::Set::kUpdated : HashEdit::Set::kNoMemory;
 }
 
-// A pack on its way into a new entry.
+// Stack storage for the listpack of a new hash.
 constexpr size_t kNewPackMax = 2048;  // bytes; longer ones are made field by field
 struct NewPack {
   char bytes[kNewPackMax];
@@ -111,7 +111,7 @@ std::optional<int64_t> HashEdit::deadline_ms(Bytes field) const {
   return (*location).deadline_ms;
 }
 
-// From here on it is a table. False: no memory.
+// Converts the hash to a table. Returns false if memory runs out.
 bool HashEdit::promote() {
   if (table_ != nullptr) return true;
   auto* table = new MemberTable(keyspace_.heap(), MemberTable::Values::kOne);

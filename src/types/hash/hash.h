@@ -1,16 +1,16 @@
-// Hashes. A hash has one of two forms:
+// The hash type. A hash has one of two encodings:
 //
 //   listpack     field, value, field, value ..., in the entry of the key, while the hash is small
 //                (options hash-max-listpack-*)
-//   MemberTable  for all others, and as soon as a field has a deadline
+//   MemberTable  for all other hashes, and as soon as a field has a deadline (an expiry time)
 //
-// It never goes back to the smaller form. Commands read a hash through HashView and change it
-// through HashEdit. Neither shows the form.
+// A hash never goes back to a listpack. Commands read a hash through HashView and change it through
+// HashEdit. Both hide the encoding.
 //
-// A field that has expired is not found any more, as in Redis 7.4, but its bytes stay until the
-// keyspace removes it. Only size() still counts it.
+// Lookups do not find an expired field, as in Redis 7.4, but its bytes stay until the keyspace
+// removes it. Only size() still counts it.
 //
-// Owner: the thread that holds the shard. Views are void after the next change.
+// Owner: the thread that holds the shard. Any change of the hash invalidates its views.
 #pragma once
 
 #include <initializer_list>
@@ -23,33 +23,37 @@
 
 namespace cobnut {
 
-// A field or a value as it is read; `text()` and listpack::reply_bulk() take it.
+// A field name or a value that was read from a hash. Use its text(), or pass it to
+// listpack::reply_bulk().
 using HashText = listpack::Value;
 
 struct HashField {
   HashText field;
   HashText value;
-  int64_t deadline_ms = kNoDeadline;  // Unix ms
+  int64_t deadline_ms = kNoDeadline;  // expiry time, in Unix ms
 };
 
 class HashView {
  public:
-  // `entry` holds a hash.
+  // REQUIRES: `entry` holds a hash.
   HashView(const Entry& entry, int64_t now_ms)
       : table_(static_cast<const MemberTable*>(entry.collection())),
         pack_(table_ == nullptr ? entry.bytes() : Bytes()),
         now_ms_(now_ms) {}
 
-  size_t size() const {  // HLEN: it includes expired fields
+  size_t size() const {  // includes expired fields, as HLEN does
     return table_ != nullptr ? table_->elements() : listpack::View(pack_).count() / 2;
   }
-  bool is_packed() const { return table_ == nullptr; }  // a listpack
-  size_t living() const;                                // without them; O(n) when some have expired
+  bool is_packed() const { return table_ == nullptr; }  // true if the encoding is a listpack
+  // Counts the fields that have not expired. It takes O(n) if some have expired.
+  size_t living() const;
   std::optional<HashText> value(Bytes field) const;
-  // kNoDeadline: it has none. Nothing: there is no such field.
+  // Returns the field's expiry time, kNoDeadline if it has no TTL, or nullopt if there is no such
+  // field.
   std::optional<int64_t> deadline_ms(Bytes field) const;
 
-  template <typename Visit>  // (const HashField&), all fields that have not expired
+  // Calls visit(const HashField&) for each field that has not expired.
+  template <typename Visit>
   void for_each(const Visit& visit) const {
     if (table_ != nullptr) {
       table_->for_each([&](const TableMember& element) {
@@ -65,8 +69,8 @@ class HashView {
       visit(field);
     }
   }
-  // SCAN: about `count` fields from the cursor on; returns the next one. A listpack is visited
-  // whole, whatever the cursor.
+  // Visits about `count` fields from `cursor` on, for HSCAN, and returns the next cursor. A
+  // listpack is visited completely, whatever the cursor.
   template <typename Visit>
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const {
     if (table_ == nullptr) {
@@ -77,9 +81,10 @@ class HashView {
       if (element.deadline_ms >= now_ms_) visit(field_of(element));
     });
   }
-  // One at random, each with the same probability. Nothing: all have expired, or, for the second,
-  // nearly all (types/member_expiry/live_sampler.h).
+  // Returns a uniformly random field, or nullopt if all fields have expired.
   std::optional<HashField> random() const;
+  // Like random(), but may also return nullopt if nearly all fields have expired (see
+  // types/member_expiry/live_sampler.h).
   std::optional<HashField> try_random() const;
 
  private:
@@ -91,23 +96,23 @@ class HashView {
     return field;
   }
 
-  const MemberTable* table_;  // nullptr: pack_
+  const MemberTable* table_;  // nullptr if the hash is the listpack in pack_
   Bytes pack_;
   int64_t now_ms_;
 };
 
-// When a hash leaves its listpack.
+// The limits above which a hash is converted from a listpack to a table.
 struct HashLimits {
   size_t fields;
-  size_t text_bytes;  // of a field or a value
+  size_t text_bytes;  // maximum length of a field name or a value
 };
 
-// The changes that one command makes to a hash, in place. After the last change the command must
-// call committed(), which tells the keyspace, stores a new table, removes an empty hash and arms
-// the wheel.
+// Makes one command's changes to a hash, in place. The command must call committed() after its last
+// change.
 class HashEdit {
  public:
-  // `found` is what edit(key) returned: a hash or nothing.
+  // `found` is the result of Keyspace::edit(key). It holds a hash, or is empty if the key is
+  // missing.
   HashEdit(Keyspace& keyspace, int db, const Key& key, Found found, const HashLimits& limits)
       : keyspace_(keyspace),
         key_(key),
@@ -119,30 +124,36 @@ class HashEdit {
   HashEdit(const HashEdit&) = delete;
   HashEdit& operator=(const HashEdit&) = delete;
 
-  bool there() const { return found_ || table_ != nullptr; }  // perhaps with expired fields only
-  HashView view() const {                                     // REQUIRES: there(), nothing pending
-    return HashView(*found_.entry, keyspace_.now_ms());
-  }
+  // Returns true if the hash exists, even if all its fields have expired.
+  bool there() const { return found_ || table_ != nullptr; }
+  // REQUIRES: there(), and the hash is not a new table that committed() has yet to store.
+  HashView view() const { return HashView(*found_.entry, keyspace_.now_ms()); }
   std::optional<HashText> value(Bytes field) const;
   std::optional<int64_t> deadline_ms(Bytes field) const;
 
   enum class Set : uint8_t { kAdded, kUpdated, kNoMemory };
   static constexpr int64_t kKeepDeadline = -1;
-  // No argument may be a view into the hash. kNoMemory: nothing changed.
+  // Sets a field. After kNoMemory, nothing has changed. No argument may point into the hash.
   Set set(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
-  // A hash of these fields and values, in turn, by one insert. REQUIRES: !there(). Nothing: they
-  // are too many; nothing changed.
+  // Creates the hash from alternating fields and values, with one insert into the keyspace. Returns
+  // nullopt, and changes nothing, if there are too many pairs for that.
+  // REQUIRES: !there().
   std::optional<Set> create(std::span<const Bytes> pairs, Event event, size_t* added);
-  // A command is about to set so many fields. Redis chooses the encoding by that, even if some are
-  // the same.
+  // Announces that a command will set `fields` fields. Redis chooses the encoding by that number,
+  // even if some of the fields are duplicates.
   void named(size_t fields) {
-    if (fields > limits_.fields) static_cast<void>(promote());  // without memory it stays a pack
+    // Stays a listpack if memory runs out.
+    if (fields > limits_.fields) static_cast<void>(promote());
   }
-  bool set_deadline(Bytes field, int64_t deadline_ms);  // REQUIRES: it is there. False: no memory
-  bool erase(Bytes field);  // whether it was there; an expired one is left to be reaped
+  // Sets a field's expiry time. Returns false if memory runs out. REQUIRES: the field exists.
+  bool set_deadline(Bytes field, int64_t deadline_ms);
+  // Removes a field, and returns whether it existed. An expired field counts as missing, and is
+  // left for the keyspace to remove.
+  bool erase(Bytes field);
 
-  // The events of what was done, in turn. False: no memory; only a new hash, or the wheel, needs
-  // some.
+  // Ends the change, and announces the events in order. It stores a new table, removes an empty
+  // hash, and schedules the expiry of fields. Returns false if there is no memory to store the
+  // table or to schedule the expiry.
   [[nodiscard]] bool committed(std::initializer_list<Event> events);
   [[nodiscard]] bool committed(Event event) { return committed({event}); }
 
@@ -160,11 +171,11 @@ class HashEdit {
   Keyspace& keyspace_;
   const Key& key_;
   Found found_;
-  MemberTable* table_;  // nullptr: a listpack, or nothing
+  MemberTable* table_;  // nullptr if the hash is a listpack or does not exist
   const HashLimits limits_;
   const int db_;
-  bool new_table_ = false;  // no entry holds table_ yet
-  bool armed_ = false;      // a deadline was set
+  bool new_table_ = false;  // table_ is not yet stored in the keyspace
+  bool armed_ = false;      // some field got a TTL, so committed() must schedule its expiry
 };
 
 }  // namespace cobnut

@@ -1,7 +1,7 @@
-// A hash made of its elements, in the form in which Keyspace::put() takes it: what RESTORE and a
-// loader build. Reading all elements back is HashView::for_each().
+// Builds a hash field by field for Keyspace::put(). RESTORE and the loaders use it. To read all
+// fields of a hash, use HashView::for_each().
 //
-// Owner: the thread that holds the shard of the heap.
+// Owner: the thread that holds the heap's shard.
 #pragma once
 
 #include <string>
@@ -14,19 +14,22 @@ namespace cobnut {
 
 class HashBuilder {
  public:
-  // `heap`: of the keyspace that the hash goes into.
+  // `heap` belongs to the keyspace that will store the hash.
   HashBuilder(CollectionHeap& heap, const HashLimits& limits);
   ~HashBuilder();
   HashBuilder(const HashBuilder&) = delete;
   HashBuilder& operator=(const HashBuilder&) = delete;
 
-  // False: there is such a field, nothing changed. A deadline may be past.
+  // Adds a field. Returns false, and changes nothing, if the field exists already. The deadline may
+  // be in the past.
   bool add(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
-  // From now on it is a table, whatever the limits say: one for a MemberTable::Forecast.
+  // Converts the hash to a table regardless of the limits, so that the caller can presize it with a
+  // MemberTable::Forecast.
   MemberTable& make_table();
   size_t size() const;
-  // REQUIRES: size() > 0. Its bytes are a view into the builder, its collection is the builder's
-  // until stored() is called: put() has taken it.
+  // Returns the hash for Keyspace::put(). A listpack is a view into the builder. The builder owns a
+  // table until the caller calls stored() after a successful put().
+  // REQUIRES: size() > 0.
   Value value() const;
   void stored() { table_ = nullptr; }
 
@@ -34,8 +37,8 @@ class HashBuilder {
   CollectionHeap& heap_;
   const HashLimits limits_;
   std::string pack_;
-  listpack::EntrySet fields_;     // of pack_
-  MemberTable* table_ = nullptr;  // nullptr: pack_
+  listpack::EntrySet fields_;     // finds duplicate fields in pack_
+  MemberTable* table_ = nullptr;  // nullptr while the hash is the listpack in pack_
 };
 
 }  // namespace cobnut

@@ -29,7 +29,7 @@ const uint8_t* unsigned_data(Bytes hll) { return reinterpret_cast<const uint8_t*
 // -- dense registers: four of them in three bytes
 
 struct DenseAt {
-  size_t byte;  // of the first of the two bytes that it may lie in
+  size_t byte;  // offset of the first of the two bytes that the register may span
   unsigned shift;
 };
 DenseAt dense_at(uint32_t index) { return {kHeaderBytes + index * 6 / 8, index * 6 % 8}; }
@@ -55,7 +55,7 @@ void set_dense(char* hll, uint32_t index, uint8_t value) {
 // -- sparse runs
 
 struct Run {
-  size_t bytes;      // of the run's code
+  size_t bytes;      // size of the run's code
   size_t registers;  // 0: the code is cut off by the end of the string
   uint8_t value;
 };
@@ -73,7 +73,7 @@ char same_code(unsigned value, size_t registers) {
   return static_cast<char>(0x80 | (value - 1) << 2 | (registers - 1));
 }
 
-// The code of a run of one value; none of no registers.
+// Writes the code for a run of equal registers. Writes nothing if `registers` is 0.
 char* write_run(char* to, unsigned value, size_t registers) {
   if (registers == 0) return to;
   const size_t n = registers - 1;
@@ -133,8 +133,8 @@ RunLocation find_run(Bytes hll, uint32_t index, RunCursor from = {}) {
   return place;
 }
 
-// Joins equal neighbours, so that strings do not grow by what was split before. Looked at are the
-// five runs that a change may have touched, as Redis does: strings come out alike.
+// Merges adjacent runs of equal value, so that earlier splits do not make the string grow. Like
+// Redis, it checks only the five runs that a change may have touched, so the strings are identical.
 void join_runs(std::string* hll, size_t at) {
   for (int i = 0; i < 5 && at < hll->size(); i++) {
     const Run run = run_at(*hll, at);
@@ -152,7 +152,7 @@ void join_runs(std::string* hll, size_t at) {
   }
 }
 
-// False: corrupt.
+// Raises a register within the run that holds it. Returns false if the string is corrupt.
 bool raise_in_run(std::string* hll, const RunLocation& place, Rank rank, size_t sparse_bytes_max) {
   const Run& run = place.run;
   if (run.registers == 0) return false;

@@ -1,19 +1,22 @@
-// HyperLogLog in a string, in the bytes that Redis keeps: values can be exchanged by GET and SET.
+// A HyperLogLog is a string in Redis's format, so GET and SET can move it between the two servers.
 //
 //   "HYLL" | encoding u8 (0 dense, 1 sparse) | 3 B unused | estimate u64 LE | registers
 //
-// The estimate is the last one that was made; its highest bit is set once a register has changed.
-// 16384 registers of 6 bits; an element belongs to the one that the low 14 bits of its hash name
-// and raises it to the number of trailing zeros of the other 50, plus one (Flajolet et al. 2007).
-// Dense: register i in the bits 6i.. of 12288 bytes, least significant first. Sparse: runs,
+// The header caches the last estimate. Its highest bit is set once a register has changed. There
+// are 16384 registers of 6 bits. The low 14 bits of an element's hash select a register. The
+// element raises that register to the number of trailing zeros in the other 50 bits, plus one
+// (Flajolet et al. 2007).
+//
+// The dense encoding has 12288 bytes, with register i at bit 6i, least significant bit first. The
+// sparse encoding is a sequence of runs:
 //
 //   00nnnnnn            n+1 registers of 0
 //   01nnnnnn nnnnnnnn   n+1 registers of 0, high bits first
 //   1vvvvvnn            n+1 registers of v+1
 //
-// as long as no value is above 32 and the string not above hll-sparse-max-bytes. What clients have
-// written into the string by other commands is checked as it is read. Any owner, no allocation but
-// of the caller's string.
+// A string stays sparse while no value exceeds 32 and its size is within hll-sparse-max-bytes.
+// Clients can overwrite the string with other commands, so it is validated as it is read. Any
+// thread may call these functions. They allocate only for the caller's string.
 #pragma once
 
 #include <cstdint>
@@ -28,39 +31,43 @@ namespace cobnut::hll {
 constexpr size_t kHeaderBytes = 16;
 constexpr size_t kDenseBytes = kHeaderBytes + kPackedBytes;
 
-bool has_header(Bytes text);  // else it is no HyperLogLog, and nothing below may be called
+// Returns true if the string has a valid HyperLogLog header. The other functions require that.
+bool has_header(Bytes text);
 bool is_dense(Bytes hll);
-std::string empty();  // sparse, the estimate valid
+std::string empty();  // returns an empty sparse HyperLogLog with a valid cached estimate
 
-// Which register an element would raise, and to what.
+// The register that an element selects, and the value to which it raises that register.
 struct Rank {
   uint32_t index;
-  uint8_t value;  // 1 to 51
+  uint8_t value;  // new value of the register, 1 to 51
 };
 Rank rank_of(Bytes element);
 
-// The value of one register; -1: the bytes are corrupt.
+// Returns the value of one register, or -1 if the string is corrupt.
 int get(Bytes hll, uint32_t index);
-bool raise_dense(char* hll, Rank rank);  // true: it was lower
-// Raises a register that is lower; the string becomes dense where it must. False: corrupt.
-// REQUIRES: sparse.
+bool raise_dense(char* hll, Rank rank);  // returns true if the register was lower
+// Raises a register if it is lower, and converts the string to dense if necessary. Returns false if
+// the string is corrupt. REQUIRES: the string is sparse.
 bool raise_sparse(std::string* hll, Rank rank, size_t sparse_bytes_max);
-bool make_dense(std::string* hll);  // false: corrupt
+bool make_dense(std::string* hll);  // returns false if the string is corrupt
 
-// Every register to the higher of its value and `registers`' (kRegisters of them). False: corrupt.
+// Raises each of the kRegisters bytes of `registers` to the same register of `hll`, if that is
+// higher. Returns false if `hll` is corrupt.
 bool merge_into(uint8_t* registers, Bytes hll);
-// Raises each register in turn to that of `registers`. The string becomes dense where it must.
+// Raises each register of `hll` to its value in `registers`, and converts the string to dense if
+// necessary.
 // REQUIRES: merge_into(registers, *hll) has succeeded.
 void raise_all(std::string* hll, const uint8_t* registers, size_t sparse_bytes_max);
 void set_all_dense(char* hll, const uint8_t* registers);
 
-// How many different elements there were, by Ertl's estimator (New cardinality estimation
-// algorithms for HyperLogLog sketches, 2017), as Redis since 4.0.
+// Estimates the number of distinct elements. Like Redis since 4.0, it uses Ertl's estimator (New
+// cardinality estimation algorithms for HyperLogLog sketches, 2017).
 uint64_t estimate(const uint8_t* registers);
-std::optional<uint64_t> estimate(Bytes hll);  // nullopt: corrupt
+std::optional<uint64_t> estimate(Bytes hll);  // returns nullopt if the string is corrupt
 
-// The runs of a sparse one in words, "z:" and "Z:" registers of 0 (in one byte and in two), "v:"
-// value,registers: "Z:8191 v:3,1 z:20 ...". Corrupt bytes as far as they can be read.
+// Describes the runs of a sparse string, as in "Z:8191 v:3,1 z:20". "z:" and "Z:" count zero
+// registers, in a code of one and of two bytes. "v:" gives a value and a count of registers. A
+// corrupt string is described as far as it can be read.
 std::string runs_in_words(Bytes hll);
 
 bool cached(Bytes hll, uint64_t* estimate);

@@ -1,6 +1,6 @@
-// Bytes that grow at their end, up to a limit. Once a Buffer cannot grow it has failed for good and
-// takes nothing more, so a writer asks only at its end. A small one stays on the stack, and each
-// thread keeps one spare block for a larger one.
+// An append-only byte buffer with a size limit. Once a Buffer fails to grow, it stays failed and
+// ignores further writes, so a writer need only check failed() at the end. A small Buffer stays on
+// the stack. Each thread keeps one spare block for a larger one.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,8 @@
 
 namespace cobnut::json {
 
-// Copies short runs without a call. Returns the end of the copy.
+// Copies `bytes`, and returns the end of the copy. Up to 16 bytes are copied without a library
+// call.
 [[gnu::always_inline]] inline char* put_bytes(char* to, Bytes bytes) {
   const size_t size = bytes.size();
   const auto copy_ends = [&](size_t each) __attribute__((always_inline)) {
@@ -33,7 +34,8 @@ namespace cobnut::json {
 
 class Buffer {
  public:
-  // A writer may ask for so much more room than it fills. That does not count against the limit.
+  // A writer may reserve this much more room than it fills. The excess does not count against the
+  // limit.
   static constexpr size_t kSpareBytes = 256 << 10;
 
   explicit Buffer(size_t limit = UINT32_MAX) : limit_(limit) {}
@@ -43,7 +45,8 @@ class Buffer {
   Buffer(const Buffer&) = delete;
   Buffer& operator=(const Buffer&) = delete;
 
-  // Returns where so many bytes may be written, and commit() says where they end. nullptr: failed.
+  // Returns a pointer to `bytes` writable bytes, or nullptr if the Buffer has failed. After
+  // writing, the caller passes the end of its data to commit().
   // REQUIRES: bytes > 0.
   char* room(size_t bytes) {
     return bytes <= static_cast<size_t>(room_end_ - end_) ? end_ : grow(bytes);

@@ -1,11 +1,11 @@
-// One change of a document, at any number of places. Its edits are first collected, and nothing is
-// written. The caller then looks at size() and depth(), and applies all of them in one pass, or
-// none. Places may lie inside each other, and an edit inside a value that goes has no effect.
+// One change of a document, at any number of locations. The edits are first collected, and nothing
+// is written. The caller then checks size() and depth(), and applies either all edits in one pass
+// or none. Locations may be nested. An edit inside a removed or replaced value has no effect.
 //
-// REQUIRES: no place gets two edits, except an object that gets members of different names. New
-// values have no branches, lie outside of the document, and outlive the Change.
+// REQUIRES: no location gets two edits, except that an object may get several members with
+// different names. New values have no branches, lie outside the document, and outlive the Change.
 //
-// Cost: a copy of the packed document, or of one leaf in each branch on the way to a place.
+// Cost: one copy of the packed document, or of one leaf in each branch on the path to a location.
 #pragma once
 
 #include <algorithm>
@@ -20,17 +20,18 @@
 
 namespace cobnut::json {
 
-// A path may have millions of matches, so an edit keeps only the place of its container.
+// One edit of a Change. To stay small for paths with millions of matches, it stores only the
+// Location of its container, and not its own.
 struct Edit {
   // Edits at one address are applied in this order. kDescend exists only inside of apply().
   enum class Kind : uint8_t { kAdd, kInsert, kRemove, kReplace, kExtend, kTrim, kDescend };
 
-  const Location* container;  // nullptr: it concerns the root
+  const Location* container;  // nullptr if the edit applies to the root
   const char* at;             // where the child begins, or where new children go
-  const char* values;         // one after another
+  const char* values;         // the new packed values, one after another
   uint32_t run;
-  uint32_t index;  // as in Child. For kAdd, it numbers the names of the Change
-  uint32_t count;  // of the children that it concerns. For kTrim, of those that stay
+  uint32_t index;  // same as Child::index, but for kAdd an index into Change::names_
+  uint32_t count;  // number of children affected; for kTrim, number of children kept
   Kind kind;
 
   bool adds() const { return kind <= Kind::kInsert; }
@@ -49,23 +50,28 @@ class Change {
 
   void replace(const Location& location, Bytes value);
   void extend(const Location& string, Node suffix);
-  void add(const Location& object, Bytes name, Bytes value);  // REQUIRES: it lacks the name
+  // REQUIRES: the object has no member with this name.
+  void add(const Location& object, Bytes name, Bytes value);
   void insert(const Location& array, uint32_t index, Bytes values, uint32_t count);
-  void trim(const Location& array, uint32_t index, uint32_t count);  // only these elements stay
-  void remove(const Location& location);                             // REQUIRES: it is not the root
-  void note_depth(uint32_t depth) { depth_ = std::max(depth_, depth); }  // that a new value reaches
+  // Keeps only the `count` elements from `index` on.
+  void trim(const Location& array, uint32_t index, uint32_t count);
+  void remove(const Location& location);  // REQUIRES: the location is not the root
+  // Records the nesting depth that a new value reaches.
+  void note_depth(uint32_t depth) { depth_ = std::max(depth_, depth); }
 
-  std::span<const Edit> edits() const { return edits_; }  // void after apply()
+  std::span<const Edit> edits() const { return edits_; }  // apply() invalidates the result
   Bytes added_name(const Edit& edit) const { return names_[edit.index]; }
   size_t edit_count() const { return edit_count_; }
   uint32_t depth() const { return depth_; }
   bool grows() const { return growth_ > 0; }
-  size_t size() const { return root_.whole_size() + growth_; }  // afterwards, at most
-  // Whether remove() was called for every child of the root.
+  // Returns an upper bound on the size of the document after the change.
+  size_t size() const { return root_.whole_size() + growth_; }
+  // Returns true if remove() was called for every child of the root.
   bool empties_root() const { return root_removals_ > 0 && root_removals_ == root_.count(); }
 
-  // True: the document has changed where it is. False: it is as before, and `out` has the new one
-  // without branches, or has failed. `document`: nullptr for a blob. All places are void then.
+  // Applies all edits, which invalidates all Locations. Returns true if the document was changed in
+  // place. Otherwise the document is unchanged, and `out` holds the new one without branches,
+  // unless `out` has failed. `document` is nullptr if the value is a blob.
   bool apply(Document* document, Buffer& out);
 
  private:
@@ -92,8 +98,8 @@ class Change {
   uint32_t depth_ = 0, root_removals_ = 0;
 };
 
-// Merges a patch into the values at these places, by RFC 7396. If the edits for two of them
-// collide, the earlier place wins.
+// Merges a patch into the values at these locations, as RFC 7396 defines. If the edits for two
+// locations collide, the earlier location wins.
 void merge(Change& change, std::span<const Location* const> locations, Node patch, Work& work);
 
 }  // namespace cobnut::json

@@ -1,17 +1,19 @@
-// Doubles as their shortest decimal digits, and floats that are narrower than doubles. Any thread.
+// Converts doubles to and from their shortest decimal digits, and rounds them to narrower float
+// formats. Any thread may call these functions.
 #pragma once
 
 #include <cstdint>
 
 namespace cobnut::json {
 
-// digits * 10^exponent. The digits end in no zero, unless they are 0.
+// The number digits * 10^exponent. `digits` has no trailing zeros, unless it is 0.
 struct Decimal {
   uint64_t digits = 0;
   int exponent = 0;
   bool is_negative = false;
 };
-Decimal decimal_of(double value);  // the shortest that reads back equal. REQUIRES: it is finite
+// Returns the shortest decimal that parses back to `value`. REQUIRES: `value` is finite.
+Decimal decimal_of(double value);
 double double_of(const Decimal& decimal);
 
 inline constexpr uint64_t kPowersOfTen[] = {1,
@@ -35,17 +37,18 @@ inline constexpr uint64_t kPowersOfTen[] = {1,
                                             1'000'000'000'000'000'000,
                                             10'000'000'000'000'000'000u};
 
-// A binary format in the manner of IEEE 754.
+// The field widths of a binary floating-point format like those of IEEE 754.
 struct FloatWidth {
   int exponent_bits, fraction_bits;
   bool operator==(const FloatWidth&) const = default;
 };
 constexpr FloatWidth kFloat16{5, 10}, kBrainFloat{8, 7}, kFloat32{8, 23}, kFloat64{11, 52};
 
-// Rounds to that width, and returns the shortest decimal that rounds to the same: 0.3 stays 0.3.
-// As in Redis, a whole number of 16 bits is not shortened.
-// The result is not finite if the value is too large.
+// Rounds `value` to the format `width`. Returns the shortest decimal that rounds to the same float,
+// so 0.3 stays 0.3. As in Redis, a whole number in a 16-bit format is not shortened. The result is
+// not finite if the value is too large for the format.
 double narrowed(double value, FloatWidth width);
-double float_of_bits(uint64_t bits, FloatWidth width);  // exactly
+// Returns the exact value of a float that has these bits and this format.
+double float_of_bits(uint64_t bits, FloatWidth width);
 
 }  // namespace cobnut::json

@@ -1,6 +1,6 @@
-// The value of a key with a JSON document. Up to kPackedBytesMax it is a blob of packed bytes. A
-// larger container is a Document, which owns the branches of its large values. Every container
-// around a branch is a branch too, so packed containers hold no pointer and may be copied as bytes.
+// The value of a JSON key. Up to kPackedBytesMax it is a blob of packed bytes. A larger container
+// is a Document, which owns the branches (branch.h) of its large values. Every container around a
+// branch is a branch too, so packed containers hold no pointers and may be copied as bytes.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -17,13 +17,14 @@
 namespace cobnut::json {
 
 Node root_of(const Entry& entry);
-// For Keyspace::put(). A long string stays a blob, which the tier can take, unless it `will_grow`.
+// Converts packed bytes to a value for Keyspace::put(). Unless `will_grow` is set, a long string
+// stays a blob, which can be moved to the SSD tier.
 // REQUIRES: `packed` is one value without branches.
 Value value_of(Bytes packed, CollectionHeap& heap, bool will_grow = false);
 
 class Document final : public Collection {
  public:
-  Document(CollectionHeap& heap, Node value);  // REQUIRES: it has no branches
+  Document(CollectionHeap& heap, Node value);  // REQUIRES: `value` has no branches
 
   Node root() const { return Node(root_); }
 
@@ -31,7 +32,8 @@ class Document final : public Collection {
   bool free_some(size_t leaves) override;
   Collection* copy(CollectionHeap& to) const override;
 
-  // -- for Change, which gives some leaves of a branch new children, in ascending order
+  // Replaces the children of some leaves of a branch. Change calls set_leaf() in ascending order of
+  // leaves, and then finish().
   class Rewrite {
    public:
     Rewrite(Document& document, Branch& branch) : document_(document), branch_(branch) {}
@@ -42,15 +44,15 @@ class Document final : public Collection {
    private:
     Document& document_;
     Branch& branch_;
-    size_t first_ = 0, end_ = 0;  // of the leaves that `leaves_` replace
+    size_t first_ = 0, end_ = 0;  // range of the old leaves that `leaves_` replaces
     std::vector<BranchLeaf> leaves_;
     bool moves_indexes_ = false;
   };
   void extend(Branch& string, Bytes suffix);
-  void free_branches(Node value);  // of a value that leaves the document
+  void free_branches(Node value);  // frees the branches of a value that is being removed
 
  private:
-  // A leaf ends at these sizes, unless little would be left for the next one.
+  // A leaf is cut at these sizes, unless too little would remain for the next leaf.
   static constexpr size_t kLeafBytes = 2048;
   static constexpr uint32_t kLeafElements = 256, kLeafMembers = 32;
 

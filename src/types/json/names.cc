@@ -21,7 +21,7 @@ constexpr size_t kNameSlots = 2 * kSharedNamesMax;
 // A hash table with linear probing. A slot has a name's number plus one.
 std::atomic<uint16_t> name_slots[kNameSlots];
 std::atomic<size_t> name_count{0};
-Mutex names_mutex;  // of writers
+Mutex names_mutex;  // serializes writers
 
 // Sets `slot` to that of the name, or to the free one where it belongs.
 NameNumber find_name(Bytes name, uint64_t hash, size_t* slot) {

@@ -1,10 +1,12 @@
-// The member names that many documents share. A document holds two bytes in place of such a name.
+// A table of the member names that many documents share. A document stores such a name as a
+// two-byte number.
 //
-// The table belongs to the process and only grows, so readers take no lock. Its numbers differ from
-// run to run, and reach no file, record or digest. A name enters only after one thread has seen it
-// in 64 keys: names that are data, such as ids, would otherwise fill the table for good.
+// The table is global and only grows, so readers take no lock. Its numbers differ from run to run,
+// so they are never written to a file, a log record or a digest. A name is added only after one
+// thread has seen it in 64 keys. Otherwise names that are data, such as ids, would fill the table
+// permanently.
 //
-// Any thread. Cost: 40 bytes a name, and 40 KiB for each thread that packs documents.
+// Any thread may use it. Cost: 40 bytes per name, and 40 KiB for each thread that packs documents.
 #pragma once
 
 #include <cstddef>
@@ -21,21 +23,22 @@ constexpr size_t kSharedNameBytesMax = 32;
 constexpr NameNumber kNotShared = UINT16_MAX;
 
 struct SharedName {
-  char printed[kSharedNameBytesMax + 7];  // in quotes, and with a colon after them
-  uint8_t size;                           // without those three
+  char printed[kSharedNameBytesMax + 7];  // the name in quotes, followed by a colon
+  uint8_t size;                           // length of the name without the quotes and the colon
 
   Bytes text() const { return {printed + 1, size}; }
 };
-extern SharedName shared_names[kSharedNamesMax];  // by number
+extern SharedName shared_names[kSharedNamesMax];  // indexed by NameNumber
 
 inline uint64_t hash_of_name(Bytes name) { return key_hash(name); }
 
-// Notes that the key has a member of this name. Returns its number, or kNotShared.
+// Records that `key` has a member with this name. Returns the name's number, or kNotShared if the
+// name is not in the table.
 NameNumber share_name(Bytes name, uint64_t hash, Position key);
 
-// How the names of one key are stored.
+// Settings for writing the member names of one key's document.
 struct Naming {
-  bool shares = false;  // json-shared-names
+  bool shares = false;  // value of the option json-shared-names
   Position key = 0;
 };
 

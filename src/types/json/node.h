@@ -1,6 +1,6 @@
-// A value inside a packed document, for reading. README.md has the layout and its reasons.
+// Read access to a value inside a packed JSON document. README.md explains the layout.
 //
-// Packed bytes exist only in memory, and only this directory writes them. So nothing here checks
+// Packed bytes exist only in memory, and only this directory writes them, so nothing here validates
 // them. Any number of threads may read one document.
 #pragma once
 
@@ -16,42 +16,50 @@
 
 namespace cobnut::json {
 
-// How deeply containers nest. Valkey allows one more than Redis, so files and masters may bring it.
+// Maximum nesting depth of containers. Valkey allows one more level than Redis, so documents from
+// files and masters may reach kForeignDepthMax.
 constexpr uint32_t kDepthMax = 127, kForeignDepthMax = 128;
-// The text of packed bytes is at most so many times as long, for a long shared name with `false`.
+// Maximum ratio of JSON text size to packed size. The worst case is a long shared name with the
+// value `false`.
 constexpr size_t kTextPerPackedByte = 14;
 constexpr size_t kDocumentBytesMax = 256 << 20;
 static_assert(kTextPerPackedByte * kDocumentBytesMax < UINT32_MAX, "simdjson must read its text");
 
 enum class Kind : uint8_t { kNull, kBoolean, kInteger, kDouble, kString, kArray, kObject };
 
-__extension__ using Integer = __int128;  // from -2^63 to 2^64 - 1
+__extension__ using Integer = __int128;  // a JSON integer, from -2^63 to 2^64 - 1
 
-// The first byte of a value. Numbers after it are little endian.
+// The first byte of a packed value. The numbers that follow it are little endian.
 enum Tag : uint8_t {
-  kShortStringTag = 0x80,  // plus its length. Lower tags are integers, or begin a shared name
+  // A short string adds its length to this tag. A lower tag is a small integer, or the first
+  // byte of a shared name.
+  kShortStringTag = 0x80,
   kNullTag = 0xc0,
   kFalseTag,
   kTrueTag,
   kRawDoubleTag,
-  // Plus 0, 1 or 2: a length of 1, 2 or 4 bytes. With 2 or 4, a container has a count of as many.
+  // Adding 0, 1 or 2 to these three tags selects a length field of 1, 2 or 4 bytes. If that field
+  // has 2 or 4 bytes, a container also has a child count of the same width.
   kStringTag = 0xc4,
   kArrayTag = 0xc8,
   kObjectTag = 0xcc,
-  kStringBranchTag = kStringTag + 3,  // a pointer to a Branch
+  kStringBranchTag = kStringTag + 3,  // each branch tag is followed by a Branch pointer
   kArrayBranchTag = kArrayTag + 3,
   kObjectBranchTag = kObjectTag + 3,
-  // Plus 0 to 7: a magnitude of 1 to 8 bytes. Plus kNegativeBit: the sign.
+  // Adding 0 to 7 to these two tags selects a magnitude of 1 to 8 bytes. A negative number also
+  // adds kNegativeBit.
   kIntegerTag = 0xd0,
-  kDecimalTag = 0xe0,  // a power of ten stands before the magnitude, in one byte
+  kDecimalTag = 0xe0,  // a one-byte decimal exponent precedes the magnitude
 };
 constexpr uint8_t kNegativeBit = 8;
-constexpr size_t kHeadBytesMax = 9;  // also of a whole number, and of a pointer with its tag
+// Maximum size of a value's header. It is also the maximum size of a packed number, and the size of
+// a branch pointer with its tag.
+constexpr size_t kHeadBytesMax = 9;
 
 struct TagRow {
   Kind kind;
-  uint8_t head_bytes;    // all of the value, except what its length counts
-  uint8_t length_bytes;  // 0: it has no length
+  uint8_t head_bytes;    // size of the value without the bytes that its length field counts
+  uint8_t length_bytes;  // size of the length field, or 0 if there is none
   bool is_branch = false;
 };
 inline constexpr std::array<TagRow, 256> kTagRows = [] {
@@ -81,7 +89,7 @@ inline constexpr std::array<TagRow, 256> kTagRows = [] {
   return rows;
 }();
 
-// Reads 1 to 8 bytes, and none beyond them.
+// Loads an unsigned integer of 1 to 8 bytes, without reading beyond them.
 [[gnu::always_inline]] inline uint64_t load_unsigned(const char* at, size_t bytes) {
   const auto ends = [&]<typename Word>(Word) {
     const size_t last = bytes - sizeof(Word);
@@ -93,7 +101,7 @@ inline constexpr std::array<TagRow, 256> kTagRows = [] {
 
 class Node {
  public:
-  Node() = default;  // no value
+  Node() = default;  // makes a null Node, which refers to no value
   explicit Node(const char* at) : at_(at) {}
   explicit operator bool() const { return at_ != nullptr; }
 
@@ -110,10 +118,10 @@ class Node {
   Bytes bytes() const { return {at_, size()}; }
   bool is_branch() const { return row().is_branch; }
   Branch* branch() const { return load_as<Branch*>(at_ + 1); }
-  // The size with all that lies in branches.
+  // Returns the size of the value, including the contents of its branches.
   size_t whole_size() const { return size() + (is_branch() ? branch()->whole_bytes : 0); }
 
-  // -- each REQUIRES a value of its kind
+  // -- Scalar accessors. Each REQUIRES a value of the matching kind.
   bool boolean() const { return tag() == kTrueTag; }
   bool is_negative() const { return tag() >= kIntegerTag && (tag() & kNegativeBit) != 0; }
   [[gnu::always_inline]] uint64_t magnitude() const {
@@ -124,13 +132,14 @@ class Node {
     if (tag() == kRawDoubleTag) return decimal_of(load_as<double>(at_ + 1));
     return {load_unsigned(at_ + 2, row().head_bytes - 2u), load_as<int8_t>(at_ + 1), is_negative()};
   }
-  double real() const;  // of an integer too
+  double real() const;  // also accepts an integer
   Bytes text() const {
     if (tag() < kNullTag) return Bytes(at_ + 1, tag() - kShortStringTag);
     return is_branch() ? branch()->text() : content();
   }
 
-  // -- of containers. Their children stand in runs: one for each leaf of a branch, or else just one
+  // -- Container accessors. A run is a contiguous sequence of packed children. A branch has one run
+  // for each leaf, and any other container has a single run.
   size_t runs() const { return is_branch() ? branch()->leaves.size() : 1; }
   Bytes run(size_t i) const { return is_branch() ? branch()->leaves[i].bytes() : content(); }
   uint32_t first_index(size_t run) const {
@@ -162,15 +171,16 @@ struct Child {
     return shared_names[__builtin_bswap16(load_as<NameNumber>(begin))];
   }
   Bytes name() const { return has_shared_name() ? shared_name().text() : Node(begin).text(); }
-  Bytes packed_name() const { return {begin, value.begin()}; }  // empty for an element
+  // Returns the member's name in packed form, or an empty view for an array element.
+  Bytes packed_name() const { return {begin, value.begin()}; }
 
   const char* begin = nullptr;
   Node value;
   uint32_t run = 0;
-  uint32_t index = 0;  // in its array, or in its run of an object
+  uint32_t index = 0;  // position in the array, or in the run for an object member
 };
 
-// Calls `visit` for each child of a run, until that returns false. Returns whether it never did.
+// Calls `visit` for each child of a run, until it returns false. Returns true if it never did.
 template <typename Visit>
 bool each_in_run(Bytes bytes, bool has_names, Visit&& visit, uint32_t run = 0, uint32_t index = 0) {
   for (const char* at = bytes.data(); at != bytes.data() + bytes.size(); index++) {
@@ -181,7 +191,8 @@ bool each_in_run(Bytes bytes, bool has_names, Visit&& visit, uint32_t run = 0, u
   return true;
 }
 
-// The same for the children of a container, from one of its runs on.
+// Calls `visit` for each child of a container, starting at run number `run`, until it returns
+// false. Returns true if it never did.
 template <typename Visit>
 bool each_child(Node container, Visit&& visit, uint32_t run = 0) {
   for (const size_t runs = container.runs(); run < runs; run++) {
@@ -192,7 +203,7 @@ bool each_child(Node container, Visit&& visit, uint32_t run = 0) {
   return true;
 }
 
-// These walk one run, and add the children that they pass to `passed`.
+// These two lookups scan one run, and add the number of children scanned to `*passed`.
 std::optional<Child> find_element(Node array, uint64_t index, size_t* passed);
 std::optional<Child> find_member(Node object, Bytes name, size_t* passed);
 
@@ -200,6 +211,6 @@ inline uint32_t run_with(Node array, uint64_t index) {
   return array.is_branch() ? array.branch()->leaf_with(index) : 0;
 }
 
-Bytes kind_name(Kind kind);  // as JSON.TYPE says it
+Bytes kind_name(Kind kind);  // returns the name that JSON.TYPE replies
 
 }  // namespace cobnut::json

@@ -1,4 +1,4 @@
-// Packs untrusted JSON text or CBOR. Any thread.
+// Converts untrusted JSON text or CBOR to the packed format. Any thread may call these functions.
 #pragma once
 
 #include <cstdint>
@@ -12,15 +12,15 @@ namespace cobnut::json {
 struct PackOptions {
   Naming naming;
   uint32_t depth_max = kDepthMax;
-  FloatWidth array_width = kFloat64;  // to which the doubles in arrays of numbers are rounded
+  FloatWidth array_width = kFloat64;  // doubles in all-numeric arrays are rounded to this format
 };
 
-// Appends one value, and returns how deeply its containers nest. An error names the place or the
-// limit, and repeats nothing of the text. A thread keeps about 500 KiB for its parser.
+// Parses one value, appends it to `out`, and returns its nesting depth. An error names the position
+// or the limit, and never quotes the text. Each thread keeps about 500 KiB for its parser.
 Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out);
 
-// The same for CBOR (RFC 8949) as Redis 8.8 writes it, with the typed arrays of RFC 8746. False: it
-// is malformed, or JSON has no such value.
+// Like pack(), for CBOR (RFC 8949) as Redis 8.8 writes it, with the typed arrays of RFC 8746.
+// Returns false if the input is malformed or has no JSON equivalent.
 bool pack_cbor(Bytes cbor, const PackOptions& how, Buffer& out);
 
 }  // namespace cobnut::json

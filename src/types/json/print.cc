@@ -115,7 +115,7 @@ constexpr auto kEscapes = [] {
   return put_bytes(to, "\"");
 }
 
-// Of any length.
+// Prints a string of any length.
 void print_string(Buffer& out, Bytes text) {
   out.append('"');
   for (size_t at = 0; at < text.size(); at += kPackedBytesMax) {

@@ -1,5 +1,5 @@
-// Packed values as JSON text, in Redis's spelling: 1.0, 0.00001, 1e-6, 1e16, and only the escapes
-// that JSON demands. Any thread.
+// Prints packed values as JSON text. Numbers are formatted as in Redis (1.0, 0.00001, 1e-6, 1e16),
+// and strings get only the escapes that JSON requires. Any thread may call these functions.
 #pragma once
 
 #include <cstddef>
@@ -14,15 +14,17 @@ bool needs_escapes(Bytes text);
 
 void print(Buffer& out, Node value);
 std::string text_of(Node value);
-// Its size. That of a large value is estimated from some of its leaves.
+// Returns the size of the value's JSON text. For a large value, it is estimated from a sample of
+// the leaves.
 size_t estimate_text_size(Node value);
 
-// JSON.GET's INDENT, NEWLINE and SPACE.
+// The INDENT, NEWLINE and SPACE arguments of JSON.GET.
 struct PrintFormat {
   Bytes indent, newline, space;
 };
 
-// Prints with a layout. The caller may put containers of its own around values.
+// Prints values in a PrintFormat. The caller can wrap them in its own arrays or objects with open()
+// and close().
 class Printer {
  public:
   Printer(Buffer& out, const PrintFormat& layout) : out_(out), layout_(layout) {}
@@ -39,7 +41,7 @@ class Printer {
   Buffer& out_;
   const PrintFormat layout_;
   size_t depth_ = 0;
-  bool is_empty_ = false;  // the innermost open container
+  bool is_empty_ = false;  // the innermost open container has no child yet
 };
 
 }  // namespace cobnut::json

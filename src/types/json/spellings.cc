@@ -36,7 +36,7 @@ std::string reprinted(Bytes scalar) {
 
 // Most numbers need not be packed to tell.
 bool keeps_spelling(Bytes number) {
-  constexpr size_t kExactDigits = 15;  // of a double
+  constexpr size_t kExactDigits = 15;  // decimal digits that a double always preserves
   const bool is_plain = number.size() <= kExactDigits && number != "-0" &&
                         number.find_first_of("eE") == Bytes::npos &&
                         number.find(".0000") == Bytes::npos &&

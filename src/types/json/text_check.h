@@ -1,4 +1,5 @@
-// The slow look at a text that simdjson has refused, since that does not say where. Any thread.
+// A slow JSON validator for texts that simdjson has rejected, because simdjson does not report the
+// error's position. Any thread may call it.
 #pragma once
 
 #include <cstdint>
@@ -9,15 +10,17 @@
 
 namespace cobnut::json {
 
-// An error names the first mistake, with its line and column. Without one, simdjson has refused an
-// integer beyond 64 bits. The result is then the text with each of those written as a double.
+// Returns the first syntax error, with its line and column. If there is none, simdjson has rejected
+// an integer beyond 64 bits. The result is then the text with each such integer rewritten as a
+// double.
 Result<std::string> check_text(Bytes text, uint32_t depth_max);
 
-// JSONPath spells these two as JSON does. Each takes what it has read off `rest`.
-//
-// Returns the number, or an empty text if none begins here.
+// Consumes a JSON number from the front of `rest` and returns it. Returns an empty view if no valid
+// number begins there. The JSONPath parser uses it too.
 Bytes take_number(Bytes& rest);
-// Appends what an escape means. Its backslash has been taken. False: it is invalid.
+// Consumes an escape sequence from `rest`, which begins after the backslash, and appends the
+// decoded character to `to`. Returns false if the escape is invalid. The JSONPath parser uses it
+// too.
 bool take_escape(Bytes& rest, char quote, std::string& to);
 
 }  // namespace cobnut::json

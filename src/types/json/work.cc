@@ -9,8 +9,9 @@
 namespace cobnut::json {
 namespace {
 
-constexpr size_t kPassedPerStep = 4, kComparedPerStep = 64;  // children, and bytes
-constexpr size_t kStepsToProbe = 16;                         // its cache misses
+// Children scanned, and bytes compared, per step.
+constexpr size_t kPassedPerStep = 4, kComparedPerStep = 64;
+constexpr size_t kStepsToProbe = 16;  // steps charged for the cache misses of a hash lookup
 constexpr size_t kStepsToBisect = 8;
 constexpr uint32_t kUnsortedMembersMax = 64;
 

@@ -1,5 +1,6 @@
-// The memory and the budget of one command on documents. The first failure is kept, and all work
-// stops there. A command with a short plain path allocates nothing. Owner: that command.
+// Work holds the scratch memory and the step budget of one JSON command. It keeps the first error,
+// and all work stops at that error. A command with a short plain path allocates nothing. Owner:
+// that command.
 #pragma once
 
 #include <cstddef>
@@ -17,12 +18,12 @@
 
 namespace cobnut::json {
 
-// A value, and the way to it from the root.
+// A value in a document, with the chain of its parents up to the root.
 struct Location : Child {
-  const Location* parent = nullptr;        // nullptr: it is the root
-  uint32_t depth = 0;                      // how many containers are around it
-  mutable bool is_patched = false;         // for Change
-  mutable const Location* kept = nullptr;  // its copy by Work::keep()
+  const Location* parent = nullptr;  // nullptr for the root
+  uint32_t depth = 0;                // number of containers around the value
+  mutable bool is_patched = false;   // Change has already added a kDescend edit for this value
+  mutable const Location* kept = nullptr;  // the copy that Work::keep() has made, if any
 
   Location below(const Child& child) const { return {child, this, depth + 1}; }
 };
@@ -31,12 +32,13 @@ inline Location root_location(Node root) { return {Child(root.begin(), false)}; 
 using Matches = std::pmr::vector<const Location*>;
 using Nodes = std::pmr::vector<Node>;
 
-// The memory of one Work. Small blocks come from an arena, which begins inside this object and is
-// freed with it. A large block is freed at once, so a growing vector leaves no old copies behind.
+// The allocator of one Work. Small blocks come from an arena, which starts inside this object and
+// is freed with it. A large block is freed as soon as it is deallocated, so a growing vector leaves
+// no old copies behind.
 class WorkMemory final : public std::pmr::memory_resource {
  public:
   void draw_on(QueryBudget& budget) { heap_.charge.emplace(budget, QueryBudget::Kind::kCommand); }
-  // The caller does not free this block.
+  // Allocates a block that lives as long as this object. The caller does not free it.
   void* allocate_lasting(size_t bytes, size_t alignment) {
     return arena_.allocate(bytes, alignment);
   }
@@ -64,23 +66,26 @@ class WorkMemory final : public std::pmr::memory_resource {
 
 class Work {
  public:
-  // A step is a visit to one value, and takes some nanoseconds.
+  // The base budget of steps, and the extra steps for each byte of a document. A step is a visit to
+  // one value, and takes a few nanoseconds.
   static constexpr int64_t kSteps = 1'000'000, kStepsPerByte = 16;
-  static constexpr int64_t kLocationsMax = 1 << 22;  // README.md says what each takes
+  static constexpr int64_t kLocationsMax = 1 << 22;  // README.md gives the memory per location
 
-  // What another server has done once meets no limit here.
+  // Pass false for a command that another server has already run, since it must not hit a limit
+  // here.
   explicit Work(bool has_limits = true) {
     if (!has_limits) lift_limits();
   }
-  void lift_limits() { steps_ = locations_ = INT64_MAX / 2; }  // REQUIRES: it has not failed
+  void lift_limits() { steps_ = locations_ = INT64_MAX / 2; }  // REQUIRES: !failed()
   void draw_on(QueryBudget& budget) { memory_.draw_on(budget); }
 
   void allow_for(size_t bytes) { steps_ += kStepsPerByte * static_cast<int64_t>(bytes); }
-  // False: the work has failed.
+  // Charges `steps` to the budget. Returns false if the budget is exhausted or the work has failed.
   bool spend(size_t steps) {
     return (steps_ -= static_cast<int64_t>(steps)) >= 0 || fail_by_steps();
   }
-  // Gives back what `task` spends, since its cost has another bound.
+  // Runs `task`, and then refunds the steps and locations that it spent. This is for work whose
+  // cost is already bounded in another way.
   template <typename Task>
   void refunded(const Task& task) {
     const int64_t steps = steps_, locations = locations_;
@@ -88,14 +93,14 @@ class Work {
     if (!failed()) steps_ = steps, locations_ = locations;
   }
   bool spend_location() { return (--locations_ >= 0 || fail_by_locations()) && spend(1); }
-  bool fail(std::string error);  // returns false
+  bool fail(std::string error);  // keeps the first error, and always returns false
   bool failed() const { return !error_.empty(); }
-  const std::string& error() const { return error_; }  // a whole error reply
+  const std::string& error() const { return error_; }  // the complete text of the error reply
 
   std::optional<Child> member(Node object, Bytes name);
   std::optional<Child> element(Node array, uint64_t index);
 
-  // -- copies that last as long as this object
+  // -- Allocations that last as long as this object.
   std::pmr::memory_resource* memory() { return &memory_; }
   char* allocate(size_t bytes) { return static_cast<char*>(memory_.allocate_lasting(bytes, 1)); }
   template <typename T>
@@ -107,7 +112,7 @@ class Work {
     char* const copy = allocate(bytes.size());
     return {copy, put_bytes(copy, bytes)};
   }
-  const Location* keep(const Location& location);  // with its parents
+  const Location* keep(const Location& location);  // copies the location and its parents
 
  private:
   [[gnu::cold]] bool fail_by_steps();
@@ -118,8 +123,8 @@ class Work {
   std::string error_;
 };
 
-// Finds the names of one object in another. Each lookup would walk a packed object, so its members
-// are sorted first if both have many.
+// Looks up the member names of the object `names` in `object`. A lookup in a packed object is a
+// linear scan, so the members are sorted first if both objects are large.
 class MemberFinder {
  public:
   MemberFinder(Node object, Node names, Work& work);
@@ -131,8 +136,11 @@ class MemberFinder {
   std::vector<Child> sorted_;
 };
 
-enum class Numbers : uint8_t { kByValue, kByKind };  // whether 1 and 1.0 are equal, or differ
-bool are_equal(Node a, Node b, Numbers numbers, Work& work);  // it looks names up in `a`
-bool is_less(Node a, Node b, Work& work);  // false unless both are numbers, or both strings
+// 1 equals 1.0 with kByValue, but not with kByKind.
+enum class Numbers : uint8_t { kByValue, kByKind };
+// Compares two values deeply. For objects, it looks up the member names of `b` in `a`.
+bool are_equal(Node a, Node b, Numbers numbers, Work& work);
+// Returns whether a < b. The result is false unless both are numbers or both are strings.
+bool is_less(Node a, Node b, Work& work);
 
 }  // namespace cobnut::json

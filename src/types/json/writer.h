@@ -15,7 +15,8 @@ constexpr Bytes kPackedNull = "\xc0", kPackedFalse = "\xc1", kPackedTrue = "\xc2
 constexpr Bytes kPackedZero{"\0", 1}, kPackedEmptyString = "\x80";
 constexpr Bytes kPackedEmptyArray{"\xc8\0", 2}, kPackedEmptyObject{"\xcc\0", 2};
 
-// These need room for kScalarRoom bytes, and return where the value ends.
+// Number of bytes that must be writable at `to` in the put_*() functions below. Each of them
+// returns the end of what it wrote.
 constexpr size_t kScalarRoom = 16;
 inline char* put_magnitude(char* to, uint8_t tag, size_t head_bytes, uint64_t magnitude) {
   const size_t more_bytes = (std::bit_width(magnitude | 1) - 1) / 8;
@@ -31,7 +32,7 @@ inline char* put_integer(char* to, Integer value) {
   *to = static_cast<char>(value);
   return to + 1;
 }
-char* put_double(char* to, double value);  // REQUIRES: it is finite
+char* put_double(char* to, double value);  // REQUIRES: `value` is finite
 char* put_head(char* to, Tag tag, size_t length, uint32_t count = 0);
 inline char* put_string_head(char* to, size_t length) {
   if (length >= kNullTag - kShortStringTag) return put_head(to, kStringTag, length);
@@ -56,7 +57,8 @@ inline void write_name(Buffer& out, Bytes name, uint64_t hash, const Naming& nam
   out.append({bytes, sizeof bytes});
 }
 
-// The children are written between these two calls. The first returns where the container begins.
+// Starts a container and returns its offset. The caller writes the children, and then passes that
+// offset to end_container().
 inline size_t begin_container(Buffer& out) {
   const size_t begin = out.size();
   out.append(kPackedEmptyArray);
@@ -64,14 +66,14 @@ inline size_t begin_container(Buffer& out) {
 }
 void end_container(Buffer& out, size_t begin, Kind kind, uint32_t count);
 
-// An object whose names come from outside. A name that comes twice keeps its first place and its
-// last value.
+// Writes an object whose member names are untrusted. A duplicate name keeps its first position and
+// its last value.
 class ObjectWriter {
  public:
   ObjectWriter(Buffer& out, const Naming& naming)
       : out_(out), naming_(naming), begin_(begin_container(out)) {}
 
-  void name(Bytes text) {  // its value is written next
+  void name(Bytes text) {  // the caller writes the member's value next
     const uint64_t hash = hash_of_name(text);
     write_name(out_, text, hash, naming_);
     may_repeat_ = may_repeat_ || count_ == kHashesMax || has_seen(static_cast<uint32_t>(hash));
@@ -100,7 +102,7 @@ class ObjectWriter {
   uint32_t hashes_[kHashesMax];
 };
 
-// A copy without branches.
+// Appends a copy of `value` in which all branches are expanded to packed bytes.
 void write_flat(Buffer& out, Node value);
 
 }  // namespace cobnut::json

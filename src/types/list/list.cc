@@ -14,8 +14,8 @@ using listpack::View;
 
 namespace {
 
-constexpr size_t kBlockBytesMin = 512;      // of a node that may grow
-constexpr uint32_t kElementsMax = 1 << 15;  // of a node: below what a listpack counts
+constexpr size_t kBlockBytesMin = 512;      // minimum size of a node that may grow
+constexpr uint32_t kElementsMax = 1 << 15;  // per node; fits the count in a listpack's header
 
 void set_pack(ListNode* node, size_t begin, size_t bytes, size_t count) {
   node->begin = static_cast<uint32_t>(begin);
@@ -46,7 +46,8 @@ struct NodeStorage {
 };
 
 List::Limit List::limit_of(int64_t list_max_listpack_size) {
-  Limit limit{.bytes = 8192, .elements = kElementsMax};  // Redis's where elements are limited
+  // Redis's byte limit when the option limits the element count.
+  Limit limit{.bytes = 8192, .elements = kElementsMax};
   if (list_max_listpack_size >= 0) {
     limit.elements =
         static_cast<uint32_t>(std::clamp<int64_t>(list_max_listpack_size, 1, kElementsMax));
@@ -82,7 +83,7 @@ void List::resize_block(ListNode*& node, size_t block_bytes) {
   if (tail_ == old) tail_ = node;
 }
 
-// Gives back what a block is too large, once that is a quarter of it.
+// Shrinks the node's block to fit, once more than a quarter of it is unused.
 void List::fit_block(ListNode*& node) {
   const size_t bytes = sizeof(ListNode) + node->view().bytes();
   if (bytes + node->block_bytes / 4 < node->block_bytes) resize_block(node, bytes);
@@ -109,7 +110,7 @@ ListNode* List::previous(ListNode* node) const {
   return preceding != nullptr ? preceding : head_;
 }
 
-// A node with its elements in it; `place` nullptr: after all.
+// Links a filled node before `location`, or at the end if `location` is nullptr.
 void List::link_before(ListNode* node, ListNode* location) {
   if (head_ == nullptr) {
     head_ = tail_ = node;
@@ -183,7 +184,8 @@ ListNode* List::node_with_room(ListEnd end, size_t bytes) {
       resize_block(node, std::clamp<size_t>(grown, node->block_bytes, limit_.bytes));
       free = node->capacity() - pack_bytes;
     }
-    // All of the room is brought to the side where it is wanted: rarely, as it is an eighth.
+    // Moves all free space to the end that needs it. That is rare, since at least an eighth of the
+    // block is then free.
     if (free >= bytes && free >= node->block_bytes / 8) {
       const size_t begin = end == ListEnd::kFront ? free : 0;
       memmove(node->room() + begin, node->pack(), pack_bytes);
@@ -221,7 +223,7 @@ void List::push(ListEnd end, const Element& element) {
   elements_++;
 }
 
-// One edit of a node's pack, followed in the counts.
+// Edits a node's listpack, and updates the element counts.
 template <typename Source>
 void List::splice(ListNode*& node, size_t at, size_t removed, const Source& source) {
   NodeStorage storage{*this, node};
@@ -285,7 +287,7 @@ void List::replace(Location location, const Element& element) {
   fit_block(node);
 }
 
-// From one node, which keeps others.
+// Pops `count` elements from the end node. REQUIRES: that node has more than `count`.
 void List::pop_some(ListEnd end, size_t count) {
   ListNode* node = end == ListEnd::kFront ? head_ : tail_;
   const View view = node->view();
@@ -390,7 +392,8 @@ bool List::fits_listpack(const Limit& limit, size_t more_bytes, size_t more_elem
   return bytes <= limit.bytes;
 }
 
-// Where elements are limited, one that is alone may have any size, though it could not be added.
+// If the option limits the element count, a single element of any size fits one node, although it
+// could not have been added to a listpack.
 bool List::fits_one_node(const Limit& limit) const {
   if (limit.elements == kElementsMax || elements_ != 1) return fits_listpack(limit, 0, 0);
   return limit.elements > 0 && head_->view().bytes() <= packed_threshold_.load();

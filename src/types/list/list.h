@@ -1,10 +1,12 @@
-// The large form of a list: packed nodes (listpacks) of list-max-listpack-size, 8 KiB by default.
-// The first and the last node stand apart, so that pushes and pops change nothing but one node and
-// a count; those between are in a tree by index (node_tree.h), so that LINDEX, LSET and LINSERT are
-// O(log n) and move at most the bytes of one node. An element too large for a node has one of its
-// own. A node costs 48 + 7 bytes beside its elements, an element 2 beside its text.
+// The encoding of a large list, like Redis's quicklist. Its nodes are listpacks, limited by
+// list-max-listpack-size (8 KiB by default). The first and the last node are kept separately, so a
+// push or a pop changes only one node and a count. The other nodes are in a tree ordered by element
+// index (node_tree.h). So LINDEX, LSET and LINSERT take O(log n), and move at most the bytes of one
+// node. An element that is too large for a node gets its own node. The overhead is 48 + 7 bytes per
+// node, and 2 bytes per element.
 //
-// list-compress-depth has no effect: nothing is compressed. Owner: the thread that holds the shard.
+// Nothing is compressed, so list-compress-depth has no effect.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <atomic>
@@ -19,14 +21,14 @@ enum class ListEnd : uint8_t { kFront, kBack };
 
 class List final : public Collection {
  public:
-  // How large a node with more than one element may be.
+  // Size limits for a node that holds more than one element.
   struct Limit {
-    uint32_t bytes;  // of the whole block
+    uint32_t bytes;  // maximum size of the node's allocation, including its header
     uint32_t elements;
   };
   static Limit limit_of(int64_t list_max_listpack_size);
-  // DEBUG QUICKLIST-PACKED-THRESHOLD, for tests: an element of so many bytes has a node of its own,
-  // in lists that are made from now on. Any thread.
+  // Implements DEBUG QUICKLIST-PACKED-THRESHOLD, for tests. In lists created from now on, an
+  // element of at least this size gets its own node. Any thread may call it.
   static void set_packed_threshold(uint32_t bytes) {
     packed_threshold_.store(bytes, std::memory_order_relaxed);
   }
@@ -38,20 +40,23 @@ class List final : public Collection {
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
 
-  // -- OBJECT ENCODING. Redis calls a list `listpack` while it fits one node, and again as soon as
-  // it fits half of one; `quicklist` else.
+  // -- The name that OBJECT ENCODING reports. As in Redis, a list is a `listpack` until it outgrows
+  // one node. It is then a `quicklist` until it fits half a node.
   bool is_listpack() const { return is_listpack_; }
-  // Before elements are added whose texts have so many bytes.
+  // Updates the reported encoding before `elements` elements with `text_bytes` bytes in total are
+  // added.
   void about_to_grow(const Limit& limit, size_t text_bytes, size_t elements) {
     if (is_listpack_) is_listpack_ = fits_listpack(limit, text_bytes, elements);
   }
-  void has_shrunk(const Limit& limit);  // REQUIRES: not empty
-  // Of a list that was made whole.
+  // Updates the reported encoding after a removal. REQUIRES: the list is not empty.
+  void has_shrunk(const Limit& limit);
+  // Sets the reported encoding of a list that was built in one go.
   void choose_encoding(const Limit& limit) {
     is_listpack_ = head_ == tail_ && fits_one_node(limit);
   }
 
-  // -- places: an element, or `at` = end() of the node's pack. Void after a change of the list.
+  // A position in the list. `at` is the offset of an element in the node's listpack, or that
+  // listpack's end(). Any change of the list invalidates it.
   struct Location {
     ListNode* node;
     size_t at;
@@ -59,21 +64,24 @@ class List final : public Collection {
   Location find(size_t index) const;  // REQUIRES: index < elements()
   ListNode* first() const { return head_; }
   ListNode* last() const { return tail_; }
-  ListNode* next(ListNode* node) const;  // nullptr after the last
+  ListNode* next(ListNode* node) const;  // returns nullptr after the last node
   ListNode* previous(ListNode* node) const;
 
-  // -- changes. What is added must not view this list. After one that removed the last element
-  // nothing but the destructor is called.
-  void adopt(listpack::View pack);  // appends all of its elements, in a node of its own
-  // Whether a pack from elsewhere may be a node. Redis's limit does not count a node's header.
+  // -- Changes. Added data must not point into this list. Once the last element is removed, only
+  // the destructor may be called.
+  void adopt(listpack::View pack);  // appends a copy of the listpack as one new node
+  // Returns true if adopt() may take this listpack as a node. As in Redis, the limit does not count
+  // the node's header here.
   bool fits_a_node(listpack::View pack) const {
     return pack.bytes() <= limit_.bytes && pack.count() <= limit_.elements && pack.count() > 0;
   }
   void push(ListEnd end, const listpack::Element& element);
-  void insert(Location location, const listpack::Element& element);  // before what is there
+  // Inserts the element before `location`.
+  void insert(Location location, const listpack::Element& element);
   void replace(Location location, const listpack::Element& element);
   void pop(ListEnd end, size_t count);  // REQUIRES: count <= elements()
-  // Removes the first (or last) elements that are equal, `limit` at most; returns how many.
+  // Removes up to `limit` elements equal to `element`, starting at the end `from`. Returns how many
+  // it removed.
   size_t erase_equal(const listpack::Element& element, ListEnd from, size_t limit);
 
  private:
@@ -105,8 +113,8 @@ class List final : public Collection {
   bool merge_into_previous(ListNode* node);
 
   ListNode* head_ = nullptr;
-  ListNode* tail_ = nullptr;  // may be head_
-  NodeTree tree_;             // the nodes between
+  ListNode* tail_ = nullptr;  // equals head_ if there is only one node
+  NodeTree tree_;             // the nodes between head_ and tail_
   size_t elements_ = 0;
   const Limit limit_;
   bool is_listpack_ = true;

@@ -1,5 +1,5 @@
-// A new list, made element by element, then put into the keyspace whose heap it was made of.
-// Owner: the thread that holds the shard; lives for one command.
+// Builds a new list element by element, for the keyspace that owns the given heap. A builder lives
+// for one command. Owner: the thread that holds the shard.
 #pragma once
 
 #include <string>
@@ -16,18 +16,20 @@ class ListBuilder {
   ListBuilder(const ListBuilder&) = delete;
   ListBuilder& operator=(const ListBuilder&) = delete;
 
-  // Appends the element. False: it is larger than a list takes.
+  // Appends the element. Returns false if it is too large for any list.
   [[nodiscard]] bool add(const listpack::Element& element);
-  // All elements of a valid pack. False: it is to be added element by element.
+  // Appends all elements of a valid listpack as one node. Returns false if they do not fit a node,
+  // and the caller must then add() them one by one.
   [[nodiscard]] bool add_pack(listpack::View pack);
   size_t size() const { return list_ == nullptr ? 0 : list_->elements(); }
-  size_t bytes() const { return list_ == nullptr ? 0 : list_->bytes(); }  // in memory
+  size_t bytes() const { return list_ == nullptr ? 0 : list_->bytes(); }  // memory usage
 
-  // All below REQUIRE: not empty; it is empty then.
-  // The list as Keyspace::put() takes it: one small node is copied into `bytes`, else the List is
-  // the caller's.
+  // Returns the list for Keyspace::put(), and leaves the builder empty. A single small node is
+  // copied into `bytes`. Otherwise the caller owns the returned List.
+  // REQUIRES: the builder is not empty.
   Value take(std::string* bytes);
-  // The key gets this list, whatever it held, and no expiry. kNoMemory: nothing changed.
+  // Stores the list under `key`, replacing any old value and TTL, and leaves the builder empty.
+  // After kNoMemory the keyspace is unchanged. REQUIRES: the builder is not empty.
   [[nodiscard]] WriteResult put(Keyspace& keyspace, int db, const Key& key, Found found,
                                 Event event);
 

@@ -48,7 +48,8 @@ void check_equal(const List& list, const Model& model, List::Limit limit) {
     REQUIRE(node->begin + view.bytes() <= node->capacity());
     CHECK(view.count() > 0);
     CHECK(view.count() <= limit.elements);
-    if (view.count() > 1) CHECK(view.bytes() <= limit.bytes);  // of Redis: without our header
+    // Redis's limit, which excludes our node header.
+    if (view.count() > 1) CHECK(view.bytes() <= limit.bytes);
     CHECK(list.previous(node) == before);
     before = node;
     for (size_t at = view.first(); at != view.end();)

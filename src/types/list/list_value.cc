@@ -139,7 +139,7 @@ bool ListValue::replace(const ListCursor& location, Bytes text) {
   const Element element(text);
   ListNode* node = location.node_;
   if (found_->collection() == nullptr) {
-    if (room_in_blob(element.bytes())) {  // or a little less: its predecessor's bytes
+    if (room_in_blob(element.bytes())) {  // conservative, since it ignores the replaced bytes
       EntryBlob storage(keyspace_, db_, key_, found_, Type::kList, Encoding::kListpack);
       return listpack::replace(storage, location.at_, element);
     }

@@ -1,5 +1,6 @@
-// A list of either form, the blob of an entry or a List, as the commands read and change it.
-// Owner: the thread that holds the shard; lives for one command.
+// The interface through which commands read and change a list. It hides whether the list is a
+// listpack inside its keyspace entry (a blob) or a List. These objects live for one command.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <span>
@@ -9,13 +10,13 @@
 
 namespace cobnut {
 
-// Up to here a list is a blob within its entry; Redis knows no form but its nodes.
+// A list up to this size is stored as a blob inside its keyspace entry. Redis has no such encoding.
 constexpr size_t kListBlobBytesMax = kInlineValueMax;
 
-// Walks over the elements. Void after a change of the list.
+// An iterator over the elements of a list. Any change of the list invalidates it.
 class ListCursor {
  public:
-  ListCursor(const Entry& list, size_t index);  // REQUIRES: it is there
+  ListCursor(const Entry& list, size_t index);  // REQUIRES: `index` is in range
 
   bool done() const { return at_ == listpack::kNone; }
   listpack::Value value() const { return view_.get(at_); }
@@ -30,7 +31,7 @@ class ListCursor {
     if (at_ == listpack::kNone) [[unlikely]]
       enter(list_ != nullptr ? list_->previous(node_) : nullptr, ListEnd::kBack);
   }
-  // Calls visit(value) for `count` elements from here on, which must be there.
+  // Calls visit(value) for `count` elements, starting at the cursor. REQUIRES: that many remain.
   template <typename Visit>
   void visit_forward(size_t count, const Visit& visit) {
     for (;;) {
@@ -51,18 +52,19 @@ class ListCursor {
     at_ = end == ListEnd::kFront ? view_.first() : view_.last();
   }
 
-  const List* list_;  // nullptr: a blob
+  const List* list_;  // nullptr if the list is a blob
   ListNode* node_ = nullptr;
   listpack::View view_;
   size_t at_;
 };
 
-size_t list_size(const Entry* list);        // 0: absent
-Encoding list_encoding(const Entry& list);  // OBJECT ENCODING
+size_t list_size(const Entry* list);        // returns 0 for nullptr
+Encoding list_encoding(const Entry& list);  // returns what OBJECT ENCODING reports
 
 class ListValue {
  public:
-  // `found`: a list, or absent; then the first push makes it.
+  // `found` holds a list, or is empty if the key is missing. In that case the first push creates
+  // it.
   ListValue(Keyspace& keyspace, int db, const Key& key, Found found, List::Limit limit)
       : keyspace_(keyspace), key_(key), found_(found), limit_(limit), db_(db) {}
 
@@ -71,18 +73,20 @@ class ListValue {
   ListCursor at(size_t index) const { return {*found_.entry, index}; }
   ListCursor end(ListEnd end) const { return at(end == ListEnd::kFront ? 0 : size() - 1); }
 
-  // False: no memory, nothing changed. The texts must not view the list itself.
-  [[nodiscard]] bool push(ListEnd end, std::span<const Bytes> texts);  // one after the other
+  // push(), insert() and replace() return false, and change nothing, if memory runs out. The texts
+  // must not point into the list itself. push() pushes its texts one by one, in order.
+  [[nodiscard]] bool push(ListEnd end, std::span<const Bytes> texts);
   [[nodiscard]] bool insert(const ListCursor& location, Bytes text, bool behind);
   [[nodiscard]] bool replace(const ListCursor& location, Bytes text);
-  void pop(ListEnd end, size_t count);  // REQUIRES: so many are there
-  // Moves the element at an end, whose text is given, to an end of the same list. It leaves before
-  // it comes back, as on Redis: so a list that is as large as a listpack may be remains one.
+  void pop(ListEnd end, size_t count);  // REQUIRES: count <= size()
+  // Moves the element at the end `from`, whose value is `text`, to the end `to` of the same list.
+  // As in Redis, the pop counts as coming before the push, so a full listpack remains a listpack.
   [[nodiscard]] bool rotate(ListEnd from, ListEnd to, Bytes text);
   size_t erase_equal(Bytes text, ListEnd from, size_t limit);
-  // Redis chooses the encoding before it looks for the place of what LSET and LINSERT bring.
+  // Updates the encoding for the new element of LSET or LINSERT. Redis does that before it looks
+  // for the element's position.
   void about_to_add(Bytes text);
-  // Ends a change: an empty list is removed.
+  // Ends a change. It announces the event, and removes the key if the list is empty.
   void committed(Event event);
 
  private:

@@ -1,7 +1,7 @@
-// The inner nodes of a large list, in their order, found by the index of an element: a treap (a
-// binary search tree by position whose shape random priorities keep balanced: Seidel and Aragon
-// 1996). Each node is its own tree node, 48 bytes in front of a pack of some KiB; every operation
-// is O(log nodes) expected. Owner: the thread that holds the shard.
+// Holds the middle nodes of a large list in order, and finds a node by an element's index. It is a
+// treap, a binary search tree that random priorities keep balanced (Seidel and Aragon 1996). The
+// tree is intrusive: its links are in the 48-byte header before each listpack. Every operation
+// takes expected O(log nodes) time. Owner: the thread that holds the shard.
 #pragma once
 
 #include <cstddef>
@@ -11,16 +11,17 @@
 
 namespace cobnut {
 
-// A block of memory: this header, then room for a listpack, which begins at `begin`, so that
-// elements come and go at both of its ends without moving the others.
+// The header of a list node. Room for a listpack follows in the same allocation. The listpack
+// starts at offset `begin`, so elements can be added and removed at both ends without moving the
+// others.
 struct ListNode {
   ListNode* parent;
   ListNode* left;
   ListNode* right;
-  uint64_t elements_below;  // in the packs of this node and of all below it
-  uint32_t priority;        // never less than a child's
-  uint32_t block_bytes;     // as allocated, this header included
-  uint32_t begin;           // of the pack
+  uint64_t elements_below;  // number of elements in this node and all its descendants
+  uint32_t priority;        // treap priority, never less than a child's
+  uint32_t block_bytes;     // size of the allocation, including this header
+  uint32_t begin;           // offset of the listpack in room()
   uint32_t unused;
 
   char* room() { return reinterpret_cast<char*>(this + 1); }
@@ -36,21 +37,23 @@ static_assert(sizeof(ListNode) == 48);
 class NodeTree {
  public:
   bool empty() const { return root_ == nullptr; }
-  ListNode* first() const;  // nullptr: empty
+  ListNode* first() const;  // returns nullptr if the tree is empty
   ListNode* last() const;
   static ListNode* next(ListNode* node);
   static ListNode* previous(ListNode* node);
-  // The node with the index-th element of all, which is the *index-th of its own then.
-  // REQUIRES: it is there.
+  // Returns the node that holds element number `*index`, and sets `*index` to the element's
+  // position within that node. REQUIRES: the index is in range.
   ListNode* find(uint64_t* index) const;
 
-  void insert_after(ListNode* node, ListNode* location);  // nullptr: in front of all
+  // Inserts `node` after `location`, or at the front if `location` is nullptr.
+  void insert_after(ListNode* node, ListNode* location);
   void remove(ListNode* node);
-  // The elements of `node` became more by `delta`.
+  // Adds `delta` to the element counts of `node` and its ancestors.
   static void add_elements(ListNode* node, int64_t delta);
-  // `node` stands in another block than it did, where nothing of it may be read any more.
+  // Updates the links to a node that was reallocated from `from` to `node`. It never reads `*from`.
   void moved(const ListNode* from, ListNode* node);
-  // The first node, taken out while the whole tree is taken apart: O(1) amortized. nullptr: none.
+  // Unlinks and returns the first node, or nullptr if the tree is empty. Use it only to destroy the
+  // whole tree, which takes amortized O(1) per node.
   ListNode* take_first();
 
  private:

@@ -1,8 +1,8 @@
-// Edits of a listpack where it stands: the blob of a keyspace entry (entry_blob.h), a block of a
-// collection, a std::string in tests. An edit resizes once and moves the bytes after the place
-// once.
+// Edits a listpack in place. Its storage may be the blob of a keyspace entry (entry_blob.h), a
+// block of a collection, or a std::string. An edit resizes the storage once, and moves the bytes
+// after the edited position once.
 //
-// Elements and runs that are added must not view the pack itself: it may move.
+// Added elements and runs must not point into the listpack itself, because it may move.
 #pragma once
 
 #include <concepts>
@@ -14,8 +14,9 @@
 
 namespace cobnut::listpack {
 
-// Where a pack stands. resize(n) makes room for n bytes and keeps what is there of them; false: no
-// memory, nothing changed. A smaller size may be refused: what follows the pack is not looked at.
+// The memory that holds a listpack. resize(n) makes room for n bytes, and preserves the contents
+// that fit. It returns false, and changes nothing, if memory runs out. It may refuse to shrink,
+// because bytes after the listpack are ignored.
 template <typename T>
 concept Storage = requires(T storage, const T& constant, size_t bytes) {
   { constant.data() } -> std::convertible_to<const char*>;
@@ -23,7 +24,7 @@ concept Storage = requires(T storage, const T& constant, size_t bytes) {
   { storage.resize(bytes) } -> std::same_as<bool>;
 };
 
-// Element, Run, Elements.
+// A source of entries to write into a listpack, such as Element, Run or Elements.
 template <typename T>
 concept Source = requires(const T& source, char* to) {
   { source.bytes() } -> std::same_as<size_t>;
@@ -64,7 +65,7 @@ inline void write_header(char* pack, size_t bytes, size_t count) {
 }
 }  // namespace internal
 
-// A new pack of these; what stood in the storage is overwritten.
+// Overwrites the storage with a new listpack that holds the entries of `source`.
 template <Storage S, Source T>
 [[nodiscard]] bool create(S& storage, const T& source) {
   const size_t bytes = kEmptyBytes + source.bytes();
@@ -75,8 +76,9 @@ template <Storage S, Source T>
   return true;
 }
 
-// The bytes [at, at + removed_bytes), which are `removed_count` entries, give way to the source.
-// False: no memory (or above kBytesMax), nothing changed; an edit that does not grow succeeds.
+// Replaces the `removed_count` entries in the bytes [at, at + removed_bytes) with `source`. Returns
+// false, and changes nothing, if memory runs out or the result exceeds kBytesMax. An edit that does
+// not grow the listpack always succeeds.
 template <Storage S, Source T>
 [[nodiscard]] bool splice(S& storage, size_t at, size_t removed_bytes, size_t removed_count,
                           const T& source) {
@@ -103,7 +105,7 @@ template <Storage S, Source T>
 }
 
 template <Storage S, Source T>
-[[nodiscard]] bool insert(S& storage, size_t at, const T& source) {  // before the entry at `at`
+[[nodiscard]] bool insert(S& storage, size_t at, const T& source) {  // inserts before offset `at`
   return splice(storage, at, 0, 0, source);
 }
 template <Storage S, Source T>
@@ -118,18 +120,19 @@ template <Storage S, Source T>
 [[nodiscard]] bool prepend(S& storage, const T& source) {
   return insert(storage, kHeaderBytes, source);
 }
-// One entry by the source.
+// Replaces the entry at offset `at` with the entries of `source`.
 template <Storage S, Source T>
 [[nodiscard]] bool replace(S& storage, size_t at, const T& source) {
   return splice(storage, at, internal::entry_bytes(storage.data() + at), 1, source);
 }
-// `count` entries from the one at `at` on. REQUIRES: so many are there.
+// Removes `count` entries, starting at offset `at`. REQUIRES: that many entries follow.
 template <Storage S>
 void erase(S& storage, size_t at, size_t count) {
   const size_t to = View(storage.data()).skip(at, count);
   ASSERT(splice(storage, at, to - at, count, Nothing()));
 }
-// The first (or last) entries that are equal, `limit` at most, in one pass; returns how many.
+// Removes the first `limit` entries equal to `element`, or the last `limit` if `from_first` is
+// false. Moves each remaining byte at most once. Returns how many entries it removed.
 template <Storage S>
 size_t erase_equal(S& storage, const Element& element, bool from_first, size_t limit) {
   char* const pack = storage.data();
@@ -144,7 +147,7 @@ size_t erase_equal(S& storage, const Element& element, bool from_first, size_t l
   for (; skipped > 0; skipped--) at = find_behind(at);
   const size_t bytes = view.bytes(), count = view.count();
   size_t to = at;
-  for (size_t i = 1; i <= erased; i++) {  // what is between this one and the next moves down
+  for (size_t i = 1; i <= erased; i++) {  // closes the gap that each erased entry leaves
     const size_t from = view.next(at);
     if (i < erased) at = view.find(element, from, 0);
     const size_t kept = (i < erased ? at : bytes) - from;

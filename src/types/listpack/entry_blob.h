@@ -1,6 +1,6 @@
-// The blob of a keyspace entry as the storage of a listpack (edit.h), made by the first create().
-// The command that edits it calls Keyspace::committed() afterwards. Owner: the thread that holds
-// the shard.
+// Adapts the blob of a keyspace entry to the Storage concept of edit.h. If the key is missing,
+// listpack::create() creates the entry. After editing, the command calls Keyspace::committed().
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include "keyspace/keyspace.h"
@@ -9,7 +9,8 @@ namespace cobnut::listpack {
 
 class EntryBlob {
  public:
-  // `found` is of `key`: a blob of this type, or nothing; it follows the entry.
+  // `found` is the lookup result for `key`. It holds a blob of this type, or is empty. resize()
+  // updates it when the entry moves.
   EntryBlob(Keyspace& keyspace, int db, const Key& key, Found& found, Type type, Encoding encoding)
       : keyspace_(keyspace),
         key_(key),

@@ -1,6 +1,6 @@
-// The texts that stand in a pack, by their hashes: what tells whether one is there already in O(1)
-// while a pack is made or checked, where View::find() would make that O(n^2). 8 bytes a slot.
-// It keeps only the places of the texts, so it serves an array of texts as well.
+// A hash set that detects duplicates in O(1) while a listpack is built or validated. Using
+// View::find() for that would take O(n^2) in total. A slot takes 8 bytes. The set stores only the
+// positions of the strings, so it also works for an array of strings.
 #pragma once
 
 #include <cstdint>
@@ -22,15 +22,16 @@ class EntrySet {
   EntrySet(const EntrySet&) = delete;
   EntrySet& operator=(const EntrySet&) = delete;
 
-  // The text that stands at `at` of the pack, or will; a place above 0. False: one of those that
-  // were added is equal, nothing changed. is_equal(place): whether that text is this one.
+  // Adds `text`, whose position is or will be `at`. Returns false, and changes nothing, if an equal
+  // string was added before. is_equal(position) must return whether the string there equals `text`.
+  // REQUIRES: at > 0.
   template <typename IsEqual>
   bool add(Bytes text, uint32_t at, const IsEqual& is_equal) {
     const size_t before = count_;
     find_or_add(text, at, is_equal);
     return count_ > before;
   }
-  // The same, but returns the place of the equal text, or else `at`.
+  // Like add(), but returns the position of the equal string, or `at` if `text` is new.
   template <typename IsEqual>
   uint32_t find_or_add(Bytes text, uint32_t at, const IsEqual& is_equal) {
     if (2 * count_ >= slots_) [[unlikely]]
@@ -48,7 +49,7 @@ class EntrySet {
  private:
   struct Slot {
     uint32_t hash = 0;
-    uint32_t at = 0;  // 0: unused
+    uint32_t at = 0;  // 0 marks an empty slot
   };
   static constexpr size_t kInlineSlots = 64;
 
@@ -57,7 +58,7 @@ class EntrySet {
   Slot* next(Slot* slot) { return slot + 1 == table() + slots_ ? table() : slot + 1; }
   void grow();
 
-  size_t slots_ = kInlineSlots;  // a power of two, at most half of them used
+  size_t slots_ = kInlineSlots;  // a power of two; at most half of the slots are used
   size_t count_ = 0;
   std::vector<Slot> grown_;
   Slot inline_[kInlineSlots] = {};
@@ -77,7 +78,8 @@ inline void EntrySet::grow() {
   }
 }
 
-// Whether the first of each `step` entries differ from one another. REQUIRES: a valid pack.
+// Returns true if the entries 0, step, 2 * step, ... are all distinct.
+// REQUIRES: the listpack is valid.
 bool all_differ(const View& view, size_t step);
 
 }  // namespace cobnut::listpack

@@ -157,7 +157,7 @@ void Element::encode_text(Bytes text) {
 }
 
 char* Element::write(char* to) const {
-  // What follows is written next or is the end of the pack: heads of one byte need no call.
+  // Skips the call of memcpy for a head of one byte.
   to[0] = head_[0];
   if (head_bytes_ > 1) memcpy(to + 1, head_ + 1, head_bytes_ - 1u);
   to += head_bytes_;

@@ -1,8 +1,8 @@
-// Listpack: elements one after another in one run of bytes, the compact form of lists, hashes,
-// sets and sorted sets, and what DUMP writes of them. The layout is the one that Redis publishes:
+// A listpack stores elements one after another in contiguous bytes. It is the compact encoding of
+// lists, hashes, sets and sorted sets, and DUMP writes it too. The layout is that of Redis:
 //
 //   total bytes u32 LE | count u16 LE (65535: unknown) | entry ... | 0xFF
-//   entry: encoding, data | bytes of these two (1 to 5 B, read from right to left)
+//   entry: encoding, data | length of encoding and data (1 to 5 B, read from right to left)
 //
 //   0xxxxxxx             integer 0..127          11110001 + 2 B  integer of 16 bits, LE
 //   10xxxxxx + n B       text of n < 64 B        11110010 + 3 B  integer of 24 bits
@@ -10,11 +10,13 @@
 //   1110xxxx + 1 B + n B text of n < 4096 B      11110100 + 8 B  integer of 64 bits
 //   11110000 + 4 B + n B text of any length
 //
-// Text that is a decimal integer as Redis writes one is stored as an integer; every element has one
-// encoding, the shortest, so that equal elements are equal bytes. Short entries cost 2 bytes beside
-// their text. Entries are named by their offset, which stays while nothing before it changes.
-// Any owner, no allocation. What arrives from outside passes valid() first; everything else
-// REQUIRES a valid pack. Edits are in edit.h.
+// A text that is a decimal integer in Redis's canonical form is stored as an integer. Every element
+// has exactly one encoding, the shortest, so equal elements have equal bytes. A short entry has 2
+// bytes of overhead. An entry is addressed by its offset, which stays valid while nothing before it
+// changes.
+//
+// Any thread may call these functions, and they do not allocate. Untrusted input must pass valid()
+// first, because every other function REQUIRES a valid listpack. Edits are in edit.h.
 #pragma once
 
 #include <cstddef>
@@ -29,29 +31,31 @@ namespace cobnut::listpack {
 
 constexpr size_t kHeaderBytes = 6;
 constexpr size_t kEmptyBytes = kHeaderBytes + 1;
-constexpr size_t kBytesMax = size_t{1} << 30;  // of one pack, as Redis limits it
-constexpr size_t kTextMax = kBytesMax - 64;    // of one element; a longer one is not added
-constexpr size_t kCountUnknown = 65535;        // in the header: walk to know
-constexpr size_t kNone = 0;                    // no entry stands at this offset
+constexpr size_t kBytesMax = size_t{1} << 30;  // maximum size of a listpack, as in Redis
+// Maximum length of one element. Longer elements are refused.
+constexpr size_t kTextMax = kBytesMax - 64;
+// A header has this count if the real count is unknown, so that count() must walk the entries.
+constexpr size_t kCountUnknown = 65535;
+constexpr size_t kNone = 0;  // offset that means "no entry"
 constexpr char kEnd = '\xff';
 
-// An element as it is read: `text` points into the pack.
+// An element that was read from a listpack. It is either a string or an integer.
 struct Value {
-  Bytes bytes;  // of a text
+  Bytes bytes;  // the string, which points into the listpack; unused if is_integer
   int64_t integer = 0;
   bool is_integer = false;
 
-  // `buffer`: kIntTextMax bytes.
+  // Returns the element as text. An integer is formatted into `buffer`, which needs kIntTextMax
+  // bytes.
   Bytes text(char* buffer) const {
     if (!is_integer) return bytes;
     return {buffer, format_int(integer, buffer)};
   }
 };
-// Order of the texts' bytes, as memcmp: < 0, 0, > 0.
+// Compares the element's text with `text` bytewise, and returns < 0, 0 or > 0 as memcmp does.
 int compare(const Value& value, Bytes text);
 
-// Bytes of a whole entry: of an integer, and of a text that is none (above kBytesMax for one above
-// kTextMax).
+// Returns the size of the whole entry that encodes `integer`.
 constexpr size_t integer_entry_bytes(int64_t integer) {
   if (integer >= 0 && integer <= 127) return 2;
   if (integer >= -4096 && integer <= 4095) return 3;
@@ -59,19 +63,23 @@ constexpr size_t integer_entry_bytes(int64_t integer) {
   if (integer >= -(1 << 23) && integer < 1 << 23) return 5;
   return integer >= INT32_MIN && integer <= INT32_MAX ? 6 : 10;
 }
+// Returns the size of the whole entry for a non-integer text of `size` bytes. The result exceeds
+// kBytesMax if `size` exceeds kTextMax.
 size_t text_entry_bytes(size_t size);
 
-// False: surely not a decimal integer as Redis writes one.
+// A quick filter that returns false only if `text` cannot be a decimal integer in Redis's canonical
+// form.
 inline bool may_be_integer(Bytes text) {
   return text.size() - 1 < kIntTextMax && static_cast<unsigned char>(text[0]) <= '9' &&
          static_cast<unsigned char>(text[text.size() - 1] - '0') <= 9;
 }
 
-// An element on its way into a pack, or to be looked for in one. Views the text that it is made of.
+// An encoded element, ready to be written to a listpack or searched for in one. It points into the
+// text from which it was made.
 class Element {
  public:
   Element() : Element(Bytes()) {}
-  // Text above kTextMax equals no element, and its bytes() fit into no pack.
+  // A text longer than kTextMax equals no entry, and its bytes() exceeds the size of any listpack.
   explicit Element(Bytes text) {
     if (may_be_integer(text)) {
       if (const std::optional<int64_t> integer = parse_int(text)) {
@@ -83,16 +91,17 @@ class Element {
   }
   explicit Element(int64_t integer) { encode(integer); }
 
-  size_t bytes() const { return bytes_; }  // of the whole entry
+  size_t bytes() const { return bytes_; }  // size of the whole encoded entry
   size_t count() const { return 1; }
-  char* write(char* to) const;  // returns the end
-  // REQUIRES: `entry` is one of a valid pack, not its end.
+  char* write(char* to) const;  // returns the end of the written entry
+  // Returns true if `entry` encodes this element.
+  // REQUIRES: `entry` points to an entry of a valid listpack, and not to its end marker.
   bool is_at(const char* entry) const {
     if (entry[0] != head_[0]) return false;
-    // Equal first bytes are equal encodings, so the whole head is there.
+    // The same first byte means the same encoding, so the entry has at least head_bytes_ bytes.
     if (head_bytes_ > 1 && memcmp(entry, head_, head_bytes_) != 0) return false;
     if (tail_.empty()) return true;
-    // Names often share a prefix. Their last bytes tell most of them apart without a call.
+    // Names often share a prefix, so comparing the last byte first avoids most calls of memcmp.
     const Bytes text(entry + head_bytes_, tail_.size());
     return text.back() == tail_.back() && text == tail_;
   }
@@ -101,13 +110,14 @@ class Element {
   void encode(int64_t integer);
   void encode_text(Bytes text);
 
-  Bytes tail_;      // the text
-  uint32_t bytes_;  // head, tail and the length after them
+  Bytes tail_;      // the string's bytes; empty for an integer
+  uint32_t bytes_;  // size of head_, tail_ and the length field after them
   uint8_t head_bytes_;
-  char head_[9];  // encoding, and length or integer
+  char head_[9];  // the encoding byte, followed by the string's length or the integer
 };
 
-// Entries that stand together in a pack, to be copied as they are. Void after a change of the pack.
+// Consecutive entries of a listpack, to be copied without re-encoding. Any change of that listpack
+// invalidates the Run.
 class Run {
  public:
   Run(Bytes entries, size_t count) : entries_(entries), count_(count) {}
@@ -124,7 +134,8 @@ class Run {
 };
 
 namespace internal {
-// Bytes of the whole entry by its first byte; 0: the next bytes say it, or it is the end.
+// Maps an entry's first byte to the size of the whole entry. The size is 0 for the end marker, and
+// where it depends on the following bytes.
 struct EntryBytes {
   uint8_t of[256];
 };
@@ -148,7 +159,7 @@ constexpr EntryBytes entry_bytes_table() {
 }
 inline constexpr EntryBytes kEntryBytes = entry_bytes_table();
 
-size_t long_entry_bytes(const char* entry);  // of texts of 64 bytes and more
+size_t long_entry_bytes(const char* entry);  // size of an entry whose text has 64 bytes or more
 inline size_t entry_bytes(const char* entry) {
   const size_t bytes = kEntryBytes.of[static_cast<unsigned char>(entry[0])];
   return bytes != 0 ? bytes : long_entry_bytes(entry);
@@ -157,7 +168,7 @@ inline size_t entry_bytes(const char* entry) {
 
 class View {
  public:
-  // Bytes after the pack (`total` in its header) are no part of it.
+  // The listpack's header gives its size. Any bytes of `pack` beyond that are ignored.
   explicit View(Bytes pack) : data_(pack.data()) {}
   explicit View(const char* pack) : data_(pack) {}
 
@@ -167,32 +178,37 @@ class View {
     const size_t counted = stored_count();
     return counted != kCountUnknown ? counted : count_by_walk();
   }
-  size_t stored_count() const { return load_as<uint16_t>(data_ + 4); }  // or kCountUnknown
+  // Returns the count in the header, which may be kCountUnknown.
+  size_t stored_count() const { return load_as<uint16_t>(data_ + 4); }
   bool empty() const { return bytes() == kEmptyBytes; }
 
-  // Forward: for (size_t at = first(); at != end();) read(&at)
-  size_t first() const { return kHeaderBytes; }  // end() when empty
+  // To iterate forward, write: for (size_t at = first(); at != end();) read(&at);
+  size_t first() const { return kHeaderBytes; }  // equals end() if the listpack is empty
   size_t end() const { return bytes() - 1; }
   size_t next(size_t at) const {
     DEBUG_ASSERT(at >= kHeaderBytes && at < end());
     return at + internal::entry_bytes(data_ + at);
   }
-  // Backward, until kNone. previous(end()) is the last.
+  // To iterate backward, start at last() and call previous() until it returns kNone.
   size_t last() const { return previous(end()); }
   size_t previous(size_t at) const;
-  size_t at(int64_t index) const;                 // from the end when negative; kNone outside
-  size_t skip(size_t at, size_t entries) const {  // REQUIRES: so many are there
+  // Returns the offset of entry number `index`, or kNone if that is out of range. A negative index
+  // counts from the end.
+  size_t at(int64_t index) const;
+  size_t skip(size_t at, size_t entries) const {  // REQUIRES: that many entries follow `at`
     for (; entries > 0; entries--) at = next(at);
     return at;
   }
 
   Value get(size_t at) const { return read(&at); }
-  Value read(size_t* at) const;  // and steps to the next
-  // The bytes of the entry at `at`, `next` being the one after it: equal ones are equal elements.
+  Value read(size_t* at) const;  // reads the entry at *at, and advances *at to the next
+  // Returns the encoded bytes of the entry at `at`. `next` is the offset of the following entry.
+  // Equal elements have equal encoded bytes.
   Bytes entry(size_t at, size_t next) const { return {data_ + at, next - at}; }
   bool equal(size_t at, const Element& element) const { return element.is_at(data_ + at); }
-  // The first equal entry from `from` on (first(), or an entry, or end()), looking at one entry and
-  // passing over `skip`: fields of field-value pairs with 1. kNone: none.
+  // Returns the offset of the first entry equal to `element`, or kNone. The search starts at
+  // `from`, which is an entry's offset or end(). It skips `skip` entries after each comparison, so
+  // a skip of 1 searches only the fields of field-value pairs.
   size_t find(const Element& element, size_t from, size_t skip) const;
 
   Run run(size_t from, size_t to, size_t count) const { return {{data_ + from, to - from}, count}; }
@@ -204,8 +220,8 @@ class View {
   const char* data_;
 };
 
-// Whether untrusted bytes are a pack from end to end: every entry in its shortest encoding, as
-// Redis writes them, lengths and count right. O(n).
+// Returns true if the untrusted bytes are exactly one listpack. Lengths and count must be correct,
+// and every entry must have its shortest encoding, as Redis writes it. Takes O(n).
 bool valid(Bytes bytes);
 
 }  // namespace cobnut::listpack

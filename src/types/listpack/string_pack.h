@@ -1,11 +1,11 @@
-// A listpack in a std::string, which another owns: where one is built before it has a place.
+// Adapts a caller's std::string for building a listpack before it is stored in the keyspace.
 #pragma once
 
 #include <string>
 
 namespace cobnut::listpack {
 
-struct StringPack {  // a Storage (edit.h)
+struct StringPack {  // satisfies the Storage concept of edit.h
   std::string& bytes;
 
   char* data() { return bytes.data(); }

@@ -1,7 +1,7 @@
 // Draws elements at random from a collection that may have expired members. Each live member has
 // the same probability. A draw first tries random members. If nearly all have expired, it lists the
 // live ones once, in O(n), and keeps the list for later draws.
-// Owner: the thread that holds the shard; void after a change of the collection.
+// Any change of the collection invalidates the sampler. Owner: the thread that holds the shard.
 #pragma once
 
 #include <optional>
@@ -11,14 +11,14 @@
 
 namespace cobnut {
 
-// View: try_random() returns an Element, or nothing where all or nearly all have expired;
-// for_each(visit) visits those that are not.
+// `View` needs two methods. try_random() returns an Element, or nullopt if all or nearly all
+// members have expired. for_each(visit) visits the members that have not expired.
 template <typename View, typename Element>
 class LiveSampler {
  public:
-  explicit LiveSampler(const View& view) : view_(view) {}  // which outlives this
+  explicit LiveSampler(const View& view) : view_(view) {}  // `view` must outlive the sampler
 
-  std::optional<Element> next() {  // nothing: all have expired
+  std::optional<Element> next() {  // returns nullopt if all members have expired
     if (living_.empty()) {
       if (std::optional<Element> element = view_.try_random()) return element;
       view_.for_each([this](const Element& each) { living_.push_back(each); });
@@ -29,7 +29,7 @@ class LiveSampler {
 
  private:
   const View& view_;
-  std::vector<Element> living_;  // empty until it is needed
+  std::vector<Element> living_;  // the live members; filled only after try_random() has failed
 };
 
 }  // namespace cobnut

@@ -1,13 +1,14 @@
-// The end of a change of a hash, a set or a sorted set. Owner: the thread that holds the shard.
+// The last step of every change to a hash, a set or a sorted set.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include "keyspace/keyspace.h"
 
 namespace cobnut {
 
-// Call it after committed(). Removes the key if its collection is empty. `armed`: some member got a
-// deadline, so the keyspace has to know when to look. False: there was no memory for that, and
-// members that have expired are still not found by readers.
+// Removes the key if its collection is `empty`. Otherwise, if `armed` says that some member got a
+// TTL, schedules the members' expiry in the keyspace. Returns false if there is no memory for that.
+// Even then, lookups still skip expired members. Call it after Keyspace::committed().
 [[nodiscard]] inline bool settled(Keyspace& keyspace, int db, const Key& key, Found found,
                                   bool empty, bool armed) {
   if (empty) {

@@ -1,4 +1,5 @@
-// The directory of a MemberTable (member_table.h), for the files that implement it.
+// The directory of a MemberTable (member_table.h), which is a trie over the bits of the hash. Only
+// the table's implementation includes this file.
 #pragma once
 
 #include <algorithm>
@@ -8,13 +9,14 @@
 namespace cobnut {
 
 constexpr unsigned kNodeBits = 6;
-constexpr unsigned kDepthMax = 48;  // bits of the hash that place an element, and of a cursor
+// Maximum number of hash bits that select a leaf. A scan cursor has the same number of bits.
+constexpr unsigned kDepthMax = 48;
 
 inline uint64_t prefix_of(uint64_t hash, unsigned depth) {
   return depth == 0 ? 0 : hash & ~(UINT64_MAX >> depth);
 }
 
-// A link of the directory: a leaf's address, or a node's with the lowest bit set.
+// A tagged pointer in the directory. It points to a leaf, or to a node if its lowest bit is set.
 struct MemberTable::Child {
   uintptr_t link;
 
@@ -28,9 +30,9 @@ struct MemberTable::Child {
 };
 
 struct MemberTable::Node {
-  int64_t next_expiry_ms;  // the earliest deadline below, perhaps too early
-  uint8_t base;            // bits of the hash above this node
-  uint8_t bits;            // it consumes this many bits of the hash, 1 to kNodeBits
+  int64_t next_expiry_ms;  // lower bound on the expiry times in this subtree
+  uint8_t base;            // number of hash bits that the ancestors consume
+  uint8_t bits;            // number of hash bits that this node consumes, 1 to kNodeBits
 
   static size_t bytes(unsigned bits) { return sizeof(Node) + (size_t{8} << bits); }
   uintptr_t* slots() { return reinterpret_cast<uintptr_t*>(this + 1); }
@@ -38,7 +40,7 @@ struct MemberTable::Node {
   uint32_t slot_of(uint64_t hash) const {
     return static_cast<uint32_t>((hash << base) >> (64 - bits));
   }
-  // Slots that point to a leaf of this depth.
+  // Returns how many slots of this node point to one leaf of this depth.
   uint32_t span(unsigned depth) const { return 1u << (base + bits - depth); }
   uint32_t span(Child child) const { return child.is_node() ? 1 : span(child.leaf()->depth); }
   void fill(uint32_t first, uint32_t span, Child child) {

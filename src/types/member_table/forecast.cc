@@ -9,7 +9,7 @@ namespace cobnut {
 MemberTable::Forecast::Forecast(const MemberTable& table, size_t elements, size_t bytes)
     : table_(table) {
   constexpr unsigned kForecastDepthMax = 32;
-  // Half of the smallest full leaf to each place: few leaves will be cut beyond that.
+  // Aims at half of the smallest split size per bucket, so that few leaves must be split further.
   const size_t bytes_each = table.tuning_.leaf_bytes / 2u;
   const size_t all = elements * (MemberLeaf::kSlotBytes + 1) + bytes;
   while (all >> depth_ > bytes_each && depth_ < kForecastDepthMax) depth_++;
@@ -60,7 +60,7 @@ uintptr_t MemberTable::plant(const Forecast& forecast, uint64_t prefix, unsigned
     const Forecast::Total total = forecast.total(prefix, depth);
     return Child(new_leaf(total.elements, total.bytes, depth)).link;
   }
-  // More than a leaf holds where hashes are not told apart: it is cut as it grows.
+  // The forecast cannot divide this prefix further, so the leaf is left to split as it grows.
   if (depth == forecast.depth_) return Child(new_leaf(0, 0, depth)).link;
   const unsigned depth_max = std::min(depth + kNodeBits, forecast.depth_);
   Node* const node = new_node(depth, leaf_depth(forecast, prefix, depth, depth_max) - depth);

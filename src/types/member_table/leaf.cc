@@ -8,8 +8,8 @@
 namespace cobnut {
 namespace {
 
-// So many are read at once, whatever stands after the tags: a leaf with slots has as many bytes of
-// ends after them.
+// Number of tags that one load reads. The load may run past the tags into ends[], which follows
+// them.
 constexpr uint32_t kTagsAtOnce = simd::kBytes;
 
 char* put(char* to, Bytes bytes) {

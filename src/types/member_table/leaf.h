@@ -1,20 +1,20 @@
-// One leaf of a MemberTable: a single block of about 1 KiB that holds some dozens of elements.
+// One leaf of a MemberTable. It is a single block of about 1 KiB that holds a few dozen elements.
 //
 //   MemberLeaf (24 B) | tags[slots], 1 B | ends[slots], 2 B | records
 //
-// The tag is 8 bits of the element's hash: a lookup compares 16 of them at once and then, nearly
-// always, one record. ends[i] is where record i ends, counted from the first record, with the
-// record's flags in the upper 4 bits. A record is
+// A tag is 8 bits of the element's hash. A lookup compares 16 tags at once, and then nearly always
+// only one record. ends[i] is the end of record i, as an offset from the first record, with the
+// record's flags in the upper 4 bits. A record is:
 //
 //   [deadline, 6 B, Unix ms]  [key length, 1 B, only in a table with values]  key  value
 //
-// and of an element of more than kInlineMemberMax bytes, which lives in a block of its own:
+// An element larger than kInlineMemberMax is stored outside, in a block of its own. Its record is:
 //
 //   [deadline, 6 B]  address, 8 B  key length, 4 B  value length, 4 B
 //
-// So an element costs 3 bytes beyond its own, and one more in a table with values. Slots grow by 8;
-// the unused bytes at the end of a block are less than a size class of jemalloc. Nothing here
-// allocates. Owner: the table.
+// So the overhead is 3 bytes per element, or 4 in a table with values. The slot arrays grow in
+// steps of 8. The unused space at the end of a block is less than one step between jemalloc's size
+// classes. Nothing here allocates. The table owns the leaf.
 #pragma once
 
 #include <cstdint>
@@ -24,18 +24,19 @@
 
 namespace cobnut {
 
-constexpr size_t kInlineMemberMax = 256;  // bytes of a record: a quarter of a leaf
-constexpr int64_t kStoredDeadlineMax = (int64_t{1} << 48) - 2;  // Unix ms, Redis's bound for fields
-constexpr int64_t kNoDeadline = INT64_MAX;                      // compares as the latest
+constexpr size_t kInlineMemberMax = 256;  // maximum size of an inline record, a quarter of a leaf
+// The latest expiry time that can be stored, in Unix ms. Redis has the same bound for hash fields.
+constexpr int64_t kStoredDeadlineMax = (int64_t{1} << 48) - 2;
+constexpr int64_t kNoDeadline = INT64_MAX;  // means "no TTL", and compares later than any deadline
 
-// An element as it is read: views into the leaf, void after the next change of the table.
+// An element that was read from a table. Any change of the table invalidates its views.
 struct TableMember {
   Bytes key;
   Bytes value;
   int64_t deadline_ms = kNoDeadline;
 };
 
-// The block of an element that does not fit into a leaf.
+// The separate allocation that holds the key and value of an element too large for a leaf.
 struct OutsideMember {
   char* block;
   uint32_t key_bytes;
@@ -48,31 +49,34 @@ static_assert(sizeof(OutsideMember) == 16);
 struct MemberLeaf {
   static constexpr uint32_t kSlotStep = 8;
   static constexpr uint32_t kNotFound = UINT32_MAX;
-  static constexpr size_t kSlotBytes = 3;  // tag and end
+  static constexpr size_t kSlotBytes = 3;  // one byte in tags[] and two in ends[]
   static constexpr size_t kDeadlineBytes = 6;
 
-  MemberLeaf* next;        // more elements of the same, longest possible prefix; nearly always null
-  int64_t next_expiry_ms;  // the earliest deadline, perhaps too early; kNoDeadline
-  uint16_t count;          // elements
-  uint16_t slots;          // a multiple of kSlotStep
-  uint16_t block_bytes;    // as allocated
-  uint8_t depth;           // bits of the hash that all elements share
-  bool values;             // records have a key length
+  MemberLeaf* next;  // overflow leaf for a hash prefix that cannot be split; nearly always null
+  int64_t next_expiry_ms;  // lower bound on the elements' expiry times, or kNoDeadline
+  uint16_t count;          // number of elements
+  uint16_t slots;          // capacity of tags[] and ends[], a multiple of kSlotStep
+  uint16_t block_bytes;    // size of the allocation
+  uint8_t depth;           // number of leading hash bits that all elements share
+  bool values;             // the table has values, so each record stores its key length
 
   static size_t bytes_for(size_t count, size_t record_bytes) {
     const size_t slots = (count + kSlotStep - 1) / kSlotStep * kSlotStep;
     return sizeof(MemberLeaf) + slots * kSlotBytes + record_bytes;
   }
-  // Makes an empty leaf of `memory`, of `block` bytes, with room for `count` elements.
+  // Constructs an empty leaf in the `block` bytes at `memory`, with slots for `count` elements.
   static MemberLeaf* make(char* memory, size_t block, size_t count, uint8_t depth, bool values);
 
   size_t record_bytes() const { return count == 0 ? 0 : end(count - 1u); }
   size_t used_bytes() const { return sizeof(MemberLeaf) + slots * kSlotBytes + record_bytes(); }
-  uint32_t find(uint8_t tag, Bytes key) const;  // kNotFound
-  // What find() and append() will read, to be prefetched: the record that has the tag first, or the
-  // one to be appended; where its bounds stand; its bytes, of the latter one byte.
+  uint32_t find(uint8_t tag, Bytes key) const;  // returns the element's index, or kNotFound
+  // Returns the index of the first record with this tag, or `count` if there is none. That is the
+  // record which find() will read or append() will write, so it is worth prefetching.
   uint32_t likely_record(uint8_t tag) const;
+  // Returns the address of ends[i], for prefetching.
   const void* bounds_hint(uint32_t i) const { return ends() + i; }
+  // Returns the bytes of record i, for prefetching. If i == count, returns one byte after the last
+  // record.
   Bytes record_hint(uint32_t i) const;
   TableMember element(uint32_t i) const;
   Bytes key(uint32_t i) const;
@@ -80,25 +84,28 @@ struct MemberLeaf {
   bool is_outside(uint32_t i) const { return (ends()[i] & kOutside) != 0; }
   OutsideMember outside(uint32_t i) const;  // REQUIRES: is_outside(i)
 
-  // What a record of these bytes takes. The second: of an element outside.
+  // Returns the size of the inline record for this key and value.
   static size_t record_size(bool values, Bytes key, Bytes value, bool has_deadline) {
     return (has_deadline ? kDeadlineBytes : 0) + (values ? 1 : 0) + key.size() + value.size();
   }
   static size_t outside_record_size(bool has_deadline) {
     return (has_deadline ? kDeadlineBytes : 0) + sizeof(OutsideMember);
   }
-  // REQUIRES (both): bytes_for(count + 1, record_bytes() + its size) <= block_bytes.
+  // append() adds an inline element, and append_outside() adds one that has its own block.
+  // REQUIRES: bytes_for(count + 1, record_bytes() + the new record's size) <= block_bytes.
   void append(uint8_t tag, Bytes key, Bytes value, int64_t deadline);
   void append_outside(uint8_t tag, const OutsideMember& where, int64_t deadline);
   void append_record_of(const MemberLeaf& other, uint32_t i);
-  void erase(uint32_t i);  // an outside block is the caller's
-  // Record i gets another length: what follows it moves, its content is to be written by the two
-  // below. REQUIRES: the room.
+  void erase(uint32_t i);  // the caller must free the element's outside block, if it has one
+  // Resizes record i, and moves the records after it. The caller then fills it with write_record()
+  // or write_outside(). REQUIRES: the block has room for the new size.
   void resize_record(uint32_t i, size_t bytes, int64_t deadline, bool is_outside);
   void write_record(uint32_t i, Bytes key, Bytes value);
   void write_outside(uint32_t i, const OutsideMember& where);
-  void set_value(uint32_t i, Bytes value);          // REQUIRES: inline and of the same size
-  void set_deadline(uint32_t i, int64_t deadline);  // REQUIRES: it has one and keeps one
+  // REQUIRES: the element is inline, and the new value has the same size as the old one.
+  void set_value(uint32_t i, Bytes value);
+  // REQUIRES: the element has a deadline already, and `deadline` is not kNoDeadline.
+  void set_deadline(uint32_t i, int64_t deadline);
 
   size_t record_size(uint32_t i) const { return end(i) - begin(i); }
   uint8_t tag(uint32_t i) const { return tags()[i]; }

@@ -14,7 +14,7 @@ constexpr unsigned kLevelsMax = kDepthMax / kNodeBits;  // a node above another 
 constexpr size_t kBlockMin = 128;                       // bytes of a leaf
 constexpr size_t kChainLeafBytes = 1536;
 constexpr size_t kCacheLine = 64;
-constexpr size_t kLeafCountMax = 512;  // elements; smaller than 4 B each there are not so many
+constexpr size_t kLeafCountMax = 512;  // more elements than any leaf can hold
 
 uint8_t hash_tag_byte(uint64_t hash) { return static_cast<uint8_t>(hash); }
 
@@ -44,7 +44,7 @@ struct MemberTable::Path {
 
 struct MemberTable::Record {
   Bytes key, value;       // inline
-  OutsideMember where{};  // else
+  OutsideMember where{};  // used if is_outside
   bool is_outside = false;
   int64_t deadline_ms = kNoDeadline;
 

@@ -1,30 +1,31 @@
-// The scalable form of hashes and sets: a hash table whose elements lie packed in leaves of about
-// 1 KiB (leaf.h) under a directory. An element is a key, in a table with values a value, and
-// perhaps a deadline.
+// The encoding of large hashes and sets. It is an extendible hash table whose elements are packed
+// in leaves of about 1 KiB (leaf.h) under a directory. An element has a key, a value if the table
+// has values, and an optional deadline (its expiry time).
 //
-// Directory: a trie over the bits of the keyed hash, highest first. A node has up to 64 slots (6
-// bits); each points to a leaf or, in a full node, to another node; several slots may share a leaf
-// that is less deep. A lookup follows one node for 6 bits (1M elements: three), looks for the tag
-// in the leaf and compares one record.
+// The directory is a trie over the bits of the keyed hash, highest bit first. A node has up to 64
+// slots (6 bits). Each slot points to a leaf or, in a node with all 64 slots, to another node.
+// Several slots may share a leaf that has a shorter prefix. A lookup reads one node per 6 bits,
+// which is three nodes for 1M elements. It then searches the leaf's tags, and compares one record.
 //
-// Growth: a leaf that is full is cut in two by its next bit; a node doubles or gets a node below.
-// So no insert moves more than a leaf and a node of 512 bytes, at any size of the table. The size
-// at which a leaf is cut differs from leaf to leaf (768 to 1536 bytes, drawn from its prefix):
-// leaves do not grow all in step, the mix of block sizes stays the same while the table grows, and
-// freed blocks are used again. Between cuts a block grows by the size classes of jemalloc, so that
-// it is nearly full: about 10 % beyond the elements' own bytes and the 3 or 4 of their slots.
-// Removals shrink blocks and join leaves.
+// A full leaf is split by the next bit of the hash. For that, its node may double or get a child
+// node. So an insert never moves more than one leaf and one node of 512 bytes, however large the
+// table is. Each leaf splits at its own size, from 768 to 1536 bytes, derived from its prefix. That
+// keeps the leaves from growing in step, so the mix of block sizes stays constant and freed blocks
+// are reused. Between splits a block grows by jemalloc's size classes, so it is nearly full. It
+// takes about 10 % more than the elements and their slots of 3 or 4 bytes. Removals shrink blocks
+// and merge leaves.
 //
-// Elements of more than 256 bytes live in blocks of their own. Elements whose hashes agree in the
-// first 48 bits (by chance: one pair in 16M elements) stand in one leaf, at worst in a chain of
-// leaves.
+// An element of more than 256 bytes has a block of its own. Elements whose hashes agree in the
+// first 48 bits share a leaf, or at worst a chain of leaves. By chance, one such pair occurs in 16M
+// elements.
 //
-// Deadlines are only kept here: find() also returns expired elements, so the caller checks. Leaves
-// and nodes know a lower bound of their elements' deadlines, so that reap() passes the others by.
+// The table only stores deadlines. find() also returns expired elements, so the caller must check.
+// Each leaf and node keeps a lower bound on its deadlines, so reap() skips subtrees in which
+// nothing has expired.
 //
-// Owner: the thread that holds the shard. Views and places are void after the next change.
-// Arguments must not be views into the table. Cost: find, insert, set, erase O(log n) in steps of 6
-// bits, with the leaf's and the record's cache misses.
+// Owner: the thread that holds the shard. Any change invalidates all views and MemberLocations.
+// Arguments must not point into the table. find, insert, set and erase take O(log n), with one step
+// per 6 bits, plus the cache misses for the leaf and the record.
 #pragma once
 
 #include <cstdint>
@@ -38,16 +39,16 @@
 
 namespace cobnut {
 
-// For tests: small leaves are cut and joined often, a mask makes hashes collide.
+// Settings for tests. Small leaves split and merge often, and a mask makes hashes collide.
 struct MemberTableTuning {
-  uint16_t leaf_bytes = 768;  // the smallest full leaf; the largest is twice that
+  uint16_t leaf_bytes = 768;  // leaves split at 1 to 2 times this size
   uint64_t hash_mask = UINT64_MAX;
 };
 
-// Where a lookup ended.
+// The result of a lookup.
 struct MemberLocation {
-  uint64_t hash = 0;           // also when nothing was found: for insert()
-  MemberLeaf* leaf = nullptr;  // nullptr: no such element
+  uint64_t hash = 0;           // hash of the key; also set on a miss, for insert()
+  MemberLeaf* leaf = nullptr;  // nullptr if the key was not found
   uint32_t index = 0;
 
   explicit operator bool() const { return leaf != nullptr; }
@@ -61,45 +62,54 @@ inline MemberView member_view(const TableMember& member) {
 
 class MemberTable final : public Collection {
  public:
-  enum class Values : uint8_t { kNone, kOne };  // a set's elements, a hash's
+  enum class Values : uint8_t { kNone, kOne };  // kNone for a set, kOne for a hash
 
   MemberTable(CollectionHeap& heap, Values values, const MemberTableTuning& tuning = {});
-  // An empty table with values. Its first leaf has room for the first of these keys and values.
+  // Makes an empty table with values. Its first leaf is sized for as many of the alternating keys
+  // and values in `expected_pairs` as fit one leaf.
   MemberTable(CollectionHeap& heap, std::span<const Bytes> expected_pairs);
 
-  size_t elements() const override { return elements_; }  // including expired ones
+  size_t elements() const override { return elements_; }  // includes expired elements
   size_t elements_with_deadline() const { return with_deadline_; }
 
-  // Makes the leaves for what was announced. REQUIRES: elements() == 0, nothing was ever inserted.
-  class Forecast;  // forecast.h
+  class Forecast;  // defined in forecast.h
+  // Allocates the leaves for the elements that the forecast has counted.
+  // REQUIRES: nothing was ever inserted.
   void prepare(Forecast& forecast);
 
   MemberLocation find(Bytes key) const;
   void prefetch(std::span<const Bytes> keys) const override;
-  // REQUIRES: `absent` is what find(key) returned, without an element. Key and value are shorter
-  // than 2^32 bytes each. `deadline_ms`: Unix time, 0 to kStoredDeadlineMax, or kNoDeadline.
+  // Inserts a new element. `deadline_ms` is a Unix time from 0 to kStoredDeadlineMax, or
+  // kNoDeadline.
+  // REQUIRES: `absent` is the result of a find(key) that missed. Key and value are each shorter
+  // than 2^32 bytes.
   void insert(const MemberLocation& absent, Bytes key, Bytes value = {},
               int64_t deadline_ms = kNoDeadline);
-  // The element of `place` gets this value and this deadline. The place is void then.
+  // Sets the value and the deadline of the element at `location`. That invalidates `location`.
   void set(const MemberLocation& location, Bytes value, int64_t deadline_ms);
   void set_deadline(const MemberLocation& location, int64_t deadline_ms);
   void erase(const MemberLocation& location);
 
-  using Visit = std::function<void(const TableMember&)>;  // must not change the table
+  // A callback for elements. It must not change the table.
+  using Visit = std::function<void(const TableMember&)>;
   void for_each(const Visit& visit) const;
-  // Visits about `count` elements from `cursor` on (0: the beginning) in the order of their hashes;
-  // returns the next cursor, below 2^48, 0 at the end. Whatever happens to the table between the
-  // calls, an element that is there throughout is visited, and once.
+  // Visits about `count` elements from `cursor` on, in the order of their hashes. Returns the next
+  // cursor, which is below 2^48. Cursor 0 starts and ends a scan. An element that exists during the
+  // whole scan is visited exactly once, however the table changes between calls.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
-  uint64_t cursor_of(Bytes key) const;  // a scan has passed the key when its cursor is above this
-  // A random element, each with nearly the same probability: a leaf is drawn by its prefix, and
-  // taken with a probability in proportion to its elements over three times what its prefix makes
-  // expect; only a leaf with still more of them (none in practice) comes too seldom. REQUIRES:
-  // elements() > 0.
+  // Returns the key's position in scan order. A scan has visited the key once its cursor is
+  // greater.
+  uint64_t cursor_of(Bytes key) const;
+  // Returns a nearly uniform random element, by rejection sampling. A random hash selects a leaf.
+  // The leaf is accepted with probability count / (3 * expected), where `expected` is the average
+  // count for its prefix length. Only a leaf above three times that average is chosen too seldom,
+  // which does not happen in practice. REQUIRES: elements() > 0.
   MemberLocation random() const;
-  // The same over the elements that have not expired at now_ms. Nothing: all have, or, for the
-  // first, nearly all; the second looks at all of them then, O(n).
+  // Returns a random element that has not expired at `now_ms`. Returns an empty location if all
+  // elements have expired, and may do so if nearly all have.
   MemberLocation try_random_living(int64_t now_ms) const;
+  // Like try_random_living(), but falls back to an O(n) scan, so it fails only if all elements have
+  // expired.
   MemberLocation random_living(int64_t now_ms) const;
   // Counts the elements that have not expired. It reads only the leaves that may have expired ones.
   size_t living(int64_t now_ms) const;
@@ -107,7 +117,7 @@ class MemberTable final : public Collection {
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
   int64_t next_expiry_ms() const override;
-  // An element has expired if its deadline is before now_ms.
+  // Removes expired elements, which are those whose deadline is before `now_ms`.
   size_t reap(int64_t now_ms, size_t limit, const Reaped& reaped) override;
 
  private:
@@ -155,7 +165,7 @@ class MemberTable final : public Collection {
   int64_t reap_in(uintptr_t link, uint64_t prefix, Reaping& reaping);
   int64_t reap_leaf(MemberLeaf* leaf, uint64_t prefix, Reaping& reaping);
 
-  uintptr_t root_ = 0;  // a Child; 0 only when freed
+  uintptr_t root_ = 0;  // the root as a Child link; 0 only after the table was freed
   size_t elements_ = 0;
   size_t with_deadline_ = 0;
   const MemberTableTuning tuning_;

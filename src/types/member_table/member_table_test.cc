@@ -80,7 +80,7 @@ void check_same(const MemberTable& table, const Elements& model) {
   REQUIRE(table.next_expiry_ms() <= earliest);
   std::vector<Bytes> keys = {"not there"};
   for (const auto& [key, element] : model) keys.push_back(key);
-  table.prefetch(keys);  // no more than a hint: also of too many
+  table.prefetch(keys);  // only a hint, so too many keys are harmless
   for (const auto& [key, element] : model) {
     const MemberLocation location = table.find(key);
     REQUIRE(location);

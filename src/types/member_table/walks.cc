@@ -15,14 +15,14 @@ constexpr unsigned kCursorShift = 64 - kDepthMax;
 }  // namespace
 
 struct MemberTable::Reaping {
-  static constexpr size_t kLeavesMax = 64;  // that one call takes elements from
+  static constexpr size_t kLeavesMax = 64;  // maximum number of leaves that one call reaps
 
   int64_t now_ms;
   size_t limit;
   const Reaped& reaped;
   size_t removed = 0;
   size_t leaves = 0;
-  std::array<uint64_t, kLeavesMax> prefixes{};  // of these
+  std::array<uint64_t, kLeavesMax> prefixes{};  // hash prefixes of the reaped leaves
 
   bool done() const { return removed >= limit || leaves == kLeavesMax; }
 };
@@ -115,7 +115,7 @@ MemberLocation MemberTable::random() const {
   return at_rank(root_, rank);
 }
 
-// -- the whole
+// -- Operations on the whole table.
 
 bool MemberTable::free_child(uintptr_t& link, size_t& budget) {
   const Child child(link);

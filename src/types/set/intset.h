@@ -1,11 +1,12 @@
-// Intset: distinct integers, sorted and packed, the form of a small set of nothing but integers.
-// The layout is the one that Redis publishes for DUMP, little-endian:
+// An intset is a sorted array of distinct integers. It encodes a small set that has only integers.
+// The layout is the little-endian one that Redis uses for DUMP:
 //
-//   bytes of one integer, 2, 4 or 8, u32 | count u32 | integers, ascending
+//   width of an integer in bytes (2, 4 or 8) u32 | count u32 | integers, ascending
 //
-// All integers are as wide as the widest that was ever put in. Lookup O(log n), edits O(n) by one
-// memmove. Edits work on a listpack::Storage (types/listpack/edit.h). Any owner, no allocation.
-// What arrives from outside passes valid() first; everything else REQUIRES a valid set.
+// All integers have the width of the widest one that was ever added. A lookup takes O(log n), and
+// an edit takes O(n) for one memmove. Edits work on a listpack::Storage (types/listpack/edit.h).
+// Any thread may call these functions, and only the Storage allocates. Untrusted input must pass
+// valid() first, because every other function REQUIRES a valid intset.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ namespace cobnut::intset {
 constexpr size_t kHeaderBytes = 8;
 
 struct SearchResult {
-  uint32_t index;  // of the integer, or where it would be
+  uint32_t index;  // position of the integer, or where it would be inserted
   bool found;
 };
 
@@ -29,7 +30,7 @@ class IntsetView {
   explicit IntsetView(Bytes bytes) : data_(bytes.data()) {}
   explicit IntsetView(const char* data) : data_(data) {}
 
-  uint32_t width() const { return header(0); }  // bytes of one integer
+  uint32_t width() const { return header(0); }  // bytes per integer
   uint32_t count() const { return header(4); }
   bool empty() const { return count() == 0; }
   size_t bytes() const { return kHeaderBytes + size_t{width()} * count(); }
@@ -53,7 +54,8 @@ class IntsetView {
   const char* data_;
 };
 
-// Whether untrusted bytes are a set from end to end: a width, as many integers, ascending. O(n).
+// Returns true if the untrusted bytes are exactly one non-empty intset, with a valid width, a
+// matching count and ascending integers. Takes O(n).
 bool valid(Bytes bytes);
 
 uint32_t width_of(int64_t integer);
@@ -61,12 +63,13 @@ uint32_t width_of(int64_t integer);
 namespace internal {
 void write_header(char* set, uint32_t width, uint32_t count);
 void write(char* set, uint32_t width, uint32_t index, int64_t integer);
-// Every integer as wide as `width`, which is more than now, and `integer` at its end of the order.
+// Re-encodes all integers at the larger `width`, and adds `integer`. That integer did not fit the
+// old width, so it goes first or last.
 void widen(char* set, uint32_t width, int64_t integer);
 }  // namespace internal
 
-// An empty set; what stood in the storage is overwritten. False (all of them): no memory, nothing
-// changed.
+// Overwrites the storage with an empty intset. Returns false, and changes nothing, if memory runs
+// out.
 template <listpack::Storage S>
 [[nodiscard]] bool create(S& storage) {
   if (!storage.resize(kHeaderBytes)) return false;
@@ -74,7 +77,8 @@ template <listpack::Storage S>
   return true;
 }
 
-// REQUIRES: `place` is what find(integer) returned, without finding it.
+// Inserts the integer. Returns false, and changes nothing, if memory runs out.
+// REQUIRES: `location` is the result of a find(integer) that missed.
 template <listpack::Storage S>
 [[nodiscard]] bool insert(S& storage, SearchResult location, int64_t integer) {
   DEBUG_ASSERT(!location.found);
@@ -94,7 +98,7 @@ template <listpack::Storage S>
   return true;
 }
 
-// An empty set keeps its width.
+// Removes the integer at `index`. The width never shrinks, even if the set becomes empty.
 template <listpack::Storage S>
 void erase(S& storage, uint32_t index) {
   char* const set = storage.data();

@@ -273,7 +273,7 @@ bool SetBuilder::is_new_in_listpack(const SetText& member, const Element& elemen
 
 // The next form, which has room for the member.
 void SetBuilder::grow(const SetText& member) {
-  // Integers that are too many for an intset are too many for a listpack, says Redis.
+  // As in Redis, an intset that outgrows its limit becomes a table, and not a listpack.
   const bool to_listpack =
       form_ == Form::kIntset && !typed(member).is_integer && size() < limits_.listpack_entries &&
       longest_text(intset::IntsetView(buffer_.data())) <= limits_.listpack_text_bytes &&

@@ -1,17 +1,17 @@
-// Sets. A set has one of three forms:
+// The set type. A set has one of three encodings:
 //
 //   intset       for integers only (intset.h); in the entry of the key
 //   listpack     for a few short strings; in the entry of the key
-//   MemberTable  for all others, and as soon as a member has a deadline
+//   MemberTable  for all other sets, and as soon as a member has a deadline (an expiry time)
 //
-// Redis's options say when a set leaves a form; it never goes back to a smaller one. Commands read
-// a set through SetView, change it through SetEdit, and build a new one with SetBuilder. None of
-// these shows the form.
+// Redis's options decide when a set moves to a larger encoding, and it never goes back. A "pack" is
+// an intset or a listpack. Commands read a set through SetView, change it through SetEdit, and
+// build a new one with SetBuilder. All three hide the encoding.
 //
-// A member that has expired is not found any more, but its bytes stay until the keyspace removes
-// it. Only size() still counts it.
+// Lookups do not find an expired member, but its bytes stay until the keyspace removes it. Only
+// size() still counts it.
 //
-// Owner: the thread that holds the shard. Views are void after the next change of the keyspace.
+// Owner: the thread that holds the shard. Any change of the keyspace invalidates all views.
 #pragma once
 
 #include <memory>
@@ -27,9 +27,9 @@
 
 namespace cobnut {
 
-// A member as it is read; text() and listpack::reply_bulk() take it. A number may come as an
-// integer (from an intset or a listpack) or as text (from a MemberTable or a request). All
-// functions here take both.
+// A member that was read from a set. Use its text(), or pass it to listpack::reply_bulk(). A number
+// may be an integer (from an intset or a listpack) or text (from a MemberTable or a request). All
+// functions here accept both.
 using SetText = listpack::Value;
 inline SetText set_text(Bytes text) {
   SetText value;
@@ -37,10 +37,10 @@ inline SetText set_text(Bytes text) {
   return value;
 }
 struct SetMember : SetText {
-  int64_t deadline_ms = kNoDeadline;  // Unix ms
+  int64_t deadline_ms = kNoDeadline;  // expiry time, in Unix ms
 };
 
-// Where the members are: one of the three forms.
+// A set's encoding, and a pointer to its data.
 struct SetContent {
   enum class Form : uint8_t { kIntset, kListpack, kTable };
   Form form = Form::kIntset;
@@ -50,19 +50,22 @@ struct SetContent {
 
 class SetView {
  public:
-  // `entry` holds a set.
+  // REQUIRES: `entry` holds a set.
   SetView(const Entry& entry, int64_t now_ms);
   SetView(const SetContent& content, int64_t now_ms) : content_(content), now_ms_(now_ms) {}
 
-  size_t size() const;    // SCARD: it includes expired members
-  size_t living() const;  // without them; O(n) when some have expired
+  size_t size() const;  // includes expired members, as SCARD does
+  // Counts the members that have not expired. It takes O(n) if some have expired.
+  size_t living() const;
   bool contains(const SetText& member) const;
   bool contains(Bytes member) const { return contains(set_text(member)); }
-  // kNoDeadline: it has none. Nothing: there is no such member.
+  // Returns the member's expiry time, kNoDeadline if it has no TTL, or nullopt if there is no such
+  // member.
   std::optional<int64_t> deadline_ms(Bytes member) const;
   const SetContent& content() const { return content_; }
 
-  template <typename Visit>  // (const SetMember&), all members that have not expired
+  // Calls visit(const SetMember&) for each member that has not expired.
+  template <typename Visit>
   void for_each(const Visit& visit) const {
     SetMember member;
     switch (content_.form) {
@@ -89,8 +92,8 @@ class SetView {
         });
     }
   }
-  // SCAN: about `count` members from the cursor on; returns the next one. A pack is visited whole,
-  // whatever the cursor.
+  // Visits about `count` members from `cursor` on, for SSCAN, and returns the next cursor. An
+  // intset or a listpack is visited completely, whatever the cursor.
   template <typename Visit>
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const {
     if (content_.table == nullptr) {
@@ -101,7 +104,8 @@ class SetView {
       if (element.deadline_ms >= now_ms_) visit(member_of(element));
     });
   }
-  // As for_each(), until `visit` returns false: what is asked of a table doubles each time.
+  // Like for_each(), but stops when `visit` returns false. A table is scanned in batches that
+  // double in size.
   template <typename Visit>
   void visit_while(const Visit& visit) const {
     bool more = true;
@@ -112,12 +116,13 @@ class SetView {
       count *= 2;
     } while (more && cursor != 0);
   }
-  // One at random, each with the same probability. Nothing: all have expired, or, for the second,
-  // nearly all (types/member_expiry/live_sampler.h).
+  // Returns a uniformly random member, or nullopt if all members have expired.
   std::optional<SetMember> random() const;
+  // Like random(), but may also return nullopt if nearly all members have expired (see
+  // types/member_expiry/live_sampler.h).
   std::optional<SetMember> try_random() const;
-  // Parts the members that have not expired at random: `taken` sees `count` of them, each with the
-  // same probability, `left` the others. O(n). REQUIRES: count <= living().
+  // Splits the live members at random, in O(n). Calls `taken` for a uniform sample of `count`
+  // members, and `left` for all others. REQUIRES: count <= living().
   template <typename Taken, typename Left>
   void part(size_t count, const Taken& taken, const Left& left) const {
     size_t unseen = living();
@@ -140,14 +145,14 @@ class SetView {
   int64_t now_ms_;
 };
 
-// When a set leaves a form.
+// The limits above which a set is converted to a larger encoding.
 struct SetLimits {
   size_t intset_entries;
   size_t listpack_entries;
   size_t listpack_text_bytes;
 };
 
-// A pack on its way into an entry: short ones stay on the stack.
+// Scratch storage for an intset or a listpack that is being built. A short one stays on the stack.
 class SetBuffer {
  public:
   SetBuffer() = default;
@@ -165,7 +170,7 @@ class SetBuffer {
   char inline_[256];
 };
 
-// A new set, made member by member, then put into the keyspace whose heap it was made of.
+// Builds a new set member by member, for the keyspace that owns the given heap.
 class SetBuilder {
  public:
   SetBuilder(CollectionHeap& heap, const SetLimits& limits) : heap_(heap), limits_(limits) {}
@@ -173,33 +178,37 @@ class SetBuilder {
   SetBuilder(const SetBuilder&) = delete;
   SetBuilder& operator=(const SetBuilder&) = delete;
 
-  // Whether it was not there. No argument may view the set itself.
+  // Adds a member, and returns true if it is new. The argument must not point into the set itself.
   bool add(const SetText& member);
   bool add(Bytes member) { return add(set_text(member)); }
-  // As add(), with a deadline: from now on it is a table.
+  // Adds a member with an expiry time, which converts the set to a table.
   bool add(Bytes member, int64_t deadline_ms);
-  // So many members will be added, at least one. Redis chooses the encoding by what a command
-  // names, even if some members are the same. REQUIRES: nothing was added.
+  // Announces that `members` members (at least one) will be added. Redis chooses the encoding by
+  // that number, even if some members are duplicates. REQUIRES: nothing was added yet.
   void expect(size_t members) { expected_ = members; }
-  // From now on it is a table, whatever the limits say.
+  // Converts the set to a table, regardless of the limits.
   MemberTable& make_table();
-  // Begins with what is in another set's pack, in its form. REQUIRES: nothing was added; no table.
+  // Starts with a copy of another set's intset or listpack, in the same encoding.
+  // REQUIRES: nothing was added yet, and `pack` is not a table.
   void copy_pack(const SetContent& pack);
 
   size_t size() const;
   bool empty() const { return size() == 0; }
-  SetView view() const { return {content(), INT64_MIN}; }  // of all members
+  SetView view() const { return {content(), INT64_MIN}; }  // the view treats no member as expired
 
-  // The key gets this set, whatever it held, and no expiry. The builder is empty then. REQUIRES:
-  // not empty; the heap is the keyspace's.
+  // Stores the set under `key`, replacing any old value and TTL. On success the builder is left
+  // empty.
+  // REQUIRES: the builder is not empty, and its heap belongs to `keyspace`.
   [[nodiscard]] WriteResult put(Keyspace& keyspace, int db, const Key& key, Found found,
                                 Event event);
-  // The same instead of the form that the set has now, with its expiry. Nobody is told.
+  // Like put(), but replaces only the representation of an existing set. The key keeps its TTL, and
+  // no event is announced.
   [[nodiscard]] WriteResult reform(Keyspace& keyspace, int db, const Key& key, Found& found);
-  // The set as Keyspace::put() takes it: a pack is copied into `bytes`, a table is the caller's.
-  // The builder is empty then. REQUIRES: not empty.
+  // Returns the set for Keyspace::put(), and leaves the builder empty. An intset or a listpack is
+  // copied into `bytes`. A table passes into the caller's ownership.
+  // REQUIRES: the builder is not empty.
   Value take(std::string* bytes);
-  Value value() const;  // the same as a view, which stays the builder's
+  Value value() const;  // like take(), but returns a view, and the builder keeps ownership
 
  private:
   SetContent content() const { return {form_, started_ ? buffer_.data() : nullptr, table_}; }
@@ -212,28 +221,33 @@ class SetBuilder {
   const SetLimits limits_;
   SetContent::Form form_ = SetContent::Form::kIntset;
   size_t expected_ = 1;
-  bool started_ = false;  // the form is chosen by the first member
+  bool started_ = false;  // the encoding has been chosen, normally by the first member
   MemberTable* table_ = nullptr;
-  std::unique_ptr<listpack::EntrySet> index_;  // indexes the listpack once it is long
+  // Finds duplicates in the listpack once it is long.
+  std::unique_ptr<listpack::EntrySet> index_;
   SetBuffer buffer_;
 };
 
-// One command's changes of an existing set, made in place. A command that has changed something
-// calls committed() in the end: it tells the keyspace, removes an empty set, arms the wheel.
+// Makes one command's changes to an existing set, in place. A command that has changed the set must
+// call committed() at the end.
 class SetEdit {
  public:
-  // `found` is what edit(key) returned, a set.
+  // `found` is the result of Keyspace::edit(key), and must hold a set.
   SetEdit(Keyspace& keyspace, int db, const Key& key, Found found, const SetLimits& limits);
 
   SetView view() const { return {*found_.entry, keyspace_.now_ms()}; }
 
-  // kNoMemory: nothing changed. No argument may view the set itself (all of them).
+  // The result of add(). After kNoMemory, nothing has changed.
   enum class Add : uint8_t { kAdded, kPresent, kNoMemory };
+  // Adds a member. As in all methods of this class, no argument may point into the set itself.
   Add add(Bytes member);
-  void expect(size_t members);  // as SetBuilder::expect(), before a command adds them
-  bool erase(Bytes member);     // whether it was there; an expired one is left to be reaped
-  // Takes one out at random, each with the same probability; `visit` sees it before. False: none is
-  // left that has not expired.
+  // Announces that a command will add `members` members, so that the encoding changes as in Redis.
+  void expect(size_t members);
+  // Removes a member, and returns whether it existed. An expired member counts as missing, and is
+  // left for the keyspace to remove.
+  bool erase(Bytes member);
+  // Calls `visit` with a uniformly random member, and then removes that member. Returns false if no
+  // live member is left.
   template <typename Visit>
   bool pop(const Visit& visit) {
     const std::optional<Drawn> drawn = draw();
@@ -242,9 +256,9 @@ class SetEdit {
     erase(*drawn);
     return true;
   }
-  // As pop() until `count` members are left, in one pass over all of them, for few to be left.
-  // As on Redis, what is left is an intset only if the set was one. REQUIRES: 0 < count <=
-  // view().size(), none has expired.
+  // Pops random members until `count` remain, in a single pass over the set. It suits a small
+  // `count`. As in Redis, the remainder is an intset only if the set was one.
+  // REQUIRES: 0 < count <= view().size(), and no member has expired.
   template <typename Visit>
   void pop_all_but(size_t count, const Visit& visit) {
     SetLimits limits = limits_;
@@ -259,17 +273,18 @@ class SetEdit {
         visit);
     keep_only(kept);
   }
-  // REQUIRES: it is there and not expired. False: no memory.
+  // Sets a member's expiry time. Returns false if memory runs out.
+  // REQUIRES: the member exists and has not expired.
   bool set_deadline(Bytes member, int64_t deadline_ms);
 
-  // The event of what was done; kNone: of nothing that is announced. False: no memory to arm the
-  // wheel.
+  // Ends the change, and announces `event` unless it is kNone. It removes an empty set, and
+  // schedules the expiry of members. Returns false if there is no memory to schedule the expiry.
   bool committed(Event event);
 
  private:
   struct Drawn {
     SetMember member;
-    size_t at = 0;  // in an intset the index, in a listpack the offset
+    size_t at = 0;  // the member's index in an intset, or its offset in a listpack
     MemberLocation location;
   };
   std::optional<Drawn> draw() const;
@@ -281,10 +296,10 @@ class SetEdit {
   Keyspace& keyspace_;
   const Key& key_;
   Found found_;
-  MemberTable* table_;  // nullptr: a pack
+  MemberTable* table_;  // nullptr if the set is an intset or a listpack
   const SetLimits limits_;
   const int db_;
-  bool armed_ = false;  // a deadline was set
+  bool armed_ = false;  // some member got a TTL, so committed() must schedule its expiry
 };
 
 }  // namespace cobnut

@@ -1,4 +1,5 @@
-// The part of a Collection that its own building blocks need: its accounted memory.
+// A Collection whose allocation functions are public, so that the parts of a stream can allocate
+// memory that is accounted to the stream.
 #pragma once
 
 #include "keyspace/values/collection.h"

@@ -1,10 +1,11 @@
-// A consumer group of a stream: how far it has read, its consumers, and the entries that were
-// delivered but not acknowledged. Each pending entry stands once in the group, with its consumer,
-// and its id once more with that consumer: pending in exactly one. About 12 bytes a pending entry.
-// XNACK releases an entry: it stays pending without a consumer, in a queue of released entries.
+// A consumer group of a stream. It holds its last delivered id, its consumers, and the pending
+// entries, which were delivered but not acknowledged. The group stores each pending entry once,
+// with its consumer. That one consumer also stores the entry's id. A pending entry takes about 12
+// bytes. XNACK releases an entry, which then stays pending without a consumer, in a queue of
+// released entries.
 //
-// The memory is the stream's, which is an argument of every call that takes or frees some. Owner:
-// the thread that holds the stream's shard.
+// All memory is accounted to the stream, so every call that allocates or frees takes the stream as
+// `memory`. Owner: the thread that holds the stream's shard.
 #pragma once
 
 #include <optional>
@@ -18,10 +19,11 @@ namespace cobnut {
 class Consumer {
  public:
   Bytes name() const { return {reinterpret_cast<const char*>(this + 1), name_bytes_}; }
-  const PendingTable& pending() const { return pending_; }  // their ids, nothing else
-  int64_t seen_ms = 0;  // Unix ms of its last command, not negative
+  // Returns this consumer's pending entries. Only their ids are set.
+  const PendingTable& pending() const { return pending_; }
+  int64_t seen_ms = 0;  // time of the consumer's last command, in Unix ms; never negative
   static constexpr int64_t kNever = -1;
-  int64_t active_ms = kNever;  // when it last got or claimed an entry
+  int64_t active_ms = kNever;  // time at which the consumer last read or claimed an entry
 
  private:
   friend class ConsumerGroup;
@@ -33,7 +35,7 @@ inline Bytes owner_name(const PendingEntry& entry) {
   return entry.is_released() ? Bytes("") : entry.consumer->name();
 }
 
-// A pending entry in an index by PendingEntry::delivered_ms.
+// The key of a pending entry in an index that is ordered by PendingEntry::delivered_ms.
 struct PendingRank {
   int64_t delivered_ms;
   StreamId id;
@@ -44,40 +46,45 @@ class ConsumerGroup {
  public:
   using Consumers = OrderedTree<Consumer*, NameOrder<Consumer>>;
   using Ranks = OrderedSet<PendingRank>;
-  static constexpr int64_t kUnknown = -1;  // entries_read
+  static constexpr int64_t kUnknown = -1;  // value of entries_read when the count is unknown
 
   static ConsumerGroup* create(AccountedCollection& memory, Bytes name);
-  // Everything in it, then itself.
+  // Frees the group with all its consumers and pending entries.
   static void destroy(AccountedCollection& memory, ConsumerGroup* group);
 
   Bytes name() const { return {reinterpret_cast<const char*>(this + 1), name_bytes_}; }
   StreamId last_id;
-  int64_t entries_read = kUnknown;  // of all that were ever added
+  // The group's read position, counted in entries since the stream was created.
+  int64_t entries_read = kUnknown;
 
   const Consumers& consumers() const { return consumers_; }
   Consumer* find_consumer(Bytes name) const;
-  Consumer* create_consumer(AccountedCollection& memory, Bytes name,
-                            int64_t seen_ms);  // REQUIRES: no such
-  // With its pending entries; returns how many those were.
+  // REQUIRES: the group has no consumer with this name.
+  Consumer* create_consumer(AccountedCollection& memory, Bytes name, int64_t seen_ms);
+  // Removes the consumer and its pending entries. Returns the number of those entries.
   size_t remove_consumer(AccountedCollection& memory, Consumer* consumer);
 
   const PendingTable& pending() const { return pending_; }
   std::optional<PendingEntry> find_pending(StreamId id) const;
-  // The entry is pending for this consumer from now on, and for no other. Negative times are 0.
+  // Makes the entry pending for this consumer, and takes it from any other. A negative time is
+  // stored as 0.
   void assign(AccountedCollection& memory, StreamId id, Consumer* consumer, int64_t delivered_ms,
               uint64_t deliveries);
-  bool acknowledge(AccountedCollection& memory, StreamId id);  // false: not pending
-  // The entry is pending for nobody from now on, and is the last of released().
+  // Removes a pending entry. Returns false if the id was not pending.
+  bool acknowledge(AccountedCollection& memory, StreamId id);
+  // Makes the entry pending without a consumer, and appends it to released().
   void release(AccountedCollection& memory, StreamId id, uint64_t deliveries);
   const Ranks& released() const { return released_; }
 
-  // The entries that consumers have, the longest idle first. Only XREADGROUP CLAIM needs this
-  // index, so it is empty until index_by_age() builds it. False: it was there already.
+  // Builds by_age(), the index of the entries that consumers own, with the longest idle first. Only
+  // XREADGROUP CLAIM needs it, so it is empty until this call. Returns false if it was built
+  // already.
   bool index_by_age(AccountedCollection& memory);
   const Ranks& by_age() const { return by_age_; }
 
   ConsumerGroup* copy(AccountedCollection& to) const;
-  // A slice of destroy(), about `records`. True: more is left.
+  // Frees about `records` records, as one step of destroying the group. Returns true if more
+  // remain.
   bool free_some(AccountedCollection& memory, size_t records);
 
  private:

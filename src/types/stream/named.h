@@ -1,4 +1,5 @@
-// Objects that share one block of a stream's memory with their name: groups, consumers, producers.
+// Helpers for objects that are allocated in one block with their name: the groups, consumers and
+// producers of a stream.
 #pragma once
 
 #include <cstring>
@@ -9,7 +10,7 @@
 
 namespace cobnut {
 
-// An object with its name after it.
+// Allocates a T, and copies `name` directly after it.
 template <typename T>
 T* make_named(AccountedCollection& memory, Bytes name) {
   char* block = memory.allocate(sizeof(T) + name.size());
@@ -24,7 +25,7 @@ void free_named(AccountedCollection& memory, T* named) {
   memory.release(reinterpret_cast<char*>(named), bytes);
 }
 
-// Orders such objects by the bytes of their names.
+// An OrderedTree ordering that compares objects by the bytes of their names.
 template <typename Named>
 struct NameOrder {
   using Key = Named*;

@@ -1,16 +1,16 @@
-// A B+tree of small records in order: the blocks of a stream by id, pending entries by id, groups
-// and consumers by name. Leaves of 1 KiB linked both ways; an inner node keeps the first key of
-// each of its children, exactly, so that a key may be a pointer to a record's own memory.
+// A B+tree of small records. A stream uses it for blocks and pending entries by id, and for groups
+// and consumers by name. Leaves have 1 KiB and are doubly linked. An inner node always keeps the
+// exact first key of each child, so a key may safely point into a record's own memory.
 //
 //   leaf   count, capacity | previous | next | records ...      (a tree of one leaf starts smaller)
 //   inner  count | (key, child) ...
 //
-// Find, insert, erase: O(log n), one node split or merged a level. Records that arrive in order
-// fill their leaves. Memory: of the collection that each changing call names, always the same one.
-// A cursor and every Record* are void after the next change.
+// Find, insert and erase take O(log n), and split or merge at most one node per level. Records that
+// are inserted in order fill their leaves completely. Every call that changes the tree must pass
+// the same collection as `memory`. Any change invalidates all cursors and Record pointers.
 //
-// Order: using Key; using Probe; static Key key(const Record&); static Probe probe(const Key&),
-// where Probe has < and ==.
+// `Order` defines the types Key and Probe, and the static functions Key key(const Record&) and
+// Probe probe(const Key&). Searches compare Probes with < and ==.
 #pragma once
 
 #include <algorithm>
@@ -106,14 +106,14 @@ class OrderedTree {
       node = inner(node)->children()[node->count - 1].node;
     return {leaf(node), node->count - 1u};
   }
-  Cursor lower_bound(Probe probe) const {  // the first that is not below
+  Cursor lower_bound(Probe probe) const {  // returns the first record >= probe
     if (root_ == nullptr) return {};
     Leaf* found = leaf_of(probe);
     const size_t index = lower_index(found, probe);
     if (index < found->count) return {found, index};
     return {found->next, 0};
   }
-  Cursor floor(Probe probe) const {  // the last that is not above
+  Cursor floor(Probe probe) const {  // returns the last record <= probe
     if (root_ == nullptr) return {};
     Leaf* found = leaf_of(probe);
     const size_t index = lower_index(found, probe);
@@ -124,7 +124,8 @@ class OrderedTree {
                                       : Cursor();
   }
 
-  // The record as it is stored; with the key there already, nothing is stored and it is returned.
+  // Inserts the record, and returns the stored copy. If the key exists already, it stores nothing
+  // and returns the existing record.
   Record* insert(AccountedCollection& memory, const Record& record, bool* inserted = nullptr) {
     const size_t before = size_;
     if (root_ == nullptr) {
@@ -155,7 +156,8 @@ class OrderedTree {
     return true;
   }
 
-  // Frees the last leaf, after `dispose` of each of its records; returns how many those were.
+  // Calls `dispose` for each record of the last leaf, and then frees that leaf. Returns the
+  // number of those records.
   template <typename Dispose>
   size_t free_last_leaf(AccountedCollection& memory, Dispose dispose) {
     if (root_ == nullptr) return 0;
@@ -178,7 +180,8 @@ class OrderedTree {
 
   static Leaf* leaf(Node* node) { return static_cast<Leaf*>(node); }
   static Inner* inner(Node* node) { return static_cast<Inner*>(node); }
-  // The largest class is the node's; others hold a power of two of records.
+  // Returns the allocation size of a leaf. A leaf of full capacity takes kNodeBytes. The
+  // capacity of a smaller leaf is a power of two.
   static size_t leaf_bytes(size_t capacity) {
     return capacity == kLeafMax ? kNodeBytes : sizeof(Leaf) + capacity * sizeof(Record);
   }
@@ -221,7 +224,7 @@ class OrderedTree {
     }
     return low;
   }
-  // The last child whose first key is not above; the first if all are.
+  // Returns the index of the last child whose first key is <= probe, or 0 if there is none.
   static size_t child_index(const Inner* in, Probe probe) {
     const Child* children = in->children();
     size_t low = 1, high = in->count;
@@ -287,8 +290,8 @@ class OrderedTree {
     if (at < in->count && Order::probe(Order::key(in->records()[at])) == probe)
       return &in->records()[at];
     if (in->count == in->capacity) {
-      // If the record comes after all others, the full leaf stays full: records mostly come in
-      // order.
+      // Records mostly arrive in order, so a full leaf stays full if the new record is the last of
+      // the whole tree.
       const size_t kept = at == in->count && in->next == nullptr ? in->count : in->count / 2;
       Leaf* right = new_leaf(memory, kLeafMax);
       right->count = static_cast<uint16_t>(in->count - kept);
@@ -361,7 +364,8 @@ class OrderedTree {
   }
   static size_t child_max(int level) { return level == 1 ? kLeafMax : kInnerMax; }
 
-  // Child at + 1 goes into child at, if there is room for more then.
+  // Merges child `at + 1` into child `at`, if the result is at most 3/4 full. Returns whether it
+  // did.
   bool merged(AccountedCollection& memory, Inner* in, size_t at, int level) {
     Node* left = in->children()[at].node;
     Node* right = in->children()[at + 1].node;
@@ -380,7 +384,7 @@ class OrderedTree {
     return true;
   }
 
-  // True: the node itself is gone.
+  // Frees the last leaf below `node`. Returns true if `node` itself was freed too.
   bool drop_last(AccountedCollection& memory, Node* node, int level) {
     if (level == 0) {
       free_leaf(memory, leaf(node));
@@ -395,10 +399,10 @@ class OrderedTree {
   Node* root_ = nullptr;
   size_t size_ = 0;
   uint32_t nodes_ = 0;
-  int height_ = 0;  // of inner nodes above the leaves
+  int height_ = 0;  // number of levels of inner nodes above the leaves
 };
 
-// A tree whose records are their own keys.
+// An OrderedTree ordering for records that are their own keys.
 template <typename Record>
 struct NaturalOrder {
   using Key = Record;

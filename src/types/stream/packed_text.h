@@ -1,4 +1,4 @@
-// Numbers and texts within the blocks of a stream, as short as their content allows.
+// The variable-length encodings of numbers and strings in the blocks of a stream.
 //
 //   varint       7 bits a byte, the low ones first; all bytes but the last have their high bit set
 //   name         varint length | text
@@ -7,8 +7,9 @@
 //                11000xxx             integer of 1..8 bytes, little endian with its sign
 //                11001000, 11001001   length of 2, of 4 bytes | text
 //
-// A text that is a decimal integer as Redis writes one is an integer. No state, no allocation;
-// readers REQUIRE what a writer of this file wrote.
+// A value that is a decimal integer in Redis's canonical form is stored as an integer. These
+// functions have no state and do not allocate. The readers do not validate, so they REQUIRE bytes
+// that the writers in this file produced.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +19,9 @@
 
 namespace cobnut::packed {
 
-constexpr size_t kVarintMax = 10;                    // bytes
-constexpr size_t kTextHeadMax = 5;                   // bytes of a name or a value beside its text
-constexpr size_t kIntegerMax = 1 + sizeof(int64_t);  // bytes of a value that is an integer
+constexpr size_t kVarintMax = 10;   // maximum size of a varint, in bytes
+constexpr size_t kTextHeadMax = 5;  // maximum size of the length prefix of a name or a value
+constexpr size_t kIntegerMax = 1 + sizeof(int64_t);  // maximum size of an encoded integer value
 
 inline uint8_t byte_at(const char* at) { return static_cast<uint8_t>(*at); }
 
@@ -60,9 +61,9 @@ constexpr uint8_t kInteger = 0xc0;
 constexpr uint8_t kText16 = 0xc8;
 constexpr uint8_t kText32 = 0xc9;
 
-// How many bytes follow the first byte of an integer.
+// Returns how many bytes follow the first byte of an encoded integer.
 inline size_t integer_bytes(uint8_t first) { return first - kInteger + size_t{1}; }
-// The length of a text whose first byte is kText16 or kText32; *at moves to the text.
+// Reads the length of a text whose first byte is kText16 or kText32, and advances *at to the text.
 inline size_t read_long(uint8_t first, const char** at) {
   uint32_t size = 0;
   const size_t bytes = first == kText16 ? sizeof(uint16_t) : sizeof(uint32_t);
@@ -93,7 +94,9 @@ inline char* write_integer(char* to, int64_t integer) {
   const int bits = magnitude == 0 ? 1 : 65 - __builtin_clzll(static_cast<uint64_t>(magnitude));
   const int bytes = (bits + 7) / 8;
   *to++ = static_cast<char>(internal::kInteger + bytes - 1);
-  memcpy(to, &integer, sizeof(integer));  // kIntegerMax bytes are there; the rest is overwritten
+  // Always stores 8 bytes, since the caller has reserved kIntegerMax. Later writes overwrite the
+  // excess.
+  memcpy(to, &integer, sizeof(integer));
   return to + bytes;
 }
 

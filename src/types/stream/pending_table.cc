@@ -5,7 +5,8 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kReadBytes = sizeof(uint64_t);  // at once, whatever is needed
+// Every load reads this much, whatever the column's width.
+constexpr size_t kReadBytes = sizeof(uint64_t);
 
 uint64_t mask_of(size_t bytes) { return bytes == 0 ? 0 : ~uint64_t{0} >> (64 - 8 * bytes); }
 uint8_t bytes_for(uint64_t number) {
@@ -50,7 +51,7 @@ PendingTable::Columns PendingTable::row_at(const char* data, size_t row) {
 // The first row that is not below; the number of rows: all are.
 size_t PendingTable::lower_row(const char* data, StreamId id) {
   size_t low = 0, high = header(data).count;
-  if (id_at(data, high - 1) < id) return high;  // what arrives in order
+  if (id_at(data, high - 1) < id) return high;  // fast path for ids that arrive in order
   while (low < high) {
     const size_t middle = (low + high) / 2;
     if (id_at(data, middle) < id)
@@ -72,7 +73,7 @@ bool PendingTable::fits(const LeafHeader& leaf, const Columns& row) {
 void PendingTable::write_row(char* data, size_t at, const Columns& row) {
   const LeafHeader& leaf = header(data);
   char* to = data + sizeof(LeafHeader) + at * leaf.row_bytes;
-  uint64_t behind;  // the row, which whole numbers are written beyond
+  uint64_t behind;  // saves the bytes after the row, which the 8-byte stores overwrite
   memcpy(&behind, to + leaf.row_bytes, sizeof(behind));
   for (size_t i = 0; i < kColumns; i++) {
     const uint64_t number = row[i] - leaf.least[i];
@@ -135,7 +136,7 @@ PendingTable::Cursor PendingTable::last() const {
 // The last leaf that begins not above it.
 PendingTable::Leaves::Cursor PendingTable::leaf_of(StreamId id) const {
   const Leaves::Cursor last = leaves_.last();
-  if (last && id >= last->first) return last;  // what arrives in order
+  if (last && id >= last->first) return last;  // fast path for ids that arrive in order
   return leaves_.floor(id);
 }
 
@@ -226,7 +227,7 @@ void PendingTable::split(AccountedCollection& memory, Leaf& leaf) {
   insert_leaf(memory, {rows[kKept][0], rows[kKept][1]}, {rows + kKept, kRowsMax - kKept});
 }
 
-// The leaf after it goes into this one, if there is room for more then.
+// Merges the next leaf into this one, if the result is at most 3/4 full. Returns whether it did.
 bool PendingTable::merge(AccountedCollection& memory, Leaves::Cursor left) {
   Leaves::Cursor right = left;
   right.next();

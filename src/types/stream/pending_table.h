@@ -1,18 +1,18 @@
-// Pending entries in the order of their ids, as numbers that take the bytes which their leaf needs:
-// ids, times and owners that stand together differ little. Leaves of up to kRowsMax entries stand
-// under an index by id; a leaf is
+// The pending entries list (PEL) of a group or a consumer, ordered by id. It is compressed by
+// frame-of-reference encoding, because neighbouring entries have similar ids, times and owners.
+// Leaves of up to kRowsMax entries are indexed by id. A leaf is:
 //
-//   header | row ... | 8 bytes to read beyond the last
+//   header | row ... | 8 bytes of padding, so that any column can be read with an 8-byte load
 //
-// and a row has, of each of five columns (the id's ms and seq, the consumer, the time of delivery,
-// the number of deliveries), the difference to the leaf's least value, in as many bytes (0 to 8) as
-// its largest takes: 4 to 8 bytes a row instead of 40. A consumer is told by its address, which is
-// near that of others.
+// A row has five columns: the id's ms and seq, the consumer, the delivery time, and the delivery
+// count. Each column stores the difference from its minimum in the leaf, in as many bytes (0 to 8)
+// as the largest difference needs. So a row takes 4 to 8 bytes instead of 40. A consumer is stored
+// as its address, which is usually close to those of other consumers.
 //
-// Find, insert, erase: O(log n), and a move within a leaf; a value that does not fit writes its
-// leaf again with wider columns. Full leaves are split, except the last one, and small
-// ones are merged. Memory: of the collection that each changing call names. A cursor is void after
-// the next change.
+// Find, insert and erase take O(log n), plus a move within one leaf. If a value does not fit its
+// column, the leaf is rewritten with wider columns. Full leaves are split, except the last one, and
+// small leaves are merged. Calls that change the table allocate from their `memory` argument. Any
+// change invalidates all cursors.
 #pragma once
 
 #include <array>
@@ -27,12 +27,13 @@ class Consumer;
 
 struct PendingEntry {
   StreamId id;
-  Consumer* consumer = nullptr;  // nullptr: it is released
-  // Unix ms, not negative. A released entry has its place among the released ones here.
+  Consumer* consumer = nullptr;  // nullptr if XNACK has released the entry
+  // Time of the last delivery in Unix ms, never negative. For a released entry, this field holds
+  // its position in the queue of released entries instead.
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
 
-  // XNACK FATAL sets this count, and further deliveries keep it.
+  // XNACK FATAL sets the delivery count to this value, and further deliveries do not increment it.
   static constexpr uint64_t kDeliveriesMax = INT64_MAX;
   bool is_released() const { return consumer == nullptr; }
   int64_t idle_since_ms() const { return is_released() ? 0 : delivered_ms; }
@@ -46,17 +47,17 @@ class PendingTable {
   static constexpr size_t kColumns = 5;
   using Columns = std::array<uint64_t, kColumns>;
 
-  // A record of the index.
+  // The index's record for one leaf.
   struct Leaf {
-    StreamId first;  // not above its first id, above the last one of the leaf before
+    StreamId first;  // at most the leaf's first id, and greater than every id of the previous leaf
     char* data;
   };
   struct LeafHeader {
     uint16_t capacity;         // bytes allocated
-    uint8_t count;             // of rows, never 0
-    uint8_t row_bytes;         // the sum of:
-    uint8_t bytes[kColumns];   // of a row's part of each column
-    uint64_t least[kColumns];  // of each column
+    uint8_t count;             // number of rows, never 0
+    uint8_t row_bytes;         // size of one row, which is the sum of bytes[]
+    uint8_t bytes[kColumns];   // width of each column in bytes
+    uint64_t least[kColumns];  // base value of each column; rows store differences from it
   };
   static_assert(sizeof(LeafHeader) == 56);
   struct LeafOrder {
@@ -92,16 +93,18 @@ class PendingTable {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
   Cursor first() const { return {leaves_.first(), 0}; }
-  Cursor last() const;                    // REQUIRES: not empty
-  Cursor lower_bound(StreamId id) const;  // the first that is not below
-  Cursor find(StreamId id) const;         // nothing: not there
+  Cursor last() const;                    // REQUIRES: the table is not empty
+  Cursor lower_bound(StreamId id) const;  // returns the first entry whose id is >= `id`
+  Cursor find(StreamId id) const;         // returns an empty cursor if the id is missing
 
-  void insert(AccountedCollection& memory, const PendingEntry& entry);  // REQUIRES: not there
-  // REQUIRES: the same id.
+  // REQUIRES: the id is not in the table.
+  void insert(AccountedCollection& memory, const PendingEntry& entry);
+  // Overwrites the entry at the cursor. REQUIRES: `entry` has the same id.
   void replace(AccountedCollection& memory, Cursor at, const PendingEntry& entry);
   void erase(AccountedCollection& memory, Cursor at);
-  bool erase(AccountedCollection& memory, StreamId id);  // false: not there
-  // A slice of what frees everything; returns about how many rows that were, 0: it is empty.
+  bool erase(AccountedCollection& memory, StreamId id);  // returns false if the id is missing
+  // Frees some leaves, as one step of destroying the table. Returns about how many rows it freed,
+  // or 0 if the table is empty.
   size_t free_some(AccountedCollection& memory);
 
  private:

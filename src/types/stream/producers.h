@@ -1,11 +1,13 @@
-// What a stream remembers for XADD IDMP: for each producer, the idempotent ids (iids) of its latest
-// messages, and the entries that these became.
+// The deduplication state of XADD IDMP. For each producer, it maps the idempotent ids (iids) of the
+// latest messages to the stream entries that those messages created.
 //
-// The iids of a producer form a queue, and leave only at its front: when the queue is full, or when
-// the time in the entry's id is older than the duration. Lookups pass over what has expired, so no
-// reply depends on when its memory is freed. That is why expiry needs no record.
+// The iids of a producer form a queue, and leave only at its front. An iid leaves when the queue is
+// full, or when the time in its entry's id is more than ProducerLimits::seconds ago. Lookups skip
+// expired iids, so no reply depends on when their memory is freed. Their expiry therefore need not
+// be logged or replicated.
 //
-// Find and add: O(log n). The memory is the stream's. Owner: the thread that holds its shard.
+// Find and add take O(log n). Memory is accounted to the stream.
+// Owner: the thread that holds the stream's shard.
 #pragma once
 
 #include <optional>
@@ -20,8 +22,8 @@ namespace cobnut {
 
 struct ProducerLimits {
   static constexpr int64_t kSecondsMax = 86'400, kIidsMax = 10'000;
-  int64_t seconds = 100;  // for which an iid is kept
-  int64_t iids = 100;     // of each producer
+  int64_t seconds = 100;  // how long an iid is kept
+  int64_t iids = 100;     // maximum number of iids per producer
   bool operator==(const ProducerLimits&) const = default;
 };
 
@@ -29,8 +31,9 @@ struct MessageName {
   Bytes producer, iid;
 };
 
-// The iid of IDMPAUTO, a hash of the fields and values in any order of the pairs. It equals that of
-// Redis 8.8, so a message is still known after its stream has moved between the two.
+// Returns the iid for IDMPAUTO, a hash of the field-value pairs that ignores their order. Redis 8.8
+// computes the same hash, so duplicates are still detected after a stream moves between the two
+// servers.
 std::string iid_of_content(std::span<const Bytes> pairs);
 
 class Producers {
@@ -42,7 +45,7 @@ class Producers {
     Bytes name() const { return {reinterpret_cast<const char*>(this + 1), name_bytes}; }
   };
   struct Producer {
-    OrderedTree<Iid*, NameOrder<Iid>> iids;  // never empty
+    OrderedTree<Iid*, NameOrder<Iid>> iids;  // a producer always has at least one iid
     Iid* oldest = nullptr;
     Iid* newest = nullptr;
     size_t name_bytes = 0;
@@ -53,29 +56,30 @@ class Producers {
     size_t producers, iids;
   };
 
-  ProducerLimits limits;    // changes only while no iid is stored
-  uint64_t added = 0;       // iids, ever
-  uint64_t duplicates = 0;  // messages that came again
+  ProducerLimits limits;    // may change only while no iid is stored
+  uint64_t added = 0;       // number of iids ever added
+  uint64_t duplicates = 0;  // number of duplicate messages detected
 
-  // These two include what has expired and is not freed yet.
+  // by_name() and stored_iids() include expired producers and iids that are not freed yet.
   const ByName& by_name() const { return by_name_; }
   size_t stored_iids() const { return stored_iids_; }
 
   Counts tracked(int64_t now_ms) const;
   std::optional<StreamId> find(MessageName message, int64_t now_ms) const;
-  // If the iid is stored already, it has expired where the message was first accepted. So it leaves
-  // the queue here too, with all older ones.
+  // Records the message's iid. If that iid is still stored, it must have expired on the server that
+  // accepted the message. So it is first removed here too, together with all older iids.
   void add(AccountedCollection& memory, MessageName message, StreamId entry);
 
-  // An iid is kept up to and including this time. INT64_MAX: none expires.
+  // Returns the last millisecond in which the next iid to expire is still valid, or INT64_MAX if no
+  // iid will expire.
   int64_t next_expiry_ms() const;
-  // Both free at most `limit` iids, and return how many.
+  // free_expired() and free_some() each free at most `limit` iids, and return how many they freed.
   size_t free_expired(AccountedCollection& memory, int64_t now_ms, size_t limit);
   size_t free_some(AccountedCollection& memory, size_t limit);
   void copy_to(AccountedCollection& memory, Producers& empty) const;
 
  private:
-  // A producer, by the expiry of its oldest iid.
+  // The key of a producer in by_expiry_. `ms` is the expiry time of its oldest iid.
   struct Expiry {
     int64_t ms;
     Producer* producer;
@@ -85,7 +89,8 @@ class Producers {
   int64_t expiry_ms(const Iid& iid) const;
   Expiry expiry_of(Producer* producer) const { return {expiry_ms(*producer->oldest), producer}; }
   Producer* find_producer(Bytes name) const;
-  // Returns the producer, or nullptr if it has gone with its last iid.
+  // Frees the producer's oldest iid. Returns the producer, or nullptr if that was its last iid and
+  // the producer was freed too.
   Producer* drop_oldest(AccountedCollection& memory, Producer* producer);
 
   ByName by_name_;

@@ -55,7 +55,7 @@ bool StreamValue::append(StreamId id, std::span<const Bytes> pairs, const Stream
 // A block that begins with this entry.
 bool StreamValue::append_block(StreamId id, std::span<const Bytes> pairs, size_t capacity_max) {
   const Blocks::Cursor tail = blocks_.last();
-  // It will probably be as large as the one before, which the first one of a stream cannot tell.
+  // A new block will probably be as large as the previous one. The first block starts small.
   constexpr size_t kRoom = 128;  // bytes, for the last entry while it is written
   const size_t capacity = tail ? std::min(tail->header().bytes + kRoom, capacity_max) : 0;
   StreamBlock block;
@@ -97,8 +97,8 @@ void StreamValue::set_last_id(StreamId id) {
   if (blocks_.last() && id < tail_id_) forget_deleted_from(id.next());
 }
 
-// The last block without its deleted entries from `id` on: what comes next may have a smaller id,
-// and the ids of a block ascend.
+// Rebuilds the last block without its deleted entries from `id` on. The next entry may have a
+// smaller id than those, and the ids in a block must ascend.
 void StreamValue::forget_deleted_from(StreamId id) {
   const Blocks::Cursor tail = blocks_.last();
   BlockReader reader(*tail);
@@ -123,7 +123,7 @@ void StreamValue::forget_deleted_from(StreamId id) {
     if (entry.deleted()) mark_deleted(kept, offset);
     last = entry.id;
   }
-  free_block(*this, *tail);  // some of it is kept: a block has an entry that is there
+  free_block(*this, *tail);  // a block always has a live entry, so `kept` is not empty
   tail->data = kept.data;
   tail_id_ = last;
 }
@@ -135,7 +135,7 @@ void StreamValue::find_first_id(StreamId from) {
   first_id_ = reader.next(&entry) ? entry.id : StreamId{};
 }
 
-// referenced() of ids that ascend: a walk beside them, not a search for each.
+// Answers referenced() for ascending ids, by advancing one cursor per group instead of searching.
 class StreamValue::AscendingReferences {
  public:
   AscendingReferences(const StreamValue& stream, StreamId from) {
@@ -454,7 +454,7 @@ bool StreamValue::free_some(size_t elements) {
     const size_t blocks =
         blocks_.free_last_leaf(*this, [this](StreamBlock& block) { free_block(*this, block); });
     if (blocks > 0) {
-      constexpr size_t kElementsOfBlock = 16;  // a block is one release, as much work as these
+      constexpr size_t kElementsOfBlock = 16;  // freeing a block counts as this many elements
       freed += blocks * kElementsOfBlock;
       continue;
     }

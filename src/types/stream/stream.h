@@ -1,10 +1,11 @@
-// A stream: entries in the order of their ids, and the consumer groups that read them. Entries
-// stand packed in blocks (stream_block.h) of at most stream-node-max-bytes and -entries under an
-// index by id, so an entry of a short value costs it and 2 to 4 bytes. Append, find by id and what
-// concerns one pending entry: O(log n), and some steps within one block.
+// The stream type. It holds entries in the order of their ids, and the consumer groups that read
+// them. Entries are packed into blocks (stream_block.h), which a B+tree indexes by id.
+// stream-node-max-bytes and stream-node-max-entries limit a block. An entry with a short value has
+// 2 to 4 bytes of overhead. An append, a lookup by id and an operation on one pending entry take
+// O(log n), plus a few steps within one block.
 //
-// A stream is always a Collection, never a blob, and an empty one stays. Owner: the thread that
-// holds its shard.
+// A stream is always a Collection and never a blob. Its key is not removed when it becomes empty.
+// Owner: the thread that holds the stream's shard.
 #pragma once
 
 #include <optional>
@@ -18,24 +19,24 @@
 namespace cobnut {
 
 struct StreamLimits {
-  int64_t block_bytes = 4096;   // stream-node-max-bytes, 0: none
-  int64_t block_entries = 100;  // stream-node-max-entries, 0: none
+  int64_t block_bytes = 4096;   // stream-node-max-bytes; 0 means no limit
+  int64_t block_entries = 100;  // stream-node-max-entries; 0 means no limit
 };
 
-// What becomes of the references that groups hold to an entry which is deleted.
+// How the deletion of an entry treats consumer groups that refer to it (KEEPREF, DELREF, ACKED).
 enum class StreamReferences : uint8_t {
-  kKeep,          // they stay: a pending entry may no longer be there
-  kDelete,        // they go too
-  kAcknowledged,  // the entry stays while there are some, or while a group may still read it
+  kKeep,          // groups keep the id pending, although the entry is deleted
+  kDelete,        // the id is also removed from the pending entries of all groups
+  kAcknowledged,  // the entry is not deleted while a group has it pending or has yet to read it
 };
 
 struct StreamTrim {
   enum class By : uint8_t { kNothing, kLength, kId };
   By by = By::kNothing;
-  bool whole_blocks = false;  // "~"
-  uint64_t length = 0;        // kLength: so many may stay
-  StreamId id;                // kId: entries below it go
-  int64_t limit = 0;          // entries that may go; 0: all
+  bool whole_blocks = false;  // trim only whole blocks, as the "~" argument asks
+  uint64_t length = 0;        // for kLength, the number of entries to keep
+  StreamId id;                // for kId, entries with a smaller id are removed
+  int64_t limit = 0;          // maximum number of entries to remove; 0 means no limit
   StreamReferences references = StreamReferences::kKeep;
 };
 
@@ -53,89 +54,100 @@ class StreamValue final : public AccountedCollection {
   explicit StreamValue(CollectionHeap& heap) : AccountedCollection(heap, sizeof(StreamValue)) {}
   ~StreamValue() override = default;
 
-  // -- entries
+  // -- Entries.
   size_t length() const { return length_; }
-  StreamId last_id() const { return last_id_; }    // the largest that ever was
-  StreamId first_id() const { return first_id_; }  // of the first entry; 0-0 when there is none
+  StreamId last_id() const { return last_id_; }    // largest id ever added, or set by XSETID
+  StreamId first_id() const { return first_id_; }  // id of the first entry, or 0-0 if there is none
   StreamId max_deleted_id() const { return max_deleted_id_; }
-  uint64_t entries_added() const { return entries_added_; }  // ever
+  uint64_t entries_added() const { return entries_added_; }  // includes deleted entries
   size_t blocks() const { return blocks_.size(); }
   size_t index_nodes() const { return blocks_.nodes(); }
 
-  // `pairs`: fields and values in turn, at least one. False: too large, nothing changed.
+  // Appends an entry. `pairs` alternates fields and values, and has at least one pair. Returns
+  // false, and changes nothing, if the entry is too large.
   // REQUIRES: id > last_id().
   bool append(StreamId id, std::span<const Bytes> pairs, const StreamLimits& limits);
-  bool remove(StreamId id);               // false: no such entry
-  uint64_t trim(const StreamTrim& trim);  // how many went
+  bool remove(StreamId id);               // returns false if there is no such entry
+  uint64_t trim(const StreamTrim& trim);  // returns the number of entries removed
   bool contains(StreamId id) const;
-  bool any_behind(StreamId id) const;  // an entry that is there
-  StreamId last_entry_id() const;      // of an entry that is there; 0-0 when there is none
-  // Entries in [first, last], counted up to `limit` (0: all).
+  bool any_behind(StreamId id) const;  // returns true if a live entry has an id greater than `id`
+  StreamId last_entry_id() const;  // returns the id of the last live entry, or 0-0 if there is none
+  // Counts the entries in [first, last], and stops at `limit`. A limit of 0 means no limit.
   size_t count(StreamId first, StreamId last, size_t limit) const;
-  // XSETID. REQUIRES: no entry that is there above it.
+  // Sets the last id, for XSETID. REQUIRES: no live entry has a greater id.
   void set_last_id(StreamId id);
   void set_entries_added(uint64_t count) { entries_added_ = count; }
   void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
 
-  // Entries in [first, last], forward or backward. Void after a change of the stream.
+  // Iterates forward or backward over the entries in [first, last]. Any change of the stream
+  // invalidates it.
   class Reader {
    public:
     Reader(const StreamValue& stream, StreamId first, StreamId last, bool backward = false);
     bool next(StreamEntry* entry);
 
    private:
-    Blocks::Cursor block_;  // the one that is read
+    Blocks::Cursor block_;  // the block that reader_ is reading
     BlockReader reader_;
     StreamId first_, last_;
     bool backward_;
   };
 
-  // -- consumer groups
+  // -- Consumer groups.
   const Groups& groups() const { return groups_; }
   ConsumerGroup* find_group(Bytes name) const;
-  ConsumerGroup* create_group(Bytes name, StreamId last_id,
-                              int64_t entries_read);  // nullptr: there is one
+  // Returns the new group, or nullptr if a group with this name exists already.
+  ConsumerGroup* create_group(Bytes name, StreamId last_id, int64_t entries_read);
   bool destroy_group(Bytes name);
-  // The group has read on to `id`, which is above its last_id: as XREADGROUP counts it.
+  // Advances the group to `id` and updates its entries_read, as XREADGROUP does for each entry.
+  // REQUIRES: id > group.last_id.
   void advance(ConsumerGroup& group, StreamId id) const;
-  // Entries that the group has not read; nullopt: cannot be told, as entries were deleted.
+  // Returns the number of entries that the group has not read, or nullopt if deletions make that
+  // unknown.
   std::optional<int64_t> lag(const ConsumerGroup& group) const;
-  // How many entries were ever added up to `id`; ConsumerGroup::kUnknown where deletions hide it.
+  // Returns how many entries were ever added up to `id`, or ConsumerGroup::kUnknown if deletions
+  // make that unknown.
   int64_t entries_up_to(StreamId id) const;
-  // Whether a group has the entry pending or may still read it (XDELEX ACKED).
+  // Returns true if some group has the entry pending or has yet to read it. XDELEX ACKED checks
+  // this.
   bool referenced(StreamId id) const;
-  // No group has the entry pending any more; false: none had.
+  // Removes the id from the pending entries of all groups. Returns false if no group had it
+  // pending.
   bool drop_references(StreamId id);
 
-  // -- idempotent producers
-  Producers* producers() const { return producers_; }  // nullptr: the stream has never had any
-  Producers& track_producers(ProducerLimits limits);   // forgets all iids, and keeps the counters
+  // -- Idempotent producers.
+  Producers* producers() const { return producers_; }  // nullptr if none are tracked
+  // Starts tracking producers with these limits. It forgets all stored iids, but keeps the
+  // counters.
+  Producers& track_producers(ProducerLimits limits);
   void drop_producers();
-  // Whether it tracks producers or has released entries. Of other servers, only Redis 8.8 and later
-  // can hold all of such a stream.
+  // Returns true if the stream tracks producers or has released entries. Among other servers, only
+  // Redis 8.8 and later can store such a stream without loss.
   bool is_extended() const;
 
-  // -- for DUMP and RESTORE: blocks in order (`first` and listpack_of()), and a stream from such.
-  // Groups are made by create_group(), create_consumer() and assign(), which take what an attacker
-  // sends.
+  // -- DUMP and RESTORE. DUMP writes each block as its `first` id and its listpack_of(). RESTORE
+  // calls add_block() and set_metadata(). It rebuilds groups with create_group(), create_consumer()
+  // and assign(), which therefore receive untrusted input.
   const Blocks& block_index() const { return blocks_; }
-  // False: not a block, or not above the last one. REQUIRES: listpack::valid(pack).
+  // Appends a block from its RDB listpack. Returns false if the listpack is no valid block, or if
+  // its ids do not follow those of the last block. REQUIRES: listpack::valid(pack).
   bool add_block(StreamId first, Bytes pack);
-  // What is known beside the blocks, once all are there; first_id() follows from them. False: it
-  // contradicts them.
+  // The counters and ids that an RDB file stores after the blocks. first_id() is derived from the
+  // blocks instead.
   struct Metadata {
     uint64_t length = 0;
     StreamId last_id;
-    StreamId max_deleted_id;     // 0-0 before RDB type 19
-    uint64_t entries_added = 0;  // the length before RDB type 19
+    StreamId max_deleted_id;     // 0-0 in RDB types before 19, which lack this field
+    uint64_t entries_added = 0;  // equals `length` in RDB types before 19, which lack this field
   };
+  // Returns false if the metadata contradict the blocks. Call it after the last add_block().
   bool set_metadata(const Metadata& metadata);
 
-  // -- Collection
+  // -- The Collection interface.
   size_t elements() const override;
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
-  // What expires in a stream are the iids of its producers.
+  // In a stream, only the idempotent ids of producers expire.
   int64_t next_expiry_ms() const override;
   size_t reap(int64_t now_ms, size_t limit, const Reaped& reaped) override;
 
@@ -152,11 +164,11 @@ class StreamValue final : public AccountedCollection {
 
   Blocks blocks_;
   Groups groups_;
-  Producers* producers_ = nullptr;  // in the memory of the stream
+  Producers* producers_ = nullptr;  // allocated from this stream's memory
   uint64_t length_ = 0;
   uint64_t entries_added_ = 0;
   StreamId last_id_, first_id_, max_deleted_id_;
-  StreamId tail_id_;  // of the last block's last entry, be it deleted
+  StreamId tail_id_;  // id of the last entry in the last block, even if that entry is deleted
 };
 
 }  // namespace cobnut

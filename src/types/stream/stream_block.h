@@ -1,29 +1,34 @@
-// Entries of a stream that stand together in one run of bytes: a header, the fields of the first
-// entry (the master's, which most others share), and the entries in order of their ids.
+// A block stores consecutive entries of a stream in contiguous bytes. It has a header, the field
+// names of its first entry, and the entries in the order of their ids. As in Redis, those names are
+// called the master fields, and most entries share them.
 //
 //   header | number of fields, name ... | entry ...
-//   entry    head byte | [back] | [ms] | [seq] | value ...                with the master's fields
-//            head byte | [back] | [ms] | [seq] | [number] | (name | value) ...
+//   entry    head byte | [back] | [ms] | [seq] | value ...                  with the master fields
+//            head byte | [back] | [ms] | [seq] | [number] | (name | value) ...  with its own fields
 //
-//   head byte  1 bit   deleted
-//              1 bit   fields of its own
-//              2 bits  the id, from the one before: 0: the next seq; 1: the next ms, seq 0; 2: `ms`
-//                      milliseconds later, seq 0; 3: both stand there, seq as a difference when ms
-//                      is 0
-//              4 bits  the master's fields: the length of the first value, which then has no length
-//                      of its own; its own fields: their number. 0: it stands with them
+//   head byte  1 bit   the entry is deleted
+//              1 bit   the entry has its own field names
+//              2 bits  how the id follows from the previous id:
+//                        0  same ms, next seq
+//                        1  next ms, seq 0
+//                        2  `ms` milliseconds later, seq 0
+//                        3  `ms` and `seq` are both stored; `seq` is a difference if `ms` is 0
+//              4 bits  with the master fields, the length of the first value, which then has no
+//                      length prefix; with its own fields, their number. 0 means that the length
+//                      or number is stored in the entry instead
 //
-// (varint, name, value: packed_text.h.) Every kGroup-th entry begins a group: its id is counted
-// from the block's first id, which stands in the index of blocks, and `back` is how many bytes
-// before it the last group begins (0: none). So an id is found, and the block read backward, by
-// steps from group to group and through one of them. An entry of one value of up to 15 bytes costs
-// it and 1 or 2 bytes, a group 4, a block 24 and its fields. A deleted entry is only marked; the
-// block goes when all of it is deleted.
+// packed_text.h defines the encodings of varints, names and values. Every kGroup-th entry begins a
+// group, which is a restart point for decoding. That entry's id is relative to the block's first
+// id, which the block index stores. Its `back` is the distance in bytes to the start of the
+// previous group, or 0 in the first group. So a search or a backward read hops between groups, and
+// then decodes one group. An entry with one value of up to 15 bytes has 1 or 2 bytes of overhead. A
+// group adds 4 bytes, and a block adds 24 plus its field names. A deleted entry is only marked. The
+// block is freed when all its entries are deleted.
 //
-// How many entries a block takes is what Redis's limits say of its listpack (stream_listpack.h),
-// whose size is kept in the header, so that whole blocks are trimmed where Redis trims them.
-// Any owner, no allocation but through the memory that is named. Everything REQUIRES a block that
-// was made here.
+// The header also tracks the size that the block would have as a Redis listpack
+// (stream_listpack.h). Redis's limits apply to that size, so blocks end, and are trimmed, where
+// they would in Redis. Any thread may call these functions, and they allocate only from their
+// `memory` argument. They REQUIRE blocks that were made by this file.
 #pragma once
 
 #include <span>
@@ -36,32 +41,32 @@ namespace cobnut {
 
 struct BlockHeader {
   uint32_t capacity;    // bytes allocated
-  uint32_t bytes;       // used, the header included
-  uint32_t live;        // entries
-  uint32_t deleted;     // entries that are marked
-  uint32_t last_group;  // where the last group begins; 0: no entry yet
-  uint32_t pack_bytes;  // of its listpack without the two counts in it
+  uint32_t bytes;       // bytes used, including this header
+  uint32_t live;        // number of entries that are not deleted
+  uint32_t deleted;     // number of entries that are marked as deleted
+  uint32_t last_group;  // offset of the last group of entries, or 0 if the block is empty
+  uint32_t pack_bytes;  // size as a Redis listpack, without its live and deleted counts
 };
 static_assert(sizeof(BlockHeader) == 24);
 
-// A record of the index of blocks.
+// The block index's record for one block.
 struct StreamBlock {
-  StreamId first;  // the id of its first entry, from which its groups' ids are counted
+  StreamId first;  // id of the first entry; the first id of each group is relative to it
   char* data = nullptr;
 
   BlockHeader& header() const { return *reinterpret_cast<BlockHeader*>(data); }
-  size_t pack_bytes() const;  // of its listpack
+  size_t pack_bytes() const;  // returns the size that the block would have as a Redis listpack
 };
 
-// One entry, as views into its block: void after a change of it.
+// A view of one entry in a block. Any change of the block invalidates it.
 class StreamEntry {
  public:
   StreamId id;
   size_t fields() const { return fields_; }
   bool deleted() const { return deleted_; }
-  // Whether it has the fields of the block's master entry, and none of its own.
+  // Returns true if the entry uses the block's master fields, and stores no field names itself.
   bool of_master() const { return names_ != nullptr; }
-  // visit(field, value) for each pair: Bytes and listpack::Value.
+  // Calls visit(Bytes field, listpack::Value value) for each pair.
   template <typename Visit>
   void for_each(Visit visit) const {
     const char* at = pairs_;
@@ -81,29 +86,32 @@ class StreamEntry {
  private:
   friend class BlockReader;
   const char* head_ = nullptr;
-  const char* pairs_ = nullptr;  // values, or names and values
-  const char* names_ = nullptr;  // of the master; nullptr: the entry has its own
+  const char* pairs_ = nullptr;  // the encoded values, each after its name if names_ is nullptr
+  // The block's master field names, or nullptr if the entry has its own.
+  const char* names_ = nullptr;
   size_t fields_ = 0;
-  uint8_t first_bytes_ = 0;  // of the first value, when it has no length of its own
+  uint8_t first_bytes_ = 0;  // length of the first value if the head byte holds it, otherwise 0
   bool deleted_ = false;
 };
 
-// Walks the entries of a block, deleted ones included, one way.
+// Iterates over the entries of a block, including deleted ones. One reader goes either forward or
+// backward.
 class BlockReader {
  public:
-  static constexpr size_t kGroup = 16;  // entries
+  static constexpr size_t kGroup = 16;  // number of entries from one restart point to the next
 
   BlockReader() = default;
   explicit BlockReader(const StreamBlock& block) { open(block); }
-  void open(const StreamBlock& block);  // as a new one of it
+  void open(const StreamBlock& block);  // resets the reader, and points it at `block`
 
-  // Before the first call of the others: forward from the first entry that is not below `id`;
-  // backward from the last entry of the last group that begins not above it.
+  // Makes next() start at the first entry whose id is >= `id`. Call it before the first next().
   void seek(StreamId id);
+  // Makes previous() start at the end of the last group whose first id is <= `id`, or else of the
+  // first group. Call it before the first previous().
   void seek_back(StreamId id);
-  bool next(StreamEntry* entry);      // forward from the start; false: no more
-  bool previous(StreamEntry* entry);  // backward from the end
-  // The master's names.
+  bool next(StreamEntry* entry);      // reads forward; returns false after the last entry
+  bool previous(StreamEntry* entry);  // reads backward; returns false before the first entry
+  // Calls visit(Bytes) for each of the block's master field names.
   template <typename Visit>
   void for_each_name(Visit visit) const {
     const char* at = names_;
@@ -111,18 +119,19 @@ class BlockReader {
   }
   size_t fields() const { return fields_; }
 
-  // Where the head byte of an entry stands, for mark_deleted().
+  // Returns the offset of the entry's head byte in the block, for mark_deleted().
   size_t offset(const StreamEntry& entry) const { return static_cast<size_t>(entry.head_ - data_); }
 
  private:
   struct Group {
     const char* begin;
-    size_t index;     // of its first entry in the block
-    const char* end;  // where the next one begins
+    size_t index;     // position of the group's first entry in the block
+    const char* end;  // start of the next group, or the end of the block
   };
   Group last_group() const;
   Group group_before(const Group& group) const;
-  Group group_of(StreamId id) const;  // the last that begins at or below it; or the first
+  // Returns the last group whose first id is <= `id`, or else the first group.
+  Group group_of(StreamId id) const;
   const char* read(const char* at, StreamId before, bool group, StreamEntry* entry) const;
   void fill(const Group& group);
 
@@ -130,37 +139,39 @@ class BlockReader {
   const char* names_ = nullptr;
   size_t fields_ = 0;
   StreamId first_;
-  // Forward.
-  const char* at_ = nullptr;  // the next entry
+  // State for reading forward.
+  const char* at_ = nullptr;  // start of the next entry
   const char* end_ = nullptr;
   size_t next_index_ = 0;
   StreamId previous_id_;
-  // Backward: the entries of a group, since they can only be read forward.
+  // Entries can only be decoded forward. So reading backward first records the position and id of
+  // each entry in the current group.
   struct Placed {
     const char* at;
-    uint64_t ms, seq;  // of its id
+    uint64_t ms, seq;  // the two parts of the entry's id
   };
   Group group_{};
-  size_t left_ = 0;        // entries of the group that are not yet returned
-  Placed placed_[kGroup];  // only `left_` of them are set: who reads forward has none
+  size_t left_ = 0;        // number of entries in group_ that previous() has yet to return
+  Placed placed_[kGroup];  // only the first `left_` are initialized; forward reads use none
 };
 
-// Both: false: its listpack would be larger than one can be; nothing has changed then.
-// A block without entries, to be appended to at once. The master's names are every `step`-th of the
-// texts, from the first on. `capacity`: bytes to begin with.
+// Creates an empty block of at least `capacity` bytes, to which the caller must append at once. The
+// master field names are texts[0], texts[step], texts[2 * step], and so on. Returns false, and
+// changes nothing, if the block would exceed the maximum size of a listpack.
 bool create_block(AccountedCollection& memory, StreamId first, std::span<const Bytes> texts,
                   size_t step, size_t capacity, StreamBlock* block);
-// `pairs`: fields and values in turn. REQUIRES: id above `last`, the block's last one, or at least
-// its `first` when it is empty.
+// Appends an entry. `pairs` alternates fields and values. Returns false, and adds nothing, if the
+// block would exceed the maximum size of a listpack.
+// REQUIRES: `last` is the block's last id, and id > last. In an empty block, id >= block.first.
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max);
-// No more is appended: what it does not use is given back.
+// Shrinks the allocation to fit, once nothing more will be appended to the block.
 void trim_capacity(AccountedCollection& memory, StreamBlock& block);
 void free_block(AccountedCollection& memory, StreamBlock& block);
 StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block);
-// Marks an entry of it that is not yet deleted (BlockReader::offset).
+// Marks the live entry at `offset` as deleted. The offset comes from BlockReader::offset().
 void mark_deleted(StreamBlock& block, size_t offset);
-// The id of the last entry, even if that is deleted.
+// Returns the id of the block's last entry, even if that entry is deleted.
 StreamId last_of_block(const StreamBlock& block);
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
-// The name of an entry: a time in milliseconds and a number within it, both unsigned 64 bits, in
-// text "1526919030474-55". Any thread, no state.
+// The id of a stream entry. It consists of a time in milliseconds and a sequence number, both
+// unsigned 64-bit, and is written as in "1526919030474-55". Any thread may call these functions.
 #pragma once
 
 #include <compare>
@@ -20,10 +20,11 @@ struct StreamId {
     return a.ms != b.ms ? a.ms <=> b.ms : a.seq <=> b.seq;
   }
   constexpr bool zero() const { return ms == 0 && seq == 0; }
-  // The neighbours in the order of all ids. REQUIRES: not the last, not the first.
+  // Returns the smallest id that is greater than this one. REQUIRES: this is not kStreamIdMax.
   constexpr StreamId next() const {
     return seq != UINT64_MAX ? StreamId{ms, seq + 1} : StreamId{ms + 1, 0};
   }
+  // Returns the greatest id that is smaller than this one. REQUIRES: this is not kStreamIdMin.
   constexpr StreamId previous() const {
     return seq != 0 ? StreamId{ms, seq - 1} : StreamId{ms - 1, UINT64_MAX};
   }
@@ -31,21 +32,23 @@ struct StreamId {
 constexpr StreamId kStreamIdMin{0, 0};
 constexpr StreamId kStreamIdMax{UINT64_MAX, UINT64_MAX};
 
-constexpr size_t kStreamIdTextMax = 41;              // two numbers of 20 digits
-size_t format_stream_id(StreamId id, char* buffer);  // kStreamIdTextMax bytes; returns the length
+constexpr size_t kStreamIdTextMax = 41;  // two numbers of up to 20 digits, and the '-'
+// Writes the id to `buffer`, which needs kStreamIdTextMax bytes. Returns the length of the text.
+size_t format_stream_id(StreamId id, char* buffer);
 
-// The texts of ids one after the other, most of which have the milliseconds of the one before.
+// Formats a series of ids. It reuses the text of the milliseconds when consecutive ids share them.
 class StreamIdText {
  public:
-  Bytes of(StreamId id);  // until the next call
+  Bytes of(StreamId id);  // the result is valid until the next call
 
  private:
   char text_[kStreamIdTextMax];
   uint64_t ms_ = 0;
-  size_t ms_bytes_ = 0;  // of their text with the '-'; 0: none yet
+  size_t ms_bytes_ = 0;  // length of the cached "ms-" prefix, or 0 before the first call
 };
 
-// "ms-seq", or "ms" with `missing_seq`. `auto_seq`: "ms-*" is fine too, and sets it.
+// Parses "ms-seq", or "ms" alone, which gets `missing_seq` as its sequence number. If `auto_seq` is
+// not null, "ms-*" is accepted too, and sets `*auto_seq`.
 std::optional<StreamId> parse_stream_id(Bytes text, uint64_t missing_seq, bool* auto_seq = nullptr);
 
 }  // namespace cobnut

@@ -119,9 +119,9 @@ struct LoadedEntry {
 struct LoadedBlock {
   AccountedCollection& memory;
   StreamBlock block;
-  std::vector<Bytes> names;  // of the master
+  std::vector<Bytes> names;  // the master field names
   StreamId last;             // the last id that was appended
-  bool any = false;          // was appended
+  bool any = false;          // some entry was appended
   StreamId last_live;
   int64_t live = 0, deleted = 0;  // the entries that were read
   // Deleted entries after the last live one. After XSETID to an id below them, entries may follow

@@ -1,11 +1,12 @@
-// A block as the listpack that Redis publishes for RDB files:
+// Converts a stream block to and from the listpack that Redis uses in RDB files:
 //
 //   master entry  live | deleted | number of fields | field ... | 0
 //   entry         flags | ms | seq | value ... | elements            with the master's fields
 //                 flags | ms | seq | number of fields | (field | value) ... | elements
 //
-// ms and seq are counted from the block's first id, modulo 2^64; flags: 1 deleted, 2 the master's
-// fields; `elements` is how many stand before it in the entry, for Redis's walks backward.
+// ms and seq are relative to the block's first id, modulo 2^64. Flag 1 marks a deleted entry, and
+// flag 2 an entry with the master's fields. `elements` is the number of listpack elements before it
+// in the entry, which lets Redis iterate backward.
 #pragma once
 
 #include <string>
@@ -14,9 +15,10 @@
 
 namespace cobnut {
 
-std::string listpack_of(const StreamBlock& block);  // of block.pack_bytes()
+std::string listpack_of(const StreamBlock& block);  // the result has block.pack_bytes() bytes
 
-// A block of a listpack from outside: O(n). False: it is no such listpack; *block is untouched.
+// Builds a block from an untrusted listpack, in O(n). Returns false, and leaves *block unchanged,
+// if the listpack does not have the layout of a stream block.
 // REQUIRES: listpack::valid(pack).
 bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack, StreamBlock* block);
 

@@ -1,6 +1,6 @@
-// Longest common subsequence of two strings, with the choices of Redis's LCS among equally long
-// ones, so that ranges come out alike. O(n * m / 64) time. One bit per cell: a 32nd of the table
-// that Redis keeps.
+// Computes the longest common subsequence of two strings. Ties are broken as in Redis's LCS, so the
+// reported ranges are the same. It takes O(n * m / 64) time. The table has one bit per cell, which
+// is 1/32 of the size of Redis's table.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace cobnut {
 
-// A run of equal bytes: positions of its first and last byte in each string.
+// A contiguous match, given by the positions of its first and last byte in each string.
 struct LcsRange {
   uint32_t a_first, a_last;
   uint32_t b_first, b_last;
@@ -22,8 +22,8 @@ struct LcsRange {
 
 struct Lcs {
   uint32_t length = 0;
-  std::string common;            // with kPath
-  std::vector<LcsRange> ranges;  // with kPath; the last run first, as Redis replies them
+  std::string common;            // the subsequence; set only with LcsOutput::kPath
+  std::vector<LcsRange> ranges;  // set only with kPath; the last match comes first, as in Redis
 };
 
 enum class LcsOutput : uint8_t { kLength, kPath };

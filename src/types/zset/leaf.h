@@ -1,16 +1,18 @@
-// The packed leaf of a large sorted set: about 30 elements in order of (score, member), in one
-// block that is as large as its content asks for, up to about 1 KiB.
+// A leaf of a large sorted set. It packs about 30 elements, ordered by (score, member), into one
+// block. The block is sized to its contents, up to about 1 KiB.
 //
-//   header | a tag byte each | a size byte each | stored members, one after another | gap | scores
+//   header | tags, 1 B each | sizes, 1 B each | stored members | free space | scores, 8 B each
 //
-// An element of a 12-byte member costs 8 + 1 + 1 + 12 = 22 bytes, the header 1 more, rounding to
-// jemalloc's classes 2. The tag is part of the member's hash: a member is found by comparing tags,
-// 16 at a time. The size byte's high bit marks a special element, which is stored as
+// An element with a 12-byte member takes 8 + 1 + 1 + 12 = 22 bytes. Its share of the header adds 1
+// byte, and rounding to jemalloc's size classes adds 2. The tag is one byte of the member's hash,
+// and a lookup compares 16 tags at a time. An element is "special" if it has a deadline (an expiry
+// time), or if its member is so long that it is stored "outside", in a separate block. The high
+// bit of the size byte marks such an element, which is stored as:
 //
-//   kind 1 | [deadline 6, Unix ms] | member, or 8 + 4 bytes: pointer and length of one outside
+//   kind, 1 B | [deadline, 6 B, Unix ms] | member, or pointer (8 B) and length (4 B) if outside
 //
-// Plain functions over a block; memory and order are sorted_set.h's. Owner: the thread that holds
-// the shard.
+// These functions only edit a block. SortedSet (sorted_set.h) allocates the blocks and keeps the
+// order. Owner: the thread that holds the shard.
 #pragma once
 
 #include <algorithm>
@@ -28,14 +30,14 @@ struct Inner;
 
 struct TreeNode {
   Inner* parent;
-  int64_t deadline_min_ms;  // of its elements, or INT64_MAX; may be too early, never too late
+  int64_t deadline_min_ms;  // lower bound on the expiry times in this subtree, or INT64_MAX
 };
 
 struct Leaf : TreeNode {
-  uint32_t id;        // what the member index holds
-  uint16_t capacity;  // bytes of the block
-  uint16_t stored;    // bytes of all stored members
-  uint8_t count;      // elements
+  uint32_t id;        // number by which the member index refers to this leaf
+  uint16_t capacity;  // size of the allocation in bytes
+  uint16_t stored;    // total size of the stored members in bytes
+  uint8_t count;      // number of elements
 
   uint8_t* tags() { return reinterpret_cast<uint8_t*>(this) + kHeaderBytes; }
   const uint8_t* tags() const { return const_cast<Leaf*>(this)->tags(); }
@@ -53,21 +55,23 @@ struct Leaf : TreeNode {
     memcpy(scores() + i * sizeof(double), &score, sizeof(score));
   }
 
-  // It ends one byte after count, since it is not padded to the struct's alignment.
+  // The header ends directly after `count`. Unlike sizeof(Leaf), this size excludes the padding.
   static constexpr size_t kHeaderBytes = 25;
 };
 
-constexpr size_t kElementBytes = 1 + 1 + sizeof(double);  // beside what is stored of the member
+constexpr size_t kElementBytes = 1 + 1 + sizeof(double);  // an element's tag, size byte and score
 constexpr uint8_t kSpecial = 0x80;
 constexpr uint8_t kSizeMask = 0x7f;
-constexpr size_t kInlineMemberMax = 112;  // bytes; longer members live outside
-constexpr size_t kDeadlineBytes = 6;      // Unix ms up to the year 10889
+constexpr size_t kInlineMemberMax = 112;  // longer members are stored in a separate block
+constexpr size_t kDeadlineBytes = 6;      // enough for Unix ms up to the year 10889
 constexpr size_t kStoredMax = 1 + kDeadlineBytes + kInlineMemberMax;
 static_assert(kStoredMax <= kSizeMask);
-// 16 bytes are read at once from any tag or size: the block must hold them.
+// Minimum size of a leaf. SIMD code loads 16 bytes from any tag or size byte, and must stay inside
+// the block.
 constexpr size_t kLeafBytesMin = 128;
 
-// A member as it is stored. `outside` is the block of a long one, the set's to release.
+// A member in its stored form. If `special` is set, the bytes include a deadline or a pointer to a
+// separate block, which the set must free.
 struct Stored {
   Bytes bytes;
   bool special;
@@ -78,21 +82,22 @@ struct Outside {
 };
 enum Kind : uint8_t { kHasDeadline = 1, kIsOutside = 2 };
 
-// Room for the stored form of a member that is no plain one.
+// Scratch space for the stored form of a member that has a deadline or a separate block.
 struct StoredBuffer {
   char bytes[kStoredMax];
 };
-// `outside`: the block that holds the member, when it is longer than kInlineMemberMax.
+// Encodes a member and its deadline. If the member is longer than kInlineMemberMax, `outside` must
+// be the separate block that holds it.
 Stored stored_form(Bytes member, int64_t deadline_ms, char* outside, StoredBuffer* buffer);
 
 inline size_t used_bytes(const Leaf& leaf) {
   return Leaf::kHeaderBytes + leaf.count * kElementBytes + leaf.stored;
 }
 inline size_t free_bytes(const Leaf& leaf) { return leaf.capacity - used_bytes(leaf); }
-// The size of a leaf's block that has room for so many bytes.
+// Returns the allocation size for a leaf that needs `bytes` bytes.
 inline size_t leaf_capacity(size_t bytes) { return block_class(std::max(bytes, kLeafBytesMin)); }
 
-// Where the stored member i begins: the sum of the sizes before it.
+// Returns the offset of stored member i, which is the sum of the sizes before it.
 inline uint32_t member_offset(const Leaf& leaf, uint32_t i) {
   alignas(16) static constexpr uint8_t kMasks[32] = {
       kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask, kSizeMask,
@@ -112,8 +117,8 @@ inline Stored stored_at(const Leaf& leaf, uint32_t i) {
   return stored_at(leaf, i, member_offset(leaf, i));
 }
 Bytes special_member(Bytes stored);
-int64_t special_deadline(Bytes stored);  // INT64_MAX: none
-Outside special_outside(Bytes stored);   // block nullptr: it is inline
+int64_t special_deadline(Bytes stored);  // returns INT64_MAX if the member has no TTL
+Outside special_outside(Bytes stored);   // the result's `block` is nullptr if the member is inline
 inline Bytes member_of(const Stored& stored) {
   return stored.special ? special_member(stored.bytes) : stored.bytes;
 }
@@ -124,7 +129,7 @@ inline int64_t deadline_at(const Leaf& leaf, uint32_t i) {
   return special_deadline(stored_at(leaf, i).bytes);
 }
 
-// Calls visit(i) for each element with this tag until it returns true; whether it did.
+// Calls visit(i) for each element with this tag, until it returns true. Returns whether it did.
 template <typename Visit>
 inline bool visit_tag(const Leaf& leaf, uint8_t tag, Visit visit) {
   for (uint32_t first = 0; first < leaf.count; first += 16) {
@@ -137,7 +142,8 @@ inline bool visit_tag(const Leaf& leaf, uint8_t tag, Visit visit) {
   return false;
 }
 
-// The index of the first element for which precedes(score, i) is false; they are in order.
+// Returns the index of the first element for which precedes(score, i) is false, by binary search.
+// REQUIRES: all elements for which it is true come first.
 template <typename Precedes>
 inline uint32_t partition_leaf(const Leaf& leaf, Precedes precedes) {
   uint32_t first = 0;
@@ -150,16 +156,17 @@ inline uint32_t partition_leaf(const Leaf& leaf, Precedes precedes) {
   return first;
 }
 
-// -- changes. insert: REQUIRES: free_bytes() >= kElementBytes + stored.bytes.size(), and the stored
-// bytes are not of this leaf.
+// Inserts an element at index i.
+// REQUIRES: free_bytes() >= kElementBytes + stored.bytes.size(), and `stored` does not point into
+// this leaf.
 void insert_at(Leaf& leaf, uint32_t i, double score, uint8_t tag, const Stored& stored);
 void erase_range(Leaf& leaf, uint32_t first, uint32_t end);
-// Appends elements [first, end) to `to`. REQUIRES: room.
+// Appends the elements [first, end) of `from` to `to`. REQUIRES: `to` has room for them.
 void append_range(Leaf& to, const Leaf& from, uint32_t first, uint32_t end);
-// The bytes that elements [first, end) take.
+// Returns how many bytes the elements [first, end) take.
 size_t range_bytes(const Leaf& leaf, uint32_t first, uint32_t end);
-// The same content in a block of another capacity: `to` is uninitialized.
+// Copies a leaf into the uninitialized block `to`, which has `capacity` bytes.
 void copy_leaf(Leaf* to, const Leaf& from, size_t capacity);
-int64_t deadline_min(const Leaf& leaf);  // exactly
+int64_t deadline_min(const Leaf& leaf);  // computes the exact earliest expiry time in the leaf
 
 }  // namespace cobnut::zset

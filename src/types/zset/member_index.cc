@@ -151,7 +151,7 @@ void MemberIndex::reserve(uint64_t hash) {
   while (segment_of(hash)->entries() >= segment_of(hash)->entries_max()) grow(hash);
 }
 
-// Segments of 64 lines are filled 39 to 78 % then: few get more than 7/8 by chance, and are split.
+// Segments of 64 lines end up 39 to 78 % full, so few exceed 7/8 by chance and are split.
 void MemberIndex::prepare(size_t entries) {
   ASSERT(directory_ == nullptr);
   const auto slots = [](uint32_t lines_log2) { return size_t{kLineEntries} << lines_log2; };
@@ -185,7 +185,7 @@ void MemberIndex::resize(Segment* segment, uint64_t hash, uint32_t lines_log2) {
 
 void MemberIndex::split(Segment* segment, uint64_t hash) {
   const uint32_t depth = segment->depth();
-  ASSERT_OP(depth, <, 56u);  // the tag is not of the bits that place
+  ASSERT_OP(depth, <, 56u);  // the bits that select a segment must not overlap the tag
   if (depth == depth_) double_directory();
   const uint64_t bit = uint64_t{1} << (63 - depth);
   Segment* halves[2] = {new_segment(depth + 1, lines_log2_max_),

@@ -343,8 +343,8 @@ Leaf* SortedSet::make_room(Leaf* leaf, uint32_t* i, double score, size_t bytes) 
   return right;
 }
 
-// A leaf before the first, for one element that its ancestors count already: what comes in
-// descending order, as from DUMP, fills leaves as what comes in ascending order does.
+// Adds a new first leaf for one element, which the ancestors already count. So descending inserts,
+// as from DUMP, fill leaves as well as ascending ones.
 Leaf* SortedSet::prepend_leaf(Leaf* first, double score, size_t bytes) {
   Leaf* const added = new_leaf(Leaf::kHeaderBytes + bytes);
   if (first->parent == nullptr) {
@@ -358,7 +358,7 @@ Leaf* SortedSet::prepend_leaf(Leaf* first, double score, size_t bytes) {
   return added;
 }
 
-// Copies elements after those of `to`, and their entries name it.
+// Appends the elements [first, end) of `from` to `to`, and points their index entries to `to`.
 void SortedSet::move_entries(Leaf* to, const Leaf& from, uint32_t first, uint32_t end) {
   uint64_t hashes[kLeafElementsMax];
   uint32_t offset = zset::member_offset(from, first);
@@ -395,7 +395,8 @@ void SortedSet::insert_child(Inner* parent, uint32_t index, TreeNode* child, dou
   if (parent->count == limits_.inner_children) split_inner(parent, index);
 }
 
-// `index`: the child that came; at an end more will come there, and the other part stays full.
+// Splits a full inner node. `index` is the new child. If that is at an end, more are expected
+// there, so the other half stays nearly full.
 void SortedSet::split_inner(Inner* inner, uint32_t index) {
   const uint32_t n = inner->count;
   const uint32_t at = index + 1 == n ? n - n / 8 - 1 : index == 0 ? n / 8 + 1 : n / 2;
@@ -432,7 +433,8 @@ void SortedSet::insert(uint64_t hash, Bytes member, double score, int64_t deadli
 
 // -- removal
 
-// Elements were erased from the leaf: counts, first elements, and a leaf that has become small.
+// Updates counts and first scores after an erase, and merges or shrinks a leaf that has become
+// small.
 void SortedSet::fix_after_erase(Leaf* leaf, uint32_t erased, bool first_erased) {
   TreeNode* node = leaf;
   for (Inner* parent = node->parent; parent != nullptr; node = parent, parent = parent->parent)
@@ -451,11 +453,11 @@ void SortedSet::fix_after_erase(Leaf* leaf, uint32_t erased, bool first_erased) 
   if (first_erased) note_first(leaf, leaf->score(0));
   const size_t used = zset::used_bytes(*leaf);
   if (used < limits_.leaf_bytes / 4 && merge_leaf(leaf)) return collapse_root();
-  // Half a doubling of room is left to it, so that an insertion does not move it back.
+  // Leaves some spare room, so that the next insert does not reallocate the leaf again.
   if (zset::leaf_capacity(used + used / 4) < leaf->capacity) resize_leaf(leaf, used + used / 8);
 }
 
-// With a neighbour under the same parent, when both leave room for more.
+// Merges the leaf with a sibling, if the result is at most 3/4 full. Returns whether it did.
 bool SortedSet::merge_leaf(Leaf* leaf) {
   Inner* parent = leaf->parent;
   if (parent == nullptr || parent->count < 2) return false;

@@ -1,19 +1,21 @@
-// A large sorted set: a B+tree over packed leaves (leaf.h) in the order of (score, member), with
-// the number of elements below each child, and an index from members to leaves (member_index.h).
+// The encoding of a large sorted set. It is a B+tree over packed leaves (leaf.h), ordered by
+// (score, member). Inner nodes count the elements below each child. A hash index maps members to
+// leaves (member_index.h).
 //
-//   a member   index line -> leaf: its score, its deadline         2 to 3 cache misses
-//   a rank     up from the leaf, or down from the root by counts   O(log n)
-//   a change   moves at most half a leaf, and rewrites its entries of the index
+//   find a member  reads the index, then the leaf with its score and deadline  2 to 3 cache misses
+//   find a rank    adds counts up from the leaf, or down from the root         O(log n)
+//   make a change  moves at most half a leaf, and updates the moved members' index entries
 //
-// An inner node keeps the score of each child's first element; where scores are equal, members
-// decide, read from the leaf. Scores compare as doubles (-0 equals 0), members as bytes. Memory for
-// 1M elements of 12 bytes: 34 bytes each. Deadlines stand in the members; each leaf and inner node
-// keeps the earliest, so that reap() goes straight there. Owner: the thread that holds the shard.
+// An inner node keeps the score of each child's first element. If scores are equal, the search
+// reads the member from the leaf. Scores compare as doubles (-0 equals 0), and members as bytes.
+// With 1M members of 12 bytes, an element takes 34 bytes. Deadlines (expiry times) are stored with
+// the members. Each leaf and inner node keeps its earliest deadline, so reap() descends directly to
+// expired elements. Owner: the thread that holds the shard.
 //
-// insert() counts the element in each inner node on the way down. A full leaf gets a larger block,
-// and at its limit is split; elements that move to another leaf get new entries in the index. At
-// both ends leaves stay full, since elements often come in order. Small leaves and inner nodes
-// merge with a neighbour.
+// insert() increments the count in each inner node on the way down. A full leaf gets a larger
+// block, and is split at its size limit. The index entries of moved elements are updated. A split
+// at either end of the set leaves the old leaf full, since elements often arrive in order. Small
+// leaves and inner nodes merge with a neighbour.
 #pragma once
 
 #include <cstdint>
@@ -35,24 +37,24 @@ constexpr uint32_t kInnerChildrenMax = 63;
 
 struct Inner : TreeNode {
   uint16_t count;
-  uint8_t level;  // 1: its children are leaves
+  uint8_t level;  // height above the leaves; 1 means that the children are leaves
   double scores[kInnerChildrenMax];
   uint64_t elements[kInnerChildrenMax];
   TreeNode* children[kInnerChildrenMax];
 };
-static_assert(sizeof(Inner) == 1536);  // a class of jemalloc's
+static_assert(sizeof(Inner) == 1536);  // exactly one of jemalloc's size classes
 
 }  // namespace zset
 
 class SortedSet final : public Collection, private zset::IndexOwner {
  public:
-  // Small in tests, so that a few elements make a tree.
+  // Size limits of the nodes. Tests lower them, so that a few elements make a deep tree.
   struct Limits {
     uint32_t leaf_bytes = 1024;
     uint32_t inner_children = zset::kInnerChildrenMax;
     uint32_t index_lines_log2 = 6;
   };
-  // Where an element is; void after the next change.
+  // The position of an element. Any change of the set invalidates it.
   struct Location {
     zset::Leaf* leaf = nullptr;
     uint32_t index = 0;
@@ -60,7 +62,8 @@ class SortedSet final : public Collection, private zset::IndexOwner {
     explicit operator bool() const { return leaf != nullptr; }
     double score() const { return leaf->score(index); }
     Bytes member() const { return zset::member_at(*leaf, index); }
-    int64_t deadline_ms() const { return zset::deadline_at(*leaf, index); }  // INT64_MAX: none
+    // Returns the expiry time in Unix ms, or INT64_MAX if the member has no TTL.
+    int64_t deadline_ms() const { return zset::deadline_at(*leaf, index); }
     MemberView view() const {
       return {.name = member(), .score = score(), .deadline_ms = deadline_ms()};
     }
@@ -70,35 +73,40 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   explicit SortedSet(CollectionHeap& heap) : SortedSet(heap, Limits()) {}
   SortedSet(CollectionHeap& heap, const Limits& limits);
 
-  // -- reads. Ranks count elements that have expired but are not yet reaped.
+  // -- Reads. Ranks include expired elements that have not been removed yet.
   size_t elements() const override { return count_; }
-  Location find(uint64_t hash, Bytes member) const;  // expired or not
+  Location find(uint64_t hash, Bytes member) const;  // also finds an expired member
   void prefetch(std::span<const Bytes> members) const override;
   size_t rank(Location location) const;
-  Location at_rank(size_t rank) const;                           // none when there is no such rank
-  Location next(Location location) const;                        // none after the last
-  Location previous(Location location) const;                    // none before the first
-  size_t rank_of_score(double score, bool behind_equal) const;   // elements before that score
-  size_t rank_of_member(Bytes member, bool behind_equal) const;  // where all scores are equal
-  size_t rank_of(double score, Bytes member) const;              // it need not be there
-  // How many elements of ranks [begin, end) have expired. O(leaves), and their elements where some
-  // have.
+  Location at_rank(size_t rank) const;     // returns an empty Location if the rank is out of range
+  Location next(Location location) const;  // returns an empty Location after the last element
+  Location previous(Location location) const;  // returns an empty Location before the first element
+  // Counts the elements with a lower score. With `behind_equal`, it also counts equal scores.
+  size_t rank_of_score(double score, bool behind_equal) const;
+  // Counts the elements with a smaller member. With `behind_equal`, it also counts an equal member.
+  // The result is meaningful only if all scores are equal.
+  size_t rank_of_member(Bytes member, bool behind_equal) const;
+  // Returns the rank that this element has, or would have if it were inserted.
+  size_t rank_of(double score, Bytes member) const;
+  // Counts the expired elements among the ranks [begin, end). It visits each leaf in the range, but
+  // reads the elements only of leaves that may have expired ones.
   size_t expired_between(size_t begin, size_t end, int64_t now_ms) const;
-  // Elements in the order of their hash, about `count` of them: returns the next cursor, below
-  // 2^48; 0 begins and ends. An element that is there throughout is visited at least once.
   using Visit = std::function<void(Location)>;
+  // Visits about `count` elements in the order of their hashes. Returns the next cursor, which is
+  // below 2^48. Cursor 0 starts and ends a scan. An element that exists during the whole scan is
+  // visited at least once.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const;
 
-  // -- changes
-  class Filler;  // sorted_set_filler.h: many at once, into an empty set
-  void insert(uint64_t hash, Bytes member, double score,
-              int64_t deadline_ms = INT64_MAX);  // REQUIRES: not there
+  // -- Changes.
+  class Filler;  // bulk-loads an empty set; defined in sorted_set_filler.h
+  // REQUIRES: the member is not in the set.
+  void insert(uint64_t hash, Bytes member, double score, int64_t deadline_ms = INT64_MAX);
   void erase(uint64_t hash, Location location);
   void set_score(uint64_t hash, Location location, double score);
   void set_deadline(uint64_t hash, Location location, int64_t deadline_ms);
-  void erase_ranks(size_t first, size_t count);  // REQUIRES: they are there
+  void erase_ranks(size_t first, size_t count);  // REQUIRES: first + count <= elements()
 
-  // -- Collection
+  // -- The Collection interface.
   bool free_some(size_t elements) override;
   Collection* copy(CollectionHeap& to) const override;
   int64_t next_expiry_ms() const override {
@@ -116,14 +124,14 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   size_t hashes_in_leaf(uint32_t leaf, uint8_t tag, uint64_t* hashes) const override;
   void prefetch_leaf(uint32_t leaf) const override;
 
-  // -- leaves and their numbers
+  // -- Allocation of leaves and their ids.
   Leaf* leaf_at(uint32_t id) const { return reinterpret_cast<Leaf*>(leaves_[id]); }
   Leaf* new_leaf(size_t bytes);
   void drop_leaf(Leaf* leaf);
   Leaf* resize_leaf(Leaf* leaf, size_t bytes);
   void release_outside(const Leaf& leaf, uint32_t i);
 
-  // -- the tree
+  // -- Searching and restructuring the tree.
   const Leaf* first_leaf(const TreeNode* node, uint32_t level) const;
   template <typename Precedes>
   uint32_t child_of(const Inner& inner, Precedes precedes, bool* before_first) const;
@@ -152,12 +160,13 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   const Limits limits_;
   size_t count_ = 0;
   TreeNode* root_ = nullptr;
-  uint32_t height_ = 0;      // levels of inner nodes
-  uint32_t leaf_limit_ = 0;  // numbers at and above it were never used
+  uint32_t height_ = 0;      // number of levels of inner nodes
+  uint32_t leaf_limit_ = 0;  // one more than the highest leaf id ever used
   uint32_t leaf_capacity_ = 0;
-  uint64_t* leaves_ = nullptr;      // by number; of an unused one 2 * next unused + 1
-  uint32_t leaf_unused_ = kNoLeaf;  // first of the unused numbers
-  uint32_t leaf_freed_ = 0;         // numbers that free_some() has passed
+  // Leaf pointers, indexed by id. The slot of a free id holds 2 * (next free id) + 1.
+  uint64_t* leaves_ = nullptr;
+  uint32_t leaf_unused_ = kNoLeaf;  // head of the list of free leaf ids
+  uint32_t leaf_freed_ = 0;         // number of leaf ids that free_some() has processed
   zset::MemberIndex index_;
   static constexpr uint32_t kNoLeaf = UINT32_MAX;
 };

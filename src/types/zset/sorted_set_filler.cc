@@ -53,7 +53,7 @@ Leaf* SortedSet::Filler::make_leaf() {
   return leaf;
 }
 
-// Whether an element that has its entry in the index is element i of this leaf, but another.
+// Returns true if the index finds `member` anywhere other than at element i of this leaf.
 bool SortedSet::Filler::is_there(const Leaf& leaf, uint32_t i, Bytes member) const {
   const uint64_t hash = hashes_[first() + i];
   return set_.index_.find(hash, [&](uint32_t id) {
@@ -64,11 +64,12 @@ bool SortedSet::Filler::is_there(const Leaf& leaf, uint32_t i, Bytes member) con
   });
 }
 
-// A leaf of what waits, in front of all others.
+// Builds a leaf from the buffered elements, and links it before all other leaves.
 bool SortedSet::Filler::flush() {
   if (count_ == 0) return true;
   zset::MemberIndex& index = set_.index_;
-  // Growth asks leaves for their members: before there is one whose members have no entries.
+  // Growing the index reads the leaves, so it must happen before there is a leaf whose members have
+  // no index entries.
   for (uint32_t i = first(); i < kCountMax; i++) index.reserve(hashes_[i]);
   Leaf* const leaf = make_leaf();
   const char* at = leaf->members();
@@ -90,7 +91,7 @@ bool SortedSet::Filler::flush() {
   return true;
 }
 
-// The same one by one, from the highest on.
+// Inserts the buffered elements one by one, the highest first.
 bool SortedSet::Filler::insert_each() {
   const char* end = members_ + kLeafBytesMax;
   for (uint32_t i = kCountMax; i-- > first();) {

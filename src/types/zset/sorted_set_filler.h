@@ -1,8 +1,10 @@
-// Fills an empty SortedSet with elements in descending order, as DUMP writes them: leaf by leaf
-// from the last one on, each made once and full, with nothing searched or moved, and an index of
-// its final size. What comes in another order, or is longer than a leaf takes, is inserted as ever.
+// Bulk-loads an empty SortedSet from elements in descending order, as DUMP writes them. It builds
+// full leaves from the last to the first, without searching or moving anything, and allocates the
+// index at its final size. From the first element that is out of order or too long to be stored
+// inline, it falls back to ordinary inserts.
 //
-// A member that comes twice is found, perhaps only when its leaf is made. Owner: the set's.
+// A duplicate member is detected, but possibly only later, when its leaf is built.
+// Owner: the thread that owns the set.
 #pragma once
 
 #include "types/zset/sorted_set.h"
@@ -11,14 +13,16 @@ namespace cobnut {
 
 class SortedSet::Filler {
  public:
-  // About so many elements will come. Memory is asked for them: bounded by the caller.
+  // Allocates the index for about `elements` elements, so the caller must bound that number.
   Filler(SortedSet& set, size_t elements) : set_(set) { set.index_.prepare(elements); }
   Filler(const Filler&) = delete;
   Filler& operator=(const Filler&) = delete;
 
-  // False (both): a member came twice; the set may only be discarded. The score is a number.
+  // Adds an element. Returns false if a duplicate member was detected, and the set must then be
+  // discarded. REQUIRES: the score is not NaN.
   bool add(Bytes member, double score);
-  bool finish();  // all are in the set
+  // Moves the buffered elements into the set. Returns false for a duplicate member, as add() does.
+  bool finish();
 
  private:
   static constexpr uint32_t kCountMax = zset::IndexOwner::kLeafElementsMax;
@@ -30,15 +34,16 @@ class SortedSet::Filler {
   bool insert_each();
   zset::Leaf* make_leaf();
   bool is_there(const zset::Leaf& leaf, uint32_t i, Bytes member) const;
-  // What waits stands at the ends of the arrays, in ascending order.
+  // Returns the index of the first buffered element. Buffered elements fill the arrays from the
+  // back, so they are in ascending order.
   uint32_t first() const { return kCountMax - count_; }
   const char* members() const { return members_ + kLeafBytesMax - stored_; }
-  Bytes last() const { return {members(), sizes_[first()]}; }  // the last that came
+  Bytes last() const { return {members(), sizes_[first()]}; }  // the member added most recently
 
   SortedSet& set_;
-  bool descending_ = true;  // and all members are short
-  uint32_t count_ = 0;      // elements that wait for the next leaf
-  size_t stored_ = 0;       // bytes of their members
+  bool descending_ = true;  // all elements so far were descending, and short enough to be inline
+  uint32_t count_ = 0;      // number of elements buffered for the next leaf
+  size_t stored_ = 0;       // total size of the buffered members in bytes
   double scores_[kCountMax];
   uint64_t hashes_[kCountMax];
   uint8_t tags_[kCountMax];

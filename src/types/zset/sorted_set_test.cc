@@ -90,7 +90,7 @@ struct Pair {
     REQUIRE(of.elements() == model.members.size());
     std::vector<Bytes> members = {"not there"};
     for (const auto& [score, member] : model.order) members.push_back(member);
-    of.prefetch(members);  // no more than a hint: also of too many
+    of.prefetch(members);  // only a hint, so too many members are harmless
     size_t rank = 0;
     SortedSet::Location at = of.at_rank(0);
     SortedSet::Location before;
@@ -192,7 +192,7 @@ TEST_CASE("sorted set: ascending, descending and equal scores") {
   }
 }
 
-// `expected` of the filler; every `long_each`th member is long, 0: none.
+// `expected` is passed to the filler. Every `long_each`th member is long, or none if that is 0.
 void fill(const Limits& limits, size_t elements, size_t expected, uint64_t long_each, int scores) {
   Pair pair(limits, elements + expected);
   for (uint64_t i = 0; i < elements; i++) {

@@ -247,7 +247,7 @@ Zset::Added Zset::add_small(Bytes member, double* score, const AddRules& rules,
   return put_small(element, member, *score, old) ? added : Added::kNoMemory;
 }
 
-// The new pair first, then the old one goes: what fails changes nothing.
+// Inserts the new pair before it erases the old one, so that a failure changes nothing.
 bool Zset::put_small(const Element& element, Bytes member, double score, size_t old) {
   size_t rank;
   const size_t at = partition_pack(

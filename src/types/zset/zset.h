@@ -1,10 +1,11 @@
-// A sorted set of the keyspace. While it is small it is a listpack of member, score, member, score
-// ..., in order; above the limits of the options it becomes a SortedSet, and never goes back.
-// Commands read it through ZsetView and change it through Zset. Neither shows the form.
+// The sorted set type. A small set is a listpack of alternating members and scores, in order. Above
+// the configured limits it becomes a SortedSet, and never goes back. Commands read it through
+// ZsetView and change it through Zset. Both hide the encoding.
 //
-// All ranges are ranges of ranks. A range of scores or members is turned into ranks first, which is
-// O(log n) in the large form. Members that have expired are never shown, but ranks count them until
-// the keyspace removes them. Owner: the thread that holds the shard; lives for one command.
+// All ranges are ranges of ranks. A range of scores or members is converted to ranks first, which
+// takes O(log n) in a SortedSet. Expired members are never returned, but ranks count them until the
+// keyspace removes them. These objects live for one command.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +22,14 @@
 
 namespace cobnut {
 
-// Up to here it stays small (zset-max-listpack-entries and -value).
+// The limits up to which a sorted set stays a listpack (zset-max-listpack-entries and
+// zset-max-listpack-value).
 struct ZsetLimits {
   size_t entries;
   size_t value_bytes;
 };
 
-// It only reads, and needs no keyspace.
+// Read-only access to a sorted set. It needs only the entry, and not the keyspace.
 class ZsetView {
  public:
   // REQUIRES: `entry` holds a sorted set, or is nullptr.
@@ -35,49 +37,56 @@ class ZsetView {
       : ZsetView(Found{const_cast<Entry*>(entry)}, now_ms) {}
 
   bool exists() const { return static_cast<bool>(found_); }
-  bool is_small() const { return large_ == nullptr; }  // or not there
+  bool is_small() const { return large_ == nullptr; }  // true for a listpack or a missing key
   size_t size() const;
   std::optional<double> score(Bytes member) const;
-  // Unix ms, or INT64_MAX: it has none. Nothing: no such member.
+  // Returns the member's expiry time in Unix ms, INT64_MAX if it has no TTL, or nullopt if there is
+  // no such member.
   std::optional<int64_t> deadline_ms(Bytes member) const;
-  bool may_have_expired() const {
-    return has_expired_;
-  }  // ranks may count members that are never shown
+  // Returns true if some members may have expired. Ranks then count members that are never
+  // returned.
+  bool may_have_expired() const { return has_expired_; }
   struct Ranked {
     size_t rank;
     double score;
   };
   std::optional<Ranked> rank(Bytes member) const;
-  size_t rank_of_score(double score, bool behind_equal) const;   // elements before it
-  size_t rank_of_member(Bytes member, bool behind_equal) const;  // by the member alone
+  // Counts the elements with a lower score. With `behind_equal`, it also counts equal scores.
+  size_t rank_of_score(double score, bool behind_equal) const;
+  // Counts the elements with a smaller member, ignoring scores. With `behind_equal`, it also counts
+  // an equal member.
+  size_t rank_of_member(Bytes member, bool behind_equal) const;
 
-  // How many elements of ranks [begin, end) have not expired.
+  // Counts the elements among the ranks [begin, end) that have not expired.
   size_t living(size_t begin, size_t end) const {
     const size_t expired = has_expired_ ? large_->expired_between(begin, end, now_ms_) : 0;
     return end - begin - expired;
   }
 
-  // Elements of ranks [begin, end) as a client asks for them: from the last one when `reverse`,
-  // after `offset` of them (negative: none is left), at most `limit` (negative: all).
+  // A range of ranks to iterate over, with a client's offset and limit already applied.
   struct Slice {
-    size_t first = 0;  // rank at which it starts
-    size_t span = 0;   // ranks that it goes over
-    size_t shown = 0;  // elements that it shows
+    size_t first = 0;  // rank at which the iteration starts
+    size_t span = 0;   // number of ranks covered, including expired elements
+    size_t shown = 0;  // number of live elements among those ranks
     bool reverse = false;
   };
+  // Selects elements of the ranks [begin, end), from the last one if `reverse` is set. It skips
+  // `offset` elements, and takes at most `limit`. A negative offset selects nothing, and a negative
+  // limit means no limit.
   Slice slice(size_t begin, size_t end, bool reverse, int64_t offset = 0, int64_t limit = -1) const;
-  // Calls show(Bytes member, double score) for each, until it returns false, if it returns
-  // anything. A member that is an integer is valid only during the call.
+  // Calls show(Bytes member, double score) for each live element of the slice. If `show` returns a
+  // bool, false stops the iteration. The text of an integer member is valid only during the call.
   template <typename Show>
   void visit(const Slice& slice, Show show) const;
   template <typename Show>
   void visit_all(Show show) const {
     visit(slice(0, size(), false), std::move(show));
   }
-  // The members of `count` ranks from `first` on, including expired ones.
+  // Returns the members of `count` ranks from `first` on, including expired ones.
   std::vector<std::string> members(size_t first, size_t count) const;
-  // ZSCAN: the next cursor; the small form is returned at once.
   using Visit = std::function<void(Bytes member, double score)>;
+  // Visits about `count` elements for ZSCAN, and returns the next cursor. A listpack is visited
+  // completely in one call.
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit_element) const;
 
  protected:
@@ -89,43 +98,47 @@ class ZsetView {
   }
   SortedSet::Location find_large(Bytes member, uint64_t hash) const;
 
-  // Only Zset changes anything through these two.
+  // found_ and large_ allow writes, but only the subclass Zset writes through them.
   Found found_;
   SortedSet* large_ = nullptr;
   int64_t now_ms_;
-  bool has_expired_ = false;  // perhaps
+  bool has_expired_ = false;  // some member may have expired; false means that none has
 };
 
-// The same, with changes. commit() comes after them.
+// A ZsetView that can also change the set. The command must call commit() after its last change.
 class Zset : public ZsetView {
  public:
-  // REQUIRES: `found` is of `key`: a sorted set, or nothing.
+  // REQUIRES: `found` is the lookup result for `key`, and holds a sorted set or is empty.
   Zset(Keyspace& keyspace, int db, const Key& key, Found found)
       : ZsetView(found, keyspace.now_ms()), keyspace_(&keyspace), db_(db), key_(key) {}
 
   const Key& key() const { return key_; }
-  SortedSet* large() const { return large_; }  // nullptr: small, or not there
+  SortedSet* large() const { return large_; }  // nullptr for a listpack or a missing key
 
   struct AddRules {  // ZADD's options
     bool only_new = false, only_there = false, only_greater = false, only_less = false;
-    bool increment = false;  // the score is added to what is there, whose deadline stays
+    bool increment = false;  // adds the score to the current score, and keeps the member's TTL
   };
   enum class Added : uint8_t { kNew, kChanged, kSame, kRefused, kNotANumber, kNoMemory };
-  // On return `*score` is the member's score. Setting a score removes the member's deadline, adding
-  // to it does not. After kRefused and the results that follow it nothing has changed.
+  // Adds or updates a member as ZADD does, and leaves its resulting score in `*score`. Setting a
+  // score removes the member's TTL, but incrementing it does not. After kRefused, kNotANumber or
+  // kNoMemory, nothing has changed.
   Added add(Bytes member, double* score, const AddRules& rules, const ZsetLimits& limits);
-  // A command named so many members, the longest of so many bytes. Redis chooses the encoding by
-  // them, even if not all were added.
+  // Reports that a command had `members` members as arguments, the longest of `longest` bytes.
+  // Redis chooses the encoding by those numbers, even if not all members were added.
   void named(size_t members, size_t longest, const ZsetLimits& limits) {
     if (large_ == nullptr && found_ && (members > limits.entries || longest > limits.value_bytes))
-      static_cast<void>(promote());  // without memory it stays small
+      static_cast<void>(promote());  // stays a listpack if memory runs out
   }
-  bool erase(Bytes member);  // whether it was there
+  bool erase(Bytes member);  // returns whether the member existed
   void erase_ranks(size_t first, size_t count);
-  // REQUIRES: the member is there. False: no memory, nothing changed.
+  // Sets a member's expiry time. Returns false, and changes nothing, if memory runs out.
+  // REQUIRES: the member exists.
   bool set_deadline(Bytes member, int64_t deadline_ms);
-  bool lost_deadlines() const { return lost_deadlines_; }  // add() took some
-  // Removes the key of an empty set, arms the wheel for deadlines. False: no memory for that.
+  // True if add() has removed a member's TTL.
+  bool lost_deadlines() const { return lost_deadlines_; }
+  // Ends the change, and announces the event. It removes an empty set, and schedules the expiry of
+  // members. Returns false if there is no memory to schedule the expiry.
   bool commit(Event event);
 
  private:
@@ -139,17 +152,19 @@ class Zset : public ZsetView {
   int db_;
   Key key_;
   bool lost_deadlines_ = false;
-  bool to_arm_ = false;  // a deadline was set
+  bool to_arm_ = false;  // some member got a TTL, so commit() must schedule its expiry
 };
 
-// The listpack of a set that may be small, without its deadlines. False: it is too large.
+// Encodes the set as a listpack in `pack`, dropping the members' TTLs. Returns false if the set
+// exceeds the limits.
 bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pack);
 
 namespace zset {
 double score_of(const listpack::Value& value);
-// Whether a small set keeps this score as an integer, as Redis does.
+// Returns true if a listpack stores this score as an integer, by the same rule as Redis.
 bool is_stored_integer(double score);
-// These build the listpack of a small set from elements in order. False: the set is too large.
+// begin_pack() and append_to_pack() build the listpack of a small set from elements in order. They
+// return false if the set exceeds the limits.
 bool begin_pack(size_t elements, const ZsetLimits& limits, std::string* pack);
 bool append_to_pack(Bytes member, double score, const ZsetLimits& limits, std::string* pack);
 }  // namespace zset

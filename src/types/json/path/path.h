@@ -1,12 +1,12 @@
-// JSONPath by RFC 9535, with what Redis adds to it:
+// JSONPath as RFC 9535 defines it, with these extensions of Redis:
 //
 //   .a.b  a.b  .     a legacy path, without `$`
 //   $.[0]            a dot before a bracket
-//   $.a-b  $.1       names with digits first, or with one of  - : / # $ % + ^ ` ~
-//   @.a =~ "x.*"     a search by a pattern in RE2's syntax
-//   @.* == 1         any query in a comparison, which holds if it does for any value
+//   $.a-b  $.1       names that begin with a digit, or contain one of  - : / # $ % + ^ ` ~
+//   @.a =~ "x.*"     a search for a regular expression in RE2's syntax
+//   @.* == 1         any query in a comparison, which is true if it is true for any value
 //
-// A path lives in the memory of its Work, and has views into its text.
+// A parsed path is allocated from its Work, and points into the path's text.
 #pragma once
 
 #include <cstddef>
@@ -18,16 +18,18 @@
 namespace cobnut::json {
 
 constexpr size_t kPathBytesMax = 128 << 10;
-constexpr int kPathNestingMax = 128;  // of filters, parentheses and calls
+constexpr int kPathNestingMax = 128;  // maximum nesting of filters, parentheses and calls
 
-// A master sends its paths, and not their results. So its replica must read them as it does.
+// Selects which server's semantics a path has. A master replicates paths and not their results, so
+// a replica must evaluate them as its master does.
 enum class Dialect : uint8_t {
   kStandard,
-  // Absent values are not equal, false is less than true, and <= does not hold for containers. An
-  // index before the first element selects that element.
+  // In Redis, two missing values are not equal, false is less than true, and <= is false for
+  // containers. An index before the first element selects the first element.
   kRedis,
-  // A filter tests a value itself, unless it is an array. Its != needs equal kinds, and it compares
-  // only single values. A slice goes backwards only between two given bounds.
+  // In Valkey, a filter tests the value itself instead of its children, except on an array. != is
+  // true only for values of the same kind, and only single values are compared. A slice goes
+  // backwards only if both bounds are given.
   kValkey,
 };
 
@@ -37,27 +39,27 @@ struct PathSelector {
   enum class Kind : uint8_t { kName, kIndex, kWildcard, kSlice, kFilter };
   Kind kind;
   Bytes name = {};
-  std::optional<int64_t> start = {}, end = {};  // an index is its `start`
+  std::optional<int64_t> start = {}, end = {};  // kIndex stores its index in `start`
   int64_t step = 1;
   const FilterExpression* filter = nullptr;
-  const PathSelector* next = nullptr;  // in the same brackets
+  const PathSelector* next = nullptr;  // next selector in the same brackets
 };
 
 struct PathSegment {
   const PathSelector* selectors;
-  bool descends = false;  // ..
+  bool descends = false;  // true for the descendant operator ".."
   const PathSegment* next = nullptr;
 };
 
 struct FilterExpression {
   enum class Kind : uint8_t {
-    // These have a value, or none. A query is also a test.
+    // These kinds evaluate to a value, or to nothing. A query can also serve as an existence test.
     kLiteral,
     kLength,
     kCount,
     kValue,
     kQuery,
-    // These are true or false.
+    // These kinds evaluate to true or false.
     kMatch,
     kSearch,
     kPattern,
@@ -71,29 +73,30 @@ struct FilterExpression {
   };
   Kind kind;
   const FilterExpression* operands = nullptr;
-  const FilterExpression* next = nullptr;  // operand of the same expression
+  const FilterExpression* next = nullptr;  // next operand of the parent expression
   Node literal = {};
   const PathSegment* segments = nullptr;
   bool is_relative = false;  // the query begins with @
-  bool is_singular = true;   // it has at most one value
+  bool is_singular = true;   // the expression yields at most one value
 };
 
 struct Path {
   const PathSegment* segments = nullptr;
   const PathSegment* last = nullptr;
   bool is_legacy = false;
-  bool is_singular = true;  // it has only single names and indexes
-  bool is_plain = true;     // it is singular, and spelled so that Redis and Valkey read it alike
+  bool is_singular = true;  // each segment is a single name or index
+  bool is_plain = true;     // the path is singular, and Redis and Valkey interpret it alike
   Dialect dialect = Dialect::kStandard;
 
   bool is_root() const { return segments == nullptr; }
 };
 
-// After a mistake the Work has failed.
+// Parses a path. A syntax error is reported by failing `work`.
 Path parse_path(Bytes text, Work& work, Dialect dialect = Dialect::kStandard);
-bool has_filter(Bytes text);  // without parsing it
+bool has_filter(Bytes text);  // checks for a filter without parsing the path
 
-// Refers to a function that takes a match. The place is void after the call, unless it is kept.
+// A non-owning reference to a callback for matches. The Location is valid only during the call,
+// unless the callback copies it with Work::keep().
 class MatchVisitor {
  public:
   template <typename Visit>
@@ -108,10 +111,13 @@ class MatchVisitor {
   void (*call_)(const void*, const Location&);
 };
 
-enum class Keep : uint8_t { kAll, kDistinct, kOutermost };  // the outermost are distinct too
+// Selects which matches are visited. kOutermost drops duplicates as kDistinct does, and also
+// matches inside other matches.
+enum class Keep : uint8_t { kAll, kDistinct, kOutermost };
 
-// Visits what the path selects in the RFC's order, until the Work fails. That takes no memory,
-// unless the path may select what `keep` leaves out. With `until`, it ends before that segment.
+// Visits the path's matches in the RFC's order, and stops if the Work fails. It allocates memory
+// only if the path may have matches that `keep` drops. If `until` is set, the path ends before that
+// segment.
 void each_match(const Path& path, Node root, Work& work, Keep keep, MatchVisitor visit,
                 const PathSegment* until = nullptr);
 Nodes select_values(const Path& path, Node root, Work& work);

@@ -147,7 +147,7 @@ class PatternTranslator {
   // All matches reach this place after the same number of characters. So they stand at only one
   // copy of a repeated atom.
   bool is_offset_fixed_;
-  size_t copies_ = 0;  // of all repeats
+  size_t copies_ = 0;  // total number of copies in all repeats
   Mark last_;          // what a repeat would apply to
   std::vector<Mark> groups_;
   TranslatedPattern result_;

@@ -1,8 +1,9 @@
-// Translates a pattern for RE2, and estimates what it may cost. Any thread.
+// Translates a regular expression to RE2's syntax, and estimates the cost of matching it. Any
+// thread may call it.
 //
-//   .          in match() and search() it matches no carriage return (RFC 9485)
-//   \d \s \w   after =~ they follow Unicode, as in Redis
-//   x{1,2000}  is split, since RE2 repeats at most 1,000 times
+//   .          does not match a carriage return in match() and search() (RFC 9485)
+//   \d \s \w   match Unicode characters after =~, as in Redis
+//   x{1,2000}  is split, because RE2 allows at most 1,000 repeats
 #pragma once
 
 #include <algorithm>
@@ -17,11 +18,12 @@ namespace cobnut::json {
 constexpr size_t kPatternProgramBytesMax = 1 << 20;
 constexpr size_t kPatternRepeatsMax = 1000;
 
-// RE2 mostly takes one step of a DFA for each byte. But a text can make it build a new state for
-// each byte, and RE2 cannot be stopped. So a match pays in advance for all places of the pattern
-// at which it may stand at once. A class is one place, however many instructions it has.
+// The worst-case cost of a match. RE2 usually takes one DFA step per byte, but some texts make it
+// build a new state for each byte, and it cannot be interrupted. So a match is charged in advance
+// for all positions of the pattern that can be active at once. A character class counts as one
+// position, however many instructions it has.
 struct PatternCost {
-  // Literal characters alone make few states, so they weigh less than classes, groups and repeats.
+  // Literal characters create few DFA states, so they weigh less than classes, groups and repeats.
   static constexpr size_t kLiteral = 1, kChoice = 8, kPerStep = 128;
 
   size_t steps_for(size_t bytes) const {
@@ -30,7 +32,8 @@ struct PatternCost {
   }
 
   size_t weight = 0;
-  // Of repeats like x{1,255}. A match stands at no more of their copies than the text has bytes.
+  // `repeats` counts the repeats like x{1,255}, and `of_copies` is the weight of their copies of x.
+  // A repeat cannot have more active copies than the text has bytes.
   size_t repeats = 0, of_copies = 0;
 };
 
@@ -40,10 +43,11 @@ struct TranslatedPattern {
   size_t optional_repeats = 0;
   bool depends_on_zones = false;
   bool is_too_large = false;
-  bool is_invalid = false;  // RE2 finds most mistakes by itself
+  bool is_invalid = false;  // set for only some errors, since RE2 finds most itself
 };
 
-// `how` is kMatch, kSearch or kPattern. The result is right for texts within these zones.
+// `how` is kMatch, kSearch or kPattern. The result is correct only for texts whose characters lie
+// in `zones` (perl_classes.h).
 TranslatedPattern translate_pattern(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones);
 
 }  // namespace cobnut::json

@@ -1,5 +1,5 @@
-// The regular expressions of one walk along a path. The Work pays for compiling and for matching.
-// Cost: at most 1 MiB for each of the last 8.
+// Compiles and caches the regular expressions of one path evaluation. Compiling and matching are
+// charged to the Work. The cache holds 8 patterns of at most 1 MiB each.
 #pragma once
 
 #include <memory>
@@ -18,17 +18,17 @@ class Patterns {
  public:
   explicit Patterns(Work& work) : work_(work) {}
 
-  // `how` is kMatch or kSearch with a pattern by RFC 9485, or kPattern. An invalid pattern matches
-  // nothing.
+  // Returns true if the pattern matches `text`. `how` is kMatch or kSearch for an RFC 9485 pattern,
+  // or kPattern for the operator =~. An invalid pattern matches nothing.
   bool matches(FilterExpression::Kind how, Bytes pattern, Bytes text);
 
  private:
   struct Compiled {
     FilterExpression::Kind how;
     Bytes pattern;
-    UnicodeZones zones = 0;  // it is right for texts within these. 0: for all
+    UnicodeZones zones = 0;  // zones for which the program is correct; 0 means all
     PatternCost cost = {};
-    std::shared_ptr<const re2::RE2> program = {};  // nullptr: it is invalid
+    std::shared_ptr<const re2::RE2> program = {};  // nullptr if the pattern is invalid
   };
   const Compiled& compiled_for(FilterExpression::Kind how, Bytes pattern, Bytes text);
   Compiled compile(FilterExpression::Kind how, Bytes pattern, UnicodeZones zones);

@@ -1,4 +1,4 @@
-// Between text and packed bytes, for tests and fuzz targets.
+// Converts between JSON text and packed bytes, for tests and fuzz targets.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,14 @@ inline std::string packed(Bytes text, const PackOptions& how = {}) {
   return std::string(out.bytes());
 }
 
-// The text as it is printed, or the error.
+// Packs the text and prints it again. Returns the printed text, or the error message.
 inline std::string reprinted(Bytes text, const PackOptions& how = {}) {
   Buffer out;
   const Result<uint32_t> depth = pack(text, how, out);
   return depth.ok() ? text_of(Node(out.data())) : depth.error();
 }
 
-// Random bytes seldom get far in a parser, so each of them chooses a word.
+// Maps each input byte to one of `words`, because random bytes seldom get far in a parser.
 inline std::string spelled(Bytes input, std::span<const Bytes> words) {
   std::string text;
   for (const char byte : input) text += words[static_cast<uint8_t>(byte) % words.size()];

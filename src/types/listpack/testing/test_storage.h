@@ -10,13 +10,14 @@ namespace cobnut::listpack {
 
 struct StringStorage {
   std::string bytes;
-  bool refuse = false;  // as if there were no memory
+  bool refuse = false;  // makes resize() fail as if memory had run out
 
   char* data() { return bytes.data(); }
   const char* data() const { return bytes.data(); }
   bool resize(size_t size) {
     if (refuse) return false;
-    std::string moved = bytes.substr(0, size);  // elsewhere: views of the old place are void
+    // Copies to a new buffer, so that stale views become invalid.
+    std::string moved = bytes.substr(0, size);
     moved.resize(size, 'x');
     bytes.swap(moved);
     return true;

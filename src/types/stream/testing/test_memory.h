@@ -1,4 +1,4 @@
-// A collection that is only memory, for tests of what is made of it.
+// An empty collection that only provides accounted memory, for tests of a stream's parts.
 #pragma once
 
 #include "types/stream/accounted.h"
