@@ -1,8 +1,12 @@
-// What replication asks and tells a node of a cluster, whose group may have backups.
-// cluster/runtime/local_copy.h implements it. Replication itself knows no rosters and no promises.
+// The interface through which replication reports its progress to the cluster code, and asks what
+// it may do. cluster/runtime/local_copy.h implements it, so replication needs no knowledge of
+// elections or of which replicas are backups (synchronous replicas).
 //
-// The replication thread calls every function, or a thread that has borrowed its turn and holds no
-// shard (master/inline_sender.h).
+// The "gate" is the cluster's current permission for this node to replicate. It is closed during an
+// election, and each new gate has a higher number (cluster/backups/gate.h).
+//
+// Every function is called by the replication thread, or by a thread that works in its place and
+// holds no shard (master/inline_sender.h).
 #pragma once
 
 #include <cstdint>
@@ -14,40 +18,51 @@
 
 namespace cobnut::replication {
 
-// What a replica adds to its acknowledgement: "NODE id [KEPT offset] [TOKEN word]". Other servers
-// pass over these words.
+// The fields that a replica in a cluster appends to REPLCONF ACK: "NODE id [KEPT offset] [TOKEN
+// word]". Other servers ignore them.
 struct CopyReport {
-  std::string node;   // its id in the cluster; empty: it has sent none
-  int64_t kept = -1;  // the offset up to which it counts as a backup; -1: it does not
-  std::string token;  // it wants to find this word in the stream; empty: none
+  std::string node;   // the replica's cluster node id, or empty if it has sent none
+  int64_t kept = -1;  // offset up to which the replica counts as a backup, or -1 if it is no backup
+  // A string that the replica asks its master to write into the replication stream. When it comes
+  // back, the replica knows that it has caught up. Empty if there is no such request.
+  std::string token;
   bool operator==(const CopyReport&) const = default;
 };
 
-// A replica of this master, with the positions of the stream that it has.
+// The progress of one connected replica, as its master sees it.
 struct LinkedCopy {
   const CopyReport* report;
-  int64_t applied, kept;  // -1: not known
+  // The change feed positions up to which the replica has applied the changes, and up to which it
+  // counts as a backup. -1 means unknown.
+  int64_t applied, kept;
   uint64_t behind_bytes;
-  int64_t heard_ms;  // monotonic
+  int64_t heard_ms;  // monotonic time when the replica last sent something
 };
 
 class BackupHooks {
  public:
   virtual ~BackupHooks() = default;
 
-  virtual bool is_ruled() const = 0;  // false: an update ten times a second is enough
-  // An update begins with this. Returns the number of the gate in force.
+  // Returns whether the gate controls replication, as it does in a group with backups. If it does
+  // not, ten updates a second are enough.
+  virtual bool is_ruled() const = 0;
+  // Begins an update, which reports this node's offset to the cluster code. Returns the number of
+  // the current gate, which the caller passes to end_update().
   virtual uint64_t begin_update() = 0;
-  // `offset`: nothing if the data belong to no history. `is_idle`: no change is on its way.
+  // Ends the update. `offset` is this node's replication offset, or nullopt if its data have no
+  // replication id. `is_idle` says that no change is being applied or loaded.
   virtual void end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) = 0;
 
-  // -- a replica
+  // -- Called on a replica
   virtual bool may_follow() const = 0;
-  virtual void begin_stream() = 0;           // offsets from before mean nothing any more
-  virtual void applied(int64_t offset) = 0;  // REQUIRES: nothing more is being applied
+  // Reports that the stream from the master starts again, which makes earlier offsets invalid.
+  virtual void begin_stream() = 0;
+  // Reports that the stream is applied up to `offset`.
+  // REQUIRES: no further change is being applied.
+  virtual void applied(int64_t offset) = 0;
   virtual CopyReport report() = 0;
 
-  // -- a master
+  // -- Called on a master
   virtual void take_reports(std::span<const LinkedCopy> copies) = 0;
 };
 

@@ -1,5 +1,5 @@
-// Another server, as CLIENT LIST shows it and CLIENT KILL ends it: a replica, or the master.
-// Owner: the replication thread.
+// Registers a replica or the master as a client, so that CLIENT LIST shows the connection and
+// CLIENT KILL can close it. Owner: the replication thread.
 #pragma once
 
 #include <memory>

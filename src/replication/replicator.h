@@ -1,14 +1,15 @@
-// Replication as the server sees it: its role, the history of its keys, and a thread with a loop
-// that owns all sockets between servers.
+// The server's entry point to replication. It keeps the role (master or replica) and the
+// replication ids, and runs the replication thread, whose event loop owns all sockets to replicas
+// and to the master. A "history" is the sequence of changes under one replication id.
 //
-// The role changes on the thread that holds all shards, since no command may see half of it. The
-// replication thread hears of it by a message. It first ends what it does in the old role.
+// A thread changes the role while it holds all shards, so that no command sees a partial change. It
+// then posts a message to the replication thread, which first finishes its work in the old role.
 //
-//   replicator.cc           the thread, and what INFO tells
+//   replicator.cc           the replication thread, and statistics for INFO
 //   replicator_roles.cc     REPLICAOF and FAILOVER
-//   replicator_copy.cc      what a node of a cluster needs for backups
-//   replicator_history.cc   ids, and checkpoints for the next start
-//   replicator_waits.cc     WAIT, and the wait for replicas before the process ends
+//   replicator_copy.cc      progress reports to the cluster code, for backups
+//   replicator_history.cc   replication ids, and checkpoints for the next start
+//   replicator_waits.cc     WAIT, and the wait for replicas at shutdown
 #pragma once
 
 #include <atomic>
@@ -41,39 +42,50 @@ class Replicator final : public Replication,
   Replicator(Server& server, aof::ChangeFeed& feed, DumpSaver& saver);
   ~Replicator() override;
 
-  // -- main thread
-  // Before the data are loaded: a server that the options call a replica is one from then on.
+  // -- Called on the main thread
+  // Makes this server a replica if the option `replicaof` is set. Call it before loading the data.
   void take_role();
-  // After that: connects to the master, if there is one. `checkpoint`: where the replication of
-  // these data has stopped, so that it can go on there. A master resumes the expiry that the load
-  // has paused.
+  // Starts the replication thread, and connects to the master if there is one. Call it after
+  // loading the data. `checkpoint` has their replication id and offset, which allow a partial
+  // resync. A master also resumes key expiry, which was paused during the load.
   Status start(const std::optional<ReplicationCheckpoint>& checkpoint);
-  // Before the end: waits until the replicas have all changes, but not longer than that. The log
-  // names those that lag. Then the process ends, or else let_clients_write() is called.
+  // Pauses writes for a shutdown, and waits until the replicas have all changes, for at most
+  // `most_ms` and while `goes_on` returns true. Logs the replicas that still lag. If the shutdown
+  // is then cancelled, call let_clients_write().
   void await_replicas(int64_t most_ms, const std::function<bool()>& goes_on);
   void let_clients_write();
-  // While all shards are held before the end: the AOF and the last save note the offset.
+  // Records the final offset for the AOF and the last save. Call it at shutdown, while all shards
+  // are held.
   void note_end();
-  // A sync that replaces all keys ends, so that the server can stop.
+  // Aborts the loading of a master's snapshot, so that the server can shut down.
   void stop_loading() { loader_.stop(); }
-  // Before the threads that write snapshots end: none of them waits for this one any more.
+  // Stops full syncs to replicas, so that no snapshot thread waits for the replication thread. Call
+  // it before the snapshot threads are stopped.
   void stop_syncs();
-  void end();  // while the loops run
+  // Closes all links and joins the replication thread. Call it while the event loops still run.
+  void end();
 
-  // What CONFIG SET has changed takes effect. Any thread.
+  // Applies the replication options after CONFIG SET. Any thread may call it.
   void follow_options(const Options& options);
 
-  // -- for a node of a cluster
-  void set_backup_hooks(BackupHooks& hooks) { backup_hooks_ = &hooks; }  // before start()
-  void update_soon();                         // the gate or the roster has changed. Any thread
-  void master_answered(MasterAnswer answer);  // on the cluster bus. Any thread
-  // Returns the position after it. The stream stays on from then on. REQUIRES: all shards are held.
+  // -- Used only in cluster mode
+  // Sets the interface to the cluster code. Call it before start().
+  void set_backup_hooks(BackupHooks& hooks) { backup_hooks_ = &hooks; }
+  // Schedules a progress report to the BackupHooks, because the gate (backup_hooks.h) or the set of
+  // backups has changed. Any thread may call it.
+  void update_soon();
+  // Reports that the master has answered a ping on the cluster bus. Any thread may call it.
+  void master_answered(MasterAnswer answer);
+  // Appends a group record (server_state/group_records.h) to the change feed, and returns the
+  // position after it. From then on changes are recorded even without replicas.
+  // REQUIRES: all shards are held.
   uint64_t write_group_record(Bytes name, Bytes value);
-  // While writes are paused: calls `then`, on the replication thread, with the offset after the
-  // last change, when that is answered. A later call replaces it. Any thread.
+  // Calls `then` on the replication thread with the offset after the last change, once the reply to
+  // that change no longer waits for backups. Use it while writes are paused. A later call replaces
+  // a pending one. Any thread may call it.
   void with_final_offset(std::function<void(int64_t)> then);
 
-  // -- Replication
+  // -- The Replication interface
   bool follow(const std::string& host, int64_t port) override;
   void follow_node(const std::string& id, const std::string& host, int64_t port) override;
   void lead() override;
@@ -96,14 +108,15 @@ class Replicator final : public Replication,
   static constexpr int64_t kTickMs = 100;
   static constexpr size_t kIdDigits = ReplicationCheckpoint::kIdDigits;
   struct Role {
-    std::optional<MasterLink::Master> master;  // nothing: this server is the master
-    bool has_history = false;                  // a master goes on from the offset that it has
+    // The master to follow, or nullopt to become a master.
+    std::optional<MasterLink::Master> master;
+    bool has_history = false;  // whether a promoted replica continues from its current offset
     uint64_t role_epoch = 0;
   };
 
   class ReplicatedPublish;
 
-  // -- the thread's loop
+  // -- Callbacks of the replication thread's event loop
   void wake() override { loop_.wake(); }
   bool before_poll() override;
   void after_poll() override;
@@ -111,7 +124,7 @@ class Replicator final : public Replication,
   void on_alarm() override {}
   bool borrowed_turn();
 
-  // -- for the link to the master
+  // -- The MasterLink::Home interface
   Options options() override;
   Loop& loop() override { return loop_; }
   Mailbox& mailbox() override { return *this; }
@@ -169,42 +182,46 @@ class Replicator final : public Replication,
 
   Server& server_;
   aof::ChangeFeed& feed_;
-  BackupHooks* backup_hooks_ = nullptr;  // nullptr: this server is no node of a cluster
+  // The interface to the cluster code, or null outside of cluster mode.
+  BackupHooks* backup_hooks_ = nullptr;
   Thread thread_;
   Loop loop_;
   InlineSender inline_sender_{[this] { return borrowed_turn(); }, [this] { wake(); }};
 
-  // the replication thread, or the one that has borrowed its turn
+  // -- Fields of the replication thread, or of a thread that works in its place (InlineSender)
   Applier applier_;
   SnapshotLoader loader_;
   ChangeSender sender_;
   LocalExpiry local_expiry_{server_};
-  std::unique_ptr<MasterLink> link_;  // nullptr: this server is a master
+  std::unique_ptr<MasterLink> link_;  // the link to the master, or null if this server is a master
   std::optional<Role> next_role_;
   bool ends_ = false;
   std::function<void(int64_t)> with_final_offset_;
-  std::vector<LinkedCopy> copies_;  // kept for its memory
+  std::vector<LinkedCopy> copies_;  // scratch buffer of pass_reports(), kept to avoid allocations
   int64_t checkpointed_ms_ = 0;
-  ReplicationCheckpoint checkpointed_;  // the last one that the log took
+  ReplicationCheckpoint checkpointed_;  // the last checkpoint that was written to the AOF
 
-  // any thread
-  std::atomic<int64_t> offset_{0};         // only on a master
-  std::atomic<bool> updates_soon_{false};  // the message of update_soon() is on its way
+  // -- Fields that any thread may use
+  std::atomic<int64_t> offset_{0};         // the replication offset, valid only on a master
+  std::atomic<bool> updates_soon_{false};  // whether a message from update_soon() is pending
   std::atomic<bool> awaits_replicas_{false};
-  std::atomic<int64_t> stops_at_ms_{0};  // monotonic: when that wait ends; 0: there is none
+  // Monotonic deadline of await_replicas(), or 0 while it does not wait.
+  std::atomic<int64_t> stops_at_ms_{0};
   mutable Mutex mutex_;
   ReplicationStats stats_ GUARDED_BY(mutex_);
   FailoverState failover_ GUARDED_BY(mutex_);
   std::optional<ReplicationCheckpoint> last_checkpoint_
-      GUARDED_BY(mutex_);  // note_end() sets it on a master
-  // Whether the keys of a replica are those of stats_.id at the offset of the applier.
+      GUARDED_BY(mutex_);  // a master's offset at shutdown, set by note_end()
+  // Whether a replica's keys match replication id stats_.id at the applier's offset, which a
+  // partial resync requires.
   bool has_history_ GUARDED_BY(mutex_) = false;
-  struct Rules {  // options: what clients may do
+  struct Rules {  // the options that decide whether clients may read and write
     bool read_only = true, serves_stale = true;
     int64_t replicas_least = 0, lag_most_ms = 0;
   };
   Rules rules_ GUARDED_BY(mutex_);
-  std::vector<Wanted> wanted_ GUARDED_BY(mutex_);  // at most one of each client
+  // Pending WAIT and WAITAOF requests, at most one for each client.
+  std::vector<Wanted> wanted_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut::replication

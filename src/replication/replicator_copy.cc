@@ -1,5 +1,5 @@
-// A Replicator on a node of a cluster: it shows the BackupHooks how far the copies are, and stops
-// where that says so.
+// The part of Replicator for cluster mode. It reports replication progress to the BackupHooks, and
+// stops replicating when they require it.
 #include <utility>
 
 #include "base/log.h"
@@ -31,7 +31,7 @@ std::string Replicator::node_id() { return server_.cluster.cluster->view()->myse
 void Replicator::take_over() {
   if (server_.lifecycle.phase() != Phase::kServing) return;
   if (link_->master().role_epoch != server_.replication.role_epoch.load())
-    return;  // it has another master
+    return;  // the role or the master has changed meanwhile
   log::info("replication", "Forced failover primary request accepted: the master is shutting down");
   using admin_request::Failover;
   server_.cluster.cluster->submit(

@@ -1,5 +1,5 @@
-// The history of a Replicator (ReplicationIds): its ids, and the checkpoints from which a start
-// goes on.
+// The part of Replicator that keeps the replication ids (ReplicationIds), and the checkpoints that
+// allow a partial resync after a restart.
 #include <algorithm>
 #include <future>
 #include <utility>
@@ -13,7 +13,8 @@ namespace cobnut::replication {
 
 // ---- the start
 
-// A master gets a new id, under which its own changes go on. Its replicas know the old one.
+// A restarted master uses a new id for its changes. It keeps the old id as the second one, because
+// its replicas know only that.
 void Replicator::go_on_from(const ReplicationCheckpoint& checkpoint) {
   const bool is_replica = server_.replication.is_replica.load();
   {
@@ -29,10 +30,11 @@ void Replicator::go_on_from(const ReplicationCheckpoint& checkpoint) {
   if (is_replica) return;
   post_with_all_shards(server_, [this] { sender_.begin_leading(); }).wait();
   sender_.lead(true);
-  post_call([this] { on_timer(); });  // the backlog has its size before the first change
+  post_call([this] { on_timer(); });  // sets the backlog's size before the first change
 }
 
-// What has expired while the master was away is removed only now, so that its replicas hear of it.
+// Keys that expired while the master was down are removed only now, so that the deletions reach its
+// replicas.
 void Replicator::release_expiry(bool removes_expired) {
   constexpr int64_t kSliceUs = 1000;
   for (size_t i = 0; i < server_.shards.size(); i++) {
@@ -63,7 +65,8 @@ std::string Replicator::history() {
   return has_history_ ? stats_.id : "";
 }
 
-// The keys belong to this history, and to none before it. Empty: no other server has them.
+// Sets the replication id, and forgets the second id. An empty `id` means that no other server has
+// these data, so a random id is used.
 void Replicator::set_history(const std::string& id) {
   has_history_ = !id.empty();
   stats_.id = id.empty() ? random_hex(kIdDigits) : id;
@@ -71,7 +74,7 @@ void Replicator::set_history(const std::string& id) {
   stats_.second_offset = -1;
 }
 
-// The history of a replica goes on under another id.
+// Switches to a new replication id at the current offset, and keeps the old one as the second id.
 void Replicator::continue_history(const std::string& id) {
   stats_.second_id = std::exchange(stats_.id, id);
   stats_.second_offset = applier_.offset() + 1;
@@ -102,7 +105,7 @@ void Replicator::rename_history(const std::string& id) {
   sender_.close_replicas("the replication id has changed");
 }
 
-// The server takes its role once more, which closes all links.
+// Re-enters the current role under a new replication id, which closes all links.
 void Replicator::forget_history() {
   abort_failover();
   server_.replication.role_epoch.fetch_add(1);
@@ -118,8 +121,8 @@ void Replicator::forget_history() {
 
 // ---- checkpoints
 
-// A replica notes one in the AOF with each change. A master can only do that when it has sent
-// all changes. Returns how far a master has sent them.
+// Writes a master's id and offset to the AOF, and returns them. A master can do that only when it
+// has sent all changes. A replica writes a checkpoint with each change instead.
 std::optional<ReplicationCheckpoint> Replicator::checkpoint() {
   const bool leads = !server_.replication.is_replica.load() && link_ == nullptr && !next_role_;
   if (!leads || !sender_.counts()) return std::nullopt;

@@ -57,7 +57,7 @@ void Replicator::follow_node(const std::string& id, const std::string& host, int
   follow({.host = host, .port = port, .id = id});
 }
 
-// Nothing: this server is a master.
+// Returns the master that this server follows, or nullopt if this server is a master.
 std::optional<MasterLink::Master> Replicator::followed() const {
   if (stats_.link == LinkState::kNone) return std::nullopt;
   return MasterLink::Master{
@@ -69,8 +69,8 @@ void Replicator::show_link_down() {
   stats_.link = LinkState::kConnect;
 }
 
-// For the next link: since when this replica has been without a master; 0: it never had one. The
-// old link may be from before a promotion that this thread has skipped, so stats_ decides.
+// Returns the time at which this replica lost its master, or 0 if it never had one. The old link
+// may predate a promotion that this thread has skipped, so stats_ decides.
 int64_t Replicator::link_broke_ms(int64_t now_ms) const {
   const MutexLock lock(mutex_);
   return link_ == nullptr || stats_.down_s < 0 ? 0 : link_->broke_ms(now_ms);
@@ -139,11 +139,12 @@ void Replicator::post_role(Role role) {
 
 // ---- roles, on the replication thread
 
-// What the old master has sent is applied or dropped before that.
+// Switches to the pending role, once all that the old master sent is applied or dropped.
 void Replicator::settle_role() {
   if (!next_role_ || !applier_.is_idle()) return;
   const Role role = *std::exchange(next_role_, std::nullopt);
-  if (role.role_epoch != server_.replication.role_epoch.load()) return;  // it has changed once more
+  // A newer role change is pending.
+  if (role.role_epoch != server_.replication.role_epoch.load()) return;
   role.master ? begin_link(*role.master) : begin_leading(role.has_history);
   publish_stats();
 }
@@ -196,8 +197,8 @@ Bytes Replicator::abort_failover() {
   return {};
 }
 
-// A replica that was to take over, and did not, leaves this server as it was: the master. REQUIRES:
-// all shards are held.
+// If the chosen replica has failed to take over, this server becomes the master again.
+// REQUIRES: all shards are held.
 void Replicator::end_failover() {
   bool begun = false;
   {

@@ -16,7 +16,8 @@ namespace cobnut::replication {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{5};
-constexpr int64_t kBlockedAfterMs = 10'000;  // a client that is not blocked by then has gone on
+// A client that is not blocked after this time no longer waits.
+constexpr int64_t kBlockedAfterMs = 10'000;
 
 // Whether the replica has acknowledged all changes up to a position of the stream.
 bool has(const ReplicaStats& replica, uint64_t position, bool on_disk = false) {
@@ -44,7 +45,7 @@ void Replicator::await(Wanted wanted) {
   }
   post_call([this] {
     sender_.ask_for_acks();
-    acknowledged();  // it may have come before the client was in the list
+    acknowledged();  // the ACK may have arrived before the client was in the list
   });
 }
 
@@ -62,7 +63,7 @@ void Replicator::wake_waiting() {
   for (const Wanted& each : wanted) {
     if (count_with(each.position, each.on_disk) < each.replicas) continue;
     if (each.on_disk)
-      server_.positions_moved();  // the own disk counts too
+      server_.positions_moved();  // WAITAOF also waits for this server's own disk
     else
       each.client->loop->post_call([this, client = each.client] { end_wait(*client); });
   }
@@ -104,8 +105,7 @@ void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& go
   if (goes_on()) tell_who_lags(last);
 }
 
-// Clients that write wait from here on, until let_clients_write(). False: the shards are busy for
-// too long.
+// Pauses writes until let_clients_write(). Returns false if the shards stay busy for too long.
 bool Replicator::pause_writes(const std::function<bool()>& may_wait) {
   awaits_replicas_.store(true);
   const std::future<void> paused = post_with_all_shards(server_, [this] {

@@ -1,5 +1,6 @@
-// How far the disk and the backups must have the stream of changes before a reply may leave (I28).
-// The two differ only if a map waits for less than the server does. 0: nothing is awaited.
+// The change feed positions that the disk and the backups must reach before a reply may be sent
+// (I28). The two differ only if a map requires less durability than the server does. 0 means that
+// the reply need not wait.
 #pragma once
 
 #include <algorithm>

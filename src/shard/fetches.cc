@@ -51,8 +51,8 @@ void Fetches::cancel_unless(Bytes key, Predicate goes_on) {
   }
 }
 
-// The store may have taken a field after the load has read the row. The new entry no longer names
-// that field, but still has its value.
+// A field may have reached the store after the reload read the row. The new outbox entry no longer
+// lists that field as changed, but still has its value.
 void Fetches::note_change(Bytes key, const RowChange* change) {
   cancel_unless(key, [change](Fetch& fetch) {
     if (!fetch.is_reload || change == nullptr || change->has_whole_value()) return false;

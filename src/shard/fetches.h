@@ -1,16 +1,18 @@
-// The keys of one shard whose values are being fetched, and the recent answers. The first miss of a
-// key begins a fetch, and later ones join it. An answer stays until its requests have run: if it
-// went into the keyspace at once, a small map could evict it first, again and again.
+// Tracks the fetches of one shard, and their recent answers. A fetch loads a missing key from the
+// database behind its map (the store). The first miss of a key starts a fetch, and later misses
+// join it. An answer is kept here until its requests have run. If it went into the keyspace at
+// once, a small map could evict it before they run, again and again.
 //
-// A change of a key cancels its fetch, also one that has its answer (rule O3 of
-// src/store/README.md). Its requests then ask again. MAP.EVICT and a change that the store reports
-// only outdate it: no later request joins it, but its answer is still new enough for those that
-// came before.
+// A change of a key cancels its fetch, even one that is already answered (rule O3 of
+// src/store/README.md). The waiting requests then fetch again. MAP.EVICT, or a change that the
+// store reports, only marks the fetch as outdated. No later request joins an outdated fetch, but
+// earlier requests may still use its answer.
 //
-// A reload is a fetch beside the key or its outbox entry. Clients may change fields of a hash
-// meanwhile. It collects these changes, so a busy key cannot starve it (F10).
+// A reload is a fetch for a key that is already in memory or has an outbox entry. Clients may
+// change hash fields meanwhile. A reload collects these changes instead of being cancelled, so that
+// it also completes for a busy key (F10).
 //
-// Owner: the thread that holds the shard. The thread of the source writes the answer.
+// Owner: the thread that holds the shard. The thread that reads from the store writes the answer.
 #pragma once
 
 #include <atomic>
@@ -26,32 +28,37 @@
 
 namespace cobnut {
 
-// It fires when it has its answer. Times are monotonic.
+// The load of one key from a store. Its Signal fires when the answer arrives. Times are monotonic.
 struct Fetch : Signal {
   Fetch(Bytes its_key, int64_t now_ms, uint64_t its_role_epoch)
       : key(its_key), began_ms(now_ms), role_epoch(its_role_epoch) {}
 
   const std::string key;
   const int64_t began_ms;
-  const uint64_t role_epoch;                // ReplicationState::role_epoch
-  std::atomic<int64_t> wanted_until_ms{0};  // when its last request gives up
+  const uint64_t role_epoch;                // ReplicationState::role_epoch when the fetch began
+  std::atomic<int64_t> wanted_until_ms{0};  // time at which the last waiting request times out
 
-  // The source writes these before it fires.
+  // -- The thread that reads from the store writes these fields before it fires the signal.
   StoreRow row;
-  std::string error;  // empty: `row` is the answer
+  std::string error;  // why the fetch failed, or empty if `row` is valid
   int64_t answered_ms = 0;
-  int64_t fresh_until_ms = 0;  // a request that began after the answer may use it until then
+  // Until this time, requests that began after the answer may still use it.
+  int64_t fresh_until_ms = 0;
 
-  // These belong to the thread that holds the shard.
-  bool is_reload = false;  // until its answer is used
-  // All parts that the store has lacked at any time since the fetch began; nullptr: none.
+  // -- These fields belong to the thread that holds the shard.
+  // Whether the fetch reloads a key that is in memory or has an outbox entry. Cleared when the
+  // answer is used.
+  bool is_reload = false;
+  // All client changes that were missing from the store at any time since the fetch began, or null
+  // if there were none.
   std::shared_ptr<const RowChange> pending;
-  bool is_outdated = false;  // and no change has cancelled it since
-  // How many running requests have taken the answer for "no such row". The commands inside their
-  // EXEC or script may do so too.
+  // Whether only earlier requests may use the answer. Cleared if a change cancels the fetch.
+  bool is_outdated = false;
+  // Number of running requests that have accepted the answer "no such row". Commands inside their
+  // EXEC or script may accept it too.
   int absent_for = 0;
 
-  // Whether a request that began then may use the fetch.
+  // Returns whether a request that began at `request_began_ms` may use this fetch.
   bool serves(int64_t request_began_ms, int64_t now_ms) const {
     return !has_fired() || answered_ms >= request_began_ms || now_ms < fresh_until_ms;
   }
@@ -64,29 +71,32 @@ class Fetches final : private MutationListener {
   Fetches(const Fetches&) = delete;
   Fetches& operator=(const Fetches&) = delete;
 
-  FetchPointer find(Bytes key) const;  // never one that is outdated
+  // Returns the key's fetch, or null. It never returns an outdated fetch.
+  FetchPointer find(Bytes key) const;
   bool is_taken_for_absent(Bytes key) const;
-  void add(FetchPointer fetch);  // in place of the one that find() returns
+  void add(FetchPointer fetch);  // adds a fetch, replacing the one that find() returns for its key
   void note_use(const FetchPointer& fetch);
-  // The key has got this entry; nullptr: one without a value.
+  // Reports the key's new outbox entry, whose `change` is null if it has no value. A reload
+  // collects the change if it can. Any other fetch is cancelled.
   void note_change(Bytes key, const RowChange* change);
   void cancel_unless_reloads(Bytes key);
   void outdate(Bytes key);
   void outdate_map(MapNumber map);
   void cancel(Bytes key);
   void cancel_if(const std::function<bool(Bytes key)>& is_concerned);
-  // Forgets the answers that no request waits for and none may use. Call it now and then.
+  // Drops the answers that no request waits for or may still use. Call it periodically.
   void sweep(int64_t now_ms);
-  bool empty() const { return tables_ == nullptr; }  // Then there is nothing to sweep.
+  bool empty() const { return tables_ == nullptr; }  // returns true if sweep() has nothing to do
 
  private:
-  static constexpr size_t kBytesMax = 1 << 20;  // above it, "no such row" is not remembered
+  // Memory limit in bytes, above which "no such row" answers are not cached.
+  static constexpr size_t kBytesMax = 1 << 20;
 
   struct Tables {
-    // Both by views of Fetch::key.
+    // The keys of both tables are views of Fetch::key.
     std::unordered_map<Bytes, FetchPointer> current;
     std::unordered_multimap<Bytes, FetchPointer> outdated;
-    size_t bytes = 0;  // what `current` takes
+    size_t bytes = 0;  // memory used by `current`
   };
 
   static size_t bytes_of(const Fetch& fetch) { return sizeof(Fetch) + fetch.key.size(); }
@@ -97,7 +107,9 @@ class Fetches final : private MutationListener {
   void on_flush(int db) override;
 
   Keyspace& keyspace_;
-  std::unique_ptr<Tables> tables_;  // It listens to the keyspace while they exist.
+  // Null while there are no fetches. This object listens to the keyspace only while the tables
+  // exist.
+  std::unique_ptr<Tables> tables_;
 };
 
 }  // namespace cobnut

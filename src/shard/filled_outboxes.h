@@ -1,5 +1,6 @@
-// The shards whose outbox may have entries, so that a sweep reads no others. The holder of a shard
-// adds and removes it. Any thread may search, at the cost of one load for 64 shards.
+// A bitmap of the shards whose outbox (outbox.h) may have entries, so that a store's writer can
+// skip the others. Only the thread that holds a shard sets or clears its bit. Any thread may scan
+// the bitmap, at the cost of one load for 64 shards.
 #pragma once
 
 #include <array>
@@ -17,7 +18,7 @@ class FilledOutboxes {
   void add(size_t shard) { words_[shard / kWordBits].fetch_or(bit_of(shard)); }
   void remove(size_t shard) { words_[shard / kWordBits].fetch_and(~bit_of(shard)); }
 
-  // Calls f(size_t shard) in ascending order. It meets every shard that was added before the call
+  // Calls f(size_t shard) in ascending order. It visits every shard that was added before the call
   // and is not removed during it.
   template <typename F>
   void each(F f) const {

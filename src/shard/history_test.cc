@@ -165,7 +165,8 @@ void run_loop(World& world, int number, uint64_t seed, std::vector<Operation>& h
   };
   while (busy()) loop.turn();
   world.running--;
-  while (world.running != 0) loop.turn();  // what was granted to this loop is of others
+  // Keep running the other loops' jobs that were granted to this loop.
+  while (world.running != 0) loop.turn();
   loop.turn_until_idle();
   for (Client& client : clients) {
     history.insert(history.end(), client.history.begin(), client.history.end());

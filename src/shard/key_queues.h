@@ -1,9 +1,9 @@
-// The requests that wait to write keys of one shard, in the order of their arrival. A request has
-// one signal, its turn, which stands in the queues of all its keys. It fires the turn to leave
-// them, so it needs no shard for that.
+// A FIFO queue for each key of one shard, with the requests that wait to write that key. Each
+// request has one Signal, called its turn, which is in the queues of all its keys. The request
+// leaves all queues by firing that signal, which needs no shard lock.
 //
-// A client has at most one turn, so maxclients limits a queue. Each call takes O(n) for the queue
-// of its key. Owner: the thread that holds the shard.
+// A client has at most one turn, so maxclients limits the length of a queue. Each call is linear in
+// the length of its key's queue. Owner: the thread that holds the shard.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +19,8 @@ namespace cobnut {
 class KeyQueues {
  public:
   bool has(Bytes key, const SignalPointer& turn) const;
-  // The turn directly before this one, or the last if the queue lacks it. nullptr: there is none.
+  // Returns the signal directly before `turn` in the key's queue, or the last one if `turn` is not
+  // queued. Returns null if there is none.
   SignalPointer ahead_of(Bytes key, const SignalPointer& turn);
   void join(Bytes key, const SignalPointer& turn);
   void drop_fired(Bytes key);
@@ -31,7 +32,7 @@ class KeyQueues {
   void drop_fired(Queues::iterator at);
 
   Queues queues_;
-  size_t swept_size_ = 0;  // after join() has last removed the abandoned queues
+  size_t swept_size_ = 0;  // number of queues after join() last removed the abandoned ones
 };
 
 }  // namespace cobnut

@@ -1,11 +1,12 @@
-// How a script waits for a busy shard while it holds others: as a job of that one shard, so that
-// its turn comes (I4, I5). The job does not run. The script takes the shard over from it.
+// Lets a script wait for a busy shard while it holds other shards. It queues a placeholder job at
+// that shard, which guarantees that the script gets its turn (I4, I5). The job never runs. When it
+// is granted the shard, the script takes the lock over.
 //
 //   LateLock* const entry = LateLock::ask(lock, me);
-//   while (!entry->take()) { ... }   // the loop must get to its run queue meanwhile
+//   while (!entry->take()) { ... }   // the loop must keep serving its run queue meanwhile
 //
-// REQUIRES: the thread that waits has the script lock (sequencer.h), or holds no shard.
-// Owner: that thread. If it is no loop, a loop calls ask() for it.
+// REQUIRES: the waiting thread has the script lock (sequencer.h), or holds no shard.
+// Owner: the waiting thread. If that is not an event loop, a loop calls ask() on its behalf.
 #pragma once
 
 #include <atomic>
@@ -26,7 +27,8 @@ class LateLock final : private MultiShardJob {
     return entry;
   }
 
-  // True: the caller holds the shard as after try_lock(), and the object is gone.
+  // Returns true if the shard has been granted. The caller then holds it as after try_lock(), and
+  // this object is deleted.
   bool take() {
     if (state_.load() != State::kGranted) return false;
     locks[0]->on_locked();
@@ -34,8 +36,9 @@ class LateLock final : private MultiShardJob {
     delete this;
     return true;
   }
-  // True: the caller must forget the object, which will unlock the shard by itself. False: take()
-  // succeeds now.
+  // Cancels the wait. If it returns true, the caller must not use this object again, which will
+  // unlock the shard and delete itself. If it returns false, the shard is already granted and
+  // take() succeeds.
   bool give_up() { return ends_waiting(State::kGivenUp); }
 
  private:

@@ -91,7 +91,7 @@ bool Mailbox::prepare_sleep() {
   return false;
 }
 
-// Seen late, it costs a wake that was not needed, no more.
+// If another thread sees this store late, it only sends one needless wake-up.
 void Mailbox::awake() { sleeping_.store(0, std::memory_order_release); }
 
 }  // namespace cobnut

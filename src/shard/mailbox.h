@@ -1,6 +1,7 @@
-// How other threads reach a loop: an inbox for messages, and a word that says whether the loop
-// sleeps. Waking a sleeping loop costs the thread that does it 6 to 7 us, so it first looks at that
-// word. The loop's own run queue is here too, since the loop may only sleep when both are empty.
+// Lets other threads send messages to an event loop. A Mailbox has an inbox, and a flag that says
+// whether the loop sleeps. Waking a loop costs the sender 6 to 7 us, so the sender checks the flag
+// first. The loop's own run queue is here too, because the loop may sleep only when both queues are
+// empty.
 #pragma once
 
 #include <atomic>
@@ -16,19 +17,21 @@ namespace cobnut {
 class Message : public MpscNode {
  public:
   virtual ~Message() = default;
-  virtual void deliver() = 0;  // on the receiving loop
-  // The loop has ended before it came. A message that is a member of something overrides this.
+  virtual void deliver() = 0;  // handles the message on the receiving loop
+  // Called instead of deliver() if the loop has already ended. A message that is a member of
+  // another object must override this.
   virtual void discard() { delete this; }
 };
 
-// Work in a loop's run queue: a job that has got all its shards, or the rest of a shard's queue. It
-// has left the run queue before run() is called, so run() may delete it or enqueue it again.
+// An item in a loop's run queue, such as a job that has got all its shards, or the rest of a
+// shard's queue. It is removed from the run queue before run() is called, so run() may delete it or
+// enqueue it again.
 class Mailbox;
 class Runnable {
  public:
   virtual ~Runnable() = default;
   virtual void run(Mailbox& me) = 0;
-  Runnable* next_runnable = nullptr;  // link of the run queue
+  Runnable* next_runnable = nullptr;  // next item in the run queue
 };
 
 class Mailbox {
@@ -38,12 +41,11 @@ class Mailbox {
   Mailbox& operator=(const Mailbox&) = delete;
   virtual ~Mailbox() = default;
 
-  // -- any thread
+  // -- Called on any thread
   // Publishes the message, then wakes the loop if it sleeps. Waking is a system call, so a thread
-  // that holds a shard only remembers it, and wakes the loop when it has unlocked its last shard
-  // (I2).
+  // that holds a shard defers it until it has unlocked its last shard (I2).
   void post(Message* message);
-  // The same for a function that the loop is to call.
+  // Posts a message that calls `function` on the loop.
   template <typename Function>
   void post_call(Function function) {
     class CallMessage final : public Message {
@@ -60,48 +62,54 @@ class Mailbox {
     post(new CallMessage(std::move(function)));
   }
 
-  // -- the owning loop only
-  // deliver_all() and run_all() stop after a limited number of pieces, in the order of arrival, so
-  // that the loop always gets back to its sockets. If something is left, idle() is false, and so is
-  // prepare_sleep(). True: there was something. REQUIRES: the thread holds no shard.
+  // -- Called only on the owning loop
+  // deliver_all() and run_all() process items in FIFO order. They stop after a limited number, so
+  // that the loop always gets back to its sockets. If items are left, idle() and prepare_sleep()
+  // return false. Both return true if they processed anything.
+  // REQUIRES: the thread holds no shard.
   //
-  // deliver_all() takes at most kDeliverMax messages of the inbox. It misses none that was posted
-  // before, so it may wait for a thread that is posting, for two instructions.
+  // deliver_all() delivers at most kDeliverMax messages. It never skips a message that was posted
+  // before the call, so it may wait two instructions for a thread that is in the middle of post().
   bool deliver_all();
-  bool run_all();                // at most kRunMax pieces of the run queue
-  void discard_all();            // deletes the messages of the inbox: after the loop has ended
-  void enqueue(Runnable* work);  // appended to the run queue; also from inside run() and deliver()
+  bool run_all();      // runs at most kRunMax items of the run queue
+  void discard_all();  // discards the inbox's messages after the loop has ended
+  // Appends to the run queue. It may also be called from inside run() and deliver().
+  void enqueue(Runnable* work);
   bool idle() const { return run_head_ == nullptr && inbox_.empty(); }
-  // The sleep protocol (I10). prepare_sleep() announces that the loop sleeps, then looks for work
-  // again. True: the loop may block in poll, and must call awake() afterwards. False: there is
+  // Announces that the loop will sleep, and then checks for work again (I10). If it returns true,
+  // the loop may block in poll, and must call awake() afterwards. If it returns false, there is
   // work, and the loop counts as awake.
   bool prepare_sleep();
   void awake();
 
-  // How many a call takes. A message takes 0.1 to 1 us, a piece of work up to 64 commands. So it
-  // takes about a millisecond for each of the two until the sockets have their turn again.
+  // Limits for one call of deliver_all() and run_all(). A message takes 0.1 to 1 us, and a run
+  // queue item runs up to 64 commands. So each call delays the sockets by about a millisecond at
+  // most.
   static constexpr int kDeliverMax = 1024;
   static constexpr int kRunMax = 64;
 
  protected:
-  virtual void wake() = 0;  // makes a blocked poll return; any thread; may be a syscall
+  // Interrupts the loop's poll. It is called from any thread, and may make a system call.
+  virtual void wake() = 0;
 
  private:
   friend class LockCount;
   void wake_if_sleeping();
 
-  MpscQueue inbox_;                    // any thread pushes
-  std::atomic<uint32_t> sleeping_{0};  // any thread
-  Runnable* run_head_ = nullptr;       // owning loop
-  Runnable* run_tail_ = nullptr;       // owning loop
+  MpscQueue inbox_;                    // posted messages, which any thread may push
+  std::atomic<uint32_t> sleeping_{0};  // Nonzero while the loop sleeps. Any thread may access it.
+  Runnable* run_head_ = nullptr;       // First item of the run queue. Only the owning loop uses it.
+  Runnable* run_tail_ = nullptr;       // Last item of the run queue. Only the owning loop uses it.
 };
 
-// How many shards this thread holds, and which loops it must wake when it has unlocked the last one
-// (I2). ShardLock counts here whenever it is locked or unlocked, for one instruction each.
+// Counts the shards that this thread holds, and remembers the loops that it must wake after it
+// unlocks the last one (I2). ShardLock updates the count on every lock and unlock, at the cost of
+// one instruction.
 class LockCount {
  public:
   static uint32_t of_this_thread() { return state_.locks; }
-  static const void* this_thread() { return &state_; }  // tells threads apart
+  // Returns an address that identifies the calling thread.
+  static const void* this_thread() { return &state_; }
   static void increment() { state_.locks++; }
   static void decrement() {
     if (--state_.locks == 0 && state_.wakes != 0) send_wakes();
@@ -109,8 +117,8 @@ class LockCount {
 
  private:
   friend class Mailbox;
-  // How many loops a thread can remember to wake. If there are more, it wakes them while it holds
-  // the shard, which is slower.
+  // Maximum number of deferred wake-ups for one thread. Further loops are woken while the shard is
+  // still held, which is slower.
   static constexpr uint32_t kWakesMax = 256;
 
   static void owe_wake(Mailbox* mailbox);
@@ -118,7 +126,7 @@ class LockCount {
 
   struct State {
     uint32_t locks = 0;
-    uint32_t wakes = 0;  // in use of owed_
+    uint32_t wakes = 0;  // number of entries in use in `owed_`
   };
   static constinit thread_local State state_;
   static constinit thread_local Mailbox* owed_[kWakesMax];

@@ -45,7 +45,7 @@ class WriterMark {
   bool is_set_ = false;
 };
 
-// Nothing: work has queued at one of the shards that the thread keeps.
+// Spins until `lock` is locked. Returns nullopt if work has queued at one of the `kept` shards.
 std::optional<LockResult> await(ShardLock& lock, LockMode mode, std::span<ShardLock* const> kept,
                                 const Mailbox* interrupter, SpinBackoff& backoff) {
   WriterMark mark(lock);

@@ -98,7 +98,7 @@ Outbox::Share Outbox::share_of(const Entries::value_type& named) {
           !entry.set_aside.empty()};
 }
 
-// It adds first, so that no other thread sees an outbox that seems to be empty.
+// Adds before it subtracts, so that no other thread sees totals of 0 while entries exist.
 void Outbox::count(const Share& before, const Share& after) {
   bytes_ += static_cast<size_t>(after.bytes - before.bytes);
   const auto add = [this](const Share& share, int64_t sign) {

@@ -1,6 +1,7 @@
-// The changes of one shard's keys that their stores lack: one entry for each such key. A later
-// change replaces the entry, so many changes make one write. An entry owns its value, so eviction,
-// expiry and FLUSHALL need not know of it. src/store/README.md has the rules.
+// The outbox holds the changes of one shard that are not yet written to their stores (the databases
+// behind maps). It has one entry for each such key. A later change replaces the entry, so many
+// changes become one write. An entry owns a copy of its value, so eviction, expiry and FLUSHALL can
+// ignore the outbox. src/store/README.md has the rules.
 //
 // Cost: about 600 bytes for each entry, plus its key and value. Owner: the thread that holds the
 // shard.
@@ -25,32 +26,38 @@
 
 namespace cobnut {
 
-// Tells the clients of a write-through how it has ended. Any thread.
+// Tells the clients that wait for a write-through whether it succeeded. Any thread may use it.
 struct WriteTicket : Signal {
   std::string key;
-  uint64_t number = 0;  // of the change
-  // These two are written before the ticket fires.
-  std::string error;        // empty: the store has the change
-  bool is_refused = false;  // it surely has not. Any other error leaves that in doubt (O14)
+  uint64_t number = 0;  // sequence number of the awaited change
+  // -- The next two fields are written before the ticket fires.
+  std::string error;  // why the write failed, or empty if the store has accepted it
+  // Whether the change is certainly not in the store. After any other error, the outcome is unknown
+  // (O14).
+  bool is_refused = false;
 
-  // The next write of its client's pipeline is not sent ahead of it until this monotonic time.
+  // Until this monotonic time, the next write in the same client's pipeline must not be sent before
+  // this one.
   std::atomic<int64_t> awaited_until_ms{INT64_MAX};
   bool is_awaited(int64_t now_ms) const { return !has_fired() && now_ms < awaited_until_ms.load(); }
 };
 using TicketPointer = std::shared_ptr<WriteTicket>;
 
-// What kinds of write-through an entry has merged (O13). Each number is that of the last such
-// change which the store has not answered; 0: there is none.
+// Tracks the write-through changes that were merged into one outbox entry (O13). Each number is the
+// sequence number of the last unanswered change of its kind, or 0 if there is none.
 struct ThroughState {
-  // It has overtaken no queue. Only such a change makes others wait, so no script starves them.
+  // The last change that did not bypass the key's queue of waiting requests. Only such a change
+  // makes other requests wait, so that scripts cannot starve them.
   uint64_t awaited_number = 0;
-  uint64_t built_number = 0;   // it is no plain SET, and may build on the changes before it
-  uint64_t delete_number = 0;  // its request has left the key deleted
-  bool is_in_doubt = false;    // an attempt had an unknown outcome (O14)
-  TicketPointer after;         // the write before it in its client's pipeline
+  // The last change other than a plain SET. Such a change may depend on earlier ones.
+  uint64_t built_number = 0;
+  uint64_t delete_number = 0;  // the last change whose request left the key deleted
+  bool is_in_doubt = false;    // whether a write attempt had an unknown outcome (O14)
+  TicketPointer after;         // ticket of the previous write in the same client's pipeline
 };
 
-// Why an entry may be older than its row (rule O9). The texts are part of the log's format.
+// The reasons why an entry may be older than its row in the store (rule O9). These strings are
+// part of the AOF format.
 namespace outdated {
 constexpr Bytes kOldFile = "it comes from a dump.rdb or a log snapshot, and its row may be newer";
 constexpr Bytes kNoStore = "a start has found no store for it, and its row may be newer";
@@ -62,40 +69,50 @@ constexpr Bytes kReplaced = "another server may have written since, and its row 
 constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
 }  // namespace outdated
 
-// How the tries to write one entry have failed (store/retry_rules.h). Times are monotonic.
+// The record of failed attempts to write one entry (store/retry_rules.h). Times are monotonic.
 struct RetryState {
   uint32_t failures = 0;
   int64_t first_ms = 0;
-  int64_t retry_ms = 0;           // 0: none is planned
-  uint64_t first_sweep = 0;       // of the writer
-  uint64_t recovered_writes = 0;  // Stores::recovered_writes before the last try
-  int64_t slow_ms = 0;            // after this time the last try was cut off; 0: it was not
+  int64_t retry_ms = 0;  // time of the next retry, or 0 if none is planned
+  // Number of the writer's pass over the outboxes (its sweep) in which the first attempt failed.
+  uint64_t first_sweep = 0;
+  uint64_t recovered_writes = 0;  // value of Stores::recovered_writes before the last attempt
+  // How long the last attempt ran before it was cut off, or 0 if it was not cut off.
+  int64_t slow_ms = 0;
 };
 
 struct OutboxEntry {
-  uint64_t number = 0;  // rises with each change of any key
-  // nullptr: a write-through change of a predecessor, which was recorded without its value
+  uint64_t number = 0;  // Sequence number of the key's last change. All keys share one counter.
+  // The change to write. Null for a write-through change of a previous master or process, which was
+  // recorded without its value.
   std::shared_ptr<const RowChange> change;
   bool is_through = false;
-  std::string set_aside;  // why it waits for the operator; empty: it does not
+  // Why the entry is held back until an operator acts, or empty if it is not.
+  std::string set_aside;
 
-  // -- These are local to this process.
+  // -- The remaining fields are local to this process: they are neither persisted nor replicated.
   Position position = 0;
-  MapNumber map = kNoMap;  // the store of this map sends it; kNoMap: there is none
-  uint64_t order = 0;    // it is sent by this number: that of its first change, or of its deletion
-  int64_t since_ms = 0;  // monotonic: since when the store lacks a change of the key
-  // The same as a number: that of the first change of its batch or transaction, so that a sweep
-  // takes these together. A deletion keeps it, so no key evades all sweeps.
+  MapNumber map = kNoMap;  // the map whose store gets this entry, or kNoMap if there is none
+  // Sort key for sending: the sequence number of the key's first unsent change, or of its deletion.
+  uint64_t order = 0;
+  int64_t since_ms = 0;  // monotonic time of the key's oldest change that is not in the store
+  // Sequence number of the first change in the batch or transaction that made this key dirty. The
+  // writer uses it to take a batch's entries in the same sweep. A deletion keeps the number, so
+  // that no key can miss every sweep.
   uint64_t since_number = 0;
-  // The store lacks no write of the key from before this number (O15). A delete keeps that of the
-  // write which it replaces. 0: it lacks only a delete.
+  // Lower bound for the sequence numbers of the key's unsent writes (O15). A delete keeps the
+  // number of the write that it replaces. 0 means that only a delete is unsent.
   uint64_t first_write = 0;
   std::vector<TicketPointer> tickets;
   ThroughState through;
   RetryState retry_state;
-  bool lacks_defaults = false;  // the row has got cells that the key lacks
-  bool is_stale = false;        // the row may be newer than the parts that no client has changed
-  // The store's answer to this number, until the entry may change: writes may be paused.
+  // Whether the store has filled in default values that the key in memory lacks.
+  bool lacks_defaults = false;
+  // Whether the row in the store may be newer than this entry, in the parts that no client has
+  // changed.
+  bool is_stale = false;
+  // The store's answer to change `number`. It is kept here until the entry may be modified, which
+  // is not allowed while writes are paused.
   enum class Answer : uint8_t { kNone, kStored, kRefused } answer = Answer::kNone;
   std::string refusal;
 
@@ -103,20 +120,21 @@ struct OutboxEntry {
   bool is_outdated() const {
     return !set_aside.empty() && std::ranges::count(outdated::kAll, set_aside) > 0;
   }
-  // Fires the tickets of the changes up to this number. An empty error: the store has them.
+  // Fires the tickets of all changes up to `last_number`. An empty `error` means that the store has
+  // accepted them.
   void settle_tickets(uint64_t last_number, const std::string& error, bool is_refused = false);
-  // The writer gives up the changes up to this number, and those that may build on them. False:
-  // later ones are still to be sent.
+  // Fails the changes up to `last_number`, and any later ones that may depend on them. Returns
+  // false if later changes remain to be sent.
   bool give_up(uint64_t last_number, const std::string& cause);
-  // The number and the change to send. A delete goes by itself, even if a script has written the
-  // key since.
+  // Returns the sequence number and the change to send next. A write-through delete is sent
+  // separately, even if a script has written the key since.
   std::pair<uint64_t, std::shared_ptr<const RowChange>> next_write() const;
 };
 
-// What each map has in the outboxes of all shards. Any thread.
+// The totals of one map's entries in the outboxes of all shards. Any thread may use them.
 struct alignas(64) OutboxUsage {
   std::atomic<int64_t> keys{0}, bytes{0};
-  std::atomic<int64_t> set_aside{0};  // of these keys
+  std::atomic<int64_t> set_aside{0};  // number of those keys that are held back for an operator
 };
 struct AllOutboxes {
   std::array<OutboxUsage, kMapNumbers> loads;
@@ -131,32 +149,37 @@ class Outbox {
   Outbox(const Outbox&) = delete;
   Outbox& operator=(const Outbox&) = delete;
 
-  void count_in(AllOutboxes& all, uint32_t shard);  // before the first entry
+  // Makes this outbox report its totals to `all`. Call it before adding the first entry.
+  void count_in(AllOutboxes& all, uint32_t shard);
 
-  // To be called before a change takes its number. A thread that has seen the number then finds
-  // the shard in AllOutboxes::filled until the entry is gone. So it need not lock the others.
+  // Marks this shard in AllOutboxes::filled. Call it before a change takes its sequence number. A
+  // thread that has seen that number then finds the mark until the entry is gone, so it need not
+  // lock unmarked shards.
   void expect_entry() { set_filled(true); }
 
   bool empty() const { return !is_filled_ || entries().empty(); }
   size_t bytes() const { return bytes_; }
   const Entries& entries() const { return tables_.read().entries; }
   const OutboxEntry* find(Bytes key) const { return is_filled_ ? look_up(key) : nullptr; }
-  void prefetch_tables() const;  // any thread
+  // Prefetches the tables into the CPU cache. Any thread may call it.
+  void prefetch_tables() const;
 
-  // The change that clients see in place of the row (O2); nullptr: there is none.
+  // Returns the key's unsent change, which clients see instead of the store's row (O2). Returns
+  // null if there is none, or if it is outdated.
   const RowChange* unsent(Bytes key) const {
     const OutboxEntry* const entry = find(key);
     return entry == nullptr || entry->is_outdated() ? nullptr : entry->change.get();
   }
-  // For the last change of the key. REQUIRES: it has an entry.
+  // Returns the ticket for the key's last change. REQUIRES: the key has an entry.
   TicketPointer ticket(const Key& key);
-  // An attempt to write the key had an unknown outcome. The entry may have gone since.
+  // Records that an attempt to write the key had an unknown outcome. Does nothing if the entry is
+  // gone.
   void note_doubt(Bytes key);
 
-  // The keys of one slot that have an entry. It takes O(n) for all entries.
+  // Returns the keys in `slot` that have an entry. It scans all entries of the outbox.
   std::vector<Bytes> keys_in_slot(uint32_t slot) const;
 
-  // Calls change(OutboxEntry&) for the entry of the key, which it makes if there is none.
+  // Calls change(OutboxEntry&) on the key's entry, which it first creates if there is none.
   template <typename F>
   void edit(const Key& key, F change) {
     const auto [at, is_new] = find_or_add(key);
@@ -165,29 +188,30 @@ class Outbox {
     if (at->second.change == nullptr) at->second.through = {};
     count(before, share_of(*at));
   }
-  // Both fail the tickets that are left.
+  // erase() and clear() fail the pending tickets of the entries that they remove.
   void erase(Bytes key);
   void clear();
 
-  // The requests that wait for a write-through before they run.
+  // Returns the queues of the requests that must wait for a pending write-through before they run.
   KeyQueues& queues() { return tables_.write().queues; }
 
  private:
   struct alignas(64) Tables {
-    Entries entries;  // in the order of their keys, so that a walk can unlock the shard and go on
-    // The writer visits entries in the order of their changes. In the tree, each level would miss
-    // the cache.
+    Entries entries;  // sorted by key, so that a scan can unlock the shard and resume later
+    // A hash index of `entries`. The writer visits entries in the order of their changes, so a tree
+    // lookup would miss the CPU cache at each level.
     std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;
     KeyQueues queues;
   };
-  // What one entry adds to the sums.
+  // The contribution of one entry to its map's OutboxUsage.
   struct Share {
     MapNumber map = kNoMap;
     int64_t keys = 0, bytes = 0, set_aside = 0;
   };
   void set_filled(bool is_filled);
   OutboxEntry* look_up(Bytes key) const;
-  std::pair<Entries::iterator, bool> find_or_add(const Key& key);  // true: it is new
+  // Returns the key's entry, and whether it was newly created.
+  std::pair<Entries::iterator, bool> find_or_add(const Key& key);
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);
 
@@ -195,7 +219,7 @@ class Outbox {
   Lazy<Tables> tables_;
   AllOutboxes* all_ = nullptr;
   uint32_t shard_ = 0;
-  bool is_filled_ = false;  // it has or expects an entry
+  bool is_filled_ = false;  // whether the outbox has an entry, or expect_entry() has announced one
 };
 
 }  // namespace cobnut

@@ -35,7 +35,8 @@ void RowOrigins::erase(Bytes key) {
   tables.exceptions.erase(found);
 }
 
-// It looks at twice as many as were added, so it keeps up with any rate of loads.
+// Checks twice as many entries as were added since the last call, so it keeps up with any rate of
+// loads.
 void RowOrigins::sweep(const Keyspace& keyspace, const Outbox& outbox) {
   constexpr size_t kLooksLeast = 256;
   if (bytes_ == 0) return;

@@ -1,9 +1,10 @@
-// What a write must know of the row that its key was loaded from, and the value does not tell: when
-// that was, and how the row spells its numbers (rules O17 and O18 of src/store/README.md).
+// Remembers two facts about the store row from which a key was loaded: when it was loaded, and how
+// its JSON numbers were spelled. Writes need them, and the value does not show them (rules O17 and
+// O18 of src/store/README.md).
 //
-// One time stands for most keys of a map, so only exceptions take memory: about 150 bytes each,
-// plus the key and the spellings. An exception is swept when neither its key nor an outbox entry is
-// left. Times are monotonic. Owner: the thread that holds the shard.
+// Most keys of a map share one default load time, so only the exceptions take memory: about 150
+// bytes each, plus the key and the spellings. sweep() removes an exception once its key and its
+// outbox entry are both gone. Times are monotonic. Owner: the thread that holds the shard.
 #pragma once
 
 #include <array>
@@ -22,11 +23,13 @@ class Spellings;
 }
 
 struct RowOrigin {
-  static constexpr int64_t kUnknown = -1;  // another process has loaded the row
+  // Value of `loaded_ms` for a row that another process loaded.
+  static constexpr int64_t kUnknown = -1;
   static constexpr int64_t kThisRun = 0;
 
-  int64_t loaded_ms = kUnknown;                      // its load began then, or later
-  std::shared_ptr<const json::Spellings> spellings;  // nullptr: all are those that we print
+  int64_t loaded_ms = kUnknown;  // the row's load began at this time or later
+  // The original text of the row's numbers, or null if Cobnut prints all of them the same way.
+  std::shared_ptr<const json::Spellings> spellings;
   size_t spellings_bytes = 0;
 };
 
@@ -38,16 +41,17 @@ class RowOrigins {
     if (loaded_ms != usual_ms(map)) tables_.write().usual_ms[map] = loaded_ms;
   }
   void set(Bytes key, RowOrigin origin);
-  void erase(Bytes key);  // it has the usual origin
+  void erase(Bytes key);  // resets the key to its map's default origin
 
-  void sweep(const Keyspace& keyspace, const Outbox& outbox);  // call it now and then
+  // Removes some origins whose key and outbox entry are gone. Call it periodically.
+  void sweep(const Keyspace& keyspace, const Outbox& outbox);
   size_t bytes() const { return bytes_; }
 
  private:
   struct Tables {
     std::map<std::string, RowOrigin, std::less<>> exceptions;
     std::string next_swept;
-    size_t added = 0;  // since the last sweep
+    size_t added = 0;  // number of exceptions added since the last sweep
     std::array<int64_t, kMapNumbers> usual_ms{};
   };
 

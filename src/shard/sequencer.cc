@@ -15,9 +15,11 @@ Sequencer& sequencer() {
   return of_process;
 }
 
-// It spins first: a section is far shorter than a sleep, unless its owner was preempted.
+// Spins first, because the critical section is far shorter than a sleep unless its owner was
+// preempted.
 std::unique_lock<std::mutex> Sequencer::lock() {
-  constexpr int kSpins = 64;  // of 20 to 40 ns with the failed attempt: one or two sections
+  // One spin takes 20 to 40 ns, so this outlasts one or two critical sections.
+  constexpr int kSpins = 64;
   for (int i = 0; i < kSpins; i++) {
     if (mutex_.try_lock()) return {mutex_, std::adopt_lock};
     spin_pause();
@@ -50,7 +52,7 @@ void Sequencer::submit(MultiShardJob* job, Mailbox& me) {
   for (ShardLock* shard : locks) shard->attend(me);
 }
 
-// The job cannot end meanwhile unless it has its last shard, so only that append is its last use.
+// The job cannot finish before it has its last shard, so it stays valid until the last append.
 void Sequencer::append(MultiShardJob* job) {
   if (job->shares_script_lock()) users_++;
   for (size_t i = 0, count = job->locks.size(); i < count; i++)
@@ -108,7 +110,7 @@ void Sequencer::wake_next() {
   if (next != nullptr) next->on_script_lock_free();
 }
 
-// The script lock becomes free. Returns the loop that is to hear of that.
+// Returns the loop to notify that the script lock is free, or null if none waits.
 ScriptLockWaiter* Sequencer::pass_on() {
   if (waiters_.empty()) return nullptr;
   const Waiting& longest = waiters_.front();
@@ -143,7 +145,8 @@ void MultiShardJob::run_granted(Mailbox& me) {
   execute(me);
   if (yields) {
     for (size_t i = 0; i < locks.size(); i++) LockCount::decrement();
-    // Not into the run queue, of which this turn may still take many pieces.
+    // Resume through the inbox. In the run queue, the job could run again many times before the
+    // loop polls its sockets.
     if (!awaits_resume) resume();
     return;
   }

@@ -1,5 +1,5 @@
-// One shard: a contiguous range of hash slots, with a lock, the keys in these slots, and the count
-// of the memory that they use. A thread must hold the lock to touch anything else (I1).
+// One shard: a contiguous range of hash slots, with a lock, the keys in these slots, and a count of
+// the memory that they use. A thread must hold the lock to touch any other member (I1).
 #pragma once
 
 #include <algorithm>
@@ -24,13 +24,13 @@
 
 namespace cobnut {
 
-// What the shards of a process share.
+// The settings and allocators that all shards of a process share.
 struct ShardSetup {
   int databases;
   PagePool& pages;
   LargeAllocator& large;
   MemoryBudget& budget;
-  int64_t now_ms;  // Unix
+  int64_t now_ms;  // current Unix time
 };
 
 struct alignas(64) Shard {
@@ -39,20 +39,23 @@ struct alignas(64) Shard {
         lock(id),
         keyspace(id * slots, slots, setup.databases, setup.pages, setup.large, setup.now_ms) {}
 
-  // Sets the shard's time after locking. It never goes back, although loops read their clocks at
-  // different times. `clock_ms` is monotonic. advance_clocks() does this for several shards.
+  // Sets the shard's time after locking. The time never goes backwards, although loops read their
+  // clocks at different moments. `clock_ms` is monotonic. advance_clocks() does this for several
+  // shards.
   void advance_clock(int64_t clock_ms) {
     keyspace.set_time(timestamp_at(std::max(clock_ms, keyspace.clock_ms())));
   }
-  // Tells the budget what the shard uses. It is called before unlocking, and before a command is
-  // admitted against maxmemory. While the entries keep their size it only reads, so the cache line
-  // stays shared. The growth of tables and of the wheel is then published with the next change, or
-  // by background work.
+  // Reports the shard's memory use to the budget. It is called before unlocking, and before a
+  // command is checked against maxmemory. If the entries' total size is unchanged it writes
+  // nothing, so the cache line stays shared. Growth of the hash tables and the expiry wheel is then
+  // reported with the next change, or by background work.
   void publish_memory() {
     if (keyspace.entry_bytes() != entry_bytes.get()) publish_memory_except(budget.slack());
   }
   void publish_all_memory() { publish_memory_except(0); }
-  // It holds back half of the slack, so that the shard may grow or shrink before the next time.
+  // Reports the shard's memory use to the budget, but may under-report by up to `slack` bytes. Each
+  // report leaves out half of `slack`, so that the shard can grow or shrink before the next one is
+  // needed.
   void publish_memory_except(int64_t slack) {
     const auto bytes =
         static_cast<int64_t>(keyspace.used_bytes() + outbox.bytes() + origins.bytes());
@@ -63,14 +66,15 @@ struct alignas(64) Shard {
     unpublished_bytes.set(static_cast<uint64_t>(bytes - published_bytes));
     entry_bytes.set(keyspace.entry_bytes());
   }
-  // Fetches the cache lines that a batch uses. It has no other effect, so the shard need not be
-  // held.
+  // Prefetches the cache lines of this shard that a batch uses. It has no other effect, so the
+  // shard need not be held.
   void prefetch_fields(LockMode mode) const {
     prefetch_for_writing(&lock);
     keyspace.prefetch_fields();
     if (mode == LockMode::kExclusive) keyspace.prefetch_counters();
   }
-  // The table of waits listens while it is not empty. So this seldom reads its cache line.
+  // Returns whether clients are blocked on keys of this shard. `waits` listens to the keyspace
+  // while it is not empty, so checking for listeners first usually avoids reading its cache line.
   bool has_waiters() const { return keyspace.has_listeners() && !waits.empty(); }
   void unlock(Mailbox& me) {
     DEBUG_ASSERT(lock.held_by_this_thread());
@@ -79,12 +83,17 @@ struct alignas(64) Shard {
     lock.unlock(me);
   }
 
-  // What a holder uses as it unlocks shares the first cache line with the word of the lock.
+  // -- The fields that unlock() uses come first, so that they share a cache line with the lock
+  // word.
   MemoryBudget& budget;
   int64_t published_bytes = 0;
-  Counter unpublished_bytes;   // the slack that it uses (memory/budget.h)
-  Counter entry_bytes;         // the entries without their tables. INFO reads it on any thread
-  AwaitedPositions log_needs;  // after the last change; only while replies wait
+  // Bytes in use that are not yet reported to the budget (memory/budget.h).
+  Counter unpublished_bytes;
+  // Bytes of the entries, without the hash tables. INFO reads it from any thread.
+  Counter entry_bytes;
+  // The positions that the disk and the backups must reach to have this shard's last change. It is
+  // updated only while replies wait for them.
+  AwaitedPositions log_needs;
   ShardLock lock;
 
   Keyspace keyspace;
@@ -93,7 +102,9 @@ struct alignas(64) Shard {
   Fetches fetches{keyspace};
   Outbox outbox;
   RowOrigins origins;
-  std::set<std::string> written_rows;  // until a request ends (executor/stores/own_writes.h)
+  // Keys that are dropped from memory when the request that wrote them ends
+  // (executor/stores/own_writes.h).
+  std::set<std::string> written_rows;
   MapReassigner reassigner{keyspace};
   Repacker repacker{keyspace};
 };

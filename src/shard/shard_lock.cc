@@ -9,9 +9,9 @@
 namespace cobnut {
 namespace {
 
-// The word after its holder has unlocked. If work is left, kDrain is set, so that some loop does
-// it. If the bit was not set before, the unlocking thread must give the Drain to a loop; else one
-// has it.
+// Returns the lock word after an unlock. If work is left, kDrain is set, so that some loop runs it.
+// If that bit was clear before, the unlocking thread must give the Drain to a loop. Otherwise a
+// loop already has it.
 uint32_t released(uint32_t word, bool work_left) {
   word &= ~ShardLock::kHeld;
   return work_left ? word | ShardLock::kDrain : word;
@@ -94,8 +94,8 @@ int ShardLock::drain(int budget, Mailbox& me) {
   return 0;
 }
 
-// Gives the shard to the multi-shard job at the head of the grant queue. The shard stays held, by
-// that job. False: there is no such job, and the bit is corrected.
+// Grants the shard to the multi-shard job at the head of the grant queue, which then holds it.
+// Returns false if the queue is empty, after correcting kGrants.
 bool ShardLock::grant(Mailbox& me) {
   MpscNode* head = grants_.try_peek();
   if (head == nullptr) {
@@ -107,7 +107,7 @@ bool ShardLock::grant(Mailbox& me) {
   }
   MultiShardJob* job = static_cast<MultiShardJob::Link*>(head)->job;
   interleave();
-  // From here on another loop may run it to its end, unless this was its last shard.
+  // From here on another loop may run and free the job, unless this was its last shard.
   if (job->pending_.fetch_sub(1) == 1) job->granted(me);
   LockCount::decrement();
   return true;
@@ -128,7 +128,7 @@ void ShardLock::unlock_to(Mailbox& helper) {
   helper.post(&drain_);
 }
 
-// -- bringing work
+// -- queueing work
 
 void ShardLock::push(ShardJob* job, Mailbox& me) {
   interleave();

@@ -1,19 +1,19 @@
-// The lock of one shard, and commands that need several shards.
+// The lock of one shard, and the jobs that wait for one or several shards.
 //
-// A loop that needs a free shard locks it and runs its command there, on its own thread. If the
-// shard is held, the command goes into the shard's queue, and the thread that holds the shard runs
-// the queue before it unlocks. So no loop depends on another being scheduled. Sending each command
-// to a thread that owns the shard was half as fast for single commands in a prototype with two
-// threads, and far slower when a thread was not scheduled.
+// An event loop that needs a free shard locks it, and runs its command on its own thread. If the
+// shard is held, the command goes into the shard's queue, and the holder runs the queue before it
+// unlocks (as in flat combining). So no loop depends on another one being scheduled. In a prototype
+// with two threads, sending each command to a thread that owns the shard was half as fast for
+// single commands, and far slower when a thread was not scheduled.
 //
 // The state of a shard is one word:
 //
-//   HELD     a thread holds the shard exclusively, or will when its readers have gone
-//   QUEUE    commands wait in its queue
-//   GRANTS   commands over several shards wait in its grant queue
-//   DRAIN    some loop has a Drain of this shard in its run queue
-//   writers  how many threads wait until the readers have gone
-//   readers  how many threads share the shard. They change nothing in it
+//   HELD     a thread holds the shard exclusively, or will once its readers have left
+//   QUEUE    single-shard commands wait in the shard's queue
+//   GRANTS   multi-shard commands wait in the shard's grant queue
+//   DRAIN    some loop has scheduled a Drain, which will run the queues of this shard
+//   writers  number of threads that wait for the readers to leave
+//   readers  number of threads that share the shard, and change nothing in it
 //
 // A waiting writer keeps new readers out, and so does queued work. If work is queued, the last
 // reader becomes the holder and runs it.
@@ -21,15 +21,15 @@
 // A thread unlocks by a compare-and-swap of this word, which fails if work has arrived meanwhile.
 // So no work is missed between the last check and the unlock.
 //
-// Several shards: a thread locks one after another. It may wait briefly for a busy one
-// (ordered_lock.h). If that stays busy, the thread unlocks those that it has, and submit() puts the
-// job into the grant queues of all its shards (sequencer.h). Each shard is granted to the job at
-// the head of its queue. The loop that grants the last shard of a job runs the job from its own run
-// queue.
+// A thread that needs several shards locks one after another. It may wait briefly for a busy one
+// (ordered_lock.h). If that shard stays busy, the thread unlocks those that it has, and submit()
+// puts the job into the grant queues of all its shards (sequencer.h). Each shard is granted to the
+// job at the head of its queue. The loop that grants the last shard of a job runs the job from its
+// own run queue.
 //
 // QUEUE and GRANTS are hints: they may be set for a moment while the queue is empty. A queue may
-// also have work before its bit is set. The thread that brought the work then sets the bit, and
-// attends to the shard itself if nobody holds it (I5).
+// also have work before its bit is set. The thread that queued the work then sets the bit, and runs
+// the queue itself if nobody holds the shard (I5).
 //
 // No command runs inside another one. unlock() runs the commands of others only after the thread's
 // own command has ended. push() and submit() may be called by a thread that still holds shards;
@@ -53,58 +53,61 @@ namespace cobnut {
 class WorkFlag;
 class ShardLock;
 
-// How a thread has a shard. Each value allows all that the one before it does.
+// The mode in which a thread holds a shard. Each mode allows all that the previous one does.
 enum class LockMode : uint8_t { kNone, kShared, kExclusive };
 
-// A command for one shard that was busy. The thread that holds the shard calls run_locked() once,
+// A command that waits for one busy shard. The thread that holds the shard calls run_locked() once,
 // before it unlocks. run_locked() posts the reply to the loop that the command came from (I16).
 // After push() only run_locked() may touch the job.
 class ShardJob : public Message {
  public:
   virtual void run_locked(ShardLock& lock, Mailbox& me) = 0;
-  void deliver() override { ASSERT(false); }  // for those that are posted afterwards
+  // A subclass overrides this if it posts itself as a message after it has run.
+  void deliver() override { ASSERT(false); }
 };
 
-// A command over several shards, one of which was busy. execute() is called once, while all of them
-// are held, from the run queue of the loop that granted the last one. It posts the reply itself
-// (I16), and the shards are unlocked after it. The job may run before submit() has returned. It
-// must stay alive until finished() is called.
+// A command that needs several shards, one of which was busy. execute() is called once, while
+// all of them are held, from the run queue of the loop that granted the last one. It posts the
+// reply itself (I16), and the shards are unlocked afterwards. The job may run before submit() has
+// returned. It must stay alive until finished() is called.
 class MultiShardJob : public Message, public Runnable {
  public:
   virtual void execute(Mailbox& me) = 0;
-  // All shards are unlocked, and nothing refers to the job any more. It may delete itself here, or
-  // be submitted again.
+  // Called when all shards are unlocked and nothing refers to the job any more. The job may delete
+  // itself here, or be submitted again.
   virtual void finished(Mailbox& me) = 0;
-  void deliver() override { ASSERT(false); }  // for those that are posted before
+  // A subclass overrides this if it is posted to a loop before it is submitted.
+  void deliver() override { ASSERT(false); }
 
-  // Fixed before submit(): the shards, each once, in ascending order. It never grows afterwards
-  // (I3).
+  // The locks of the job's shards, in ascending order and without duplicates. Set it before
+  // submit(). No lock may be added afterwards (I3).
   std::vector<ShardLock*> locks;
-  // Fixed before submit(): the loop that execute() must run on. nullptr: the one that grants the
-  // last shard. The shards stay held while the job is posted to its loop.
+  // The loop on which execute() must run, or null for the loop that grants the last shard. Set it
+  // before submit(). The shards stay held while the job is posted to that loop.
   Mailbox* runs_on = nullptr;
-  // Fixed before submit(): its loop has taken the script lock for it (sequencer.h).
+  // Whether the job's loop has taken the script lock for it (sequencer.h). Set it before submit().
   bool has_script_lock = false;
 
-  // execute() sets this to go on later: it is called again in another turn of the loop. The shards
-  // stay held, but the thread does not count as holding them, so that it may serve others.
-  // REQUIRES: runs_on.
+  // execute() sets this to be called again in a later iteration of the loop. The shards stay
+  // locked, but the thread does not count as holding them, so it may serve other clients.
+  // REQUIRES: `runs_on` is set.
   bool yields = false;
-  // execute() sets this beside `yields`, to be called again only after resume().
+  // execute() sets this together with `yields`, to be called again only after resume().
   bool awaits_resume = false;
-  // Any thread, once after each such yield.
+  // Continues a job that yielded with `awaits_resume`. Call it once for each such yield, from any
+  // thread.
   void resume() { runs_on->post(&resume_message_); }
 
-  // Runnable. Inline, so that the class has no key function: tests are built with run-time types,
-  // the library is not, and a vtable of the library's would be without them.
+  // Implements Runnable. It is inline so that the class has no key function. Otherwise the vtable
+  // would be emitted in the library, which is built without the RTTI that the tests need.
   void run(Mailbox& me) final { run_granted(me); }
 
  private:
   friend class LateLock;
   friend class Sequencer;
   friend class ShardLock;
-  // Any thread, after the last grant. True: another thread takes the shards over, and the job does
-  // not run.
+  // Called on any thread after the last shard is granted. Returns true if another thread takes the
+  // shards over, in which case the job does not run.
   virtual bool hands_over() { return false; }
   bool shares_script_lock() const { return locks.size() > 1 && !has_script_lock; }
 
@@ -117,11 +120,12 @@ class MultiShardJob : public Message, public Runnable {
     void discard() override {}
     MultiShardJob& job;
   };
-  void granted(Mailbox& me);      // the last shard, by a command on the loop `me`
-  void run_granted(Mailbox& me);  // execute, pop from each grant queue, unlock each, finished
+  void granted(Mailbox& me);  // called on the loop `me` when it has granted the job's last shard
+  // Calls execute(), leaves each grant queue, unlocks each shard, and calls finished().
+  void run_granted(Mailbox& me);
 
-  std::vector<Link> links_;           // one per lock: its place in the grant queue
-  std::atomic<uint32_t> pending_{0};  // shards not yet granted
+  std::vector<Link> links_;           // the job's node in the grant queue of each lock
+  std::atomic<uint32_t> pending_{0};  // number of shards not yet granted
   ResumeMessage resume_message_{*this};
 };
 
@@ -130,19 +134,24 @@ class ShardLock {
   explicit ShardLock(uint32_t id) : id_(id), drain_(*this) {}
 
   uint32_t id() const { return id_; }
-  bool held() const { return (word() & kHeld) != 0; }  // by somebody
+  // Returns whether any thread holds the shard exclusively.
+  bool held() const { return (word() & kHeld) != 0; }
   bool has_readers() const { return word_.load() >= kReader; }
-  // The opposite of held(). If it is true, the caller sees all that earlier holders have done.
+  // Returns the opposite of held(). If it returns true, the caller sees all writes of earlier
+  // holders.
   bool is_unlocked() const { return (word_.load() & kHeld) == 0; }
   bool has_queued_work() const { return (word() & (kQueue | kGrants)) != 0; }
-  // Whether try_lock() would succeed. It only reads, so the holder keeps the cache line.
+  // Returns whether try_lock(mode) would succeed. It only reads, so the holder keeps the cache
+  // line.
   bool admits(LockMode mode) const { return (word() & keeps_out(mode)) == 0; }
-  // For assertions (I1). Release builds do not know who holds the shard: held() then.
+  // Returns whether the calling thread holds the shard, for assertions (I1). Release builds do not
+  // track the holder, so there it equals held().
   bool held_by_this_thread() const { return held() && holder_.is_this_thread(); }
-  uint32_t word() const { return word_.load(std::memory_order_relaxed); }  // for dumps
+  // Returns the raw lock word, for debug output.
+  uint32_t word() const { return word_.load(std::memory_order_relaxed); }
 
-  // Fails if the shard is held or shared, and also if a job over several shards (I4) or a command
-  // waits for it.
+  // Tries to lock exclusively. Fails if the shard has a holder or readers, and also if a
+  // multi-shard job (I4) or a command is queued for it.
   bool try_lock() {
     for (uint32_t word = 0; !word_.compare_exchange_weak(word, word | kHeld);) {
       if (word & keeps_out(LockMode::kExclusive)) return false;
@@ -150,7 +159,8 @@ class ShardLock {
     on_locked();
     return true;
   }
-  // Locks as a reader. Fails if the shard is held, and if a writer or queued work waits for it.
+  // Tries to lock as a reader. Fails if the shard is held exclusively, or if a writer or queued
+  // work waits for it.
   bool try_lock_shared() {
     for (uint32_t word = 0; !word_.compare_exchange_weak(word, word + kReader);) {
       if (word & keeps_out(LockMode::kShared)) return false;
@@ -161,32 +171,34 @@ class ShardLock {
   bool try_lock(LockMode mode) {
     return mode == LockMode::kExclusive ? try_lock() : try_lock_shared();
   }
-  // A reader becomes the holder, if it is the only one. Else it stays a reader.
+  // Upgrades the caller's shared lock to an exclusive one, if it is the only reader. Otherwise it
+  // returns false, and the caller stays a reader.
   bool try_upgrade();
 
-  // try_lock() that also succeeds while there are readers. The caller holds the shard as soon as
-  // has_readers() is false, and must wait for that.
+  // Like try_lock(), but also succeeds while there are readers. The caller must then wait until
+  // has_readers() is false before it uses the shard.
   bool try_claim();
 
-  // The next thread that gets the shard exclusively raises `version`, before it changes anything.
-  // False: the shard is held now. Any thread. REQUIRES: it is always the same `version`
-  // (shard_sum.h). This sets the pointer and reads the word, and a writer does the reverse. So one
-  // sees the other.
+  // Makes the next thread that locks the shard exclusively increment `version` before it changes
+  // anything. Returns false if the shard is held now. Any thread may call it. This function stores
+  // the pointer and then reads the lock word, and a writer does the reverse, so at least one sees
+  // the other.
+  // REQUIRES: every call passes the same `version` (shard_sum.h).
   bool watch(std::atomic<uint64_t>& version) {
     if (version_.load() == nullptr) version_.store(&version);
     return (word_.load() & kHeld) == 0;
   }
-  // The next holder raises this flag too. So does the caller, if it finds queued work when it
-  // unlocks.
+  // Makes the next exclusive holder raise `flag`. The caller's own unlock raises it too, if it
+  // finds queued work.
   // REQUIRES: the caller holds the shard, and has called watch().
   void report_next_holder(WorkFlag* flag) { work_flag_ = flag; }
 
-  // Between these two calls no new reader gets the lock.
+  // Between mark_writer() and unmark_writer(), no new reader gets the lock.
   void mark_writer() { word_.fetch_add(kWriter); }
   void unmark_writer() { word_.fetch_sub(kWriter); }
 
-  // Runs the commands in the queue, at most kDrainMax of them; the rest runs from this loop's run
-  // queue. Then gives the shard to the multi-shard job that waits first, or frees it.
+  // Runs at most kDrainMax queued commands, and leaves the rest to this loop's run queue. Then
+  // grants the shard to the first waiting multi-shard job, or releases it.
   // REQUIRES: the caller holds the shard.
   void unlock(Mailbox& me) {
     uint32_t word = kHeld;
@@ -197,7 +209,7 @@ class ShardLock {
     }
   }
 
-  // The same for a reader.
+  // Releases a shared lock. The last reader runs any queued work, as unlock() does.
   void unlock_shared(Mailbox& me) {
     const uint32_t word = word_.fetch_sub(kReader);
     DEBUG_ASSERT(word >= kReader);
@@ -208,10 +220,11 @@ class ShardLock {
     mode == LockMode::kExclusive ? unlock(me) : unlock_shared(me);
   }
 
-  // Queues a job for a shard that could not be locked. If the shard has become free meanwhile the
-  // job runs at once, or from the run queue when the caller holds another shard.
+  // Queues a job for a shard that could not be locked. If the shard has become free meanwhile, the
+  // job runs at once, or from the run queue if the caller holds another shard.
   void push(ShardJob* job, Mailbox& me);
-  // The same for a function. One that touches keys needs post_with_shard() instead (I19).
+  // Like push(), but queues a function. A function that touches keys must use post_with_shard()
+  // instead (I19).
   template <typename Function>
   void push_call(Function function, Mailbox& me) {
     class QueuedCall final : public ShardJob {
@@ -228,12 +241,12 @@ class ShardLock {
     push(new QueuedCall(std::move(function)), me);
   }
 
-  // unlock() for a thread that is no loop: it runs nothing. If work has arrived meanwhile, the loop
-  // `helper` gets a message to do it.
+  // Unlocks without running queued work, for a thread that is not an event loop. If work is queued,
+  // it posts a message that makes the loop `helper` run it.
   void unlock_to(Mailbox& helper);
 
-  // The most jobs that one unlock() runs. So a loop spends at most about 64 us on the commands of
-  // others, at 1 us each.
+  // Maximum number of jobs that one unlock() runs. At 1 us each, a loop spends at most about 64 us
+  // on the commands of other loops.
   static constexpr int kDrainMax = kStressBuild ? 4 : 64;
 
   // The bits of word().
@@ -241,18 +254,21 @@ class ShardLock {
   static constexpr uint32_t kGrants = 2;
   static constexpr uint32_t kQueue = 4;
   static constexpr uint32_t kDrain = 8;
-  static constexpr uint32_t kWriter = 1 << 4;   // one of at most 16,383
-  static constexpr uint32_t kReader = 1 << 18;  // the same
+  // Unit of the count of waiting writers, at most 16,383.
+  static constexpr uint32_t kWriter = 1 << 4;
+  static constexpr uint32_t kReader = 1 << 18;  // unit of the count of readers, at most 16,383
 
  private:
   static constexpr uint32_t kReaders = ~(kReader - 1);
   static constexpr uint32_t kWriters = kReader - kWriter;
-  static constexpr uint32_t kTaken = kHeld | kReaders;  // somebody will look at the queues
+  // If any of these bits is set, some thread will check the queues when it unlocks.
+  static constexpr uint32_t kTaken = kHeld | kReaders;
   static constexpr uint32_t keeps_out(LockMode mode) {
     return kHeld | kQueue | kGrants | (mode == LockMode::kExclusive ? kReaders : kWriters);
   }
 
-  // Remembers the thread that locked last. It is empty except in debug and sanitizer builds.
+  // Records which thread locked the shard last. The struct is empty except in debug and sanitizer
+  // builds.
   struct Holder {
 #if COBNUT_DEBUG_ASSERTS
     void set() { thread.store(LockCount::this_thread(), std::memory_order_relaxed); }
@@ -270,16 +286,16 @@ class ShardLock {
   friend class MultiShardJob;
   friend class Sequencer;
 
-  // Makes a loop run the queue of this shard later. It stands in the loop's run queue, or in its
-  // inbox if a thread that is no loop has unlocked the shard. Only the thread that sets kDrain may
-  // use it, and that bit is set once at a time.
+  // A task that makes a loop run this shard's queue later. It waits in the loop's run queue, or in
+  // its inbox after unlock_to(). Only the thread that sets kDrain may schedule it, so it is never
+  // scheduled twice.
   class Drain final : public Message, public Runnable {
    public:
     explicit Drain(ShardLock& lock) : lock_(lock) {}
     void deliver() override { loop->enqueue(this); }
     void discard() override {}
     void run(Mailbox& me) override { lock_.drain_later(me); }
-    Mailbox* loop = nullptr;  // the loop that it is posted to
+    Mailbox* loop = nullptr;  // the loop to which this message is posted
 
    private:
     ShardLock& lock_;
@@ -307,17 +323,21 @@ class ShardLock {
 
   std::atomic<uint32_t> word_{0};
   const uint32_t id_;
-  // See watch(). It shares the cache line of the word, and only the holder clears it.
+  // The counter given to watch(), or null. It shares a cache line with the lock word, and only the
+  // shard's holder clears it.
   std::atomic<std::atomic<uint64_t>*> version_{nullptr};
-  MpscQueue queue_;   // ShardJobs: any loop pushes, the holder pops (I15)
-  MpscQueue grants_;  // MultiShardJob::Links: pushed under the sequencer, popped by the holder
+  MpscQueue queue_;  // Waiting ShardJobs. Any loop pushes, and only the holder pops (I15).
+  // Links of the waiting MultiShardJobs. They are pushed under the sequencer's mutex, and popped by
+  // the holder.
+  MpscQueue grants_;
   Drain drain_;
-  WorkFlag* work_flag_ = nullptr;  // only the holder uses it
+  // The flag given to report_next_holder(). Only the holder uses it.
+  WorkFlag* work_flag_ = nullptr;
   [[no_unique_address]] Holder holder_;
 };
 
-// Queues the job at all its shards. The caller may hold shards, also some of the job's own. The job
-// never runs before the caller has unlocked those, and never inside submit().
+// Queues the job at all its shards. The caller may hold shards, including some of the job's. The
+// job never runs before the caller has unlocked those, and never inside submit().
 void submit(MultiShardJob* job, Mailbox& me);
 
 }  // namespace cobnut

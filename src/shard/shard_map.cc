@@ -11,10 +11,11 @@
 namespace cobnut {
 namespace {
 
-// An odd number of cache lines. So the locks of all shards spread over all sets of a cache.
+// The distance between shards is an odd number of cache lines, so that their locks spread over all
+// cache sets.
 constexpr size_t kShardStride = sizeof(Shard) | alignof(Shard);
 
-// The part that fills huge pages lies on them, if the system allows that.
+// Uses huge pages for as much of the array as fills them, if the system allows that.
 char* allocate_shard_array(size_t count) {
   constexpr size_t kHugePageBytes = 2 << 20;
   const size_t bytes = count * kShardStride, huge_bytes = bytes - bytes % kHugePageBytes;

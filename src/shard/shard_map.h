@@ -1,5 +1,5 @@
-// Which shard has a key. The hash slots are cut into as many equal ranges as there are shards, so
-// the first bits of a slot are the number of its shard.
+// Maps keys to shards. The hash slots are divided into one equal range for each shard, so the high
+// bits of a slot number are the index of its shard.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ class ShardMap {
   ShardMap(const ShardMap&) = delete;
   ShardMap& operator=(const ShardMap&) = delete;
 
-  void build(size_t count, const ShardSetup& setup);  // `count`: a power of two
+  void build(size_t count, const ShardSetup& setup);  // REQUIRES: `count` is a power of two
 
   size_t index_of(Position position) const { return index_of_slot(slot_of(position)); }
   size_t index_of_slot(uint32_t slot) const { return slot >> slot_shift_; }
@@ -37,11 +37,12 @@ class ShardMap {
 
   std::span<Shard* const> all() const { return shards_; }
   size_t size() const { return shards_.size(); }
-  bool outgrow_cache() const { return size() > 64; }  // their fields do not stay in a core's cache
+  // Returns whether there are too many shards for their fields to stay in one core's cache.
+  bool outgrow_cache() const { return size() > 64; }
   Shard* operator[](size_t index) const { return shards_[index]; }
   auto begin() const { return shards_.begin(); }
   auto end() const { return shards_.end(); }
-  // For assertions. It does not tell which threads hold them.
+  // Returns whether every shard is locked, by whichever thread. It is meant for assertions.
   bool are_all_held() const {
     return std::ranges::all_of(shards_, [](const Shard* shard) { return shard->lock.held(); });
   }
@@ -52,8 +53,8 @@ class ShardMap {
   int slot_shift_ = 0;
 };
 
-// Some shards of a map: those that a command asks for, or that are held for it. It allocates
-// nothing, and a look at the whole set takes one step for 64 shards.
+// A bit set of shards, such as those that a command needs or holds. It allocates nothing, and a
+// scan of the set takes one step for 64 shards.
 class ShardSet {
  public:
   // REQUIRES: the map is built, and outlives the set.

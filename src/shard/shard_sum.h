@@ -1,11 +1,13 @@
-// Sums of the counters that shards publish, without a walk over all shards.
+// Sums per-shard counters without reading every shard each time.
 //
-// The shards are divided into groups, and each group has a version. A ShardSum keeps the part of
-// each group, and reads a group again only if a thread has held one of its shards since. So the sum
-// is as fresh as a walk, provided that only the holder of a shard changes its counters.
+// The shards are divided into groups, and each group has a version number. A ShardSum caches the
+// subtotal of each group, and reads a group again only if a thread has locked one of its shards
+// since. So the sum is as fresh as a full scan, provided that only a shard's holder changes its
+// counters.
 //
-// Cost: one load for each quiet group. Writers raise a version only once for each shard and
-// summation (ShardLock::watch()). Any thread may ask, also while it holds shards.
+// Cost: one load for each unchanged group. Between two sums, writers increment a version at most
+// once for each shard (ShardLock::watch()). Any thread may ask for a sum, even while it holds
+// shards.
 #pragma once
 
 #include <algorithm>
@@ -29,7 +31,7 @@ class ShardVersions {
  public:
   static constexpr size_t kGroupShards = 16;
 
-  // REQUIRES: no shard is locked after this object's end.
+  // REQUIRES: no shard is locked after this object is destroyed.
   explicit ShardVersions(const ShardMap& shards) : shards_(shards) {}
 
   size_t groups() const { return (shards_.size() + kGroupShards - 1) / kGroupShards; }
@@ -38,19 +40,21 @@ class ShardVersions {
   }
   uint64_t of(size_t group) const { return versions_[group].load(); }
 
-  // Makes the next holder of any of the group's shards raise its version. False: one is held now.
-  // REQUIRES: the caller has read the version before.
+  // Makes the next holder of any shard in the group increment the group's version. Returns false if
+  // one of the shards is held now.
+  // REQUIRES: the caller has already read the version.
   bool watch(size_t group) {
     for (const Shard* shard : shards(group)) prefetch(&shard->lock);
     return std::ranges::all_of(shards(group),
                                [&](Shard* shard) { return shard->lock.watch(versions_[group]); });
   }
-  // Makes the next holder of this shard raise the flag. REQUIRES: the caller holds it.
+  // Makes the next holder of `shard` raise `flag`. REQUIRES: the caller holds the shard.
   void report_next_holder(Shard& shard, WorkFlag& flag) {
     shard.lock.watch(versions_[shard.lock.id() / kGroupShards]);
     shard.lock.report_next_holder(&flag);
   }
-  // Reads a counter of one shard. Nothing: the shard, or another of its group, was held meanwhile.
+  // Reads a counter of one shard. Returns nullopt if that shard, or another in its group, was
+  // locked during the read.
   std::optional<uint64_t> read_exactly(Shard& shard, const Counter& counter) {
     const size_t group = shard.lock.id() / kGroupShards;
     const uint64_t version = of(group);
@@ -58,9 +62,10 @@ class ShardVersions {
     const uint64_t value = counter.get();
     return is_still(group, version) ? std::optional(value) : std::nullopt;
   }
-  // A plain load could take effect before the caller's earlier loads of counters.
+  // Returns whether the group still has `version`. It uses fetch_add(0), because a plain load could
+  // be reordered before the caller's earlier loads of counters.
   bool is_still(size_t group, uint64_t version) { return versions_[group].fetch_add(0) == version; }
-  // For a thread that has changed counters without holding their shards.
+  // Invalidates all cached subtotals. Call it after changing counters without holding their shards.
   void raise_all() {
     for (std::atomic<uint64_t>& version : versions_) version.fetch_add(1);
   }
@@ -70,21 +75,23 @@ class ShardVersions {
   alignas(64) std::array<std::atomic<uint64_t>, ShardMap::kCountMax / kGroupShards> versions_{};
 };
 
-// Counts is a uint64_t, a struct of them, or a vector of such structs. `add(Shard&, Counts&)`
-// adds one shard, and must do the same in every call to one object.
+// A cached sum over all shards. `Counts` is a uint64_t, a struct of them, or a vector of such
+// structs. The callback `add(Shard&, Counts&)` adds one shard's counters, and must behave the same
+// in every call on one ShardSum.
 template <typename Counts>
 class ShardSum {
  public:
-  // It includes every change that was complete before the call.
+  // Returns the sum, which includes every change that was complete before the call.
   template <typename Add>
   Counts get(ShardVersions& versions, Add add) {
-    if (versions.groups() == 1) return read(versions.shards(0), add);  // not worth a mutex
+    // A single group is cheaper to read than to lock the mutex.
+    if (versions.groups() == 1) return read(versions.shards(0), add);
     const MutexLock lock(mutex_);
     update(versions, add);
     return total_;
   }
 
-  // The same for each group.
+  // Like get(), but returns the subtotal of each group.
   template <typename Add>
   std::vector<Counts> parts(ShardVersions& versions, Add add) {
     const MutexLock lock(mutex_);
@@ -92,7 +99,8 @@ class ShardSum {
     return parts_;
   }
 
-  // The same, but a group has no part if one of its shards was held meanwhile.
+  // Returns the subtotal of each group, or nullopt for a group in which a shard was locked during
+  // the read.
   template <typename Add>
   std::vector<std::optional<Counts>> exact_parts(ShardVersions& versions, Add add) {
     const MutexLock lock(mutex_);
@@ -104,8 +112,8 @@ class ShardSum {
     return parts;
   }
 
-  // The sum at one moment during the call, at which no command was half done. Nothing: a shard was
-  // held meanwhile, perhaps by the caller.
+  // Returns the sum at one instant during the call, at which no command was half done. Returns
+  // nullopt if any shard was locked meanwhile, perhaps by the caller.
   template <typename Add>
   std::optional<Counts> exact(ShardVersions& versions, Add add) {
     const MutexLock lock(mutex_);
@@ -117,7 +125,8 @@ class ShardSum {
   }
 
  private:
-  static constexpr uint64_t kUnsettled = UINT64_MAX;  // no version gets so high
+  // Marks a subtotal that must be read again. No real version gets this high.
+  static constexpr uint64_t kUnsettled = UINT64_MAX;
   enum class Until : uint8_t { kEnd, kFirstHeld };
 
   template <typename Add>
@@ -160,7 +169,8 @@ class ShardSum {
   }
 
   Mutex mutex_;
-  std::vector<uint64_t> seen_ GUARDED_BY(mutex_);  // by group: the version of its part
+  // For each group, the version at which its subtotal was read.
+  std::vector<uint64_t> seen_ GUARDED_BY(mutex_);
   std::vector<Counts> parts_ GUARDED_BY(mutex_);
   Counts total_ GUARDED_BY(mutex_){};
 };

@@ -29,7 +29,7 @@ void Signal::add(const std::shared_ptr<SignalWaiter>& waiter) {
     lock.unlock();
     return wake_waiter(waiter);
   }
-  // Those that have timed out go before the list grows, so a signal that never fires stays small.
+  // Drop destroyed waiters before the list grows, so that a signal that never fires stays small.
   if (waiters_.size() == waiters_.capacity()) {
     std::erase_if(waiters_, [](const std::weak_ptr<SignalWaiter>& each) { return each.expired(); });
     waiters_.reserve(2 * waiters_.size());

@@ -1,6 +1,6 @@
-// Something that happens once, and that requests on any loop wait for: the answer to a fetch, or
-// the end of a write-through. A signal keeps its waiters and wakes only those. So its cost does not
-// depend on how many requests wait for something else.
+// A one-shot event for which requests on any loop can wait, such as the answer to a fetch or the
+// end of a write-through. Each signal keeps its own waiters and wakes only those. So its cost does
+// not depend on how many requests wait for other signals.
 #pragma once
 
 #include <atomic>
@@ -15,18 +15,20 @@ namespace cobnut {
 
 struct SignalWaiter {
   Mailbox& loop;
-  std::function<void()> goes_on;  // only that loop touches it; empty: it waits no more
+  // The callback to run when the signal fires, or empty if the waiter has stopped waiting. Only
+  // `loop` touches it.
+  std::function<void()> goes_on;
 };
 
-// Any thread.
+// Any thread may fire a Signal, or add a waiter to it.
 class Signal {
  public:
-  // What was written before fire() may be read once this is true.
+  // Once this returns true, the caller sees all that was written before fire().
   bool has_fired() const { return has_fired_.load(); }
   // Posts a call of goes_on() to the loop of each waiter.
   void fire();
-  // If the signal has fired already, the waiter is woken at once. One that is destroyed is
-  // forgotten.
+  // Adds a waiter, and wakes it at once if the signal has already fired. The signal keeps only a
+  // weak pointer, so a destroyed waiter is skipped.
   void add(const std::shared_ptr<SignalWaiter>& waiter);
 
  private:

@@ -1,6 +1,6 @@
-// What this server does with each hash slot. The state of a slot changes only while its shard is
-// held (I22), so it stands still for a command that holds the shard. Any thread may read it without
-// the shard, as MULTI and shard channels do.
+// The state of each hash slot on this server. A slot's state changes only while its shard is held
+// (I22), so it is stable for a command that holds the shard. Any thread may also read it without
+// the lock, as MULTI and sharded pub/sub do.
 #pragma once
 
 #include <array>
@@ -12,11 +12,11 @@
 namespace cobnut {
 
 enum class SlotState : uint8_t {
-  kElsewhere,  // another group has it, or nobody
+  kElsewhere,  // another master owns the slot, or it is unassigned
   kServed,
-  kMigrating,  // this node still owns it, and its keys are leaving
-  kImporting,  // another node still owns it, and its keys are arriving
-  kOfMaster,   // this node is a replica of its owner
+  kMigrating,  // this node still owns the slot, and its keys are moving out
+  kImporting,  // another node still owns the slot, and its keys are moving in
+  kOfMaster,   // this node is a replica of the slot's owner
 };
 
 constexpr bool is_owned(SlotState state) {
@@ -28,12 +28,13 @@ class SlotStates {
   SlotState state(uint32_t slot) const { return states_[slot].load(std::memory_order_acquire); }
   void set(uint32_t slot, SlotState state) { states_[slot].store(state); }
 
-  // A slot is closed while MIGRATE copies some of its keys, also outside of cluster mode. Commands
+  // A slot is closed while MIGRATE copies some of its keys, even outside of cluster mode. Commands
   // that may change its keys wait meanwhile (I23).
   bool is_closed(uint32_t slot) const { return closed_[slot].load(); }
   void set_closed(uint32_t slot, bool closed) { closed_[slot].store(closed); }
 
-  // Writes to a slot wait while the target of its migration catches up. No rule depends on that.
+  // A slot is throttled while the target of its migration catches up. Writes to it wait meanwhile,
+  // but correctness does not depend on that.
   bool is_throttled(uint32_t slot) const { return throttled_[slot].load(); }
   void set_throttled(uint32_t slot, bool throttled) { throttled_[slot].store(throttled); }
 

@@ -1,4 +1,4 @@
-// What a store holds for one key, or is to hold.
+// The value and expiry of one key, as read from or written to a store (the database behind a map).
 #pragma once
 
 #include <cstddef>
@@ -13,10 +13,11 @@ namespace cobnut {
 struct StoreRow {
   enum class Kind : uint8_t { kAbsent, kString, kHash };
   Kind kind = Kind::kAbsent;
-  std::vector<std::string> texts;  // the value of a string; the fields and values of a hash
-  int64_t expiry_ms = kNoExpiry;   // Unix time
+  std::vector<std::string> texts;  // a string's value, or a hash's alternating fields and values
+  int64_t expiry_ms = kNoExpiry;   // Unix time at which the row expires
 
-  // A hash without fields is a row, but no key.
+  // Returns whether loading this row creates a key. An expired row or a hash without fields does
+  // not.
   bool makes_key(int64_t now_ms) const {
     return !texts.empty() && (expiry_ms == kNoExpiry || now_ms <= expiry_ms);
   }

@@ -338,7 +338,8 @@ void StressLoop::multi(Connection& connection, std::vector<ShardLock*> locks) {
   submit(multi, *this);
 }
 
-// False: a shard is busy. Now and then the reader goes on with a write to its first shard.
+// Returns false if a shard is busy. Now and then the reader continues with a write to its first
+// shard.
 bool StressLoop::read(Connection& connection, const std::vector<ShardLock*>& locks) {
   if (!lock_all(locks, LockMode::kShared)) return false;
   world.read_all(locks);
@@ -350,7 +351,8 @@ bool StressLoop::read(Connection& connection, const std::vector<ShardLock*>& loc
   return true;
 }
 
-// False: the script yields. Now and then it is killed while it waits, and ends with what it has.
+// Returns false if the script yields. Now and then it is killed while it waits, and ends with the
+// shards that it has.
 bool StressLoop::lock_next(Script& script) {
   ShardLock& lock = *script.locks[script.locked];
   if (script.awaited == nullptr && !lock.try_lock()) script.awaited = LateLock::ask(lock, *this);
@@ -366,7 +368,7 @@ bool StressLoop::lock_next(Script& script) {
   return true;
 }
 
-// True: the loop must not sleep.
+// Returns true if the loop must not sleep.
 bool StressLoop::run_script() {
   if (scripts_.empty()) return false;
   has_script_lock_ = has_script_lock_ || sequencer().try_lock_scripts(*this);
@@ -389,7 +391,7 @@ bool StressLoop::run_script() {
   return true;
 }
 
-// True: the connection may go on at once.
+// Returns true if the connection may start its next operation at once.
 bool StressLoop::operate(Connection& connection) {
   if (connection.busy || left == 0) return false;
   left--;

@@ -126,7 +126,7 @@ void Backlog::begin_block() {
   blocks_.push_back({std::make_unique_for_overwrite<char[]>(kBlockBytes)});
 }
 
-// False: the file does not take the oldest block of memory.
+// Moves the oldest block in memory to the file. Returns false if the file cannot take it.
 bool Backlog::move_to_file() {
   if (!has_file_ || limits_.file_max == 0) return false;
   if (file_.bytes() + kBlockBytes > std::max(limits_.file_max, limits_.size)) return false;
@@ -144,7 +144,7 @@ bool Backlog::move_to_file() {
   return true;
 }
 
-// False: no reader needs more than the backlog keeps anyway.
+// Drops the slowest reader. Returns false if no reader needs more than the backlog keeps anyway.
 bool Backlog::give_up_slowest() {
   Reader* const last = slowest();
   if (last == nullptr || last->behind() <= limits_.size) return false;
@@ -200,7 +200,7 @@ void Backlog::drop_unneeded() {
   }
 }
 
-// nullptr: there is none.
+// Returns the reader that is furthest behind, or null if there is none.
 Backlog::Reader* Backlog::slowest() const {
   Reader* last = nullptr;
   for (Reader* reader : readers_) {
@@ -229,7 +229,7 @@ Backlog::Reader::Reader(Backlog& backlog, uint64_t at) : backlog_(backlog), at_(
 
 Backlog::Reader::~Reader() { std::erase(backlog_.readers_, this); }
 
-// A block that is in the file. nullptr: it can't be read.
+// Reads a block from the file. Returns null if the read fails.
 const char* Backlog::Reader::load(uint64_t block) {
   const uint64_t offset = backlog_.start_ + block * kBlockBytes;
   if (loaded_ != nullptr && loaded_at_ == offset) return loaded_.get();
@@ -250,7 +250,7 @@ size_t Backlog::Reader::next(std::span<iovec> pieces) {
     const uint64_t block = backlog_.block_of(at), used = (at - backlog_.start_) % kBlockBytes;
     const char* bytes = backlog_.blocks_[block].bytes.get();
     if (bytes == nullptr) {
-      if (count > 0) break;  // there is room for one at a time
+      if (count > 0) break;  // the reader buffers only one block of the file at a time
       bytes = load(block);
       is_lost_ = bytes == nullptr;
       if (is_lost_) return 0;

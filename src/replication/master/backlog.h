@@ -1,16 +1,17 @@
-// What was sent to replicas, so that one whose link broke can go on where it stopped. All replicas
-// read the same bytes.
+// The replication backlog: the recent bytes of the replication stream, from which a replica can
+// continue after its link broke. All replicas read the same copy.
 //
-// An offset counts the bytes of a history from its beginning, so end() is the offset of a master or
-// a replica as INFO tells it. PSYNC counts from 1: it asks for the byte after `offset - 1`.
+// An offset counts bytes from the start of the stream, so end() is the replication offset that INFO
+// shows. PSYNC counts from 1, so its argument is one more than the offset used here.
 //
-// Blocks of 1 MB are kept for `size` bytes, and as long as a connected replica has not got them.
-// The newest are in memory (Limits::memory_usual), the others in a file. When the file has reached
-// its limit or can't be written, they stay in memory. Then the slowest replica is given up at the
-// limits of memory. No limit is lower than `size`.
+// The bytes are stored in blocks of 1 MB. The backlog keeps the last Limits::size bytes, and all
+// that a connected replica has not received yet. The newest blocks are in memory
+// (Limits::memory_usual), and older ones in a file. If the file is full or cannot be written,
+// blocks stay in memory, and the slowest replica is disconnected at the memory limits. No limit
+// cuts the backlog below Limits::size.
 //
-// Owner: the replication thread. It waits for the disk only while a replica is that far behind, or
-// `size` is larger than what is in memory.
+// Owner: the replication thread. It waits for the disk only if a replica lags by more than the part
+// in memory, or if Limits::size exceeds that part.
 #pragma once
 
 #include <sys/uio.h>
@@ -36,8 +37,8 @@ struct Options;
 
 namespace cobnut::replication {
 
-// Blocks that have no room in memory, in a file without a name. Its disk space is given back when
-// blocks are dropped. Owner: one thread, which may wait for the disk here.
+// An unnamed file for the backlog blocks that do not fit in memory. Dropping a block frees its disk
+// space. Owner: one thread, whose calls may block on the disk.
 class BlockFile {
  public:
   static constexpr size_t kBlockBytes = 1 << 20;
@@ -47,90 +48,103 @@ class BlockFile {
   BlockFile(const BlockFile&) = delete;
   BlockFile& operator=(const BlockFile&) = delete;
 
-  // Returns the block's index in the file. An error: there is no room for it, or no such directory.
+  // Writes a block, and returns its index in the file. Fails if the disk has no room or the
+  // directory does not exist.
   Result<uint32_t> store(const char* block, DiskReserve reserve);
   Status load(uint32_t file_block, char* to) const;
   void drop(uint32_t file_block);
 
   uint64_t bytes() const { return (file_blocks_ - free_.size()) * kBlockBytes; }
-  // The free bytes on the file's disk; UINT64_MAX: there is no file, or nobody knows.
+  // Returns the free bytes on the file's disk, or UINT64_MAX if that is unknown or no file is open.
   uint64_t free_disk() const { return free_disk_of(file_); }
 
  private:
   const std::string directory_;
-  int file_ = -1;  // is made for the first block, and closed after the last one
+  int file_ = -1;  // the descriptor, which is open only while the file holds blocks
   size_t file_blocks_ = 0;
-  std::vector<uint32_t> free_;  // indexes that can be used again
+  std::vector<uint32_t> free_;  // indexes of dropped blocks, for reuse
 };
 
 class Backlog final : public ByteSink {
  public:
   static constexpr uint64_t kBlockBytes = BlockFile::kBlockBytes;
   static constexpr uint64_t kMemoryBytes = 16 << 20;
-  static constexpr uint64_t kMemoryMax = 1 << 30;  // bytes, if the options set no hard limit
+  // Memory limit in bytes if the options set no hard limit.
+  static constexpr uint64_t kMemoryMax = 1 << 30;
 
   struct Limits {
-    uint64_t size = 1 << 20;               // repl-backlog-size
-    uint64_t memory_usual = kMemoryBytes;  // older blocks go to the file
-    // client-output-buffer-limit replica, in bytes. Memory may be above the soft limit for so long.
+    uint64_t size = 1 << 20;  // the option repl-backlog-size, in bytes
+    // Bytes kept in memory before older blocks move to the file.
+    uint64_t memory_usual = kMemoryBytes;
+    // The hard and soft limits of `client-output-buffer-limit replica`, in bytes. Memory may exceed
+    // the soft limit for `soft_ms`.
     uint64_t memory_max = kMemoryMax, memory_soft_max = UINT64_MAX;
     int64_t soft_ms = 0;
-    uint64_t file_max = UINT64_MAX;  // repl-backlog-disk-limit; 0: there is no file
+    // The option repl-backlog-disk-limit, in bytes. 0 means that no file is used.
+    uint64_t file_max = UINT64_MAX;
     DiskReserve reserve;
 
-    // `used_bytes`: the memory of the data. `machine_bytes`: that of the machine or the container.
+    // Computes the limits from the options. `used_bytes` is the memory that the data use, and
+    // `machine_bytes` is the memory of the machine or container.
     static Limits of(const Options& options, uint64_t used_bytes, uint64_t machine_bytes);
   };
-  // `directory`: for the file. Empty: there is none.
+  // The file for older blocks is created in `directory`. If that is empty, no file is used.
   explicit Backlog(const Limits& limits, uint64_t offset = 0, const std::string& directory = "")
       : limits_(limits),
         file_(directory),
         has_file_(!directory.empty()),
         start_(offset),
         end_(offset) {}
-  ~Backlog() override;  // REQUIRES: it has no readers
+  ~Backlog() override;  // REQUIRES: the backlog has no readers
 
   void append(Bytes bytes) override;
   void set_limits(const Limits& limits);
-  void tick(int64_t now_ms);  // for the soft limit
-  // Forgets all bytes, and goes on from this offset. All readers are lost.
+  void tick(int64_t now_ms);  // Enforces the soft memory limit. Call it periodically.
+  // Discards all bytes, and continues at `offset`. Marks all readers as lost.
   void restart(uint64_t offset);
-  // Readers get nothing beyond this offset: what is not on disk yet. UINT64_MAX: they get all.
+  // Hides the bytes after `offset` from readers, because those changes are not on disk yet.
+  // UINT64_MAX hides nothing.
   void show_until(uint64_t offset) { shown_ = offset; }
-  // If the disk of the file has less room than this, the slowest reader is lost, unless the file is
-  // not needed for it.
+  // Drops the slowest reader if it needs blocks in the file, and the file's disk has fewer than
+  // `least` bytes free.
   void spare_disk(uint64_t least);
 
-  // A replica that reconnects can continue from here to end(). What is kept for a slow replica
-  // serves the others too.
+  // Returns the oldest offset from which a reconnecting replica can continue. This includes bytes
+  // that are kept only for a slow replica.
   uint64_t begin() const;
   uint64_t end() const { return end_; }
   bool has(uint64_t offset) const { return begin() <= offset && offset <= end_; }
-  uint64_t memory() const { return (blocks_.size() - on_file_) * kBlockBytes; }  // bytes
-  // Bytes that append() takes before it begins a block, for which it may wait for the disk.
+  // Returns the bytes of the blocks that are in memory.
+  uint64_t memory() const { return (blocks_.size() - on_file_) * kBlockBytes; }
+  // Returns how many bytes append() can take without starting a new block. Starting a block may
+  // wait for the disk.
   uint64_t room() const { return start_ + blocks_.size() * kBlockBytes - end_; }
   const BlockFile& file() const { return file_; }
 
-  // A cursor in the backlog. All bytes after it are kept, unless it is lost.
+  // A cursor into the backlog. The backlog keeps all bytes after it, unless it drops the reader,
+  // for example at a limit. The reader is then "lost".
   class Reader {
    public:
-    // REQUIRES: backlog.has(at), or another reader is there.
+    // REQUIRES: backlog.has(at), or another reader is at that offset.
     Reader(Backlog& backlog, uint64_t at);
     ~Reader();
     Reader(const Reader&) = delete;
     Reader& operator=(const Reader&) = delete;
 
     uint64_t at() const { return at_; }
-    uint64_t behind() const { return backlog_.end_ - at_; }  // bytes
-    // Bytes that it may read.
+    // Returns the number of bytes between this reader and the end of the backlog.
+    uint64_t behind() const { return backlog_.end_ - at_; }
+    // Returns how many bytes this reader may read now, within the limit of show_until().
     uint64_t left() const {
       const uint64_t end = std::min(backlog_.end_, backlog_.shown_);
       return end > at_ ? end - at_ : 0;
     }
-    bool is_lost() const { return is_lost_; }  // some bytes after it are gone
-    // The next bytes, in up to pieces.size() pieces. Returns how many there are. They stay until
-    // the backlog or the reader changes. 0 although some are left: it is lost. REQUIRES:
-    // !is_lost()
+    // Returns whether the backlog has discarded bytes that this reader still needed.
+    bool is_lost() const { return is_lost_; }
+    // Points `pieces` at the next bytes, and returns how many pieces it has filled. They stay valid
+    // until the backlog or the reader changes. A result of 0 while left() > 0 means that the reader
+    // is now lost.
+    // REQUIRES: !is_lost().
     size_t next(std::span<iovec> pieces);
     void advance(uint64_t bytes);
 
@@ -141,14 +155,14 @@ class Backlog final : public ByteSink {
     Backlog& backlog_;
     uint64_t at_;
     bool is_lost_ = false;
-    std::unique_ptr<char[]> loaded_;  // a block of the file
-    uint64_t loaded_at_ = 0;          // its offset
+    std::unique_ptr<char[]> loaded_;  // buffer with the block last read from the file
+    uint64_t loaded_at_ = 0;          // stream offset of the block in `loaded_`
   };
 
  private:
   struct Block {
-    std::unique_ptr<char[]> bytes;  // nullptr: it is in the file
-    uint32_t file_block = 0;        // its index in the file
+    std::unique_ptr<char[]> bytes;  // the block's data, or null if it is in the file
+    uint32_t file_block = 0;        // index of the block in the file
   };
 
   uint64_t block_of(uint64_t offset) const { return (offset - start_) / kBlockBytes; }
@@ -159,13 +173,13 @@ class Backlog final : public ByteSink {
   Reader* slowest() const;
 
   Limits limits_;
-  std::optional<int64_t> above_soft_ms_;  // since when memory has been above the soft limit
+  std::optional<int64_t> above_soft_ms_;  // time since which memory has been above the soft limit
   BlockFile file_;
   const bool has_file_;
   bool file_failed_ = false;
   std::deque<Block> blocks_;
-  size_t on_file_ = 0;  // this many blocks at the front are in the file
-  uint64_t start_;      // the offset of the first block
+  size_t on_file_ = 0;  // number of blocks at the front of `blocks_` that are in the file
+  uint64_t start_;      // stream offset of the first block
   uint64_t end_;
   uint64_t shown_ = UINT64_MAX;
   std::vector<Reader*> readers_;

@@ -1,4 +1,4 @@
-// Where bytes for other servers go, one after another.
+// An interface that receives, in order, the bytes to be sent to other servers.
 #pragma once
 
 #include "base/bytes.h"

@@ -1,17 +1,18 @@
-// What this server sends to its replicas.
+// Produces the replication stream, and sends it to this server's replicas.
 //
-//   a master    reads the stream of changes (persist/change_feed.h), and makes one stream of
-//               commands of it for all replicas
-//   a replica   passes on the bytes that its master has sent, when they are applied. So all servers
-//               of a chain have the same bytes at the same offset
+//   - A master reads the change feed (persist/change_feed.h), and converts it into one stream of
+//     commands for all replicas.
+//   - A replica forwards its master's bytes after it has applied them. So all servers of a chain
+//     have the same bytes at the same offset.
 //
-// A master without replicas records nothing for them. The first one that comes turns the stream on,
-// and repl-backlog-ttl seconds after the last one has gone it ends. With backups it stays on.
+// A master without replicas records no changes for them. Recording starts with the first replica,
+// and stops repl-backlog-ttl seconds after the last one has left. With backups it never stops.
 //
-// A snapshot belongs to one position: that of the stream on a master, the offset on a replica. Both
-// are noted while all shards are held. Its replicas get everything after that.
+// A snapshot is taken at a change feed position on a master, and at a stream offset on a replica.
+// That point is noted while all shards are held. Replicas that load the snapshot then get all later
+// changes.
 //
-// Owner: the replication thread, except where it says otherwise.
+// Owner: the replication thread, unless a comment says otherwise.
 #pragma once
 
 #include <atomic>
@@ -52,8 +53,8 @@ class ChangeSender final : private Replicas::Host {
     Mailbox& mailbox;
     InlineSender& inline_sender;
   };
-  // `on_news`: a replica has come, has told its offset or has gone, or the backlog has another
-  // size.
+  // `on_news` is called when a replica connects, acknowledges an offset or disconnects, and when
+  // the backlog's memory use changes.
   ChangeSender(const Parts& parts, std::function<void()> on_news);
 
   void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
@@ -61,60 +62,80 @@ class ChangeSender final : private Replicas::Host {
   void set_history(const ReplicationIds& history) { replicas_.set_history(history); }
   void close_replicas(const char* why) { replicas_.close_all(why); }
   void set_limits(const Options& options);
-  uint64_t queue_bytes() const { return queue_bytes_; }  // as in QueueLimits
+  // Returns QueueLimits::queue_bytes for the current options.
+  uint64_t queue_bytes() const { return queue_bytes_; }
   void tick(const Options& options, int64_t now_ms);
-  void stop_syncs();  // no full sync begins any more
+  void stop_syncs();  // prevents any further full sync from starting
   bool has_ended() const { return replicas_.is_empty() && !syncing_; }
 
-  // -- a master
-  void read_changes();  // call it in each turn
-  // Whether the thread may lend its turn while it sleeps (inline_sender.h).
+  // -- Used on a master
+  // Converts the feed's new changes and sends them. Call it in each iteration of the event loop.
+  void read_changes();
+  // Returns whether other threads may send changes while the replication thread sleeps
+  // (inline_sender.h).
   bool may_lend() const;
-  // For a borrower: whether the changes that wait are worth no wake-up. Under load the thread takes
-  // them, so that it sends many at once, and the loops have their time for clients.
+  // Returns whether so few changes are pending that the calling thread should send them itself.
+  // Under load the replication thread sends them in large batches, which leaves the event loops
+  // more time for clients.
   bool is_traffic_light() const;
-  // read_changes() for a borrower. False: the thread has to do the rest.
+  // Like read_changes(), for a thread that works in place of the replication thread. Returns false
+  // if the replication thread must finish the work.
   bool try_read_changes();
   AckWatch& acks() { return acks_; }
-  // A command without a record, as PUBLISH, after all changes that were made before.
+  // Sends a command that has no record in the change feed, such as PUBLISH. It follows all earlier
+  // changes in the stream.
   void send(std::span<const Bytes> argv);
-  void ask_for_acks() { asks_ = true; }  // one GETACK serves all clients in WAIT
-  // Whether offset() stands for all changes since the history began.
+  // Schedules a REPLCONF GETACK. One serves all clients in WAIT.
+  void ask_for_acks() { asks_ = true; }
+  // Returns whether offset() covers every change made under the current replication id.
   bool counts() const { return counts_; }
-  // Keeps the stream on while this is a master. Any thread. REQUIRES: all shards are held.
+  // Keeps recording changes for as long as this server is a master, even without replicas. Any
+  // thread may call it.
+  // REQUIRES: all shards are held.
   void keep_on();
-  // From here on changes are those of a master, and follow offset(). Any thread. REQUIRES: all
-  // shards are held.
+  // Marks the point of a promotion: later changes in the feed are this master's own, and continue
+  // the stream at offset(). Any thread may call it.
+  // REQUIRES: all shards are held.
   void begin_leading();
-  // The same for the replication thread, if begin_leading() was called (`counted`). REQUIRES: all
-  // that the master has sent is passed on.
+  // Completes a promotion on the replication thread. `counted` says whether begin_leading() was
+  // called.
+  // REQUIRES: all bytes from the old master have been forwarded with pass_on().
   void lead(bool counted);
 
-  // -- a replica
-  // All changes of clients are sent, and what follows is passed on.
+  // -- Used on a replica
+  // Switches to the replica role. Sends the remaining changes of this server's clients. Afterwards
+  // the stream only gets what pass_on() forwards.
   void follow();
-  void restart(int64_t offset);  // all keys were replaced
-  // What the master has sent and was applied, up to this offset.
+  // Disconnects all replicas and restarts the backlog at `offset`, because a full sync has replaced
+  // all keys.
+  void restart(int64_t offset);
+  // Forwards applied bytes of the master's stream to this server's own replicas. `end` is the
+  // offset after them.
   void pass_on(Bytes bytes, int64_t end);
 
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
-  uint64_t position() const { return position_; }  // on a master, it matches offset()
-  ReplicationCheckpoint checkpoint() const;        // on a master, at offset()
+  // Returns the change feed position that corresponds to offset() on a master.
+  uint64_t position() const { return position_; }
+  // Returns a master's replication id, offset and selected database.
+  ReplicationCheckpoint checkpoint() const;
   void tell(ReplicationStats& stats) const;
-  void tell(std::vector<LinkedCopy>& copies) const;  // valid until the loop polls again
-  void publish_counts();                             // for INFO stats
+  // Fills `copies` with the progress of the replicas in the cluster. The entries stay valid until
+  // the event loop polls again.
+  void tell(std::vector<LinkedCopy>& copies) const;
+  void publish_counts();  // updates the counters of INFO stats
 
  private:
-  // Where a position of the stream is in the bytes that replicas get.
+  // Maps a change feed position to its offset in the replication stream.
   struct Mark {
     uint64_t position;
     uint64_t offset;
   };
   struct StartedSnapshot {
-    std::shared_ptr<SyncSnapshot> snapshot;  // nullptr: there is none now
+    // The snapshot being written, or null if none could be started.
+    std::shared_ptr<SyncSnapshot> snapshot;
     uint64_t position = 0;
     uint64_t role_epoch = 0;
-    int db = 0;  // on a replica, the master's selected database
+    int db = 0;  // on a replica, the database that its master has selected
   };
   struct TrailingFields;
 
@@ -149,28 +170,31 @@ class ChangeSender final : private Replicas::Host {
   Replicas::Counts published_;
   uint64_t queue_bytes_ = aof::StreamReader::kWaitingMax;
 
-  bool converts_ = true;  // this server is a master
+  bool converts_ = true;  // whether this server is a master, and so converts its own changes
   bool counts_ = false;
-  uint64_t position_ = 0;  // up to which the stream is converted
+  uint64_t position_ = 0;  // change feed position up to which changes are converted
   std::deque<Mark> marks_;
-  uint64_t shown_ = UINT64_MAX;  // the offset up to which replicas get the bytes
+  uint64_t shown_ = UINT64_MAX;  // offset up to which replicas may read the backlog
   bool asks_ = false;
-  bool owes_send_ = false;  // a borrower has left bytes in the backlog
+  bool owes_send_ = false;  // whether try_read_changes() has left unsent bytes in the backlog
   TrafficMeter traffic_;
   int64_t pinged_ms_ = 0;
-  int64_t used_ms_ = 0;  // when there was a replica
+  int64_t used_ms_ = 0;  // last time at which a replica was connected
 
-  bool syncing_ = false;  // a snapshot is ordered, and nobody has it yet
+  bool syncing_ = false;  // whether a snapshot was requested and not yet handed to `replicas_`
   bool stops_ = false;
   std::shared_ptr<TrailingFields> trailing_fields_;
-  std::atomic<bool> is_begun_{false};  // begun_ is there: it is written before
+  // Set after `begun_` is written, to publish it to the replication thread.
+  std::atomic<bool> is_begun_{false};
   StartedSnapshot begun_;
 
-  // Written while all shards are held.
-  std::atomic<bool> is_on_{false};      // the feed has the reader
-  std::atomic<bool> stays_on_{false};   // also without replicas
-  std::atomic<uint64_t> began_at_{0};   // position; what stands before is not for replicas
-  std::atomic<bool> is_nudged_{false};  // the snapshot has grown, and the thread knows it
+  // -- The next three fields are written only while all shards are held.
+  std::atomic<bool> is_on_{false};     // whether `reader_` is attached to the change feed
+  std::atomic<bool> stays_on_{false};  // whether `reader_` stays attached even without replicas
+  // Change feed position before which nothing is sent to replicas.
+  std::atomic<uint64_t> began_at_{0};
+  // Whether a message is pending that tells the replication thread that the snapshot has grown.
+  std::atomic<bool> is_nudged_{false};
 };
 
 }  // namespace cobnut::replication

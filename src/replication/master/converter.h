@@ -1,32 +1,31 @@
-// Turns the records of changes (command_api/changes/record.h) into the commands that replicas get,
-// in RESP.
+// Converts change records (command_api/changes/record.h) into the RESP commands that replicas get.
 //
-//   words                      the same words
-//   a value                    RESTORE key ms payload REPLACE ABSTTL, as every server since Redis
-//                              7.0 reads it. Members lose their deadlines there, so a command for
-//                              each deadline follows.
-//   a rename                   RENAME, RENAMENX or MOVE, and none of the records that the log gets
-//                              instead
-//   what takes effect at once  between MULTI and EXEC, unless it is one command
-//   another database           SELECT before it, inside MULTI
-//   what only Cobnut knows     ECHO, whose word is kHiddenMark and the command in RESP. Cobnut runs
-//                              that, and other servers ignore it. They would drop a whole
-//                              transaction for one command that they do not know.
-//   the TTL of a map           PING cobnut-map-ttl before the command that gives it, inside MULTI.
-//                              Earlier versions fail at a hidden command that they do not know,
-//                              but pass over any PING, also in a slot migration.
-//   field TTLs                 hidden in the same way. translator.h takes them out for the replicas
-//                              that know them.
-//   extended streams           XNACK, XCFGSET, XIDMPRECORD and RESTORE of such a stream are hidden
-//                              under kStreamMark. What other replicas run in their place comes
-//                              before them, under kFallbackMark. translator.h unwraps one of them.
-//   a renamed command          its original name, after as many empty lines as the new name is
-//                              longer. translator.h needs that room.
-//   scores like 0x10           in decimal, since Valkey 9 reads no other spelling
-//   copies of the log's compactions nothing
+//   - A command is sent with the same arguments.
+//   - A whole value is sent as RESTORE key ms payload REPLACE ABSTTL, in a format that every server
+//     since Redis 7.0 reads. That format has no member TTLs, so one command follows for each expiry
+//     time.
+//   - A rename is sent as RENAME, RENAMENX or MOVE. The records that the AOF gets for it are
+//     skipped.
+//   - Several commands that must be atomic are wrapped in MULTI and EXEC.
+//   - A change in another database gets a SELECT before it, inside the MULTI if there is one.
+//   - A command that only Cobnut knows is "hidden" in an ECHO, whose argument is kHiddenMark
+//     followed by the command in RESP. Cobnut runs the command, and other servers ignore it. They
+//     would otherwise drop a whole transaction because of one unknown command.
+//   - A command that gives a key its map's TTL gets PING cobnut-map-ttl before it, inside MULTI.
+//     Earlier versions fail on an unknown hidden command, but ignore any PING, even in a slot
+//     migration.
+//   - Commands for field TTLs are hidden too. translator.h unwraps them for the replicas that
+//     support them.
+//   - XNACK, XCFGSET, XIDMPRECORD and the RESTORE of an extended stream are hidden under
+//     kStreamMark. A fallback for other replicas comes first, under kFallbackMark. translator.h
+//     unwraps one of the two.
+//   - A renamed command is sent under its original name. If the new name is longer, one empty line
+//     for each extra byte comes first, because translator.h needs that room.
+//   - A score such as 0x10 is sent in decimal, because Valkey 9 reads no other notation.
+//   - The copies that an AOF compaction writes are not sent.
 //
-// Memory: values with deadlines and extended streams are built anew, so one of them is in memory a
-// second time. All other long texts go to the sink as they are.
+// Memory: a value with member TTLs or an extended stream is rebuilt, so one such value at a time is
+// in memory twice. All other long strings go to the sink without a copy.
 //
 // Owner: one thread at a time. It reads no clock and no option.
 #pragma once
@@ -48,38 +47,43 @@ namespace cobnut::replication {
 
 class Converter {
  public:
-  // What the word of a hidden command begins with.
+  // The prefix of an ECHO argument that hides a Cobnut-only command.
   static constexpr Bytes kHiddenMark{"\0cobnut", 7};
-  // Cobnut before 0.4.0 ignores these two. All marks have the same length.
+  // The ECHO prefixes for a command on an extended stream and for its fallback. Cobnut before 0.4.0
+  // ignores both. They have the same length as kHiddenMark.
   static constexpr Bytes kStreamMark{"\0stream", 7}, kFallbackMark{"\0legacy", 7};
 
   static bool is_field_ttl_command(Bytes name);
-  // Whether the request says that the next one gives the TTL of a map.
+  // Returns whether `argv` is the PING which announces that the next command sets a map's TTL.
   static bool announces_map_ttl(std::span<const Bytes> argv);
 
-  // `side_data`: the kinds whose records it hides; nullptr: it gets no such records.
+  // `side_data` lists the kinds of side data whose records must be hidden in an ECHO. It may be
+  // null if the converter gets no such records.
   explicit Converter(ByteSink& to, Renames renames = {}, const SideDataList* side_data = nullptr)
       : to_(to), renames_(std::move(renames)), side_data_(side_data) {}
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
-  // The records of a whole frame. REQUIRES: the compactor has not written it.
+  // Converts all records of one frame of the change feed.
+  // REQUIRES: the frame was not written by the AOF compactor.
   void convert(Bytes records);
 
   using Argv = std::initializer_list<Bytes>;
-  // A command that no record has, and that means the same in every database: PUBLISH.
+  // Appends a command that has no change record and works in any database, such as PUBLISH.
   void add(std::span<const Bytes> argv);
   void add(Argv argv) { add(std::span(argv.begin(), argv.size())); }
-  // The same for one that comes from the link and not from a client: PING, REPLCONF GETACK.
+  // Appends a command of the replication protocol itself, such as PING or REPLCONF GETACK. It never
+  // writes a SELECT.
   void add_of_link(Argv argv);
 
-  // Somebody begins to read here, who does not know what was selected before. So the next command
-  // gets a SELECT.
+  // Forces a SELECT before the next command. Call it when a new replica starts reading here,
+  // because it does not know which database is selected.
   void forget_database() { db_ = kNone; }
-  int database() const { return db_ == kNone ? 0 : db_; }  // as readers have selected it
+  // Returns the database that the stream has selected.
+  int database() const { return db_ == kNone ? 0 : db_; }
 
-  // For the target of a slot migration, which must fail rather than lose field TTLs or a part of a
-  // stream. So their commands are not hidden.
+  // Sends field TTLs and extended streams as plain commands, not hidden in ECHO. A slot migration
+  // uses this, because its target must fail rather than silently lose them.
   void set_migrates(bool migrates) { migrates_ = migrates; }
 
  private:
@@ -113,12 +117,12 @@ class Converter {
   ByteSink& to_;
   const Renames renames_;
   const SideDataList* const side_data_;
-  // Short words wait here for the sink. Longer ones are not copied.
+  // Size of the buffer that collects short strings for the sink. Longer strings bypass it.
   static constexpr size_t kBufferBytes = 64 << 10;
   const std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);
   char* end_ = buffer_.get();
   Parsed parsed_[2];
-  int db_ = kNone;  // the selected database
+  int db_ = kNone;  // the database that the stream has selected
   bool in_transaction_ = false;
   bool migrates_ = false;
 };

@@ -158,8 +158,7 @@ TEST_CASE("converter: commands that others may not know are hidden") {
 
 TEST_CASE("converter: values are payloads with the sum that Redis computes") {
   Conversion to;
-  // The payload of DUMP for the text "hello world" in redis-server 7.0; the records's zero bytes
-  // stand before its footer.
+  // The value is encoded as in a DUMP payload of redis-server 7.0, without the footer.
   rdb::Writer value(rdb::LongTexts::kPlain);
   value.type(rdb::ValueType::kString);
   value.text("hello");

@@ -22,7 +22,7 @@ void InlineSender::begin_turn() {
   deliver_all();
 }
 
-// A borrower keeps the sleep protocol (I10) in the thread's place.
+// A borrower follows the sleep protocol (I10) on behalf of the replication thread.
 void InlineSender::wake() {
   const auto send = [this] {
     deliver_all();

@@ -25,8 +25,9 @@ class Renames {
   static Renames of(const CommandTable& table);
 
   bool is_empty() const { return all_.empty(); }
-  Bytes name_of(Bytes original) const;  // `original` itself, if it has no other name
-  // How many bytes a request in RESP grows by the new name; 0 if it does not grow.
+  // Returns the new name of a command, or `original` if it was not renamed.
+  Bytes name_of(Bytes original) const;
+  // Returns how many bytes the new name adds to a RESP request, or 0 if it is not longer.
   size_t growth_of(Bytes original) const;
 
  private:

@@ -1,15 +1,17 @@
-// One replica of this server, from its request for the data on: what it gets, and how far it is.
+// The master's connection to one replica, from its PSYNC or SYNC on. It sends the snapshot and the
+// stream, and tracks the replica's acknowledged offset. The states are:
 //
-//   kWaits     for a snapshot, or for its length. A newline each second keeps it patient.
-//   kReceives  the snapshot. If the replica knows that form, it begins before the file is whole:
-//              "$EOF:", 40 random bytes, the file, and these bytes again.
-//   kConfirms  it has everything after that form. It finds the end only if nothing follows, so the
-//              stream begins with its first ACK.
-//   kOnline    the bytes of the backlog, as they come.
-//   kDone      it wanted no more than it got, and closes the link.
+//   kWaits     The replica waits for a snapshot, or for the snapshot's length to be known. It gets
+//              a newline every second as a keepalive.
+//   kReceives  The snapshot is being sent. If the replica supports the EOF format, sending starts
+//              before the file is complete: "$EOF:", 40 random bytes, the file, the same 40 bytes.
+//   kConfirms  A snapshot in the EOF format was sent. The replica only detects its end if no bytes
+//              follow, so the stream starts after the replica's first ACK.
+//   kOnline    The replica gets the bytes of the backlog as they are appended.
+//   kDone      The replica wanted only the snapshot, and will close the connection.
 //
-// It reads no options and knows no keys. Owner: the replication thread. An object may be destroyed
-// from on_closed() on.
+// This class reads no options and no keys. Owner: the replication thread. The object may be
+// destroyed in or after Owner::on_closed().
 #pragma once
 
 #include <cstdint>
@@ -34,67 +36,81 @@ class ReplicaLink final : private Stream::Owner {
   class Owner {
    public:
     virtual ~Owner() = default;
-    virtual void on_event() = 0;  // the socket has an event, and the link has not handled it yet
+    virtual void on_event() = 0;  // called when the socket has an event, before the link handles it
     virtual void on_sent(uint64_t bytes) = 0;
     virtual void on_acknowledged(ReplicaLink& link) = 0;
-    virtual void on_closed(ReplicaLink& link) = 0;  // it may be destroyed now
+    // Called when the socket is closed. The owner may then destroy the link.
+    virtual void on_closed(ReplicaLink& link) = 0;
   };
   enum class State : uint8_t { kWaits, kReceives, kConfirms, kOnline, kDone };
 
-  // `by_sync`: it has sent SYNC, as servers did before PSYNC. Then it gets no line before the
-  // snapshot, whose length stands before it, and it never tells its offset.
+  // `by_sync` says that the replica has sent the old SYNC command instead of PSYNC. Such a replica
+  // gets no status line, needs the snapshot's length in advance, and never acknowledges an offset.
   ReplicaLink(Owner& owner, ReplicaPeer peer, bool by_sync);
   ~ReplicaLink() override = default;
   ReplicaLink(const ReplicaLink&) = delete;
   ReplicaLink& operator=(const ReplicaLink&) = delete;
 
-  // Takes the socket. False: it is closed, and the object is to be destroyed.
+  // Takes ownership of the socket. Returns false on failure. The socket is then closed, and the
+  // caller must destroy the link.
   bool open(Loop& loop, const ConnectedSocket& connected);
 
-  // -- before the answer, for a replica that is not Cobnut
+  // -- Setup for replicas that need a translated stream. Call these before go_on() or begin().
   void assume_kind(ReplicaPeer::Kind kind) { peer_.kind = kind; }
   void translate_for(Translator::Target target) { translator_.emplace(std::move(target)); }
 
-  // -- the answer, once
-  void go_on(const std::string& id, Backlog& backlog, uint64_t offset);  // without a snapshot
-  // REQUIRES: the snapshot is the data at this offset, and the backlog has all bytes after it.
+  // -- The reply to PSYNC or SYNC. Call one of these two, once.
+  // Starts a partial resync from `offset`.
+  void go_on(const std::string& id, Backlog& backlog, uint64_t offset);
+  // Starts a full sync.
+  // REQUIRES: `snapshot` has the data as of `offset`, and the backlog has all later bytes.
   void begin(const std::string& id, Backlog& backlog, uint64_t offset,
              std::shared_ptr<const SyncSnapshot> snapshot);
 
-  void send();  // what the socket takes, after the backlog or the snapshot has grown
-  // Whether it has got the whole backlog, and the next bytes can go to its socket as they are.
+  // Writes as much as the socket accepts. Call it after the backlog or the snapshot has grown.
+  void send();
+  // Returns whether the whole backlog was sent, and further bytes can be written directly to the
+  // socket, without TLS or translation.
   bool is_caught_up() const;
-  // Like send(), but it leaves the loop alone, so another thread may call it. False: send() has to
-  // do the rest. REQUIRES: it had caught up, and only the backlog has changed since.
+  // Like send(), but does not touch the event loop, so another thread may call it. Returns false if
+  // send() must finish the work.
+  // REQUIRES: is_caught_up() was true, and only the backlog has changed since.
   bool try_send();
-  // Between these two calls another thread polls the descriptor that is returned, and calls
-  // try_read(). False: resume_polling() has to do the rest. REQUIRES: it had caught up.
+  // stop_polling() returns the socket's descriptor. Until resume_polling(), another thread polls it
+  // and calls try_read(). If try_read() returns false, resume_polling() must finish the work.
+  // REQUIRES: is_caught_up() was true.
   int stop_polling();
   void resume_polling();
   bool try_read();
-  void tick(int64_t timeout_ms);  // about once a second: repl-timeout
+  // Enforces repl-timeout, and sends keepalives. Call it about once a second.
+  void tick(int64_t timeout_ms);
   void close(const std::string& why);
 
   const ReplicaPeer& peer() const { return peer_; }
-  const std::string& name() const { return name_; }  // "10.0.0.1:7001", for the log
+  // Returns the replica's address for log lines, such as "10.0.0.1:7001".
+  const std::string& name() const { return name_; }
   const std::string& address() const { return address_; }
   State state() const { return state_; }
-  // Its snapshot is still being written, or has not begun.
+  // Returns whether the replica's snapshot has not begun or is still being written.
   bool awaits_keys() const {
     return state_ == State::kWaits ||
            (snapshot_ != nullptr && snapshot_->state() == SyncSnapshot::State::kGrows);
   }
-  // An offset. Nothing before its first ACK: a snapshot that was sent may never be loaded.
+  // Returns the offset that the replica has acknowledged. Returns nullopt before its first ACK,
+  // because a snapshot that was sent may never be loaded.
   std::optional<uint64_t> acknowledged() const { return acknowledged_; }
-  uint64_t on_disk() const { return on_disk_; }  // an offset; 0: it has not told one
+  // Returns the offset that the replica has on disk (FACK), or 0 if it has reported none.
+  uint64_t on_disk() const { return on_disk_; }
   const CopyReport& report() const { return report_; }
   int64_t heard_ms() const { return heard_ms_; }
   int64_t silent_ms() const { return monotonic_clock_ms() - heard_ms_; }
-  bool was_too_slow() const { return was_too_slow_; }  // it was closed at a limit of the backlog
+  // Returns whether the link was closed because the replica's lag exceeded a backlog limit.
+  bool was_too_slow() const { return was_too_slow_; }
   bool is_closing() const { return stream_.closing(); }
 
  private:
-  static constexpr size_t kRoom = 4096;  // bytes of a request: a replica only sends ACK
+  // Maximum bytes of a request. A replica only sends short ACKs.
+  static constexpr size_t kRoom = 4096;
 
   Room on_room() override { return {in_ + in_size_, kRoom - in_size_}; }
   void on_read(size_t bytes) override;
@@ -120,22 +136,25 @@ class ReplicaLink final : private Stream::Owner {
   State state_ = State::kWaits;
   bool was_too_slow_ = false;
 
-  std::string text_;  // goes out before the stream: lines, and a piece of the snapshot
+  // Output that is sent before further backlog bytes: reply lines, or a chunk of the snapshot.
+  std::string text_;
   size_t text_at_ = 0;
   std::shared_ptr<const SyncSnapshot> snapshot_;
   uint64_t snapshot_at_ = 0;
-  std::string mark_;  // the end of the snapshot; empty: its length stands before it
+  std::string mark_;  // the snapshot's end marker, or empty if its length is sent in advance
   std::optional<Backlog::Reader> reader_;
-  std::optional<Translator> translator_;  // the stream goes through it, and then through text_
+  // If set, it rewrites the backlog's bytes into `text_` before they are sent.
+  std::optional<Translator> translator_;
 
   std::optional<uint64_t> acknowledged_;
   uint64_t on_disk_ = 0;
   CopyReport report_;
-  uint64_t wrote_ = 0;                   // bytes, in all
-  int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic
+  uint64_t wrote_ = 0;                   // total bytes written to the socket
+  int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic times of the last read and the last write
   char in_[kRoom];
   size_t in_size_ = 0;
-  std::string bad_input_;  // why the link has to close; empty: it need not
+  // Why the replica's input forces the link to close, or empty if it is valid.
+  std::string bad_input_;
   RequestParser parser_;
   Arena arena_;
 };

@@ -36,7 +36,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
              std::to_string(value.size()) + " bytes";
     address = value;
   } else if (is("capa")) {
-    // One that does not know the others may be older than they are.
+    // Unknown capabilities are ignored, because the replica may be newer than this server.
     if (equal_ignore_case(value, "eof")) knows_eof = true;
     if (equal_ignore_case(value, "psync2")) knows_continue = true;
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;

@@ -1,10 +1,10 @@
-// All replicas of this server, and what they get from it: the rest of the backlog if that is enough
-// (a partial sync), or else a snapshot and everything after it (a full sync).
+// The set of this server's replicas. A new replica gets the rest of the backlog if that is enough
+// (a partial resync). Otherwise it gets a snapshot and all later changes (a full sync).
 //
-// Only one snapshot is written at a time. A replica that comes meanwhile joins it, if it needs the
-// same form. Others wait for the next one.
+// Only one snapshot is written at a time. A replica that connects meanwhile shares it if it needs
+// the same format. Other replicas wait for the next snapshot.
 //
-// Owner: the replication thread. That thread makes the bytes of the backlog, and knows the shards.
+// Owner: the replication thread. The Host fills the backlog, and takes snapshots of the shards.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +24,16 @@
 
 namespace cobnut::replication {
 
-// Which bytes a replica has: those of a history with this id, up to its offset. Ids have 40 hex
-// digits. When a server gets a new role, a new history begins where the old one ended. It keeps the
-// old id as the second one, so that the replicas of before can go on.
+// The replication ids of this server, of 40 hex digits each. An id and an offset together identify
+// the data that a server has. A promoted server continues at the same offset under a new id. It
+// keeps the old id as the second id, so that replicas of the old master can resync partially.
 struct ReplicationIds {
   std::string id;
-  std::string second_id;    // empty: none
-  uint64_t second_end = 0;  // the offset up to which the second one is the same
+  std::string second_id;    // the previous replication id, or empty if there is none
+  uint64_t second_end = 0;  // last offset at which `second_id` is valid
 
-  // Whether somebody with the bytes of `other` up to this offset has the beginning of this one.
+  // Returns whether the stream with id `other`, up to `offset`, is a prefix of this server's
+  // stream.
   bool begins_with(Bytes other, uint64_t offset) const {
     if (other == id) return true;
     return !second_id.empty() && other == second_id && offset <= second_end;
@@ -44,20 +45,22 @@ class Replicas final : private ReplicaLink::Owner {
   class Host {
    public:
     virtual ~Host() = default;
-    // Somebody waits for a snapshot in this form. Each call is answered once, by begin_sync(). The
-    // request has no trailing_fields and no on_change yet.
+    // Asks for a snapshot in the given format. The host answers each call with one call of
+    // begin_sync(). `order` has no `trailing_fields` and no `on_change` yet.
     virtual void request_snapshot(const SyncSnapshot::Request& order) = 0;
-    // A replica's socket has something to read. Nothing has changed for it yet.
+    // Called when a replica's socket has an event, before the link handles it.
     virtual void on_event() = 0;
-    // A replica has come or has gone.
+    // Called when a replica has connected or disconnected.
     virtual void on_replicas_changed() = 0;
-    // A replica has told its offset. The thread that has read it calls this (ack_watch.h).
+    // Called when a replica has acknowledged an offset, on the thread that read the ACK
+    // (ack_watch.h).
     virtual void on_acknowledged() = 0;
   };
   struct Counts {
-    uint64_t full = 0, partial = 0, partial_refused = 0;  // syncs
+    // Numbers of full syncs, and of accepted and refused partial resyncs.
+    uint64_t full = 0, partial = 0, partial_refused = 0;
     uint64_t sent_bytes = 0;
-    uint64_t too_slow = 0;  // replicas that were closed at a limit of the backlog
+    uint64_t too_slow = 0;  // number of replicas disconnected at a backlog limit
   };
 
   Replicas(Loop& loop, Host& host, Backlog& backlog, Renames renames = {})
@@ -69,49 +72,53 @@ class Replicas final : private ReplicaLink::Owner {
   void set_history(const ReplicationIds& history) { history_ = history; }
   const ReplicationIds& history() const { return history_; }
 
-  // repl-field-ttl-replicas, for the replicas that come from now on.
+  // Sets the glob patterns of repl-field-ttl-replicas. They apply only to replicas that connect
+  // later.
   void set_field_ttl_patterns(std::vector<std::string> globs) {
     field_ttl_patterns_ = std::move(globs);
   }
   void set_xnack_patterns(std::vector<std::string> globs) { xnack_patterns_ = std::move(globs); }
 
-  // A client's connection becomes that of a replica. `request`: the arguments of its PSYNC or SYNC.
-  // It takes the descriptor, from which nobody else may read.
+  // Turns a client connection into a replica link. `request` has the arguments of its PSYNC or
+  // SYNC. Takes ownership of the socket, which nobody else may read afterwards.
   void adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
              const std::vector<std::string>& request);
 
-  // The answer to request_snapshot(). nullptr: none can begin now, and it asks again soon.
-  // REQUIRES: the backlog ends at the position of the snapshot, and the next command in it selects
-  // its database.
+  // Delivers the snapshot that Host::request_snapshot() asked for. Null means that none can start
+  // now, and the request is repeated soon.
+  // REQUIRES: the backlog ends where the snapshot was taken, and the next command appended to it
+  // selects its database.
   void begin_sync(std::shared_ptr<SyncSnapshot> snapshot);
 
-  void send();  // the backlog or a snapshot has grown
-  // Their namesakes in ReplicaLink, for all replicas.
+  void send();  // Writes to all replicas. Call it after the backlog or a snapshot has grown.
+  // These two call ReplicaLink::is_caught_up() and ReplicaLink::try_send(), and return whether the
+  // result is true for every replica.
   bool are_caught_up() const;
   bool try_send();
-  // Ten times a second: repl-timeout, and the room that the disk has to keep for others.
+  // Enforces repl-timeout, and disconnects a slow replica if its backlog leaves fewer than
+  // `free_disk_least` bytes of disk free. Call it ten times a second.
   void tick(int64_t timeout_ms, uint64_t free_disk_least = 0);
-  void close_all(const char* why);  // they come back, and ask anew
-  // After close_all(), it takes some turns of the loop until this is true.
+  void close_all(const char* why);  // disconnects all replicas, which will reconnect and sync again
+  // Returns whether no link is left. After close_all(), that takes a few event loop iterations.
   bool is_empty() const { return links_.empty(); }
 
   const std::vector<std::unique_ptr<ReplicaLink>>& links() const { return links_; }
   const Counts& counts() const { return counts_; }
 
  private:
-  // What a snapshot depends on.
+  // The format and contents of a snapshot. Replicas with equal Forms can share one snapshot.
   struct Form {
     ReplicaPeer::Kind kind;
     bool with_keys, with_functions;
     bool operator==(const Form&) const = default;
   };
-  // A snapshot that is being written, for those who come later.
+  // A snapshot that is still being written, and that later replicas can share.
   struct Sync {
     Sync(Form of, std::shared_ptr<SyncSnapshot> begun, Backlog& backlog)
         : form(of), snapshot(std::move(begun)), reader(backlog, backlog.end()) {}
     const Form form;
     const std::shared_ptr<SyncSnapshot> snapshot;
-    const Backlog::Reader reader;  // keeps the bytes since then
+    const Backlog::Reader reader;  // keeps the changes made since the snapshot in the backlog
   };
 
   static Form form_of(const ReplicaPeer& peer);
@@ -131,10 +138,10 @@ class Replicas final : private ReplicaLink::Owner {
   std::vector<std::string> field_ttl_patterns_, xnack_patterns_;
   ReplicationIds history_;
   std::vector<std::unique_ptr<ReplicaLink>> links_;
-  std::vector<ReplicaLink*> waiting_;  // for a snapshot
+  std::vector<ReplicaLink*> waiting_;  // replicas that wait for a snapshot
   std::optional<Form> requested_;
   std::optional<Sync> sync_;
-  int64_t second_ms_ = 0;  // when the links were looked at last
+  int64_t second_ms_ = 0;  // time at which the links were last checked for timeouts
   Counts counts_;
 };
 

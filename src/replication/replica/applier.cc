@@ -29,7 +29,7 @@ namespace {
 
 bool is(Bytes arg, Bytes name) { return equal_ignore_case(arg, name); }
 
-// Alerts look for Redis's mark.
+// The line has Redis's "== CRITICAL ==" prefix, because monitoring alerts search for it.
 void tell_failure(const std::string& failure) {
   log::warning("replication", "== CRITICAL == a command of the master failed here: %s",
                failure.c_str());
@@ -87,7 +87,8 @@ bool Applier::is_short() {
 
 void Applier::run_inline() {
   if (!try_slice_here()) return server_.loops[0]->post(this);
-  while (!discarded_blocks().empty()) discarded_blocks().step();  // of long replies
+  // Frees the memory of long replies.
+  while (!discarded_blocks().empty()) discarded_blocks().step();
   if (const uint64_t errors = std::exchange(uncounted_errors_, 0); errors > 0)
     server_.loops[0]->post_call(
         [&counters = server_.counters[0], errors] { counters.errors.add(errors); });
@@ -95,7 +96,7 @@ void Applier::run_inline() {
   awaits_tier() ? tier_->begin_wait() : server_.loops[0]->post(this);
 }
 
-// False: a shard is busy, or has blocked clients, whom a loop is to serve.
+// Returns false if a shard is busy, or has blocked clients, which only a loop may serve.
 bool Applier::try_slice_here() {
   const std::span<Shard* const> shards = plan_.shards();
   if (!try_lock_shards(server_, shards)) return false;
@@ -113,7 +114,7 @@ bool Applier::try_slice_here() {
 
 void Applier::deliver() { server_.loops[0]->enqueue(&loop_run_); }
 
-// A tier reads ahead only within a slice, so it needs long ones.
+// With a tier, slices must be long, because values are read ahead only within one slice.
 void Applier::run_on_loop(Mailbox& me) {
   const int64_t until_us = monotonic_clock_us() + kSliceUs;
   do {
@@ -122,7 +123,7 @@ void Applier::run_on_loop(Mailbox& me) {
   finished(me);
 }
 
-// False: a shard is busy.
+// Returns false if a shard is busy.
 bool Applier::try_slice(Mailbox& me) {
   plan_.choose(next_, kSliceRequests);
   list_locks();
@@ -133,8 +134,8 @@ bool Applier::try_slice(Mailbox& me) {
   return true;
 }
 
-// A fault of the tier may tear a transaction, and then execute() needs all shards. A tier that is
-// behind demotes from all of them.
+// A tier error may stop a transaction halfway, and then execute() needs all shards. A tier that is
+// behind also demotes values from all shards.
 void Applier::submit_slice(Mailbox& me) {
   plan_.choose(next_, kJobRequests);
   if (tier_ != nullptr && (plan_.has_transaction() || in_transaction_ || is_torn_ || awaits_tier()))
@@ -206,7 +207,8 @@ void Applier::run_slice(Effects* effects) {
     next_++;
     const uint64_t ended = std::max(ticks(), began);
     count(part_.argv_of(request), ticks_to_ns(ended - std::exchange(began, ended), scale));
-    offset_.store(request.end, std::memory_order_release);  // after failures_
+    // Stored after failures_, so that a reader of the offset sees all failures up to it.
+    offset_.store(request.end, std::memory_order_release);
     if (in_transaction_ || ran % kRequestsPerLook != 0) continue;
     if (monotonic_clock_us() >= until_us) return;
   }
@@ -214,7 +216,8 @@ void Applier::run_slice(Effects* effects) {
   if (next_ == part_.requests.size()) offset_.store(part_.end);
 }
 
-// False: the slice ends before the next transaction.
+// Returns false if the slice must end before the next transaction, because its cold values are not
+// loaded.
 bool Applier::has_values() {
   using enum Problem::Remedy;
   const tier::Fault fault = tier_->prepare({next_, db_}, plan_.end());
@@ -257,7 +260,7 @@ void Applier::take(std::span<const Bytes> argv, Effects* effects) {
   }
 }
 
-// False: the slice is over, and keys are left. A transaction is never cut.
+// Returns false if the slice's time is up while keys are left. A transaction is never interrupted.
 bool Applier::finish_purge(Effects* effects, int64_t until_us) {
   while (purge_->step(server_, effects)) {
     if (!in_transaction_ && monotonic_clock_us() >= until_us) return false;
@@ -276,7 +279,8 @@ void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_m
   is_torn_ = in_transaction_ || (replayed_row(argv)->flags & kMayYield) != 0;
 }
 
-// The master has carried it out, so from here on the two may differ.
+// The command succeeded on the master, so from here on the replica's data may differ from the
+// master's.
 void Applier::failed(std::span<const Bytes> argv, Bytes reply) {
   constexpr size_t kShown = 128;  // bytes
   if (reply.starts_with('-')) reply.remove_prefix(1);

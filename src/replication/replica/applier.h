@@ -1,19 +1,22 @@
-// Repeats on this replica what its master has sent, one slice after another (slice_plan.h). A slice
-// holds all its shards from its first request to its last. So a client sees the changes in the
-// master's order, and each transaction as a whole or not at all.
+// Applies the master's commands on this replica. It gets a part of the stream (StreamPart), and
+// runs it in slices, which are runs of whole transactions (slice_plan.h). A slice holds all its
+// shards from its first request to its last. So clients see the changes in the master's order, and
+// see each transaction completely or not at all.
 //
-// A loop runs short slices while their shards are free. If one is busy, a job waits for the shards
-// of a long slice. The replication thread runs a few commands with one key each by itself, which
-// saves it and a loop a wake-up.
+// An event loop runs short slices while their shards are free. If a shard is busy, a job queues for
+// the shards of a longer slice. The replication thread applies a few single-key commands itself,
+// which saves a wake-up of both threads.
 //
-// Each command is applied, or is known to change no data, or counts as a failure. A command
-// whose cold value cannot be read is none of these: the replica stops before it (tier_waits.h).
+// Each command is applied, or is known to change no data, or is counted as a failure. The exception
+// is a command whose cold value cannot be read from the tier. The replica stops before that command
+// (tier_waits.h).
 //
-// These commands ignore expiry: a replica deletes a key only when its master says so. Their changes
-// go to the AOF, to notifications and to client tracking, as those of clients do. INFO counts
-// them with the commands of clients.
+// These commands ignore TTLs, because a replica deletes a key only when its master says so. Their
+// changes reach the AOF, keyspace notifications and client tracking like those of clients. INFO
+// counts them together with the commands of clients.
 //
-// Owner: the replication thread. It and the loops hand the part to each other.
+// Owner: the replication thread. While a part is applied, it passes between that thread and the
+// event loops.
 #pragma once
 
 #include <atomic>
@@ -39,60 +42,67 @@ class TierWaits;
 
 class Applier final : private MultiShardJob {
  public:
-  // Called on `home` when a part has been applied: its bytes up to that offset. They are fewer than
-  // the part had if the role has changed meanwhile.
+  // Called on the thread of `home` after a part was applied, with the applied bytes and the offset
+  // after them. If the role changed meanwhile, they may be only a prefix of the part.
   using Done = std::function<void(Bytes bytes, int64_t end)>;
   Applier(Server& server, Mailbox& home, Done done);
   ~Applier() override;
-  Status start();  // before the first part
+  // Starts the thread that waits for the tier, if there is one. Call it before the first apply().
+  Status start();
 
   bool is_idle() const { return idle_; }
-  // It stops as soon as the server's role epoch differs from `role_epoch`.
+  // Starts to apply `part`. Stops early as soon as the server's role epoch differs from
+  // `role_epoch`.
   // REQUIRES: is_idle().
   void apply(StreamPart part, uint64_t role_epoch);
-  // The offset after the last request that was applied. Exact while all shards are held.
+  // Returns the offset after the last applied request. It is exact while all shards are held.
   int64_t offset() const { return offset_.load(); }
-  int database() const { return db_; }  // selected at that offset. REQUIRES: the same
-  // The next part begins at this offset, in this database. REQUIRES: all shards are held, or
-  // is_idle().
+  // Returns the database that the master has selected at offset(). REQUIRES: all shards are held.
+  int database() const { return db_; }
+  // Sets the offset and the database at which the next part begins.
+  // REQUIRES: all shards are held, or is_idle().
   void begin(int64_t offset, int db);
-  // The same for a server that was a master. Its successor begins with a SELECT. REQUIRES:
-  // is_idle().
+  // Sets the offset when a master becomes a replica. No database is needed, because the new
+  // master's stream begins with a SELECT.
+  // REQUIRES: is_idle().
   void set_offset(int64_t offset) { offset_.store(offset); }
-  // Sets the replication id that the checkpoints in the AOF name. REQUIRES: is_idle().
+  // Sets the replication id that is written into the AOF's checkpoints. REQUIRES: is_idle().
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
-  bool has_diverged() const { return has_diverged_.load(); }  // a command has failed since begin()
-  // Why the rest of the part cannot be applied. offset() is that before it.
+  // Returns whether a command of the master has failed since begin().
+  bool has_diverged() const { return has_diverged_.load(); }
+  // The reason why the rest of a part cannot be applied. offset() stays before the failed request.
   struct Problem {
     enum class Remedy : uint8_t {
-      kOperator,  // there is no such database here
-      kRetry,     // a cold value cannot be read now
-      kFullSync,  // it is lost
+      kOperator,  // an operator must act, because the selected database does not exist here
+      kRetry,     // a cold value cannot be read now, but a retry may succeed
+      kFullSync,  // a cold value is lost, so a full sync is needed
     };
     std::string text;
     Remedy remedy = Remedy::kOperator;
   };
-  const std::optional<Problem>& problem() const { return problem_; }  // REQUIRES: is_idle()
-  // Whether the stream comes from Valkey, perhaps through other replicas. It stays so after a
-  // promotion, since the backlog still has those commands.
+  // Returns why the last part stopped early, if a Problem did that. REQUIRES: is_idle().
+  const std::optional<Problem>& problem() const { return problem_; }
+  // Sets whether the stream originates from Valkey, perhaps through other replicas. The flag
+  // survives a promotion, because the backlog still holds Valkey's commands.
   void set_speaks_valkey(bool speaks) { speaks_valkey_.store(speaks); }
   bool speaks_valkey() const { return speaks_valkey_.load(); }
 
  private:
-  // Requests of a slice. The shards of a short one stay in the cache until they are unlocked. A job
-  // has had to wait, so it takes more.
+  // Number of requests in a slice. A slice that runs at once is short, so that its shards stay in
+  // the CPU cache until they are unlocked. A job has had to wait for its shards, so it takes more.
   static constexpr size_t kSliceRequests = 64, kJobRequests = 1024;
-  // After this time clients get their turn. A slice with many shards has longer, since locking them
-  // takes time too.
+  // Time limit of a slice, after which clients get the shards. A slice with many shards gets more
+  // time, because locking them takes time too.
   static constexpr int64_t kSliceUs = 200, kSliceUsPerShard = 1;
-  static constexpr size_t kToldMax = 10;  // how many failures of one part are logged
+  static constexpr size_t kToldMax = 10;  // maximum number of failures logged for one part
 
-  // Bytes of a part that needs no job: about 38 SETs of 64 bytes.
+  // Maximum size of a part that the replication thread applies itself: about 38 SETs of 64 bytes.
   static constexpr size_t kShortBytesMax = 4096;
 
-  // In the run queue of the replication thread, so that apply() never calls `done` itself.
+  // Applies a short part from the replication thread's run queue, so that apply() never calls
+  // `done` directly.
   struct InlineRun final : Runnable {
     explicit InlineRun(Applier& owner) : applier(owner) {}
     void run(Mailbox&) override { applier.run_inline(); }
@@ -131,30 +141,31 @@ class Applier final : private MultiShardJob {
   Server& server_;
   Mailbox& home_;
   const Done done_;
-  bool idle_ = true;  // replication thread
+  bool idle_ = true;  // Whether no part is being applied. Only the replication thread uses it.
   InlineRun inline_run_{*this};
   LoopRun loop_run_{*this};
 
-  // the thread that has the part
+  // -- Fields of the thread that is applying the part
   Replay replay_;
   std::atomic<bool> speaks_valkey_{false};
   StreamPart part_;
   SlicePlan plan_;
-  size_t next_ = 0;  // an index into part_.requests
-  int db_ = 0;       // the master's selected database
+  size_t next_ = 0;  // index of the next request in part_.requests
+  int db_ = 0;       // the database that the master has selected
   bool in_transaction_ = false;
-  bool gives_map_ttl_ = false;      // the next request sets the TTL of a map
-  std::optional<SlotPurge> purge_;  // request next_ is a purge that has begun
+  bool gives_map_ttl_ = false;      // whether the next request gives a key the TTL of its map
+  std::optional<SlotPurge> purge_;  // the slot purge in progress, if request `next_` is one
   uint64_t role_epoch_ = 0;
   uint64_t uncounted_errors_ = 0;
-  std::string error_code_;  // empty: the last request has not failed
+  std::string error_code_;  // error code of the last request, or empty if it succeeded
   std::vector<std::string> told_;
   std::optional<Problem> problem_;
-  bool is_torn_ = false;  // a transaction or a script has stopped halfway, for lack of a value
+  // Whether a transaction or script stopped halfway because a cold value could not be read.
+  bool is_torn_ = false;
   std::string history_;
-  std::unique_ptr<TierWaits> tier_;  // nullptr: the server has no tier
+  std::unique_ptr<TierWaits> tier_;  // waits for the tier's disk, or null if the server has no tier
 
-  // any thread reads
+  // -- Fields that any thread may read
   std::atomic<int64_t> offset_{0};
   std::atomic<uint64_t> failures_{0};
   std::atomic<bool> has_diverged_{false};

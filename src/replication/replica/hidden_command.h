@@ -1,4 +1,5 @@
-// Unwraps a command that only Cobnut knows from its ECHO (replication/master/converter.h). Pure.
+// Unwraps a Cobnut-only command from the ECHO in which the master has hidden it
+// (replication/master/converter.h). It keeps no state.
 #pragma once
 
 #include <span>
@@ -9,7 +10,8 @@
 
 namespace cobnut::replication {
 
-// Calls f(std::span<const Bytes>) with the command, if this ECHO hides one that a replica runs.
+// Calls f(std::span<const Bytes>) with the command hidden in `echo`. Does nothing if the ECHO hides
+// no command that a Cobnut replica runs.
 template <typename F>
 void with_hidden_command(std::span<const Bytes> echo, F f) {
   if (echo.size() != 2 ||

@@ -1,11 +1,11 @@
-// All keys of a master as they arrive: a dump.rdb in a file that has no name. They come in one of
-// two forms:
+// Receives the master's RDB snapshot during a full sync, and stores it in an unnamed file. The
+// snapshot arrives in one of two formats:
 //
-//   $<n>\r\n             and n bytes
-//   $EOF:<40 bytes>\r\n  and bytes up to where the same 40 bytes come again. The master sends
-//                        nothing after them until it gets an answer
+//   $<n>\r\n             followed by n bytes
+//   $EOF:<40 bytes>\r\n  followed by the data and the same 40 bytes. The master then sends nothing
+//                        until the replica acknowledges.
 //
-// Owner: one thread, which waits while the kernel takes the bytes.
+// Owner: one thread, which blocks while it writes to the file.
 #pragma once
 
 #include <cstdint>
@@ -24,16 +24,18 @@ class IncomingSnapshot {
   IncomingSnapshot(const IncomingSnapshot&) = delete;
   IncomingSnapshot& operator=(const IncomingSnapshot&) = delete;
 
-  // `line`: the first one, without its end. The file lies in `directory`. Where that can't be
-  // written, up to `memory_max` bytes lie in memory.
+  // Parses the snapshot's first `line`, given without CRLF, and creates the file in `directory`. If
+  // that directory is not writable, up to `memory_max` bytes are kept in memory instead.
   Status begin(Bytes line, const std::string& directory, uint64_t memory_max = 0);
-  // Returns how many of the bytes belong to it. The others are the stream of changes.
+  // Stores received bytes, and returns how many of them belong to the snapshot. The rest belongs to
+  // the replication stream.
   Result<size_t> add(Bytes bytes);
   bool is_whole() const { return whole_; }
-  int64_t size() const { return size_; }  // 0: not known
+  // Returns the announced size in bytes, or 0 if it is unknown.
+  int64_t size() const { return size_; }
   int64_t received() const { return received_; }
 
-  // Hands over the file. REQUIRES: is_whole(). The caller closes it.
+  // Returns the file's descriptor, which the caller must close. REQUIRES: is_whole().
   int release_file();
 
  private:
@@ -47,8 +49,8 @@ class IncomingSnapshot {
   int64_t size_ = 0;
   int64_t received_ = 0;
   uint64_t bytes_max_ = UINT64_MAX;
-  std::string mark_;  // empty: the size is known
-  std::string end_;   // the last bytes that came, if there is a mark
+  std::string mark_;  // the end marker, or empty if the size was announced
+  std::string end_;   // the last bytes received, to be compared with `mark_`
 };
 
 }  // namespace cobnut::replication

@@ -38,10 +38,9 @@ void IncomingStream::add(Bytes bytes) {
   parse();
 }
 
-// Stops after a question of the master, which is to be answered before what follows it.
+// Stops after a REPLCONF GETACK, which must be answered before later requests are applied.
 void IncomingStream::parse() {
-  const ParserLimits limits{.bulk_bytes_max =
-                                UINT32_MAX};  // its master took them, so this one does
+  const ParserLimits limits{.bulk_bytes_max = UINT32_MAX};  // the master has accepted these sizes
   while (problem_.empty() && asked_at_ < 0 && parsed_.bytes < bytes_.size()) {
     const Bytes rest = Bytes(bytes_).substr(parsed_.bytes);
     const RequestParser::Outcome outcome = parser_.next(rest, limits, arena_);
@@ -55,7 +54,8 @@ void IncomingStream::parse() {
   }
 }
 
-// False: its arguments are not in the stream as they are, so it was a line that a person has typed.
+// Records a parsed request. Returns false for an inline command, whose arguments do not point into
+// the stream's bytes.
 bool IncomingStream::note(std::span<const Bytes> argv) {
   const size_t first = argv_.size();
   for (const Bytes arg : argv) {
@@ -94,7 +94,7 @@ std::optional<StreamPart> IncomingStream::take() {
   part.end = begin_ += static_cast<int64_t>(whole_.bytes);
   part.asked_at = std::exchange(asked_at_, -1);
   part.successor = std::exchange(successor_, "");
-  // What is left is read once more, since its place has changed.
+  // Parse the remaining bytes again, because they have moved in the buffer.
   read_anew();
   parse();
   return part;

@@ -1,8 +1,9 @@
-// The stream of changes as a master sends it: requests in RESP, one after another. This class cuts
-// it where it may take effect: after a request, or after the EXEC that ends a transaction.
+// Parses the replication stream from the master, which is a sequence of RESP requests. It cuts the
+// stream into parts that can be applied. A part ends after a request outside of a transaction, or
+// after an EXEC.
 //
-// An offset counts every byte of the stream, also those of requests that change nothing. Owner: one
-// thread.
+// An offset counts every byte of the stream, including the bytes of requests that change nothing.
+// Only one thread may use an object.
 #pragma once
 
 #include <algorithm>
@@ -19,20 +20,21 @@
 
 namespace cobnut::replication {
 
-// Whole requests and whole transactions.
+// A piece of the replication stream that holds only complete requests and transactions.
 struct StreamPart {
   struct Request {
     size_t first_arg, argc;
-    int64_t end;  // the offset after it
+    int64_t end;  // stream offset after this request
   };
-  // The arguments point into these bytes, so the bytes must not move.
+  // The raw bytes of the part. They are on the heap because `argv` points into them.
   std::unique_ptr<const std::string> bytes;
-  std::vector<Bytes> argv;  // all requests, one after another
+  std::vector<Bytes> argv;  // the arguments of all requests, in order
   std::vector<Request> requests;
-  int64_t end = 0;  // the offset after the part
-  // The last request asks how far this replica is: the offset before it. -1: it does not.
+  int64_t end = 0;  // stream offset after this part
+  // If the last request is REPLCONF GETACK, the offset before that request. Otherwise -1.
   int64_t asked_at = -1;
-  // The master stops, and asks the replica with this node id to take over. Empty: it does not.
+  // Node id of the replica that the master asks to take over as it shuts down. Empty if the part
+  // has no such request.
   std::string successor;
 
   std::span<const Bytes> argv_of(const Request& request) const {
@@ -42,20 +44,24 @@ struct StreamPart {
 
 class IncomingStream {
  public:
-  // What may wait here, beside one request or one transaction, which may be larger. The master's
-  // socket is not read above it.
+  // Maximum bytes buffered here before the replica stops reading the master's socket. A single
+  // request or transaction may exceed it.
   static constexpr size_t kWaitingMax = 4 << 20;
 
-  // Lowers that limit. The buffer grows by doubling, and the part that is applied is as large.
+  // Limits the buffered bytes to a quarter of `memory_bytes`. The buffer grows by doubling, and the
+  // part being applied can be just as large.
   void fit_into(size_t memory_bytes) { waiting_max_ = std::min(kWaitingMax, memory_bytes / 4); }
-  // Begins anew: what comes now has this offset.
+  // Discards all buffered bytes. The next byte added has stream offset `offset`.
   void begin(int64_t offset);
   void add(Bytes bytes);
-  // All whole requests that have arrived; nothing: there is none, or only a part of a transaction.
+  // Removes and returns the complete requests received so far. Returns nullopt if there are none,
+  // or if all belong to an unfinished transaction.
   std::optional<StreamPart> take();
-  int64_t received() const { return begin_ + static_cast<int64_t>(bytes_.size()); }  // an offset
+  // Returns the stream offset after the last received byte.
+  int64_t received() const { return begin_ + static_cast<int64_t>(bytes_.size()); }
   bool is_full() const { return bytes_.size() > waiting_max_ && whole_.bytes > 0; }
-  // Why nothing more can be read; empty: it can. The link has to end then.
+  // Returns the protocol error that stopped parsing, or an empty string. After an error the caller
+  // must close the link.
   const std::string& problem() const { return problem_; }
 
  private:
@@ -71,13 +77,15 @@ class IncomingStream {
   bool note(std::span<const Bytes> argv);
 
   size_t waiting_max_ = kWaitingMax;
-  int64_t begin_ = 0;  // the offset of the first byte
-  std::string bytes_;  // received, and not taken yet
+  int64_t begin_ = 0;  // stream offset of the first byte of `bytes_`
+  std::string bytes_;  // bytes received and not yet returned by take()
   RequestParser parser_;
   Arena arena_;
   std::vector<ArgRange> argv_;
   std::vector<StreamPart::Request> requests_;
-  Count parsed_, whole_;  // up to where requests were read, and up to where they may be taken
+  // `parsed_` counts all that was parsed. `whole_` counts what take() may return, which excludes an
+  // unfinished transaction.
+  Count parsed_, whole_;
   bool in_transaction_ = false;
   int64_t asked_at_ = -1;
   std::string successor_;

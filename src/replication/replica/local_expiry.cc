@@ -77,7 +77,7 @@ void LocalExpiry::expire() {
   }
 }
 
-// True: more keys may have expired there. REQUIRES: the shard is locked.
+// Returns true if the shard may have more expired keys. REQUIRES: the shard is locked.
 bool LocalExpiry::expire_some(size_t shard) {
   if (!server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
@@ -88,7 +88,7 @@ bool LocalExpiry::expire_some(size_t shard) {
     for (; may_expire && removed < kKeysAtOnce && !deadlines.by_time.empty(); removed++) {
       const auto [expiry_ms, key] = *deadlines.by_time.begin();
       if (expiry_ms >= keyspace.now_ms()) break;
-      keyspace.peek(db, Key(key));  // removes it
+      keyspace.peek(db, Key(key));  // looking up an expired key deletes it
       deadlines.forget(key);
     }
   }

@@ -1,11 +1,11 @@
-// The keys with an expiry that clients have written to this replica (replica-read-only no). No
-// master will remove them, so the replica does. A key is the master's again when the master changes
-// it.
+// Expires the keys with a TTL that clients have written to a writable replica (replica-read-only
+// no). The master does not know these keys, so it will never delete them. A key is no longer
+// tracked here once the master changes it.
 //
-// Cost: a copy of the name of each such key, and about 150 bytes. A server that is no writable
-// replica does not listen, and pays nothing.
+// Cost: a copy of each such key's name, plus about 150 bytes. A server that is not a writable
+// replica does not listen for changes, and pays nothing.
 //
-// Owner of a part: the thread that holds its shard.
+// The entries for a shard belong to the thread that holds that shard.
 #pragma once
 
 #include <atomic>
@@ -24,25 +24,28 @@ namespace cobnut::replication {
 
 class LocalExpiry final : private ChangeListener {
  public:
-  explicit LocalExpiry(Server& server);  // REQUIRES: no loop runs yet
+  explicit LocalExpiry(Server& server);  // REQUIRES: no event loop runs yet
 
-  void begin();  // clients may write to this replica from now on. Any thread
-  void end();    // this server is a master, whose keys all expire. REQUIRES: all shards are held
-  // Removes expired keys for at most kWorkUs. It skips busy shards. REQUIRES: the thread may read
-  // the options, and holds no shard.
+  // Starts tracking keys, because clients may now write to this replica. Any thread may call it.
+  void begin();
+  // Stops tracking keys, because this server is now a master and expires all keys itself.
+  // REQUIRES: all shards are held.
+  void end();
+  // Removes expired keys for at most kWorkUs, and skips busy shards.
+  // REQUIRES: the thread may read the options, and holds no shard.
   void expire();
 
  private:
   static constexpr int64_t kWorkUs = 20'000;
-  static constexpr size_t kKeysAtOnce = 128;  // while a shard is held
+  static constexpr size_t kKeysAtOnce = 128;  // maximum keys removed each time a shard is locked
 
-  // The keys of one database in one shard.
+  // The expiry times of the tracked keys of one database in one shard.
   struct Deadlines {
     void note(Bytes key, int64_t expiry_ms);
     void forget(Bytes key);
 
     std::map<std::string, int64_t, std::less<>> by_key;
-    std::set<std::pair<int64_t, Bytes>> by_time;  // views of the names above
+    std::set<std::pair<int64_t, Bytes>> by_time;  // the names are views into the keys of `by_key`
   };
   using Databases = std::map<int, Deadlines>;
 
@@ -54,7 +57,8 @@ class LocalExpiry final : private ChangeListener {
 
   Server& server_;
   std::vector<Databases> shards_;
-  std::vector<std::atomic<bool>> may_have_keys_;  // by shard. expire() locks no others
+  // For each shard, whether it may have tracked keys. expire() locks only those shards.
+  std::vector<std::atomic<bool>> may_have_keys_;
   std::atomic<bool> listens_{false};
 };
 

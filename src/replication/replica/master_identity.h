@@ -1,6 +1,6 @@
-// A replica in a cluster takes data only from the node id that it follows. An address does not say
-// who listens there: an empty node may take the address of a master that has just died, and a full
-// sync from it would wipe the last copy of the keys.
+// Verifies the master's node id. A replica in a cluster accepts data only from the node that it
+// follows. The address is not enough, because an empty node may take the address of a master that
+// has just died. A full sync from that node would wipe the last copy of the keys.
 //
 // So the replica learns the id on each replication connection, before PSYNC:
 //
@@ -19,31 +19,35 @@
 
 namespace cobnut::replication {
 
-constexpr Bytes kNodeIdOption = "cobnut-node-id";  // an option of REPLCONF
+// The REPLCONF option that asks a server for its node id.
+constexpr Bytes kNodeIdOption = "cobnut-node-id";
 
-// `reached_id`: nothing while the replica does not know whom it has reached.
+// Returns whether the connected server is the followed node. `reached_id` is that server's node id,
+// or nullopt while it is unknown.
 constexpr bool may_sync_from(Bytes followed_id, std::optional<Bytes> reached_id) {
   return !followed_id.empty() && reached_id == followed_id;
 }
 
-// The followed node has answered a ping on the cluster bus.
+// A reply of the followed master to a ping on the cluster bus.
 struct MasterAnswer {
   std::string id;
-  std::string host;  // with the port: where the node serves replicas
+  std::string host;  // with `port`, the address at which the node serves replicas
   int64_t port = 0;
-  int64_t pinged_ms = 0;  // when the ping left
-  int64_t waited_ms = 0;  // for how long the bus had waited for an answer, over all of its links
+  int64_t pinged_ms = 0;  // time at which the ping was sent
+  // How long the bus had been waiting for a reply from the node, across all of its connections.
+  int64_t waited_ms = 0;
 };
 
-// A server that has refused to tell its id, and whose connection is still open.
+// A server that has refused to report its node id, and whose connection is still open.
 struct UnnamedServer {
   Bytes host;
   int64_t port = 0;
   int64_t refused_ms = 0;
 };
 
-// Only one process listens at an address. If a node answers from there to a ping that left after
-// the refusal, then the server that refused is that node, or it has ended and sends no data.
+// Infers the node id of `server` from a reply on the cluster bus, or returns nullopt. Only one
+// process listens at an address. So if a node at that address answers a ping sent after the
+// refusal, then `server` is that node, or it has exited and will send no data.
 inline std::optional<Bytes> id_by_bus(const UnnamedServer& server, const MasterAnswer& answer) {
   const bool is_there = answer.host == server.host && answer.port == server.port;
   if (!is_there || answer.pinged_ms <= server.refused_ms) return std::nullopt;

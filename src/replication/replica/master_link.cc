@@ -21,12 +21,15 @@ namespace {
 
 constexpr int64_t kTellEveryMs = 1000;
 constexpr int64_t kRetryLeastMs = 1000;
-// After keys that this server can't take: the master would write them all for nothing each time.
+// Maximum backoff after a snapshot that this server cannot load. Each retry makes the master write
+// a whole snapshot in vain.
 constexpr int64_t kRetryMostMs = 60'000;
-// The bus has not heard the master for so long: packets may have been dropped. A link that works
-// catches up within the same time, since a master in a full sync sends something every second.
+// If the cluster bus has not heard the master for this long, packets may have been dropped. A
+// working link recovers within the same time, because even during a full sync the master sends
+// something every second.
 constexpr int64_t kOutageMs = 2000;
-// A snapshot in memory may take this part of it. The keys that are loaded from it need the rest.
+// A snapshot kept in memory may use 1/kSnapshotShare of the available memory. The keys loaded from
+// it need the rest.
 constexpr uint64_t kSnapshotShare = 2;
 
 LineReader handshake_line_reader() {
@@ -86,7 +89,8 @@ void MasterLink::tick(int64_t now_ms) {
     if (may_connect && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
   }
-  if (stream_.is_full()) heard(now_ms);  // this replica does not listen
+  // The replica has stopped reading, so the master's silence is no timeout.
+  if (stream_.is_full()) heard(now_ms);
   if (due_ms_ != 0 && now_ms >= due_ms_ && stage_ != Stage::kLoading) {
     fail("it answers on the cluster bus again, but not on this connection");
     retry_ms_ = now_ms;
@@ -271,7 +275,7 @@ void MasterLink::send_psync() {
   master_.takes_over ? send({"PSYNC", id, next, "FAILOVER"}) : send({"PSYNC", id, next});
 }
 
-// An error ends the link only where going on would be of no use.
+// An error reply closes the link only if the handshake cannot succeed without that step.
 void MasterLink::answered(const std::string& line) {
   const auto is = [&](Bytes begin) { return Bytes(line).starts_with(begin); };
   switch (stage_) {
@@ -345,7 +349,7 @@ void MasterLink::psync_answered(const std::string& line) {
     sync_id_ = argv[1];
     sync_offset_ = *offset;
     stage_ = Stage::kSync;
-    // After FORCE it may have taken over without the last changes.
+    // After FAILOVER FORCE, the new master may have taken over without the last changes.
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
   } else if (argv[0] == "+CONTINUE") {
     log::info("replication", "Successful partial resynchronization with master.");
@@ -444,7 +448,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   if (stage_ != Stage::kLoading) return;  // the link broke meanwhile
   stage_ = Stage::kStream;
   log::info("replication", "MASTER <-> REPLICA sync: Finished with success");
-  home_.link_changed();  // ROLE says so before the master hears of it
+  home_.link_changed();  // ROLE must show the link as up before the master gets the ACK
   send_ack(sync_offset_);
   apply_more();
 }
@@ -486,12 +490,13 @@ void MasterLink::begin_reports() {
 void MasterLink::note_log() {
   const AppendOnlyLogState& aof = home_.aof();
   if (!aof.on.load()) return log_marks_.clear();
-  if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();  // one that comes later has it, too
+  // The new mark covers the dropped one.
+  if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();
   log_marks_.push_back({aof.log->appended(), home_.applier().offset()});
 }
 
-// A log that began beside the keys of a full sync does not count before its first compaction has
-// ended.
+// An AOF that was started after a full sync lacks the snapshot's keys, so it does not count until
+// its first compaction has ended.
 int64_t MasterLink::offset_on_disk() {
   const AppendOnlyLogState& aof = home_.aof();
   if (!aof.on.load() || !aof.log->is_whole()) return 0;

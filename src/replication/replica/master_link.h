@@ -1,15 +1,16 @@
-// This replica's link to its master, from the first attempt to connect to the stream of changes:
+// A replica's connection to its master. It goes through these steps, shown with their LinkState:
 //
-//   connect, and tell each other what both can do      kConnect, kConnecting, kHandshake
-//   in a cluster, learn who is there (master_identity.h)
-//   PSYNC: the master goes on where this server is      kConnected
-//     or it sends all keys, which are loaded            kSync
+//   1. Connect, and exchange capabilities (kConnect, kConnecting, kHandshake).
+//   2. In a cluster, verify the master's node id (master_identity.h).
+//   3. Send PSYNC. If the master requires a full sync, receive and load its snapshot (kSync).
+//   4. Apply the replication stream (kConnected).
 //
-// A link that breaks begins again: at once, and then every second. What had arrived whole is
-// applied before that. So the next PSYNC asks for what comes after it.
+// If the link breaks, the replica reconnects at once, and then every second. It first applies all
+// complete requests that it has received, so that the next PSYNC asks for what follows them.
 //
-// A replica cannot refuse a change of its master. While its AOF is full it applies none, and
-// soon reads none. The master keeps them, within its own limits.
+// A replica cannot refuse a change from its master. While too much waits to be written to its AOF,
+// it applies no changes, and soon stops reading the socket. The master buffers the changes within
+// its own limits.
 //
 // Owner: the replication thread.
 #pragma once
@@ -40,62 +41,74 @@ class MasterLink final : private PeerSocket::Owner {
     std::string host;
     int64_t port;
     uint64_t role_epoch = 0;
-    bool takes_over = false;  // it is a replica, and becomes the master when it is asked
-    std::string id;           // in a cluster: the node that alone may send data
+    // Set during FAILOVER. The other server is then still a replica, and PSYNC asks it to become
+    // the master.
+    bool takes_over = false;
+    std::string id;  // in a cluster, the id of the only node from which data are accepted
   };
-  // What the link changes of the server, and reads of it.
+  // The link's interface to the rest of the server. Replicator implements it.
   class Home {
    public:
     virtual ~Home() = default;
-    virtual Options options() = 0;  // a copy
+    virtual Options options() = 0;  // returns a copy of the current options
     virtual Loop& loop() = 0;
     virtual Mailbox& mailbox() = 0;
-    virtual std::shared_ptr<const TlsContext> tls() = 0;  // nullptr: the link is plain
+    // Returns the TLS context for the link, or null if it uses no TLS.
+    virtual std::shared_ptr<const TlsContext> tls() = 0;
     virtual Clients& clients() = 0;
     virtual const AppendOnlyLogState& aof() = 0;
     virtual ReplicationCounts& counts() = 0;
     virtual Applier& applier() = 0;
     virtual SnapshotLoader& loader() = 0;
-    // The history that this server has, for PSYNC; empty: its keys belong to none.
+    // Returns the replication id for PSYNC, or an empty string if this server's data have none.
     virtual std::string history() = 0;
-    // The history goes on under this id.
+    // Adopts the master's new replication id after a partial resync.
     virtual void rename_history(const std::string& id) = 0;
-    virtual BackupHooks* backup_hooks() = 0;  // nullptr: this server is no node of a cluster
-    virtual std::string node_id() = 0;        // REQUIRES: it is one, as for take_over()
-    virtual void take_over() = 0;             // CLUSTER FAILOVER FORCE
-    virtual bool may_apply() = 0;             // false: changes have to wait, as those of clients
-    virtual bool is_log_full() = 0;           // as much waits for the disk as the AOF allows
-    virtual uint64_t queue_bytes() = 0;       // as in QueueLimits
-    virtual void link_changed() = 0;          // state()
-    // The other server is the master now, or can't be: the link has failed.
+    // Returns the interface to the cluster code, or null outside of cluster mode.
+    virtual BackupHooks* backup_hooks() = 0;
+    virtual std::string node_id() = 0;  // Returns this server's node id. REQUIRES: cluster mode.
+    // Promotes this replica as CLUSTER FAILOVER FORCE does. REQUIRES: cluster mode.
+    virtual void take_over() = 0;
+    // Returns false while the master's changes must wait, for example because writes are paused.
+    virtual bool may_apply() = 0;
+    // Returns whether the bytes that wait to be written to the AOF have reached their limit.
+    virtual bool is_log_full() = 0;
+    virtual uint64_t queue_bytes() = 0;  // returns QueueLimits::queue_bytes
+    virtual void link_changed() = 0;     // called when MasterLink::state() may have changed
+    // Reports the result of a FAILOVER. `done` is true if the other server is now the master, and
+    // false if the link has failed.
     virtual void handed_over(bool done) = 0;
   };
 
-  // `broke_ms` is that of the previous link; 0: there was none.
+  // `broke_ms` is the previous link's broke_ms(), or 0 if there was no previous link.
   MasterLink(Home& home, Master master, int64_t broke_ms);
   ~MasterLink() override;
 
-  void tick(int64_t now_ms);  // ten times a second
-  void applied();             // the applier is idle again
+  // Handles timeouts, reconnects and periodic ACKs. Call it ten times a second.
+  void tick(int64_t now_ms);
+  void applied();  // call it when the applier has finished a part of the stream
   void loaded(SnapshotLoader::Outcome outcome, const std::string& why);
 
-  // Ends the link or begins it as the gate says, and sends its report if that is new. True: nothing
-  // is being applied or loaded. REQUIRES: the server has BackupHooks.
+  // Disconnects or reconnects according to BackupHooks::may_follow(), and sends an ACK if the
+  // CopyReport has changed. Returns true if nothing is being applied or loaded.
+  // REQUIRES: the server has BackupHooks.
   bool obey_gate();
-  void master_answered(const MasterAnswer& answer);  // on the cluster bus
+  // Reports that the master has answered a ping on the cluster bus.
+  void master_answered(const MasterAnswer& answer);
 
   const Master& master() const { return master_; }
   LinkState state() const;
-  // Since when this server has been without a master, if the link ends now; 0: it never had one.
+  // Returns the time at which this server lost its master, or `now_ms` if the link is up. Returns 0
+  // if no link was ever up.
   int64_t broke_ms(int64_t now_ms) const { return stage_ == Stage::kStream ? now_ms : broke_ms_; }
-  // Fills in the stats, except for the ids and the offset.
+  // Fills in the link's fields of `stats`, except for the replication ids and the offset.
   void tell(ReplicationStats& stats, int64_t now_ms) const;
 
  private:
   enum class Stage : uint8_t {
-    kWaits,  // until the next attempt
+    kWaits,  // waiting for the next attempt to connect
     kConnecting,
-    // requests whose answer is awaited, in their order
+    // The handshake, in order. Each stage waits for the reply to one request.
     kPing,
     kAuth,
     kPort,
@@ -104,10 +117,13 @@ class MasterLink final : private PeerSocket::Owner {
     kVersion,
     kNodeId,
     kMyId,
-    kAwaitsBus,  // no request: the server has refused both questions for its id
+    // The server has refused to report its node id, so the link sends nothing and waits for the
+    // cluster bus to identify it.
+    kAwaitsBus,
     kOwnId,
     kPsync,
-    kSync,  // all keys are to come; SYNC asks masters that do not know PSYNC
+    // Waiting for the snapshot's first line. A master without PSYNC is sent SYNC in this stage.
+    kSync,
     kSnapshot,
     kLoading,
     kStream,
@@ -144,43 +160,48 @@ class MasterLink final : private PeerSocket::Owner {
 
   Home& home_;
   Master master_;
-  Options options_;  // as they were at the last tick
+  Options options_;  // copy of the options, refreshed in each tick()
   Stage stage_ = Stage::kWaits;
-  bool takes_version_ = false;  // REPLCONF version, which Valkey knows and Redis does not
+  // Whether the master accepted REPLCONF version. Valkey does, and Redis does not.
+  bool takes_version_ = false;
   std::unique_ptr<Connecting> connecting_;
   PeerSocket* socket_ = nullptr;
-  std::unique_ptr<ListedPeer> listed_;  // while there is a socket
+  std::unique_ptr<ListedPeer> listed_;  // the master's entry in CLIENT LIST, while it is connected
   std::string handshake_input_;
   LineReader handshake_lines_;
   std::string sync_id_;
   int64_t sync_offset_ = 0;
-  bool needs_full_sync_ = false;  // a command of the master has met a damaged cold value
+  bool needs_full_sync_ = false;  // set when a command of the master has hit a damaged cold value
   std::unique_ptr<IncomingSnapshot> snapshot_;
   IncomingStream stream_;
-  bool follows_ = false;   // what is in stream_ follows what was applied
-  int64_t asked_at_ = -1;  // StreamPart::asked_at of the part that is applied
-  std::string successor_;  // and its StreamPart::successor
-  // Offsets, and positions of the AOF that have all changes up to them. At most kLogMarksMax.
+  // Whether `stream_` continues directly after the applied offset, so that it may be applied.
+  bool follows_ = false;
+  int64_t asked_at_ = -1;  // StreamPart::asked_at of the part being applied
+  std::string successor_;  // StreamPart::successor of the part being applied
+  // Maps a replication offset to the AOF position that includes all changes up to that offset. At
+  // most kLogMarksMax marks are kept.
   struct LogMark {
     uint64_t position;
     int64_t offset;
   };
   static constexpr size_t kLogMarksMax = 1024;
   std::deque<LogMark> log_marks_;
-  int64_t on_disk_ = 0;  // an offset; 0: not known
+  int64_t on_disk_ = 0;  // replication offset up to which the AOF is on disk, or 0 if unknown
   CopyReport reported_;
-  bool is_gated_ = false;        // the gate allows no link
-  bool waits_for_disk_ = false;  // the server's log has said so
+  bool is_gated_ = false;        // whether BackupHooks::may_follow() forbids connecting
+  bool waits_for_disk_ = false;  // whether the warning about the unwritable AOF has been logged
 
-  // monotonic ms
+  // -- Times and durations, in milliseconds of the monotonic clock
   int64_t retry_ms_ = 0;
-  int64_t heard_ms_ = 0;       // when the master has sent something
-  int64_t heard_sync_ms_ = 0;  // when it has sent a part of its snapshot
-  int64_t refused_ms_ = 0;     // when it has refused to tell its node id
-  int64_t told_ms_ = 0;        // when it was told that this replica lives
-  int64_t broke_ms_ = 0;       // when the link was last up; 0: never
-  int64_t due_ms_ = 0;         // by when it must send something after an outage; 0: there was none
-  int64_t wait_ms_ = 0;        // before the next attempt
+  int64_t heard_ms_ = 0;       // when the master last sent something
+  int64_t heard_sync_ms_ = 0;  // when the master last sent a part of its snapshot
+  int64_t refused_ms_ = 0;     // when the master refused to report its node id
+  int64_t told_ms_ = 0;        // when this replica last sent its periodic keepalive
+  int64_t broke_ms_ = 0;       // when the link was last up, or 0 if it never was
+  // Deadline by which the master must send something after a network outage, or 0 if there was
+  // none.
+  int64_t due_ms_ = 0;
+  int64_t wait_ms_ = 0;  // backoff before the next attempt to connect
   uint64_t errors_ = 0;
 };
 

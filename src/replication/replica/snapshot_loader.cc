@@ -20,7 +20,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kLoaderPoll{5};
 
-// Clients get -LOADING while it lives. If all keys are gone, that stays so until the next sync.
+// Clients get -LOADING while this object exists. If a failed load has dropped all keys, they get it
+// until the next sync.
 class Refusing {
  public:
   explicit Refusing(Server& server) : server_(server) {
@@ -93,7 +94,7 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
   server_.loops[0]->post(all_shards);
   while (!all_shards->wait(kLoaderPoll) && goes_on()) {
   }
-  // Only who holds all shards may change the epoch, so it stays from here on.
+  // The role epoch changes only while all shards are held, so it is stable from here on.
   const bool is_held = all_shards->wait(std::chrono::milliseconds(0));
   End ended = is_held && goes_on() ? replace_all(file, dump.get()) : End{Outcome::kAbandoned, ""};
   all_shards->unlock();
@@ -106,7 +107,7 @@ Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
   return bytes.ok() ? check_dump(server_, **bytes, goes_on) : Error{bytes.error()};
 }
 
-// nullptr: there are no save points, or the disk does not take the file.
+// Returns null if there are no save points, or if the file cannot be written to disk.
 std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
   const Options& options = server_.options.current();
   if (options.save.empty() || options.dbfilename.empty()) return nullptr;
@@ -157,7 +158,7 @@ Status SnapshotLoader::load_keys(int file) {
                          .goes_on = [&] { return !stops_.load(); },
                          .origin = &origin});
   if (!keys.ok()) return Error{keys.error()};
-  // A master that is a replica itself goes on without a SELECT.
+  // A master that is itself a replica continues its stream without a SELECT.
   checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
   log::info("replication", "loaded the master's snapshot keys=%llu ms=%lld",
             static_cast<unsigned long long>(*keys),

@@ -1,13 +1,14 @@
-// Takes over all keys of a master from the file in which they have arrived, on a thread of its own:
+// Replaces all keys with the snapshot that a master has sent. It runs these steps on its own
+// thread:
 //
-//   1. The file is read without storing anything. If it is damaged, or holds what this server does
-//      not have, the old keys stay, and clients notice nothing.
-//   2. All shards are held. From here on clients get -LOADING.
-//   3. The old keys are dropped, and the new ones loaded. Expired keys stay: only the master
-//      deletes them.
-//   4. The AOF begins anew, and the server takes the history of these keys. So no command
-//      sees the new keys with the old id. With save points the file becomes dump.rdb.
-//   5. Clients that track keys are told, and the shards are unlocked.
+//   1. It reads the file without storing anything. If the file is damaged or has data that this
+//      server does not support, the old keys stay, and clients notice nothing.
+//   2. It locks all shards. From here on clients get -LOADING.
+//   3. It drops the old keys, and loads the new ones. Expired keys are kept, because only the
+//      master deletes keys.
+//   4. It starts a new AOF, and adopts the snapshot's replication id. So no command sees the new
+//      keys with the old id. If there are save points, the file becomes dump.rdb.
+//   5. It notifies the clients that track keys, and unlocks the shards.
 //
 // Owner: the replication thread.
 #pragma once
@@ -30,14 +31,14 @@ class SnapshotLoader {
  public:
   enum class Outcome : uint8_t {
     kLoaded,
-    kRefused,    // the old keys are still there
-    kHalf,       // they are gone, and the new ones are not there
-    kAbandoned,  // by stop(), or because the role has changed: the old keys are still there
+    kRefused,    // the snapshot was rejected, and the old keys are intact
+    kHalf,       // the old keys were dropped, but the new ones could not be loaded
+    kAbandoned,  // cancelled by stop() or a role change, with the old keys intact
   };
-  // Called on `home` with what has become of it, and why.
+  // Called on the thread of `home` with the outcome of the load and the reason for a failure.
   using Done = std::function<void(uint64_t role_epoch, Outcome, const std::string& why)>;
-  // Called on the thread of the load while all shards are held: the keys are now those of this
-  // history. An empty id stands for none.
+  // Called on the loader's thread after the keys were replaced, while all shards are held. The
+  // argument has the new replication id and offset. The id is empty if the load failed.
   using Replaced = std::function<void(const ReplicationCheckpoint&)>;
 
   SnapshotLoader(Server& server, DumpSaver& saver, Mailbox& home, Replaced replaced, Done done)
@@ -49,12 +50,14 @@ class SnapshotLoader {
   ~SnapshotLoader() { end(); }
 
   bool runs() const { return thread_.joinable(); }
-  // Takes over the file, which has the keys of history `id` at `offset`. The load stops if the role
-  // epoch changes. REQUIRES: !runs().
+  // Starts to load `file`, and takes ownership of it. The file is a snapshot of replication id `id`
+  // at `offset`. The load stops if the role epoch changes.
+  // REQUIRES: !runs().
   Status begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch);
-  // Any thread: it ends as soon as it can, in kAbandoned or kHalf.
+  // Asks the load to stop as soon as it can, with outcome kAbandoned or kHalf. Any thread may call
+  // it.
   void stop() { stops_.store(true); }
-  void end();  // stops it, and waits for its end
+  void end();  // stops the load, and joins its thread
 
  private:
   struct End {
@@ -74,7 +77,8 @@ class SnapshotLoader {
   Mailbox& home_;
   const Replaced replaced_;
   const Done done_;
-  ReplicationCheckpoint checkpoint_;  // the file's id and offset; the thread adds the database
+  // The snapshot's replication id and offset. The loader's thread adds the selected database.
+  ReplicationCheckpoint checkpoint_;
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

@@ -27,7 +27,8 @@ void TierWaits::end_part() {
 
 // ---- the shards are held
 
-// A transaction waits at most once. A value that has gone down since then is read in place.
+// A transaction waits at most once. A value that was demoted to disk since then is read
+// synchronously.
 tier::Fault TierWaits::prepare(Cursor at, size_t slice_end) {
   current_.clear();
   if (at.request >= ahead_until_ && server_.tier->forced() != tier::Forced::kInPlace) {

@@ -1,11 +1,11 @@
-// What a replica waits for between two slices of its Applier: the cold values that the next
-// commands need, and write buffers for those that it demotes. A thread of its own does the waiting,
-// so that the loops serve their clients and the replication thread answers its peers.
+// Waits for the tier's disk between two slices of the Applier. It loads the cold values that the
+// next commands need, and waits for write buffers for the values that the replica demotes to disk.
+// It waits on its own thread, so that the event loops and the replication thread stay responsive.
 //
-// A transaction has its values before it begins. So a fault of the disk stops the replica between
-// two transactions. A command outside of MULTI counts as one.
+// The values of a transaction are loaded before it begins. So a disk error stops the replica
+// between two transactions. A command outside of MULTI counts as one transaction.
 //
-// Owner: the thread that has the Applier's part.
+// Owner: the thread that is applying the Applier's current part.
 #pragma once
 
 #include <atomic>
@@ -23,27 +23,30 @@ namespace cobnut::replication {
 
 class TierWaits {
  public:
-  // The thread calls `goes_on` after each wait. REQUIRES: the server has a tier.
+  // The waiting thread calls `goes_on` after each wait. REQUIRES: the server has a tier.
   TierWaits(Server& server, Replay& replay, const StreamPart& part, std::function<void()> goes_on)
       : server_(server), replay_(replay), part_(part), goes_on_(std::move(goes_on)) {}
   Status start();
 
   struct Cursor {
-    size_t request;  // an index into the part
-    int db;          // the database that is selected there
+    size_t request;  // index into StreamPart::requests
+    int db;          // the database that is selected at that request
   };
-  // -- REQUIRES: the shards of a slice are held, and the thread reads options
-  // Gets the values of the transaction that begins here. It may run unless there is a fault, or a
-  // wait is_due(). `slice_end`: the request after the slice.
+  // -- The next two require that the slice's shards are held, and that the thread may read options.
+  // Loads the cold values of the transaction that begins at `at`, or schedules their load. The
+  // transaction may run unless this returns a fault or is_due() is true. `slice_end` is the
+  // index of the first request after the slice.
   tier::Fault prepare(Cursor at, size_t slice_end);
-  void demote(std::span<Shard* const> held);  // after each slice
+  // Moves values of the `held` shards to disk, to stay within maxmemory. Call it after each slice.
+  void demote(std::span<Shard* const> held);
 
-  bool is_due() const { return needs_loads_ || is_behind_; }  // nothing may be applied now
-  void begin_wait();                                          // REQUIRES: no shard is held
+  // Returns whether the replica must wait for the disk before it applies anything more.
+  bool is_due() const { return needs_loads_ || is_behind_; }
+  void begin_wait();  // Starts the wait on the waiting thread. REQUIRES: no shard is held.
   void end_part();
 
  private:
-  // One read-ahead scans so many, with the shards held.
+  // Maximum number of requests that one read-ahead scans while the shards are held.
   static constexpr size_t kRequestsAheadMax = 1024;
 
   using Visit = std::function<void(const Keyspace& home, const Entry& stub)>;
@@ -59,10 +62,10 @@ class TierWaits {
   const std::function<void()> goes_on_;
 
   ReadAhead ahead_;
-  size_t ahead_until_ = 0;                  // the first request that ahead_ does not cover
-  std::vector<tier::LoadPointer> current_;  // the values of the running transaction
+  size_t ahead_until_ = 0;  // index of the first request that `ahead_` does not cover
+  std::vector<tier::LoadPointer> current_;  // the loaded values of the running transaction
   bool needs_loads_ = false;
-  bool is_behind_ = false;  // values have to go down, and no write buffer is free
+  bool is_behind_ = false;  // whether values must move to disk, but no write buffer is free
 
   std::atomic<bool> is_wait_requested_{false};
   Worker worker_;

@@ -1,4 +1,4 @@
-// For tests: a loop on a thread of its own, and the other end of a socket.
+// Test helpers: an event loop on its own thread, a socket pair, and a snapshot file.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -34,7 +34,7 @@ class ThreadedLoop final : private Loop::Hooks {
     {
       const std::lock_guard lock(mutex_);
       work_.push_back(std::move(task));
-      loop.wake();  // under the lock, because `f` may stop the loop
+      loop.wake();  // wakes the loop while the mutex is held, because `f` may stop the loop
     }
     done.wait();
   }
@@ -61,7 +61,7 @@ class ThreadedLoop final : private Loop::Hooks {
   std::thread thread_;
 };
 
-// Both ends of a connection. The test has `mine`, and gives `theirs` away.
+// A connected socket pair. The test keeps `mine`, and gives `theirs` to the code under test.
 struct Sockets {
   Sockets() {
     int ends[2];
@@ -79,7 +79,7 @@ struct Sockets {
     REQUIRE(::send(mine, text.data(), text.size(), MSG_NOSIGNAL) ==
             static_cast<ssize_t>(text.size()));
   }
-  // So many bytes, or fewer if the connection ends.
+  // Reads `size` bytes, or fewer if the connection ends.
   std::string read(size_t size) const {
     std::string text(size, '\0');
     size_t got = 0;
@@ -103,7 +103,7 @@ struct Sockets {
   int mine, theirs;
 };
 
-// The file of a snapshot, without a server that writes it.
+// A snapshot whose file the test writes itself, without a server.
 struct SnapshotFile {
   explicit SnapshotFile(std::function<void()> on_change = {})
       : snapshot(std::make_shared<SyncSnapshot>(std::move(on_change))),

@@ -1,4 +1,4 @@
-// For tests: takes the bytes for replicas apart again.
+// Test helpers that capture the replication stream and parse it into commands.
 #pragma once
 
 #include <cstdlib>
@@ -23,7 +23,7 @@ class KeptBytes final : public ByteSink {
   std::string bytes_;
 };
 
-// The first command, which must be whole.
+// Removes the first command from `bytes`, and returns its arguments. It must be complete.
 inline std::vector<std::string> take_command(Bytes* bytes) {
   const auto count = [&](char what) {
     ASSERT(!bytes->empty() && bytes->front() == what);
@@ -48,7 +48,7 @@ inline void for_each_command(Bytes bytes,
   while (!bytes.empty()) visit(take_command(&bytes));
 }
 
-// The converter asks the command table which commands Redis lacks.
+// Installs a small command table, from which the converter learns which commands Redis lacks.
 inline void use_commands_of_converter() {
   static constexpr CommandSpec kRows[] = {
       {.name = "bless", .flags = kNotInRedis},     {.name = "hset"},

@@ -23,7 +23,7 @@ inline void unlock_all(std::span<ShardLock* const> locks, Mailbox& me) {
   for (ShardLock* lock : locks) lock->unlock(me);
 }
 
-// All or none, without waiting. REQUIRES: each lock once.
+// Locks all of `locks` or none, without waiting. REQUIRES: `locks` has no duplicates.
 inline bool try_lock_all(std::span<ShardLock* const> locks, Mailbox& me) {
   for (size_t i = 0; i < locks.size(); i++) {
     if (locks[i]->try_lock()) continue;
@@ -33,11 +33,11 @@ inline bool try_lock_all(std::span<ShardLock* const> locks, Mailbox& me) {
   return true;
 }
 
-// A Mailbox whose poll is a condition variable. It has no thread of its own: the thread that calls
-// the owner's functions is the loop.
+// A Mailbox that sleeps on a condition variable instead of a poll. It has no thread of its own, so
+// the calling thread acts as the loop.
 class TestLoop : public Mailbox {
  public:
-  // Delivers and runs everything that is there; true: there was something.
+  // Delivers pending messages and runs pending work. Returns true if there was any.
   bool turn() {
     const bool delivered = deliver_all();
     return run_all() || delivered;
@@ -56,7 +56,7 @@ class TestLoop : public Mailbox {
     woken_ = false;
     awake();
   }
-  bool asleep() const { return asleep_.load(); }  // announced and in its wait
+  bool asleep() const { return asleep_.load(); }  // returns whether the loop is blocked in sleep()
   int wakes() const { return wakes_.load(std::memory_order_relaxed); }
   int sleeps() const { return sleeps_.load(std::memory_order_relaxed); }
 
@@ -111,7 +111,7 @@ class Watchdog {
   std::mutex mutex_;
   std::condition_variable condition_;
   bool stop_ = false;
-  std::thread thread_;  // last: it uses all the others
+  std::thread thread_;  // declared last, because the thread uses all other fields
 };
 
 }  // namespace cobnut
