@@ -20,8 +20,9 @@ namespace cobnut {
 namespace {
 
 // With `ttl-on write`, every write command restarts the TTL of its keys. Effects sees the keys that
-// have changed. This names the others, such as that of an SADD whose member is there already.
-// REQUIRES: the command has run, the shards of all its keys are held, and cx.keys.effects().
+// have changed. This function adds the unchanged ones, such as the key of an SADD whose member
+// already exists.
+// REQUIRES: the command has run, the shards of all its keys are held, and cx.keys.effects() is set.
 [[gnu::noinline]] void note_map_writes(Context& cx, Args args) {
   const CommandSpec& spec = cx.spec;
   const bool repeats = cx.client.replays || cx.keys.expiry_cutoff_ms() == kBeforeAllExpiry;
@@ -52,14 +53,14 @@ namespace {
 
 [[gnu::always_inline]] inline Context Call::context() {
   const CommandSpec& spec = *request_.spec;
-  // nullptr even where the session is at hand. So a command of another route that uses its session
-  // by mistake fails each time, and not only when its shard is busy.
+  // The session is nullptr for other routes, even if it is available. So a command that uses its
+  // session by mistake fails each time, and not only when its shard is busy.
   const bool at_home = spec.route == Route::kLoop || (spec.flags & kAtHome) != 0;
   return {spec, client_, keys, reply, server_, at_home ? request_.session : nullptr};
 }
 
-// EXEC and scripts touch what their commands touch. A command that finds keys by itself may have
-// touched any.
+// Returns what the reply must wait for because of the command's keys. EXEC and scripts add nothing,
+// because their inner commands do. A command that finds keys by itself may have touched any key.
 Awaits Call::awaits_of_keys(const Effects& effects) const {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kMayYield))
@@ -101,7 +102,7 @@ Outcome Call::perform_command() {
   return Outcome::kRan;
 }
 
-// `tier`: nullptr if no value is cold.
+// `tier` is nullptr if no value is cold.
 Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   if (tier == nullptr || tier->swap_in()) return perform_command();
   return refuse(script != nullptr ? CallSite::kScript : CallSite::kRun, tier->error());
@@ -166,8 +167,8 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
          read_needs_store(server_, keys.db(), key, is_there, reading);
 }
 
-// False: the request needs its shards exclusively. All that decides this is asked before it runs,
-// so there is nothing to take back.
+// Returns false if the request needs its shards exclusively. This is decided before the request
+// runs, so nothing has to be undone.
 [[gnu::noinline, gnu::flatten]] bool Call::prepare_reading() {
   DEBUG_ASSERT(request_.spec->flags & kShares);
   ReadContext& reading = *keys.reading();
@@ -185,7 +186,7 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   return true;
 }
 
-// A reader's keys come first, since admission looks at them while their slot moves.
+// A reader looks up its keys first, because admission needs them while their slot is migrating.
 Outcome Call::run() {
   if (keys.reading() != nullptr && !prepare_reading()) return Outcome::kNeedsExclusive;
   const Bytes error = refusal_to_run(request_, client_, server_, keys);
@@ -194,7 +195,8 @@ Outcome Call::run() {
   return perform(nullptr, nullptr);
 }
 
-// The commands that EXEC and scripts call do it for themselves, since TOUCH marks its keys anyway.
+// Adds the command's shards to the NO-TOUCH scope. The commands inside EXEC and scripts each add
+// their own, because TOUCH must still mark its keys.
 void Call::add_own_shards(ModeScope& scope) {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kQueued || (spec.flags & kMayYield)) return;

@@ -1,6 +1,6 @@
-// Runs one request: asks whether it may run (admission.h), calls the function of its command, and
-// lets its changes be recorded. Every way to run a command ends here: batches, commands that waited
-// for a shard, EXEC, scripts, clients that waited for a key, and the replay of files.
+// Runs one request: checks whether it may run (admission.h), calls the command's function, and
+// records its changes. Every command runs through this class, whether it comes from a batch, a
+// shard's queue, EXEC, a script, a blocked client or the replay of a file.
 #pragma once
 
 #include <cstddef>
@@ -20,15 +20,17 @@ struct RequestWait;
 
 class Call {
  public:
-  // The shards that are locked for the request, with their time and their recorder.
+  // The shards that are locked for the request, their current time, and the Effects that records
+  // their changes.
   struct Locks {
     int64_t now_ms;
-    const ShardSet* shards = nullptr;  // nullptr: not known
-    Effects* effects = nullptr;        // nullptr: nobody listens
-    // Only for a command with kShares. nullptr: all of its shards are held exclusively.
+    const ShardSet* shards = nullptr;  // nullptr if the set of locked shards is not known
+    Effects* effects = nullptr;        // nullptr if changes are not being recorded
+    // Context for reading under shared locks, which only a command with kShares may do. It is
+    // nullptr if all shards of the request are locked exclusively.
     ReadContext* reading = nullptr;
   };
-  // For a command that runs inside another one: EXEC, or a script.
+  // Returns the locks of EXEC or a script, for a command that runs inside it.
   static Locks locks_of(const Context& cx) {
     return {cx.keys.now_ms(), cx.keys.held(), cx.keys.effects()};
   }
@@ -42,21 +44,22 @@ class Call {
         request_(request),
         client_(client) {}
 
-  // CallSite::kRun, for a batch, which is timed as a whole. With Locks::reading this and the next
-  // may return Outcome::kNeedsExclusive.
+  // Runs a request of a batch, with CallSite::kRun. It does not time the request, because the batch
+  // does that. If Locks::reading is set, both overloads may return Outcome::kNeedsExclusive.
   Outcome run();
-  // Runs it for any call site, and heeds CLIENT NO-TOUCH. With `wait`, the caller can wait for
-  // stores and the tier. A caller without it must defer the request when it gets Outcome::kWaits.
+  // Runs the request for any call site, and honours CLIENT NO-TOUCH. A caller that can wait for
+  // stores and the tier passes `wait`. Any other caller must defer the request if the result is
+  // Outcome::kWaits.
   Outcome run(CallSite site, const ScriptRights* script = nullptr, RequestWait* wait = nullptr);
-  // The same, and measures its duration.
+  // Calls run(site, script, wait), and measures its duration for took_ns().
   Outcome run_timed(CallSite site, const ScriptRights* script = nullptr,
                     RequestWait* wait = nullptr);
-  // CallSite::kServe: its client has waited, and now one of its keys has something. Measures its
-  // duration.
+  // Runs the command of a blocked client, now that the key with index `key` has data for it
+  // (CallSite::kServe). Measures its duration for took_ns().
   Outcome serve(const KeyTaker& taker, size_t key);
 
   uint64_t took_ns() const { return took_ns_; }
-  // Counts it, after run_timed().
+  // Adds the command to the statistics. Call it after run_timed().
   void account(CommandClock& clock, bool in_script = false) const;
 
   Keys keys;
@@ -76,7 +79,7 @@ class Call {
   bool read_needs_gate(const Key& key, bool is_there) const;
   Outcome perform_importing(const ScriptRights* script, RequestWait* wait);
   Outcome perform_command();
-  Outcome perform_plain();  // the same while nobody listens
+  Outcome perform_plain();  // perform_command() for when changes are not being recorded
   Awaits awaits_of_keys(const Effects& effects) const;
   Context context();
   void add_own_shards(ModeScope& scope);

@@ -63,9 +63,9 @@ TEST_CASE("effects: whole databases, of which a command tells nobody but the key
   h.run(*client, "put a 1\r\n");
   reader.take();
   CHECK(h.run(*client, "wipe 0\r\n") == "+OK\r\n");
-  CHECK(reader.take() == "wipe 0 | :\n");  // once, though four shards tell of it
+  CHECK(reader.take() == "wipe 0 | :\n");  // recorded once, though four shards report it
   h.run(*client, "wipe 0\r\n");
-  CHECK(reader.take() == "wipe 0 | :\n");  // there was nothing
+  CHECK(reader.take() == "wipe 0 | :\n");  // recorded although the database was empty
   h.run(*client, "wipe swap\r\n");
   CHECK(reader.take() == "wipe swap | :\n");
   h.run(*client, "wipe all\r\n");

@@ -58,7 +58,8 @@ bool Executor::run_turn(int64_t clock_ms) {
   if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
-    home_.clock.publish_monitor_lines();  // ahead of what follows, for monitors of this loop too
+    // first, so this loop's monitors get them before what follows.
+    home_.clock.publish_monitor_lines();
     if (!home_.mailbox.idle()) worked |= home_.mailbox.deliver_all();
     if (!home_.mailbox.idle())
       worked |= home_.mailbox.run_all();  // first, since a granted job holds whole shards
@@ -90,7 +91,7 @@ void Executor::end_of_turn() {
     if (session.queueing()) session.transaction->keep_args();
     flusher_.flush(session);
     if (session.closing)
-      session.input.consume(session.input.unread().size());  // nothing of it runs
+      session.input.consume(session.input.unread().size());  // discard the input without running it
     session.settle_input();
     const size_t unread = session.input_bytes();
     session.info().input_bytes.store(unread, std::memory_order_relaxed);
@@ -125,14 +126,14 @@ void Executor::run_batch() {
     Session* session = home_.sessions.pop();
     if (session == nullptr || !gather_session(*session)) break;
   }
-  // Before anything is written, because flush() closes a session whose peer is gone if it has
-  // nothing more to run.
+  // Requeue the sessions before anything is written, because flush() closes a session whose peer is
+  // gone if it has nothing more to run.
   for (Session* session : later_) home_.sessions.ready(*session);
   later_.clear();
   for (; !passed_over_.empty(); passed_over_.pop_back())
     home_.sessions.ready_first(*passed_over_.back());
   if (batch_size_ > 0) run_gathered();
-  home_.locks.unlock_all();  // of requests that found another shard busy
+  home_.locks.unlock_all();  // locks left by requests that found another shard busy
   if (deferred_.scripts().has_some()) [[unlikely]]
     deferred_.scripts().run();
 }
@@ -149,7 +150,8 @@ void Executor::begin_run() {
 }
 
 [[gnu::cold]] void Executor::record_effects() {
-  if (home_.locks.effects() != nullptr) return;  // time goes on for shards that were locked before
+  // Already recording; only the shards' time has advanced.
+  if (home_.locks.effects() != nullptr) return;
   refused_.clear();
   home_.locks.record();
 }
@@ -225,8 +227,9 @@ template <bool kHasModes>
   return outcome;
 }
 
-// CLIENT REPLY, NO-TOUCH, IMPORT-SOURCE and CACHING, ASKING, MULTI, RESP2 clients that have
-// subscribed to something, and those that came while the data was loaded or a script was slow.
+// Runs a request of a session in a special state: CLIENT REPLY, NO-TOUCH, IMPORT-SOURCE or CACHING,
+// ASKING, MULTI, a subscribed RESP2 client, or a client that came while data were loading or a
+// script was slow.
 void Executor::run_with_modes(const Request& request, Bytes refused) {
   using ReplyMode = Session::ReplyMode;
   Session& session = *request.session;
@@ -294,7 +297,7 @@ std::span<Request> Executor::requests_after(const Request& request) {
   return {later, std::find_if(later, end, is_of_other)};
 }
 
-// They leave the batch, and are read again later (I6).
+// Removes these requests from the batch. They are parsed again later (I6).
 void Executor::take_back(std::span<Request> requests) {
   if (requests.empty()) return;
   Session& session = *requests.front().session;
@@ -326,10 +329,11 @@ void Executor::send_to_wait(const Request& request) {
   if (home_.cold != nullptr)
     add_cold_values({request, session.client, server_, &keys}, SIZE_MAX, wait.cold);
   const bool is_cold = !wait.cold.empty();
-  // The session would stall before it has used more.
+  // The session would stall on its output before it could use more than this.
   const size_t ahead_bytes = is_cold ? std::min(kOutputStall, load_bytes_max(server_) / 2) : 0;
   for (const Request& each : later) {
-    if (each.spec == nullptr || each.spec->route != Route::kKeys) break;  // SELECT, AUTH
+    // A SELECT or AUTH may change what follows.
+    if (each.spec == nullptr || each.spec->route != Route::kKeys) break;
     const AdmissionRequest attempt{each, session.client, server_, &keys};
     if (each.args.key_count() == 0 || !is_surely_admitted(attempt)) continue;
     if (server_.write_guards.has(WriteGuard::kStores)) StoreGate(attempt, nullptr).look_ahead();
@@ -372,7 +376,7 @@ void Executor::send_to_wait(const Request& request) {
   return false;
 }
 
-// After each command, so that the next one cannot take what a client waits for.
+// This runs after each command, so that the next one cannot take what a blocked client waits for.
 [[gnu::noinline]] void Executor::serve_blocked_clients() {
   const auto has_changes = [this](uint32_t index) {
     return server_.shards[index]->waits.any_changed();
@@ -406,7 +410,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   home_.clock.end_solo();
   take_up_key_wait(session);
   if (home_.locks.have_waiters()) {
-    // What EXEC has put there may have expired meanwhile.
+    // Advance the time, because keys that EXEC has written may have expired meanwhile.
     home_.locks.set_clock(std::max(home_.locks.clock_ms(), monotonic_clock_ms()));
     begin_run();
     serve_blocked_clients();

@@ -41,7 +41,8 @@ size_t long_request_bytes(const Session& session) {
 [[gnu::noinline]] bool Executor::gather_session(Session& session) {
   if (server_.pauses.any() && server_.pauses.refuse_requests()) session.set_may_be_refused(true);
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
-  // Both may have to read a request again, which is impossible with big arguments.
+  // Locking later and shared locks may both need to parse a request again, which is impossible with
+  // big arguments.
   locks_later_ = are_shards_cold_ && !session.input.has_big_args();
   shared_flag_ = locks_later_ && !session.reads_exclusively ? uint64_t{kShares} : 0;
   const size_t begin = locked_count_ = batch_size_;
@@ -56,7 +57,7 @@ size_t long_request_bytes(const Session& session) {
     case Gathered::kNothing:
       return true;
     case Gathered::kFull:
-      home_.sessions.ready(session);  // at the end: the others' turn
+      home_.sessions.ready(session);  // at the end of the list, so other sessions go first
       return false;
     case Gathered::kBusy:
       (batch_size_ == begin ? passed_over_ : later_).push_back(&session);
@@ -151,7 +152,7 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
     case RequestParser::Outcome::kError:
       if (!first) return Gathered::kLater;  // after the replies of what came before
       if (batch_size_ > 0 || !home_.locks.empty())
-        return Gathered::kSolo;  // it logs, which I2 forbids
+        return Gathered::kSolo;  // logging needs an empty batch (I2)
       fail_protocol(session);
       return Gathered::kNothing;
   }
@@ -159,7 +160,7 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
   request.spec = find_row(request);
   if (is_web_request(request)) [[unlikely]] {
     if (!first) return Gathered::kLater;                                  // after earlier replies
-    if (batch_size_ > 0 || !home_.locks.empty()) return Gathered::kSolo;  // it logs too
+    if (batch_size_ > 0 || !home_.locks.empty()) return Gathered::kSolo;  // so it may log (I2)
     refuse_web_request(session);
     return Gathered::kNothing;
   }
@@ -176,7 +177,7 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
   }
   if (session.has_modes && queues(session, request.spec)) [[unlikely]] {
     if (first && answers_at_once(session)) return queue_at_once(request), Gathered::kAnswered;
-    // Without its keys: their shards are locked by EXEC, if at all.
+    // The request is taken without its keys, because EXEC locks their shards.
     if (request.spec != nullptr) {
       if (const auto reason = pause_reason(DispatchStage::kQueue, request, server_, active_ms_))
         return postpone(session, *reason, first);
@@ -192,7 +193,7 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
   return take(session, request);
 }
 
-// `locked`: the request has all its shards.
+// `locked` is true if all shards of the request are locked.
 [[gnu::always_inline]] inline Executor::Gathered Executor::take_if_free(Session& session,
                                                                         Request& request,
                                                                         bool first, bool locked) {
@@ -215,8 +216,8 @@ Executor::Gathered Executor::postpone(Session& session, PauseReason reason, bool
   return Gathered::kNothing;
 }
 
-// Only an empty batch can wait. A single key is mostly free when other sessions have had a batch,
-// so the first session is passed over too, but only twice in a row.
+// Only an empty batch can wait for a shard. The shard of a single key is usually free again after
+// other sessions have had a batch. So even the first session is skipped, but only twice in a row.
 [[gnu::noinline]] Executor::Gathered Executor::meet_busy_shard(Session& session, Request& request) {
   constexpr size_t kPassesMax = 2;
   if (batch_size_ > 0) return Gathered::kBusy;
@@ -313,7 +314,8 @@ void Executor::queue_at_once(const Request& request) {
   close_output();
 }
 
-// Before anything else writes to the session, and when nothing more is gathered of it.
+// Writes the pending +OK and +QUEUED replies. Call it before anything else writes to the session,
+// and when gathering from the session ends.
 void Executor::write_owed(Session& session) {
   if (!owes_ok_ && owes_queued_ == 0) return;
   open_output(session);
@@ -404,7 +406,8 @@ bool Executor::join_batch(const Request& exec) {
 [[gnu::always_inline]] inline bool Executor::lock_key(const Request& request, size_t key) {
   const Position position = request.args.key(key).position;
   const size_t index = server_.shards.index_of(position);
-  if (!home_.locks.has(index) && !home_.locks.try_lock(index)) return false;  // seldom a call
+  // has() saves most calls.
+  if (!home_.locks.has(index) && !home_.locks.try_lock(index)) return false;
   server_.shards[index]->keyspace.prefetch_root(request.session->client.db, position);
   return true;
 }
@@ -440,7 +443,7 @@ bool Executor::join_batch(const Request& exec) {
 // are locked, and the locks are prefetched while the next requests are parsed.
 [[gnu::noinline, gnu::flatten]] Executor::Gathered Executor::gather_ahead(Session& session,
                                                                           Request& request) {
-  constexpr size_t kAhead = 4;  // requests that take as long to parse as a lock takes to come
+  constexpr size_t kAhead = 4;  // parsing this many requests takes as long as prefetching a lock
   request.shares = (request.spec->flags & shared_flag_) != 0;
   is_key_first(*request.spec) ? fill_only_key(request, 1) : fill_keys(request);
   expect_shards(request.args, mode_of(request));
@@ -476,7 +479,7 @@ bool Executor::lock_until(size_t end) {
   return true;
 }
 
-// ---- seldom
+// ---- rare cases
 
 // Locks the shards to which this command may move elements of waiting clients. False: one is busy.
 [[gnu::noinline]] bool Executor::lock_targets(const Request& request) {

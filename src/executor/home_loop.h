@@ -1,12 +1,12 @@
-// The loop that a client belongs to, as the client's commands see it: ClientInfo::home. It has the
-// loop's clock, its lists of sessions, and the four ways in which a client waits:
+// The state of a client's own event loop that its commands use (ClientInfo::home). It holds the
+// loop's clock, its lists of sessions, and the four ways in which a client can wait:
 //
 //   postponed  before a command: the request stays in the input (waits/pause_reason.h)
 //   blocked    inside a command: for a key, for replicas or for the disk
 //   signals    before or after a command: for a store or a cold value (waits/fetch.h)
 //   gate       after a command: the reply stays in the output
 //
-// None of these runs a command; executor.h does. Owner: the loop's thread.
+// None of these members runs a command. The Executor does that. Owner: the loop's thread.
 #pragma once
 
 #include <algorithm>
@@ -34,39 +34,40 @@ struct HomeLoop {
   HomeLoop(const HomeLoop&) = delete;
   HomeLoop& operator=(const HomeLoop&) = delete;
 
-  // -- for a session in kDeferred, whose command has run elsewhere
+  // Gives a session in State::kDeferred the reply of its deferred command, and resumes it.
   void complete(Session& session, Output& reply);
-  void begin_wait(Session& session);  // the command has begun to wait for keys
+  void begin_wait(Session& session);  // blocks a deferred session whose command now waits for keys
 
-  // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
+  // Returns the monotonic time at which wake_due() must be called, or INT64_MAX if nothing is due.
   int64_t next_wake_ms() const {
     return std::min({blocked.next_wake_ms(), postponed.next_wake_ms(), signals.next_wake_ms()});
   }
   void wake_due(int64_t now_ms);
 
-  // The session is about to be destroyed. REQUIRES: its state is neither kDeferred nor
-  // kBlocked.
+  // Removes all references to a session that is about to be destroyed.
+  // REQUIRES: its state is neither kDeferred nor kBlocked.
   void forget(Session& session);
 
   Server& server;
-  const size_t index;  // in Server::loops
+  const size_t index;  // this loop's index in Server::loops
   Mailbox& mailbox;
   LoopCounters& counters;
-  Arena arena;  // for one turn of the loop
+  Arena arena;  // scratch memory, reset after each turn of the loop
   ReadySessions sessions;
   CommandClock clock;
   BatchLocks locks;
-  CommandLocks* script_shards = nullptr;  // set while a script has the script lock
+  // The shard locks of the script that holds the script lock, when that script runs on this loop.
+  CommandLocks* script_shards = nullptr;
   PostponedRequests postponed;
   SignalWaits signals{mailbox};
-  LoopReads* cold = nullptr;  // only with a tier
+  LoopReads* cold = nullptr;  // this loop's disk reads of cold values; nullptr without a tier
   ReplyGate gate;
   BlockedClients blocked;
   TaskScheduler tasks{mailbox, counters};
 };
 
-// Wakes a blocked client, whichever loop it is on. False: it is not blocked, or another thread
-// wakes it already. Any thread.
+// Wakes a blocked client on any loop. Returns false if the client is not blocked, or if another
+// thread is already waking it. Any thread may call it.
 bool wake_client(ClientInfo& info, UnblockReason how);
 
 }  // namespace cobnut

@@ -1,6 +1,7 @@
 // While import-mode is on, a client that has sent CLIENT IMPORT-SOURCE ON repeats the writes of
-// another server. They come late, so its commands run as those of a master do on a replica: no key
-// or member has expired, and no key gets the TTL of its map. Relative TTLs count from the present.
+// another server. These writes arrive late, so they run as a master's writes do on a replica: no
+// key or member counts as expired, and no key gets the TTL of its map. Relative TTLs count from the
+// present.
 //
 // Owner: the thread that holds the shards of the request.
 #pragma once
@@ -12,8 +13,8 @@
 
 namespace cobnut {
 
-// Lives for one command of such a client, until its changes are recorded. It has no effect on a
-// replica, or if the command names a key that has a store.
+// Suspends expiry and map TTLs for one command of an import client, until its changes are recorded.
+// It has no effect on a replica, or if the command names a key that has a store.
 class ImportScope {
  public:
   // REQUIRES: the request is admitted, and holds its shards exclusively.

@@ -18,7 +18,7 @@
 namespace cobnut {
 namespace {
 
-// Brings a client that was served its reply.
+// Carries the reply of a served client to its loop.
 class ServedMessage final : public Message {
  public:
   explicit ServedMessage(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
@@ -105,8 +105,8 @@ void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effect
   for (Shard* each : held) each->publish_memory();
 }
 
-// No client's write has passed the holds here. Whatever stops expiry stops this too: CLIENT PAUSE,
-// a failover, the role of a replica.
+// Polling may write without a client's request, so no pause was checked yet. Whatever stops expiry
+// stops this too: CLIENT PAUSE, a failover, or being a replica.
 void poll_waiting(Server& server, Shard& shard) {
   if (!shard.waits.any_polled() || shard.keyspace.expiry_paused()) return;
   shard.waits.poll([&](const KeyWait& wait) {

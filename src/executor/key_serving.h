@@ -1,5 +1,5 @@
-// Serves the clients that wait for keys: steps 5 to 7 of waits/key_waits.h. The thread that has
-// changed a key runs their commands.
+// Serves the clients that are blocked on keys (steps 5 to 7 of waits/key_waits.h). The thread that
+// has changed a key runs the commands of the clients that wait for it.
 #pragma once
 
 #include <span>
@@ -9,22 +9,23 @@
 
 namespace cobnut {
 
-// Serves the clients whose keys have changed. REQUIRES: the shards are held by this thread, and
-// those that missing_shards() names for the command that has run. `effects`: of these shards,
-// nullptr: nobody listens.
+// Serves the blocked clients whose keys have changed. `effects` records the changes of the `held`
+// shards, and is nullptr if changes are not being recorded.
+// REQUIRES: this thread holds `held`, and the shards that missing_shards() returns for the command
+// that has run.
 void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects);
 
-// The options of a loop that runs no command now. Its guard serves blocked clients, and it runs the
-// queues of the shards itself.
+// Returns the ShardGuard options for a loop that is not running a command. With them, the guard
+// serves blocked clients, and the loop runs the shards' queued commands itself.
 inline GuardOptions between_commands(Mailbox& loop) {
   return {.loop = &loop, .serve = serve_waiting};
 }
 
-// The next serve_waiting() also asks the clients with KeyTaker::is_polled, unless writes to their
-// keys must wait now. REQUIRES: the shard is held until then.
+// Makes the next serve_waiting() also check the blocked clients that have KeyTaker::is_polled,
+// unless writes to their keys are paused. REQUIRES: the shard stays locked until that call.
 void poll_waiting(Server& server, Shard& shard);
 
-// Answers the clients that wait for keys which this node serves no more, with MOVED or CLUSTERDOWN.
+// Replies MOVED or CLUSTERDOWN to the clients blocked on keys that this node no longer serves.
 // REQUIRES: the shard is held.
 void redirect_waiting(Server& server, Shard& shard);
 

@@ -1,4 +1,4 @@
-// Gives the value of one key to another key: RENAME and MOVE do it, and so does their replay.
+// Moves the value of one key to another key, for RENAME, MOVE and their replay.
 #pragma once
 
 #include "base/hash.h"
@@ -12,12 +12,14 @@ struct KeyAt {
   Key key;
 };
 
-// A view of what the entry holds, for Keyspace::put(). A compressed string goes into `buffer`.
+// Returns a view of the entry's value, for Keyspace::put(). A compressed string is decompressed
+// into `buffer`.
 Value value_of(Found found, TextBuffer& buffer);
 
-// The value goes with its expiry, and replaces that of `to`. A Collection or a long plain string
-// is not copied, even to another shard. `from` is removed with `event`; the caller announces `to`.
-// REQUIRES: `from` is there, and is not `to`.
+// Moves the value and its expiry time from `from` to `to`, replacing any value there. A Collection
+// or a long uncompressed string is not copied, even between shards. `from` is removed with `event`,
+// and the caller sends the notification for `to`.
+// REQUIRES: `from` exists, and is not `to`.
 WriteResult move_value(const KeyAt& from, const KeyAt& to, Event event);
 
 }  // namespace cobnut

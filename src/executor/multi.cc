@@ -41,8 +41,8 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   if (home->clock.weighs()) home->clock.weigh(request, outcome, output.written() - written);
 }
 
-// The same for a whole queue that joins batches. As there, commands of one row that follow each
-// other are timed together.
+// Like run_one(), for a whole queue that may join a batch. As in a batch, consecutive calls of the
+// same command are timed together.
 void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, CommandClock& clock) {
   Session& session = *cx.session;
   Output& output = cx.reply.output();

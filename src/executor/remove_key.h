@@ -1,5 +1,5 @@
-// Removes a key that no client's request names: its slot has left, or MIGRATE has copied it. A save
-// that runs, the AOF and replicas learn of it as of a DEL.
+// Removes a key without a client's request, because its slot has moved away or MIGRATE has copied
+// it. A running save, the AOF and replicas see the removal as a DEL.
 #pragma once
 
 #include "base/hash.h"
@@ -10,12 +10,15 @@ struct CommandSpec;
 class Effects;
 struct Server;
 
-enum class Notifies : bool { kNo, kYes };  // subscribers of keyspace events
+enum class Notifies : bool { kNo, kYes };  // whether a keyspace notification is sent
 
-// REQUIRES: the key's shard is held, and `effects` records its changes (nullptr: nobody listens).
+// Removes the key if it exists.
+// REQUIRES: the key's shard is held, and `effects` records its changes. `effects` is nullptr if
+// changes are not being recorded.
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies);
 
-// A DEL of one key that replies nothing, whatever rename-command says.
+// Returns the CommandSpec of an internal single-key DEL that writes no reply. rename-command does
+// not affect it.
 const CommandSpec& removal_row();
 
 }  // namespace cobnut

@@ -1,9 +1,10 @@
-// Repeats records (record.h) on some shards: the start does it with all that the log holds.
+// Applies log records (record.h) to a range of shards. At startup, the whole AOF is loaded this
+// way.
 //
-// Each record runs at the time at which it was written, also where that is before the time of the
-// record before it, so that the same keys count as expired. No limit of clients applies: neither
-// maxmemory nor proto-max-bulk-len. A command is found by its original name, and also by the name
-// that rename-command has given it, which Redis and Valkey write.
+// Each record runs with the time at which it was written, even if that is earlier than the previous
+// record's time, so that the same keys count as expired. Neither maxmemory nor proto-max-bulk-len
+// applies, because they only limit clients. A command is found by its original name, and also by
+// its name from rename-command, which Redis and Valkey write.
 //
 // Owner: the thread that holds the shards.
 #pragma once
@@ -22,78 +23,86 @@
 
 namespace cobnut {
 
-// Whether a server with so many databases has this one. The error says what to set.
+// Checks that database `db` exists on a server with `databases` databases. The error says which
+// option to set.
 Status check_database(int64_t db, int databases);
 
-// Before each key that a start loads, as key-load-delay asks for it. The thread reads options.
-// Ends early when `goes_on` says false; empty: it never does.
+// Sleeps for key-load-delay. Call it before each key that is loaded at startup. It stops early when
+// the optional `goes_on` returns false. The calling thread must be allowed to read options (I21).
 void delay_load(const Server& server, const std::function<bool()>& goes_on = {});
 
-// The row of a request, by either name of its command. nullptr: there is no such command.
+// Looks up a request's command by its original or its renamed name. Returns nullptr if there is no
+// such command.
 const CommandSpec* replayed_row(std::span<const Bytes> argv);
-// Appends the positions of the keys whose shards Replay::run_request() needs for a request with
-// this row. False: it may need all shards.
+// Appends to `keys` the positions of the keys whose shards Replay::run_request() needs for this
+// request. Returns false if the request may need all shards.
 bool add_replayed_keys(const Server& server, const CommandSpec* spec, std::span<const Bytes> argv,
                        std::vector<Position>& keys);
 
 class Replay {
  public:
-  // `count` shards of the server from `first` on. Records of keys elsewhere are passed over.
-  // Records of whole databases apply to these shards only, so each shard needs a Replay that has
-  // it.
+  // Replays onto the `count` shards from index `first` on, and skips records of keys in other
+  // shards. Records for whole databases also apply only to these shards, so every shard must be
+  // covered by some Replay.
   Replay(Server& server, size_t first, size_t count);
   explicit Replay(Server& server) : Replay(server, 0, server.shards.size()) {}
 
-  // The error says what a command replied, or why the record can mean nothing here. REQUIRES: the
-  // shards are held, and a record of Kind::kCommand or Kind::kValue.
+  // Applies one record. The error holds the command's error reply, or says why the record is
+  // invalid here. REQUIRES: the shards are held, and the record is of Kind::kCommand or
+  // Kind::kValue.
   Status apply(const Record& record, int64_t now_ms);
 
-  // A record of Kind::kRename, wherever its keys live. If the source is absent, the target goes
-  // too: a compaction copies it later. REQUIRES: the shards of both keys are held, or their holder
-  // waits for this call.
+  // Applies a record of Kind::kRename, whichever shards its keys are in. If the source is absent,
+  // the target is removed too, because a compaction copies it later.
+  // REQUIRES: the shards of both keys are held, or their holder waits for this call.
   Status rename(const Record& record);
-  // Brings the value into memory if it is cold, for a change that no command makes.
+  // Loads the key's value from the tier if it is cold, before a change made outside of a command.
   Status promote(Keyspace& home, int db, const Key& key);
-  // Whether anything has failed because a cold value could not be read. The record is not at fault
-  // then, and to pass over it would lose a change.
+  // Returns true if a record failed because a cold value could not be read. Such a record is valid,
+  // so skipping it would lose a change.
   bool has_met_tier_fault() const { return has_met_tier_fault_; }
 
-  // A request that another server has written: it may name several keys, and ignores expiry.
-  // Returns the error that it replied, or nothing. Error: no such request can be repeated.
-  // `effects`: of the held shards; nullptr: nobody listens. REQUIRES: all shards are this object's.
-  // Those that add_replayed_keys() asks for are held.
+  // Runs a request that another server has written. It may name several keys, and expiry is
+  // ignored. Returns the command's error reply, or an empty string on success. Returns an Error if
+  // the command cannot be replayed. `effects` records the changes of the held shards, and is
+  // nullptr if changes are not being recorded.
+  // REQUIRES: this object covers all shards, and those that add_replayed_keys() names are held.
   Result<std::string> run_request(std::span<const Bytes> argv, int db, Effects* effects = nullptr);
-  // The same for a request that gives its only key an expiry, which is the TTL of a map.
+  // Like run_request(), for a request that sets the expiry of its only key. It marks that expiry as
+  // the TTL of the key's map.
   Result<std::string> run_with_map_ttl(std::span<const Bytes> argv, int db, Effects* effects);
-  // The same for a request of a replayed script. Returns the whole reply, in this version of RESP.
+  // Like run_request(), for a command that a replayed script calls. Returns the whole reply, in
+  // RESP version `resp`.
   Result<std::string> run_for_script(std::span<const Bytes> argv, int db, Effects* effects,
                                      int resp);
-  // From now on run_request() also takes what Redis wrote before 7.0: EVAL, EVALSHA, SCRIPT LOAD
-  // and SCRIPT FLUSH.
+  // Makes run_request() also accept the commands that Redis wrote before 7.0: EVAL, EVALSHA, SCRIPT
+  // LOAD and SCRIPT FLUSH.
   void accept_scripts() { accepts_scripts_ = true; }
-  // Valkey passes on JSON commands as its clients wrote them, and some differ from Redis's. Records
-  // of Cobnut mean the same either way.
+  // Selects Valkey's meaning of JSON commands. Valkey replicates them as its clients sent them, and
+  // some differ from Redis's. Cobnut's own records mean the same with either setting.
   void set_speaks_valkey(bool speaks) { client_.speaks_valkey = speaks; }
-  // Subscribers get the message after the notifications of all changes before it.
+  // Publishes a message. Subscribers get it after the notifications of all earlier changes.
   void publish(ChannelKind kind, Bytes channel, Bytes message, Effects* effects);
 
-  // The request, with the name that its command had before rename-command. The result is valid
-  // until the next call.
+  // Returns the request with the name that its command had before rename-command. The result is
+  // valid until the next call.
   std::span<const Bytes> with_original_name(std::span<const Bytes> argv);
 
-  // Whether the next records ran with expiry ignored, whatever their time.
+  // Sets whether the following records are replayed with expiry ignored, as they originally ran.
   void set_ignores_expiry(bool ignores_expiry) { ignores_expiry_ = ignores_expiry; }
 
-  // apply() in two steps, for a caller that fetches the places of several keys into the cache.
+  // has_key(), home_of() and the second apply() split apply() into steps, so that a caller can
+  // prefetch several keys in between.
   static bool has_key(const Record& record) {
     return record.kind != Record::Kind::kCommand || record.key_index != 0;
   }
-  // Where the key lives; nullptr: not here. REQUIRES: has_key().
+  // Returns the keyspace that holds the key, or nullptr if its shard is outside of this object's
+  // range. REQUIRES: has_key() is true for the key's record.
   Keyspace* home_of(const Key& key);
   Status apply(const Record& record, const Key& key, Keyspace& home, int64_t now_ms);
 
  private:
-  static constexpr size_t kNameShown = 128;  // bytes of names in errors
+  static constexpr size_t kNameShown = 128;  // maximum bytes of a key or command name in an error
 
   Status store(const Record& record, const Key& key, Keyspace& keyspace);
   Status apply_command(const Record& record, const Key& key, Keyspace& keyspace, int64_t now_ms);
@@ -107,13 +116,13 @@ class Replay {
   Server& server_;
   const size_t first_;
   const std::span<Shard* const> shards_;
-  const int64_t now_s_;  // Unix time, from which idle times count
+  const int64_t now_s_;  // Unix time from which the idle times of keys are computed
   Client client_;
   std::vector<Bytes> renamed_request_;
   bool accepts_scripts_ = false;
   bool ignores_expiry_ = false;
   bool has_met_tier_fault_ = false;
-  Arena arena_;  // for replies
+  Arena arena_;  // memory for the replies of replayed commands
 };
 
 }  // namespace cobnut

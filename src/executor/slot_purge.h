@@ -1,9 +1,9 @@
-// Removes all keys of some slots, as a master or its AOF orders it:
+// Removes all keys of some slots, for these commands from a master or its AOF:
 //
 //   TRIMSLOTS RANGES count first last ...   Redis 8.4, after slots have moved away
 //   CLUSTER FLUSHSLOT slot [SYNC | ASYNC]   Valkey 9, also after a move
 //
-// The keys go in steps, so that clients can have their turn in between. The log gets a DEL for each
+// The keys are removed in steps, so that clients can run in between. The AOF gets a DEL for each
 // key. Owner: the thread that holds all shards.
 #pragma once
 
@@ -20,11 +20,12 @@ namespace cobnut {
 
 class SlotPurge {
  public:
-  // Nothing: the request is neither of the two, or it is malformed.
+  // Parses TRIMSLOTS or CLUSTER FLUSHSLOT. Returns nullopt for any other or a malformed request.
   static std::optional<SlotPurge> of(std::span<const Bytes> argv);
 
-  // Removes some keys, also expired ones. True: it has to be called again. REQUIRES: all shards are
-  // held, and `effects` records their changes (nullptr: nobody listens).
+  // Removes some keys, including expired ones. Returns true if it must be called again.
+  // REQUIRES: all shards are held, and `effects` records their changes. `effects` is nullptr if
+  // changes are not being recorded.
   bool step(Server& server, Effects* effects);
 
  private:
@@ -35,7 +36,7 @@ class SlotPurge {
       : ranges_(std::move(ranges)), notifies_(notifies) {}
   static std::optional<Range> range_of(Bytes first, Bytes last);
 
-  std::vector<Range> ranges_;  // these slots may still have keys
+  std::vector<Range> ranges_;  // the slot ranges that may still have keys
   Notifies notifies_;
 };
 

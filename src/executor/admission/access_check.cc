@@ -99,7 +99,7 @@ std::string changed_before_exec(Reason reason) {
 
 std::optional<Denial> denial_of(const acl::User& user, const CommandSpec& spec,
                                 std::span<const Bytes> argv) {
-  Denial told{Reason::kCommand};  // of the selector that got furthest
+  Denial told{Reason::kCommand};  // the denial by the selector that got furthest
   const bool allowed = user.any_selector([&](const acl::Selector& rights) {
     const std::optional<Denial> denial = denial_by(rights, spec, argv);
     if (denial &&

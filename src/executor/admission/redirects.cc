@@ -13,7 +13,7 @@ namespace {
 
 // What a request needs of the cluster.
 struct SlotNeeds {
-  uint32_t slot = kNoSlot;  // of its first key or channel
+  uint32_t slot = kNoSlot;  // the slot of the first key or channel
   bool crosses_slots = false;
   bool has_channels = false;
   bool has_keys = false;

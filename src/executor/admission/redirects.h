@@ -1,21 +1,25 @@
-// Sends a client to the server that has to run its request. This is one check of admission.h, made
-// only for clients that are `routed`: all in cluster mode, else those that have sent CLIENT CAPA
-// REDIRECT. A replica answers the latter with the address of its master.
+// Redirects a client to the server that must run its request. This is one check of admission.h,
+// made only for clients that have `routed` set. In cluster mode that is every client. Otherwise it
+// is those that have sent CLIENT CAPA REDIRECT, and a replica answers them with its master's
+// address.
 //
-// In cluster mode a request without keys always runs. Else the first row that fits counts:
+// In cluster mode, a request without keys always runs. Otherwise the first matching row applies.
+// The names that begin with k are the SlotState of the request's slot.
 //
-//   nobody owns the first key's slot       CLUSTERDOWN
-//   its keys are in different slots        CROSSSLOT
+//   no node owns the first key's slot      CLUSTERDOWN
+//   the keys are in different slots        CROSSSLOT
 //   the cluster is down                    CLUSTERDOWN, unless an option allows the request
-//   kServed                                it runs
-//   kMigrating or kImporting: MIGRATE      it runs
-//   kMigrating                             all keys are here: it runs; none: ASK; some: TRYAGAIN
-//                                          A new master fences its stores before its first ASK
-//   kImporting, after ASKING               it runs; TRYAGAIN if one of several keys is missing
-//   kOfMaster: READONLY, or channels       it runs, unless it writes
-//   all others                             MOVED
+//   kServed                                runs
+//   kMigrating or kImporting, for MIGRATE  runs
+//   kMigrating                             runs if all keys are here, TRYAGAIN if only some are,
+//                                          ASK if none is. A new master fences its stores before
+//                                          its first ASK.
+//   kImporting, after ASKING               runs, but TRYAGAIN if one of several keys is missing
+//   kOfMaster, with READONLY or channels   runs, unless it writes
+//   anything else                          MOVED
 //
-// MULTI holds no shard, so it takes all keys to be here. EXEC looks for them. Any loop.
+// Queueing after MULTI holds no shard, so it assumes that all keys are here. EXEC then looks them
+// up. Any loop may call these functions.
 #pragma once
 
 #include <string>
@@ -24,24 +28,27 @@
 
 namespace cobnut {
 
-// The error reply; empty: the request runs here. EXEC is checked with all that is queued.
+// Returns the redirect or error reply, or an empty string if the request runs here. For EXEC, it
+// checks all queued commands together.
 std::string redirect(const AdmissionRequest& attempt);
-// The same as if the cluster were up. For the commands of a script that may run to its end (I36).
+// Like redirect(), but assumes that the cluster is up. It is used for the commands of a script that
+// is allowed to run to its end (I36).
 std::string redirect_while_up(const AdmissionRequest& attempt);
 
-// The usual case in cluster mode, in a few instructions: one key, in a slot that is served.
-// REQUIRES: its Args show all of its keys or none, as those of a batch do.
+// Fast path of the slot check in cluster mode. Returns true if the request has one key, and this
+// node serves its slot. REQUIRES: the request's Args list all of its keys or none, as in a batch.
 inline bool is_surely_served(const AdmissionRequest& attempt) {
   const ClusterState& cluster = attempt.server.cluster;
   return attempt.request.args.key_count() == 1 &&
          cluster.slots.state(slot_of(attempt.request.args.key().position)) == SlotState::kServed &&
-         !cluster.is_down.load();  // before the lease is read: see set_serving()
+         !cluster.is_down.load();  // must be read before the lease (see set_serving())
 }
 
-// Whether redirect() has made this error.
+// Returns true if `error` has one of the error codes that redirect() produces.
 bool is_redirect(Bytes error);
 
-// MOVED, for a request that only the master of the slot can serve. REQUIRES: cluster mode.
+// Returns a MOVED error, for a request that only the slot's master can serve.
+// REQUIRES: the server is in cluster mode.
 std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot);
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// The commands, keys and slots of a request. Those of EXEC are those of its queue.
+// Iterates over the commands, keys and slots of a request. For EXEC, it uses the queued commands.
 #pragma once
 
 #include "base/numbers.h"
@@ -10,26 +10,28 @@ namespace cobnut {
 
 constexpr uint32_t kNoSlot = kSlots, kSeveralSlots = kSlots + 1;
 
-// What a request has used, after it has also used `slot`.
+// Adds `slot` to `used`, the slot that a request has used so far. Returns their common slot,
+// kSeveralSlots if they differ, or kNoSlot if both are kNoSlot.
 constexpr uint32_t join_slots(uint32_t used, uint32_t slot) {
   if (used == kNoSlot || used == slot) return slot;
   return slot == kNoSlot ? used : kSeveralSlots;
 }
 
-// Calls f(const Key&). REQUIRES: routable().
+// Calls f(const Key&) for each key of the command. REQUIRES: the request is routable().
 template <typename F>
 void for_each_key(const CommandSpec& spec, const Args& args, F f) {
   for_each_access(spec, args, 0, [&](const KeyAccess& access) { f(access.key()); });
 }
 
-// One slot, kNoSlot or kSeveralSlots. REQUIRES: routable().
+// Returns the slot of the command's keys, kNoSlot if it has no keys, or kSeveralSlots.
+// REQUIRES: the request is routable().
 inline uint32_t slot_of_keys(const CommandSpec& spec, const Args& args) {
   uint32_t slot = kNoSlot;
   for_each_key(spec, args, [&](const Key& key) { slot = join_slots(slot, slot_of(key.position)); });
   return slot;
 }
 
-// Calls f(const CommandSpec&, const Args&) for the request, or for all that EXEC will run.
+// Calls f(const CommandSpec&, const Args&) for the request, or for each command queued for EXEC.
 template <typename F>
 void for_each_command(const Request& request, F f) {
   if (request.spec->route != Route::kQueued) return f(*request.spec, request.args);
@@ -42,7 +44,8 @@ inline int database_or(int64_t db, int otherwise, const Server& server) {
   return db >= 0 && db < server.shards[0]->keyspace.databases() ? static_cast<int>(db) : otherwise;
 }
 
-// Calls f(const KeyAccess&) for the keys of all those commands, and follows SELECT among them.
+// Calls f(const KeyAccess&) for each key of the request, or of all commands that EXEC will run. A
+// queued SELECT changes the database of the commands after it.
 template <typename F>
 void for_each_access(const AdmissionRequest& attempt, F f) {
   int db = attempt.client.db;

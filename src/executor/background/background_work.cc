@@ -22,7 +22,7 @@ constexpr int64_t kSliceUs = 500;
 // The shards of a loop share this time in a tick. Those that it does not reach come first in the
 // next one.
 constexpr int64_t kTickUs = 8 * kSliceUs, kSliceUsMin = 100;
-constexpr int64_t kSliceForWritersUs = 1500;  // of eviction, while clients wait for it
+constexpr int64_t kSliceForWritersUs = 1500;  // eviction time while clients wait for memory
 
 NextSlice reassign_maps(const ShardSlice& slice) {
   return overdue_if(slice.shard.reassigner.run(slice.deadline_us));
@@ -106,7 +106,7 @@ int64_t BackgroundWork::next_tick_ms(NextSlice next, int64_t now_ms) const {
   return std::max(wait_ms, period_ms_of(NextSlice::kOverdue));
 }
 
-// While the timer is fast, it chooses only as often as it would otherwise.
+// While the timer runs fast, shards are still chosen only at the normal rate.
 void BackgroundWork::choose_shards(int64_t now_ms) {
   if (schedule.empty()) {  // the loops did not exist yet when this object was made
     for (size_t i = index_; i < server_.shards.size(); i += server_.loops.size())
@@ -132,12 +132,12 @@ NextSlice BackgroundWork::visit_chosen() {
     } else if (next == NextSlice::kLater ||
                scheduled.shard->keyspace.upkeep().changes() != changes) {
       scheduled.work_flag.raise(
-          WorkFlag::kRoutine);  // what a task changes is news for those before it
+          WorkFlag::kRoutine);  // earlier tasks must see what a later task has changed
     }
     if (left > 1 && monotonic_clock_us() >= end_us) return NextSlice::kOverdue;
   }
   if (overdue_shards_ > 0) return NextSlice::kOverdue;
-  // Shards that are in use and have keys with a TTL may well get a short one.
+  // Tick soon, because shards that are in use and have keys with a TTL may get a short TTL next.
   return schedule.chosen() > 0 || schedule.due_ms() != INT64_MAX ? NextSlice::kSoon
                                                                  : NextSlice::kIdle;
 }
@@ -203,9 +203,9 @@ void BackgroundWork::tend_in_queues() {
   starved_.clear();
 }
 
-// One command may take far more than is left of maxmemory. What has to go for it goes before the
-// next command, so that clients hear of it in this order. While clients wait for room,
-// each turn evicts.
+// One command may use far more than is left of maxmemory. The keys evicted for it are removed
+// before the next command, so that clients are notified in this order. While clients wait for
+// memory, each turn evicts.
 bool BackgroundWork::relieve_memory() {
   const bool is_far_over = is_far_over_limit(server_);
   const bool is_due =

@@ -1,5 +1,6 @@
-// What one loop does between commands. With n loops, it runs the ShardCrons of every n-th shard.
-// It also evicts what commands had no time for, and frees what its clients have left behind.
+// The background work of one loop, done between commands. With n loops, each runs the ShardCron
+// tasks of every n-th shard. It also evicts the keys that commands had no time to evict, and frees
+// the buffers that its clients have discarded.
 //
 // A tick locks only the shards that may have work (shard_schedule.h).
 //
@@ -22,12 +23,15 @@ class BackgroundWork {
  public:
   BackgroundWork(Server& server, size_t index, Mailbox& loop);
 
-  void add(ShardCron task) { tasks_.push_back(std::move(task)); }  // for higher layers
+  // Registers a task that a higher layer wants to run for each shard.
+  void add(ShardCron task) { tasks_.push_back(std::move(task)); }
 
-  // For the loop's timer. A shard that is busy has its turn the next time. `now_ms` is monotonic.
-  // Returns the ms until the next tick is due. INT64_MAX: not before the schedule gets new work.
+  // Runs one timer tick. A busy shard is retried in the next tick. `now_ms` is monotonic. Returns
+  // the ms until the next tick is due, or INT64_MAX if none is needed until the schedule gets new
+  // work.
   int64_t on_timer(int64_t now_ms);
-  // After the commands of a turn. True: the timer is overdue.
+  // Evicts after the commands of a turn, if memory is far above its limit or writers wait for it.
+  // Returns true if more remains to be evicted, so the timer should fire soon.
   bool relieve_memory();
   RssGuard rss_guard;
   ShardSchedule schedule;
@@ -48,11 +52,14 @@ class BackgroundWork {
   Mailbox& loop_;
   DefragPace defrag_;
   std::vector<ShardCron> tasks_;
-  std::list<ScheduledShard*> defragmenting_;  // the first ones get the time that there is
-  std::vector<ScheduledShard*> starved_;      // busy for long, and still without a job
-  std::vector<ScheduledShard*> queued_;       // a job of this loop may wait in their queue
-  int64_t chosen_ms_ = 0;                     // monotonic: when it last chose shards
-  int64_t overdue_shards_ = 0;                // in the last tick
+  // The shards that are being defragmented. Those at the front get the available time first.
+  std::list<ScheduledShard*> defragmenting_;
+  // Shards that have been busy for long and have no upkeep job queued.
+  std::vector<ScheduledShard*> starved_;
+  // Shards in whose queue an upkeep job of this loop may be waiting.
+  std::vector<ScheduledShard*> queued_;
+  int64_t chosen_ms_ = 0;       // monotonic time at which shards were last chosen
+  int64_t overdue_shards_ = 0;  // number of shards with overdue work in the last tick
   bool is_timer_fast_ = false;
   bool was_far_over_limit_ = false;
 };

@@ -27,7 +27,8 @@ HeapGaps gaps_to_defragment(const Options& options, bool full) {
 
 void DefragPace::begin(const Options& options, size_t shards, bool full) {
   lower_ = waste_percent_ignored(options, full);
-  // With many shards a share would be less than a sheet, and so little waste frees none.
+  // With many shards, each shard's share would be less than a sheet, and so little waste frees no
+  // sheet.
   const size_t ignored = options.active_defrag_ignore_bytes;
   limits_ = {.on = options.activedefrag,
              .ignore_bytes = std::max(ignored / shards, std::min(ignored / 16, kFrameBytes)),

@@ -1,6 +1,7 @@
-// How much of its time a loop gives to defragmentation (keyspace/defrag/defrag.h), by the
-// active-defrag-* options: from cycle-min to cycle-max percent, the more the more its shards waste.
-// A shard is held for active-defrag-cycle-us at a time. Owner: the loop's thread.
+// Decides how much of its time a loop spends on defragmentation (keyspace/defrag/defrag.h). The
+// share grows from active-defrag-cycle-min to active-defrag-cycle-max percent as the loop's shards
+// waste more memory. A shard is held for active-defrag-cycle-us at a time.
+// Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -14,32 +15,38 @@ namespace cobnut {
 
 class Keyspace;
 
-// The gaps of the heap, if the options call them too many. Else none.
+// Returns the heap's unused gaps if they exceed the active-defrag-* thresholds, or else an empty
+// HeapGaps.
 HeapGaps gaps_to_defragment(const Options& options, bool full);
 
 class DefragPace {
  public:
   explicit DefragPace(LoopCounters& counters) : counters_(counters) {}
 
-  // Once before the shards of the loop have their turns. `shards`: of the process. `full`: its data
-  // are close to maxmemory, and a quarter of the waste that is usually ignored is too much.
+  // Starts a tick. Call it once before run() is called for the loop's shards. `shards` is the
+  // number of shards in the process. `full` means that the data are close to maxmemory, which
+  // divides the tolerated waste by four.
   void begin(const Options& options, size_t shards, bool full);
-  // Gives a shard, which is held, its slice. True: more is due.
+  // Defragments one shard for one time slice. Returns true if the shard needs more.
+  // REQUIRES: the shard is held.
   bool run(Keyspace& keyspace);
   bool has_time() const { return credit_us_ > 0; }
   void end(bool is_more_due);
-  int64_t pause_ms() const;  // until half of a tick is earned, so a late timer loses no time
+  // Returns the ms to wait before the next tick. That is when half of the maximum credit_us_ is
+  // earned, so a late timer loses no defragmentation time.
+  int64_t pause_ms() const;
 
  private:
   LoopCounters& counters_;
   DefragLimits limits_;
   int64_t slice_us_ = 0;
-  int64_t lower_ = 0, upper_ = 0, cycle_min_ = 0, cycle_max_ = 0;  // percent
-  int64_t began_us_ = 0;                                           // monotonic
-  int64_t credit_us_ = 0;      // what may be spent; negative: too much was
-  uint64_t heap_percent_ = 0;  // what the heap wastes, if that is too much
-  int64_t percent_ = 0;        // the share of time while work is due
-  int64_t wasted_most_ = 0;    // percent, in the worst shard that needs work
+  // The lower and upper thresholds of waste, and the minimum and maximum share of time, in percent.
+  int64_t lower_ = 0, upper_ = 0, cycle_min_ = 0, cycle_max_ = 0;
+  int64_t began_us_ = 0;       // monotonic time of the last begin()
+  int64_t credit_us_ = 0;      // time that may still be spent; negative after an overrun
+  uint64_t heap_percent_ = 0;  // percentage that the heap wastes, or 0 if below the threshold
+  int64_t percent_ = 0;        // percentage of the loop's time to spend while work is due
+  int64_t wasted_most_ = 0;    // highest percentage of waste among the shards that need work
 };
 
 }  // namespace cobnut

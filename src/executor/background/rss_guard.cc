@@ -20,11 +20,11 @@ namespace {
 
 constexpr size_t kGrowthPerMs = 8 << 20;  // bytes: no loop makes memory resident faster
 constexpr size_t kLookMsMax = 100;
-constexpr int64_t kGuardSliceUs = 250;        // for so long a shard is held at a time
+constexpr int64_t kGuardSliceUs = 250;        // how long a shard is held at a time
 constexpr size_t kGrowthPerSlice = 32 << 10;  // bytes: half of a span
-constexpr size_t kHaste = 8;            // times as many slices in the last quarter of the overhead
-constexpr size_t kSlicesMax = 256;      // of one look
-constexpr size_t kShardsPerSlice = 64;  // so many with little work count as one slice
+constexpr size_t kHaste = 8;  // multiplies the slices in the last quarter of the allowed overhead
+constexpr size_t kSlicesMax = 256;      // maximum slices in one look()
+constexpr size_t kShardsPerSlice = 64;  // this many shards with little work count as one slice
 
 // Frees what was deleted, and moves entries together. False: nothing more is due.
 bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
@@ -40,7 +40,8 @@ bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
 void RssGuard::look(int64_t now_ms) {
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
-  const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps
+  // The tier's buffers are not waste.
+  const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;
   const size_t mark = std::max(limit, server_.budget.used()) + of_tier +
                       overhead_of_threads(server_) + overhead / 2;
   const size_t resident = resident_bytes();

@@ -1,11 +1,12 @@
-// Keeps a process with a maxmemory from growing while it has memory that nobody uses.
+// Keeps the resident memory (RSS) of a process with a maxmemory from growing while it holds unused
+// memory.
 //
-// Values of one size leave gaps that values of another size cannot use. Background work gives these
-// back at a leisurely pace (defrag_pace.h, main/memory_trimmer.h), and clients can write
-// faster than that. So each loop looks at the resident memory between its turns. If that has grown,
-// and is close to what docs/caching/memory.md promises, the loop gives gaps back before it reads
-// on. The work is proportional to the growth, so writers are slowed down to the pace at which
-// memory comes back.
+// Freed values of one size leave gaps that values of another size cannot use. Background work
+// returns these gaps to the system slowly (defrag_pace.h, main/memory_trimmer.h), and clients can
+// write faster than that. So each loop checks the RSS between its turns. If the RSS has grown and
+// is close to the bound in docs/caching/memory.md, the loop releases gaps before it reads more
+// requests. This work is proportional to the growth, so writers slow down to the rate at which
+// memory is released.
 //
 // Owner: the loop's thread. Cost: nothing without a maxmemory. Otherwise one system call each
 // millisecond at most, and fewer while the process is far below the limit.
@@ -18,8 +19,8 @@
 
 namespace cobnut {
 
-// Each further thread may add 512 KiB to the process (docs/operating/sizing.md). It needs about
-// half itself.
+// Returns the bytes of RSS to allow for the loop threads after the first. Each may add 512 KiB to
+// the process (docs/operating/sizing.md), and needs about half of that itself.
 inline size_t overhead_of_threads(const Server& server) {
   return server.loops.empty() ? 0 : (server.loops.size() - 1) * (256 << 10);
 }
@@ -28,7 +29,8 @@ class RssGuard {
  public:
   RssGuard(Server& server, Mailbox& loop) : server_(server), loop_(loop) {}
 
-  // `now_ms` is monotonic. REQUIRES: the thread holds no shard.
+  // Checks the RSS if a check is due, and releases memory if it has grown. `now_ms` is monotonic.
+  // REQUIRES: the thread holds no shard.
   void after_turn(int64_t now_ms) {
     if (server_.options.current().maxmemory != 0 && now_ms >= next_look_ms_) look(now_ms);
   }
@@ -41,8 +43,8 @@ class RssGuard {
   Server& server_;
   Mailbox& loop_;
   int64_t next_look_ms_ = 0;
-  size_t resident_before_ = SIZE_MAX;  // bytes, at the end of the last look
-  size_t next_shard_ = 0;              // where empty_spans() goes on
+  size_t resident_before_ = SIZE_MAX;  // RSS in bytes at the end of the last look()
+  size_t next_shard_ = 0;              // index of the shard at which empty_spans() continues
 };
 
 }  // namespace cobnut

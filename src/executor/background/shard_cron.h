@@ -1,7 +1,8 @@
-// A job that the loops do for each shard between commands, such as expiry or a walk over all keys.
-// It works for a slice of time, and says when it wants the next one. BackgroundWork has the list.
-// A task that has nothing to do gets its next slice after another thread has held the shard. If it
-// depends on something outside of the shard, it answers kLater, or work_watch.h watches that.
+// A ShardCron is a background task that the loops run for each shard between commands, such as a
+// scan of all keys. It works for one time slice, and its result says when it wants the next one.
+// BackgroundWork keeps the list of tasks. An idle task runs again only after another thread has
+// locked the shard. So a task that depends on state outside of the shard must return kLater, or
+// work_watch.h must watch that state.
 #pragma once
 
 #include <cstdint>
@@ -11,21 +12,25 @@
 
 namespace cobnut {
 
-// The loop holds this shard (locks/shard_guard.h), and no other.
+// The argument of a ShardCron. The loop holds this shard (locks/shard_guard.h), and no other.
 struct ShardSlice {
   Server& server;
   Shard& shard;
-  Effects* effects;     // nullptr: nobody listens
-  int64_t deadline_us;  // monotonic. The tasks of a shard share it, unless one has its own pace
+  Effects* effects;  // nullptr if changes are not being recorded
+  // Monotonic time at which the slice ends. All tasks of a shard share this deadline, except those
+  // that pace themselves.
+  int64_t deadline_us;
 };
 
-// The periods of the loop's timer, in ms. With slices of 500 us, work that is overdue gets a
-// quarter of a core.
+// How soon a task wants its next slice. Each value is a period of the loop's timer in ms. With 500
+// us slices, overdue work gets a quarter of a core.
 enum class NextSlice : uint8_t {
   kOverdue = 2,
-  kSoon = 25,  // some key expires: it goes at most this and a tick of the wheel too late
+  // Used when keys will expire. A key is removed at most this long, plus one tick of the expiry
+  // wheel, after its deadline.
+  kSoon = 25,
   kLater = 100,
-  kIdle = UINT8_MAX,  // no timer
+  kIdle = UINT8_MAX,  // the task needs no timer
 };
 constexpr NextSlice overdue_if(bool is_more_due) {
   return is_more_due ? NextSlice::kOverdue : NextSlice::kIdle;

@@ -74,7 +74,7 @@ ScheduledShard& ShardSchedule::take_chosen() {
   return scheduled;
 }
 
-// A visit that only expires counts as any other holder, so a whole one follows.
+// A visit that only expires keys counts as any other holder of the lock, so a full visit follows.
 void ShardSchedule::end_visit(ScheduledShard& scheduled) {
   scheduled.work_flag.clear(WorkFlag::kUrgent);
   scheduled.due_ms = scheduled.shard->keyspace.upkeep().watch_deadlines(&scheduled.work_flag);

@@ -39,7 +39,7 @@ bool WorkWatch::have_conditions_changed(const Server& server, const MapTable& ma
   return std::exchange(conditions_, now) != now;
 }
 
-// Each allocation changes them a little, so only an eighth counts.
+// Each allocation changes the gaps a little, so only a change of more than an eighth counts.
 bool WorkWatch::have_gaps_changed(const Server& server) {
   const size_t gaps = gaps_to_defragment(server.options.current(), is_nearly_full(server)).bytes;
   if (gaps >= heap_gaps_ - heap_gaps_ / 8 && gaps <= heap_gaps_ + heap_gaps_ / 8) return false;

@@ -1,6 +1,7 @@
-// Finds the background work that arises although nobody holds a shard: options change, the clock is
-// set, a dictionary is trained, or memory is above a limit. The first loop looks for all loops, so
-// that the others can sleep. It compares states, so the threads that change them need not tell it.
+// Detects background work that arises without any shard being locked: options change, the clock is
+// set, a dictionary is trained, or memory is above a limit. The first loop checks on behalf of all
+// loops, so that the others can sleep. It compares the state with the previous one, so the threads
+// that change it need not send a notification.
 //
 // Owner: the first loop's thread.
 #pragma once
@@ -16,14 +17,15 @@ namespace cobnut {
 
 class WorkWatch {
  public:
-  enum class Need : uint8_t { kNothing, kTick, kAllShards };  // what each loop has to do
+  // What each loop has to do: nothing, run one tick, or run a tick that visits all of its shards.
+  enum class Need : uint8_t { kNothing, kTick, kAllShards };
 
-  // Each loop gets a tick when this number of a higher layer has risen.
+  // Registers a version counter of a higher layer. Each loop runs a tick when the counter rises.
   void add(std::function<uint64_t()> version) { versions_.push_back(std::move(version)); }
   Need look(const Server& server);
 
  private:
-  // What the ShardCrons depend on, outside of their shards.
+  // The state outside of the shards that ShardCron tasks depend on.
   struct Conditions {
     uint64_t options = 0;
     uint64_t dictionaries = 0;
@@ -40,7 +42,7 @@ class WorkWatch {
   bool have_versions_changed();
 
   Conditions conditions_;
-  size_t heap_gaps_ = 0;  // bytes
+  size_t heap_gaps_ = 0;  // unused heap bytes at the last reported change
   std::vector<std::function<uint64_t()>> versions_;
   uint64_t version_sum_ = 0;
 };

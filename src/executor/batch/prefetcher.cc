@@ -68,7 +68,7 @@ bool names_member(const Request& request) {
   }
 }
 
-// For each run of requests that name members of one value.
+// Prefetches the members for each run of requests that use the same collection.
 [[gnu::noinline]] void Prefetcher::fetch_members(std::span<const Request> batch) const {
   Bytes members[Collection::kPrefetchMost];
   for (size_t begin = 0, end = 0; begin < batch.size(); begin = end) {

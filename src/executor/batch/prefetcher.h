@@ -1,6 +1,6 @@
-// Fetches into the processor's cache what the commands of a batch will read, so that their cache
-// misses overlap. A lookup reads the root of the table, a line of it, and the entry (keyspace.h).
-// Each of these steps is made for all keys before the next one begins.
+// Prefetches into the CPU cache what the commands of a batch will read, so that their cache misses
+// overlap. A lookup reads the root of the hash table, one line (bucket) of it, and the entry
+// (keyspace.h). Each of these steps is done for all keys before the next step begins.
 //
 // Every function REQUIRES that the shards of the keys are held. Owner: a loop's thread.
 #pragma once
@@ -18,18 +18,19 @@ class Prefetcher {
  public:
   explicit Prefetcher(const ShardMap& shards) : shards_(shards) {}
 
-  // With many shards, the way to a root misses the cache too. These misses overlap only if no shard
-  // is locked in between.
+  // Prefetches the hash table root for each key. With many shards, finding the root misses the
+  // cache too. These misses overlap only if no shard is locked in between.
   void fetch_roots(std::span<const Request> batch) const;
-  // The roots of these requests' keys were fetched before. `keys`: how many
-  // they have. `shares_value`: two neighbours may name members of one value.
+  // Prefetches the table lines and entries of the batch's keys, whose roots were prefetched
+  // earlier. `keys` is the total number of keys. `shares_value` is true if two adjacent requests
+  // may name members of the same value.
   void warm(std::span<const Request> batch, size_t keys, bool shares_value);
 
-  // -- keys that no request of the batch shows: those of transactions and scripts
+  // -- Keys that are used inside transactions and scripts, and that no request of the batch lists
   void add_inner(int db, Position position, bool writes);
   size_t inner_count() const { return inner_.size(); }
   void drop_inner_after(size_t count) { inner_.resize(count); }
-  void warm_inner();  // warm() does this too
+  void warm_inner();  // prefetches the keys from add_inner(); warm() calls it too
 
   static constexpr size_t kEntriesAtOnce = 128;
 
@@ -39,7 +40,7 @@ class Prefetcher {
     Position position;
     int db;
     bool writes;
-    TableProbe probe;  // once its line is fetched
+    TableProbe probe;  // valid once the key's table line has been prefetched
   };
 
   void fetch_entries(std::span<const WantedKey> keys);

@@ -12,7 +12,8 @@
 namespace cobnut {
 namespace {
 
-// A count shows the changes of all shards, and only each shard knows what its changes await (I28).
+// Returns true if the reply may have to wait for backups. A count reflects the changes of all
+// shards, and only each shard knows what its changes wait for (I28).
 bool count_may_have_to_wait(const CommandSpec& spec, const Server& server) {
   if (!server.backups.replies_wait() || !tells_of_keys(spec, server.backups)) return false;
   const AppendOnlyLog* const log = server.aof.log;

@@ -1,14 +1,15 @@
 // How DBSIZE, RANDOMKEY and KEYS run without locking all shards:
 //
 //   DBSIZE      takes the exact sum of the shards' counters
-//   RANDOMKEY   draws a shard by its number of keys, and shares only that
+//   RANDOMKEY   picks a shard, weighted by its number of keys, and takes a shared lock on it
 //   KEYS        locks only the shards that have keys, if these are few
 //
-// All is decided before the command runs, so there is nothing to take back. Where the shortcut
-// fails, the command gets all shards. Transactions and scripts never try it.
+// Everything is decided before the command runs, so nothing has to be undone. If the shortcut
+// fails, the command locks all shards. Transactions and scripts never try it.
 //
-// The loop shares the first shard while it counts. That keeps out all work that needs
-// that shard, such as a full sync, or the record that hides a slot (I20). Owner: the loop's thread.
+// While it counts, the loop holds a shared lock on the first shard. That excludes all work that
+// needs this shard, such as a full sync or the record that hides a slot (I20).
+// Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +25,8 @@ class Shortcut {
  public:
   Shortcut(Server& server, BatchLocks& locks) : server_(server), locks_(locks) {}
 
-  // True: the request may run with the shards that are locked now. Either way the caller unlocks
-  // them. REQUIRES: the batch is empty.
+  // Tries the shortcut. Returns true if the request may run with only the shards that are now
+  // locked. The caller unlocks them in either case. REQUIRES: the batch is empty.
   bool try_for(const Request& request) {
     return (request.spec->flags & (kCountsKeys | kDrawsKey | kListsKeys)) && prepare(request);
   }
@@ -36,10 +37,12 @@ class Shortcut {
     in_use_ = nullptr;
   }
 
-  // -- for the command. With kListsKeys, all keys are in the shards of Keys::held().
-  static const Shortcut* in_use() { return in_use_; }             // nullptr: it has all shards
-  uint64_t count() const { return count_; }                       // kCountsKeys
-  const std::optional<std::string>& key() const { return key_; }  // kDrawsKey. Nothing: no keys
+  // -- Results for the command. With kListsKeys, all keys are in the shards of Keys::held().
+  // Returns the shortcut of the running command, or nullptr if that command holds all shards.
+  static const Shortcut* in_use() { return in_use_; }
+  uint64_t count() const { return count_; }  // number of keys, for a command with kCountsKeys
+  // Returns the random key for a command with kDrawsKey, or nullopt if the database is empty.
+  const std::optional<std::string>& key() const { return key_; }
 
  private:
   bool prepare(const Request& request);

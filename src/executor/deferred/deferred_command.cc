@@ -103,7 +103,7 @@ void DeferredCommands::park(const Request& request, RequestWait wait) {
 void DeferredCommands::refuse_queued() {
   const Server& server = home_.server;
   const bool loads = !server.lifecycle.has_data();
-  if (!loads && !server.slow_scripts.any()) return;  // it has ended meanwhile
+  if (!loads && !server.slow_scripts.any()) return;  // the load or the slow script has ended
   // Clients that wait for eviction are refused too: the script may hold the keys that may go.
   if (server.pauses.now().has_any_of(kMemoryPauses)) home_.postponed.resume();
   const Bytes error = loads ? err::kLoadingData : busy_error(server);
@@ -184,7 +184,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   if (withdrawn_) return post();
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
   const uint8_t alerts = client.info->alerts.load();
-  if (alerts & ClientInfo::kKilled) {  // CLIENT KILL has answered: nothing may happen after that
+  if (alerts & ClientInfo::kKilled) {  // nothing may run after CLIENT KILL has replied
     outcome_ = Outcome::kUnknown;
     return post();
   }
@@ -201,7 +201,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   const Request request{session, spec_, owned_args_.args()};
   output_.open(nullptr);
   Call call(server, request, client, shards.held(), output_);
-  // The commands that it calls are shown as the options and monitors of now want it.
+  // The inner commands must be observed according to the current options and monitors.
   if (session != nullptr) home_.clock.begin_batch();
   outcome_ = call.run_timed(CallSite::kRun, nullptr, &request_wait_);
   must_wait_ = outcome_ == Outcome::kWaits;
@@ -220,10 +220,10 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   // leaves when this function has ended, so there both are possible: the reply is posted first.
   const bool is_home = session != nullptr;
   if (!is_home) effects.notify_clients();
-  post();  // before serve_waiting(), since it may bring the news that it waits
+  post();  // before serve_waiting(), because this message may tell the loop that the client blocks
   if (is_home) effects.notify_clients();
   if (nobody_waits(shards.all())) return;
-  shards.advance_time();  // what EXEC has put there may have expired meanwhile
+  shards.advance_time();  // keys that EXEC has written may have expired meanwhile
   shards.record();
   serve_waiting(server, shards.all(), effects.if_begun());
   effects.finish();
@@ -238,7 +238,7 @@ void DeferredCommand::try_again() {
     // It has no place in a queue any more, so a pause or a failover may have overtaken it.
     const int64_t now_ms = monotonic_clock_ms();
     if (const auto reason = pause_reason(DispatchStage::kSlice, request(), home_.server, now_ms)) {
-      // Other holds may last, and other requests need that memory.
+      // Other pauses may last long, and other requests need the memory of the loaded values.
       if (!kMemoryPauses.has(*reason)) request_wait_.forget_cold();
       awaited_ = Awaited::kUncounted;
       return home_.postponed.add([this] { try_again(); }, *reason);
@@ -428,7 +428,7 @@ class MultiShardCommand::Continuation final : public Message, public Runnable {
   // The thread does not count as holding the shards meanwhile, so that it may serve others.
   void yield() {
     for (size_t i = 0; i < job_.locks.size(); i++) LockCount::decrement();
-    // Not into the run queue, of which this turn may still take many pieces.
+    // Post a message, because the current turn may still run many more jobs from the run queue.
     job_.runs_on->post(this);
   }
   void deliver() override { job_.runs_on->enqueue(this); }

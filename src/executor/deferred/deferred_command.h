@@ -1,12 +1,13 @@
-// A command that found a shard busy. It owns copies of its arguments and of what it must know of
-// its client, so that any loop can run it. Only the reply goes back: it is posted to the loop of
-// the connection before the shards are unlocked (I16).
+// A deferred command is one that found a shard busy. It owns copies of its arguments and of the
+// client state that it needs, so any loop can run it. Only the reply goes back to the connection's
+// loop. It is posted before the shards are unlocked (I16).
 //
-// A command that waits for a store or the tier is deferred too: it is parked, and then sent anew.
+// A command that waits for a store or the tier is deferred too. It is parked until the wait ends,
+// and then sent to its shards again.
 //
-// When a script is slow, the loop of the connection answers -BUSY to what still waits
-// (refuse_queued). At the end of the process it drops what still waits (drop_queued).
-// Such a command keeps its place in the queues, and does nothing when its turn comes.
+// When a script is slow, the connection's loop answers -BUSY to the commands that still wait
+// (refuse_queued). At shutdown it drops them (drop_queued). Such a command keeps its place in the
+// shards' queues, and does nothing when its turn comes.
 #pragma once
 
 #include <atomic>
@@ -36,20 +37,23 @@ class DeferredCommands {
   explicit DeferredCommands(HomeLoop& home) : home_(home), wanted_(home.server) {}
 
   bool empty() const { return all_.empty(); }
-  // Hands a request to its shards, and makes its session wait for the reply. REQUIRES: all that the
-  // session sent before has run.
-  void send(const Request& request, RequestWait wait = {});  // `wait`: of an earlier try
-  // The same for a request that may yield. It starts with the next ScriptQueue::run().
+  // Queues a request at its shards, and makes its session wait for the reply. `wait` carries the
+  // state of an earlier attempt. REQUIRES: all earlier requests of the session have run.
+  void send(const Request& request, RequestWait wait = {});
+  // Like send(), for a script or another request that may yield. The request starts with the next
+  // ScriptQueue::run().
   void queue_script(const Request& request, RequestWait wait = {});
-  // The same for a request that is sent only when the signals of `wait` have fired.
+  // Like send(), but sends the request only after the signals of `wait` have fired.
   void park(const Request& request, RequestWait wait);
   ScriptQueue& scripts() { return scripts_; }
-  // A script is slow, or all keys are being replaced. Those that still wait get an error.
+  // Replies with an error to the commands that still wait, because a script is slow or all keys are
+  // being replaced.
   void refuse_queued();
-  // The process ends. Those that still wait never run, and get no reply. A command in slices ends
-  // too. REQUIRES: the connections are closing.
+  // Drops the commands that still wait, at shutdown. They never run, and get no reply. A Task that
+  // is paused ends too. REQUIRES: the connections are closing.
   void drop_queued();
-  void count_long_waits(WaitCounts& counts);  // for the census (metrics/wait_kind.h)
+  // Adds the commands that have waited for long to `counts` (metrics/wait_kind.h).
+  void count_long_waits(WaitCounts& counts);
 
  private:
   friend class DeferredCommand;
@@ -62,34 +66,36 @@ class DeferredCommands {
   std::list<DeferredCommand*> all_;
 };
 
-// Carries the reply to the connection's loop. It carries the request too, since that loop counts
-// and times its clients' commands.
+// The message that carries a deferred command's reply to the connection's loop. It carries the
+// request too, because that loop keeps the statistics of its clients' commands.
 class DeferredCommand final : public Message {
  public:
   DeferredCommand(DeferredCommands& owner, const Request& request, RequestWait wait);
   Request request() const { return {&session_, spec_, owned_args_.args()}; }
   // Cancels the command. The connection's loop calls this, and then answers the client itself.
-  // False: the command runs already.
+  // Returns false if the command has already started.
   bool withdraw();
-  // Returns the further shards that it needs to serve blocked clients (key_waits.h). REQUIRES:
-  // `shards` are held.
+  // Returns the additional shards that the command needs to serve blocked clients (key_waits.h).
+  // REQUIRES: `shards` are held.
   std::vector<uint32_t> missing(const Server& server, std::span<Shard* const> shards) const;
-  // Runs the request on the calling thread, which holds `shards`, and posts this with the reply.
+  // Runs the request on the calling thread, which holds `shards`. Then posts this object, with the
+  // reply, to the connection's loop.
   void run(Server& server, Client& client, CommandLocks& shards);
-  // Makes run() send the request anew instead of running it.
+  // Makes run() send the request back to be queued again, instead of running it.
   void restart() { restarts_ = true; }
-  // Makes the reply go into `replies` instead of the mailbox, while the connection's loop runs the
-  // request itself. nullptr ends that.
+  // Makes run() append this message to `replies` instead of posting it, for when the connection's
+  // loop runs the request itself. Pass nullptr to post again.
   void reply_into(std::vector<Message*>* replies) { replies_ = replies; }
   void deliver() override;
-  // It has not run, since it found a reason to wait (pause_reason.h). Queues it anew if that is
-  // over, else parks it.
+  // Retries a command that did not run because it had to wait (pause_reason.h). Queues it again if
+  // the wait is over, and otherwise parks it.
   void try_again();
-  void park(Signal& signal);  // It tries again when the signal fires, or its wait times out.
+  void park(Signal& signal);  // calls try_again() when the signal fires or the wait times out
   void count_long_wait(WaitCounts& counts);
 
  private:
-  // kUncounted: it is withdrawn, or PostponedRequests counts it.
+  // What the command waits for, as count_long_wait() reports it. kUncounted means that the command
+  // is withdrawn, or that PostponedRequests counts it.
   enum class Awaited : uint8_t { kShards, kStore, kTier, kUncounted };
 
   void post() { replies_ != nullptr ? replies_->push_back(this) : home_.mailbox.post(this); }
@@ -98,36 +104,38 @@ class DeferredCommand final : public Message {
   bool awaits_write_through();
   void reply_when_stored();
 
-  // -- write_pipeline.cc
+  // -- Pipelined write-throughs (write_pipeline.cc)
   void run_following_writes();
   DeferredCommand* try_following_write(std::span<const Bytes> argv, const TicketPointer& after);
-  bool run_at_once(Shard& shard);  // false: it would have to wait
+  bool run_at_once(Shard& shard);  // returns false if the command would have to wait
   void restart_timeout();
 
   DeferredCommands& owner_;
   HomeLoop& home_;
-  Session& session_;  // gone if the command was withdrawn
+  Session& session_;  // may be destroyed once the command is withdrawn
   const CommandSpec* spec_;
-  // A script is checked anew: a pause or a failover may have had the script lock before it.
+  // The stage passed to pause_reason() before the command runs. A script is checked for all reasons
+  // again, because a pause or a failover may have begun while it waited for the script lock.
   const DispatchStage stage_;
   OwnedArgs owned_args_;
-  const std::list<DeferredCommand*>::iterator place_;  // among those of its loop
-  std::atomic<bool> taken_{false};                     // claimed to run it, or by withdraw()
+  const std::list<DeferredCommand*>::iterator place_;  // this command's position in owner_.all_
+  std::atomic<bool> taken_{false};  // set by the first of run() and withdraw() to claim the command
   std::vector<Message*>* replies_ = nullptr;
   bool withdrawn_ = false;
   bool must_wait_ = false;
   bool restarts_ = false;
-  Awaited awaited_ = Awaited::kShards;  // Only the connection's loop uses this and the next.
+  Awaited awaited_ = Awaited::kShards;  // Only the connection's loop uses awaited_ and age_.
   WaitAge age_;
-  uint32_t lease_losses_ = 0;  // before it ran (reply_gate.h)
+  uint32_t lease_losses_ = 0;  // ClusterState::lease_losses before the command ran (reply_gate.h)
   Output output_;
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
-  AwaitedPositions log_needs_;  // what the reply depends on
+  AwaitedPositions log_needs_;  // the AOF and backup positions that the reply must wait for
   std::string error_tag_;
   RequestWait request_wait_;
-  DeferredCommand* next_ = nullptr;  // the next write of its pipeline, which has run already
-  std::string map_name_;             // only such a write has it
+  DeferredCommand* next_ = nullptr;  // the next write of the same pipeline, which has already run
+  // Name of the key's map. It is set only for the second and later writes of a pipeline.
+  std::string map_name_;
 };
 
 // The job that runs a deferred command in the queue of its only shard.
@@ -150,7 +158,7 @@ class MultiShardCommand final : public QueuedScript {
  public:
   MultiShardCommand(DeferredCommands& owner, const Request& request, std::span<Shard* const> shards,
                     RequestWait wait = {});
-  // Goes on with a command that needs more than its one shard.
+  // Takes over a single-shard command that turned out to need the shards in `more` too.
   MultiShardCommand(const SingleShardCommand& queued, std::span<const uint32_t> more);
   void execute(Mailbox& me) override;
   void finished(Mailbox& me) override;
@@ -162,7 +170,7 @@ class MultiShardCommand final : public QueuedScript {
  private:
   class Continuation;
   void add_shards(std::span<const uint32_t> more);
-  bool resume_fiber();  // true: it has ended
+  bool resume_fiber();  // returns true if the fiber has ended
   void run_with_shards();
   void run_on_fiber(CommandLocks& shards);
 
@@ -172,10 +180,10 @@ class MultiShardCommand final : public QueuedScript {
   std::vector<uint32_t> missing_;
   Client client_;
   DeferredCommand* command_;
-  // The rest is used only if the command may yield.
+  // The fields below are used only if the command may yield.
   std::optional<Fiber> fiber_;
   ScriptProof proof_ = ScriptProof::kKeys;
-  int64_t time_us_ = 0;  // what TIME shows
+  int64_t time_us_ = 0;  // the Unix time that TIME returns inside the script
 };
 
 }  // namespace cobnut

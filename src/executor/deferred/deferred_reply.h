@@ -1,4 +1,4 @@
-// Replies that come after the batch of their request. All of them end in send_deferred_reply().
+// Replies that are sent after the batch of their request. All go through send_deferred_reply().
 //
 //   who defers                                            what keeps the request
 //   the executor, for a busy shard, a store or the tier   DeferredCommand
@@ -18,10 +18,10 @@
 
 namespace cobnut {
 
-// Counts the command, and gives its reply to the client. That may destroy the session.
-// `lease_losses` is their count before the command ran, if the reply needs the lease (I24).
-// With `has_next`, the session still waits for the next write of its pipeline.
-// It is inline because each script ends here.
+// Counts the command in the statistics, and gives its reply to the client. This may destroy the
+// session. If the reply depends on the lease (I24), `lease_losses` points to the number of lease
+// losses before the command ran. If `has_next` is true, the session keeps waiting for the next
+// write of its pipeline. The function is inline because every script ends here.
 [[gnu::always_inline]] inline void send_deferred_reply(HomeLoop& home, const Request& request,
                                                        const CallStats& stats, Output& reply,
                                                        const uint32_t* lease_losses,
@@ -41,8 +41,8 @@ namespace cobnut {
   }
 }
 
-// A command makes one in place of replying. Its client then waits for exactly one send() or post().
-// Owner: the loop of the client. Another thread gets it in a shared_ptr.
+// A command creates a DeferredReply to reply later. Its client then waits for exactly one call of
+// send() or post(). Owner: the client's loop. Other threads hold it through a shared_ptr.
 class DeferredReply : public std::enable_shared_from_this<DeferredReply> {
  public:
   // REQUIRES: the command has kSolo, and runs outside of EXEC and scripts.
@@ -52,14 +52,17 @@ class DeferredReply : public std::enable_shared_from_this<DeferredReply> {
   HomeLoop& home() const { return *home_; }
   Request request() const { return {&session_, &spec_, args_->args()}; }
 
-  void add_work_us(int64_t us) { work_ns_ += static_cast<uint64_t>(us) * 1000; }  // for the stats
-  void require_lease();  // The reply is dropped if this master loses its lease from now on.
+  // Adds to the execution time that the command statistics report.
+  void add_work_us(int64_t us) { work_ns_ += static_cast<uint64_t>(us) * 1000; }
+  void require_lease();  // drops the reply if this master loses its lease from now on
 
-  // REQUIRES: the function of the command has returned.
+  // send() gives the reply to the client. A Write is a callback that writes that reply.
+  // REQUIRES: the command's function has returned before send() is called.
   using Write = std::function<void(Reply&)>;
   void send(const Write& write);
   void send(Output& output, Bytes error_tag = {});
-  void post(Write write);  // Any thread, at any time. The loop of the client calls send().
+  // Makes the client's loop call send(). Any thread may call it, at any time.
+  void post(Write write);
 
  private:
   Session& session_;

@@ -1,5 +1,5 @@
-// What TIME shows while a script runs on this thread, or an EXEC with a script inside. It is the
-// time of their shards, with its microseconds.
+// Freezes the result of TIME while a script, or an EXEC with a script inside, runs on this thread.
+// The frozen value is the time of the locked shards, in microseconds.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 namespace cobnut {
 
-// REQUIRES: no fiber that has such an object yields.
+// REQUIRES: a fiber does not yield while a FrozenTime is on its stack.
 class FrozenTime {
  public:
   explicit FrozenTime(int64_t unix_us) : before_us_(std::exchange(unix_us_, unix_us)) {}
@@ -15,8 +15,9 @@ class FrozenTime {
   FrozenTime(const FrozenTime&) = delete;
   FrozenTime& operator=(const FrozenTime&) = delete;
 
-  static int64_t unix_us() { return unix_us_; }             // 0: time is not frozen
-  static void set(int64_t unix_us) { unix_us_ = unix_us; }  // until the innermost object ends
+  static int64_t unix_us() { return unix_us_; }  // returns 0 if time is not frozen
+  // Changes the frozen time until the innermost FrozenTime is destroyed.
+  static void set(int64_t unix_us) { unix_us_ = unix_us; }
 
  private:
   static inline constinit thread_local int64_t unix_us_ = 0;

@@ -41,8 +41,9 @@ void ScriptQueue::wake_next() {
   if (std::exchange(owes_wake_, false)) sequencer().wake_next();
 }
 
-// Once for each wait: a slow script elsewhere must not slow down each turn of this loop. If it was
-// in vain, the loop with the script lock may lack a core. Then the next waits do not spin.
+// Spins only once for each wait, so that a slow script elsewhere does not slow down every turn of
+// this loop. If spinning fails, the loop with the script lock may lack a core, so the next waits do
+// not spin.
 bool ScriptQueue::run_after_spinning() {
   constexpr int64_t kTurnOfScriptsUs = 2 * SpinBackoff::kUsualUs;
   constexpr size_t kWaitsAfterFailure = 16;
@@ -154,7 +155,8 @@ void ScriptQueue::queue_for_shards(QueuedScript* script) {
   submit(script, home_.mailbox);
 }
 
-// As a reader, and before the script lock is taken: so it keeps nobody waiting for long.
+// Prefetches under shared locks, and before the script lock is taken, so that it delays nobody for
+// long.
 void ScriptQueue::prefetch_keys() {
   for (const QueuedScript* script : added_) prefetch_for_writing(script->locks.front());
   for (const QueuedScript* script : added_) {

@@ -17,7 +17,7 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kPipelinedWritesMax = 256;
-constexpr size_t kPipelinedBytesMax = 1 << 20;  // of their requests and replies
+constexpr size_t kPipelinedBytesMax = 1 << 20;  // total size of the requests and their replies
 
 bool is_write_of_one_key(const CommandSpec* spec, std::span<const Bytes> argv) {
   constexpr uint64_t kRunsApart = kSolo | kAtHome | kBlocking | kMayYield | kUsesOtherKeys;
@@ -69,7 +69,7 @@ void DeferredCommand::run_following_writes() {
   }
 }
 
-// nullptr: it has not run.
+// Returns nullptr if the write has not run.
 DeferredCommand* DeferredCommand::try_following_write(std::span<const Bytes> argv,
                                                       const TicketPointer& after) {
   Server& server = home_.server;

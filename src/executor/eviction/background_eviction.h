@@ -1,4 +1,4 @@
-// What the loops do for maxmemory between commands (eviction/eviction.h).
+// The eviction that loops do between commands to enforce maxmemory (eviction/eviction.h).
 #pragma once
 
 #include <cstdint>
@@ -8,21 +8,25 @@
 
 namespace cobnut {
 
-// Whether the data are close to maxmemory. Eviction then frees as much as is written, and what the
-// process has beyond the data counts: it is given back sooner. REQUIRES: the options can't change.
+// Returns true if the data are close to maxmemory. Eviction then frees as much as is written, so
+// memory that the process holds beyond the data matters, and is released sooner.
+// REQUIRES: the options cannot change during the call.
 bool is_nearly_full(const Server& server);
 
-// Evicts what commands had no time for, and what a lower maxmemory asks for. Then resumes the
-// clients that wait for memory. True: more is due. REQUIRES: the loop holds no shard.
+// Evicts the keys that commands had no time to evict, or that a lowered maxmemory requires. Then
+// resumes the clients that wait for memory. Returns true if more must be evicted.
+// REQUIRES: the loop holds no shard.
 bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us);
-// Whether so much more than maxmemory is used that this should not wait for the loop's timer.
+// Returns true if memory use is so far above maxmemory that eviction should not wait for the loop's
+// timer.
 bool is_far_over_limit(const Server& server);
 
-// The same for each map that is above its max-size.
+// Like evict_in_background(), for each map that is above its max-size.
 bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us);
 
-// Both kinds of eviction, for a shard that is never free. It gives first, as the written shard of a
-// command does. REQUIRES: a loop holds it, as locks/shard_guard.h says.
+// Evicts for maxmemory and for the maps' max-size, on behalf of a shard that is always busy.
+// Victims come from `held` first, as they do from the shard that a command writes to.
+// REQUIRES: a loop holds the shard, as locks/shard_guard.h describes.
 void evict_from_held(Server& server, Shard& held, int64_t budget_us);
 
 }  // namespace cobnut

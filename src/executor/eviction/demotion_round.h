@@ -1,13 +1,13 @@
-// One round of demotions: until maxmemory or the max-size of a map holds, or the time is up. Where
-// a limit is reached, memory is freed in this order:
+// One round of demotions, which move values from memory to the tier. It lasts until maxmemory or a
+// map's max-size is met, or the time is up. When a limit is reached, memory is freed in this order:
 //
-//   1. Values go down, while the tierable ones take more than a tenth of the limit.
-//   2. Keys are evicted. While the tier takes no values, these are only hot keys.
-//   3. The last tierable values go down.
+//   1. Values are demoted, while the tierable ones take more than a tenth of the limit.
+//   2. Keys are evicted. While the tier accepts no values, keys with cold values are spared.
+//   3. The remaining tierable values are demoted.
 //
-// A slow disk ends the round at once, and evicts nothing: writers wait in
-// PauseReason::kEvictionBehind or kMapBehind. No key is spared, since the gate loads what a request
-// needs after its admission.
+// If the disk is too slow, the round ends at once and evicts nothing. Writers then wait with
+// PauseReason::kEvictionBehind or kMapBehind. The request's own values may be demoted too, because
+// TierGate loads what a request needs after its admission.
 #pragma once
 
 #include <cstdint>
@@ -20,29 +20,33 @@
 
 namespace cobnut {
 
-bool has_values_to_demote(const Server& server);  // and the tier is not full. Any thread
+// Returns true if some value can be demoted and the tier is not full. Any thread may call it.
+bool has_values_to_demote(const Server& server);
 
 class DemotionRound final : SweepingRound {
  public:
-  // For maxmemory. REQUIRES: there is one.
+  // Creates a round that enforces maxmemory. REQUIRES: maxmemory is set.
   DemotionRound(Server& server, int64_t budget_us);
-  // For the max-size of a map.
+  // Creates a round that enforces the max-size of a map.
   DemotionRound(Server& server, const MapTable& table, MapNumber map, int64_t budget_us);
 
-  // The three steps. `written`: a shard that this thread holds anyway; nullptr: none. `evict`
-  // is step 2. It and this function return false if they can free nothing.
+  // Runs the three steps listed at the top of this file. `written` is a shard that this thread
+  // already holds, or nullptr. `evict` does step 2. Both `evict` and run() return false if they can
+  // free nothing.
   bool run(Shard* written, const WithShardLock& with_lock, const std::function<bool()>& evict);
 
   enum class End : uint8_t {
-    kGoesOn,     // the limit holds, the time is up, or shards were busy
-    kDiskBusy,   // there is no free buffer or segment
-    kExhausted,  // no value can go down
+    kGoesOn,     // The limit is met, the time is up, or shards were busy.
+    kDiskBusy,   // The tier has no free write buffer or segment.
+    kExhausted,  // No value can be demoted.
   };
-  End run_in_held(std::span<Shard* const> held);  // steps 1 and 3, only in these shards
-  // The same for at most so many bytes. They come from other shards if those have colder values.
+  // Demotes values of the `held` shards only, and evicts no key (steps 1 and 3).
+  End run_in_held(std::span<Shard* const> held);
+  // Demotes up to `bytes` of values, and evicts no key. It takes them from `held`, or from other
+  // shards if those have colder values.
   End free_bytes(Shard& held, int64_t bytes, const WithShardLock& with_lock);
 
-  int64_t excess() const;  // bytes above the limit; negative: below it
+  int64_t excess() const;  // returns the bytes above the limit, negative if below it
 
  private:
   bool is_over() const override { return end_at_bar_ != End::kGoesOn || time_is_up_; }
@@ -63,13 +67,13 @@ class DemotionRound final : SweepingRound {
   Server& server_;
   const MapTable* const table_ = nullptr;
   const MapNumber map_ = kNoMap;
-  const MapSet maps_;  // their values may be demoted
+  const MapSet maps_;  // the maps whose values may be demoted
   const uint64_t limit_;
   const int64_t budget_us_;
-  int64_t wanted_at_bar_ = 0;  // bytes
+  int64_t wanted_at_bar_ = 0;  // bytes that demote_at_bar() still has to free
   End end_at_bar_ = End::kGoesOn;
   uint64_t searches_ = 0;
-  int64_t deadline_us_ = 0;  // 0: the clock was not read yet
+  int64_t deadline_us_ = 0;  // 0 until the clock is first read
   bool time_is_up_ = false;
 };
 

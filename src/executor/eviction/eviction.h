@@ -1,24 +1,24 @@
-// Keeps the keys within maxmemory. A command that may need memory is admitted while less than the
-// limit is used. Above it, keys are evicted before the command runs, but none of those that the
-// request names. What a deletion or an expiry has freed and what only waits to be freed do not
-// count as used.
+// Keeps the keys within maxmemory. A command that may need memory is admitted while usage is below
+// the limit. Above it, keys are evicted before the command runs, except the keys that the request
+// names. Memory of deleted or expired keys does not count as used, even if it is not freed yet.
 //
-// The victims are among the coldest keys of all shards (sweeper.h). They come from the written
-// shard while it has such keys. Otherwise free shards are locked. One command spends about 500 us
-// at most (maxmemory-eviction-tenacity); the loops' timers do the rest.
+// The victims are among the coldest keys of all shards (sweeper.h). They come from the shard being
+// written while it has such keys. Otherwise other shards are locked, if they are free. One command
+// spends at most about 500 us on eviction (maxmemory-eviction-tenacity), and the loops' timers do
+// the rest.
 //
-// Maps with a limit give their keys last, when no shard has another key that may go. Values of
-// tiered maps go down before any key is evicted (demotion_round.h).
+// Keys of maps with a limit are evicted last, when no shard has another evictable key. Values of
+// tiered maps are demoted before any key is evicted (demotion_round.h).
 //
-// A command is refused only if no key may go, or if its own arguments are larger than maxmemory. It
-// is admitted although more than the limit is used if its time is up, or if other threads hold the
-// shards with the keys that may go. But when the data have grown by 1 % of maxmemory above the
-// limit, all further commands that may need memory wait, and their loops go on evicting (pauses.h).
-// So the data never exceed the limit by more than that 1 % and what the commands write that have
-// already begun: at most a batch of each loop, and one command of each client that waits for a
-// shard. With several threads the slack of the shards adds 0.1 % (memory/budget.h). After CONFIG
-// SET has lowered maxmemory, clients may write while eviction catches up: only what the data grow
-// by counts.
+// A command is refused only if no key can be evicted, or if its own arguments are larger than
+// maxmemory. It is admitted above the limit if its time for eviction is up, or if other threads
+// hold the shards with the evictable keys. But once the data have grown 1 % of maxmemory above the
+// limit, all further commands that may need memory wait while their loops evict (pauses.h).
+//
+// So the data exceed the limit by at most that 1 %, plus the writes of commands that have already
+// begun. Those are at most one batch of each loop, and one command of each client that waits for a
+// shard. With several threads, the slack of the shards adds 0.1 % (memory/budget.h). After CONFIG
+// SET has lowered maxmemory, only growth counts, so clients may write while eviction catches up.
 #pragma once
 
 #include <algorithm>
@@ -32,13 +32,14 @@
 
 namespace cobnut {
 
-int64_t eviction_budget_us(const Options& options);  // per command
+int64_t eviction_budget_us(const Options& options);  // returns how long one command may evict
 
-// Whether maxmemory allows a command that may need memory. `keys`: nullptr if it holds no shard, as
-// when MULTI queues it.
+// Returns true if maxmemory allows a command that may need memory. `keys` is nullptr if the command
+// holds no shard, as when it is queued after MULTI.
 bool memory_admits(const Request& request, Keys* keys, Server& server);
 
-// What the process may have beside its data and the buffers of connections: the program, and gaps.
+// Returns the bytes that the process may use for the program and for fragmentation, on top of its
+// data and connection buffers.
 constexpr size_t overhead_most(size_t maxmemory) {
   return std::max<size_t>(maxmemory / 20, 32 << 20);
 }

@@ -1,5 +1,6 @@
-// Orders the shards that give keys where no bar decides (R5). They are not held meanwhile, so their
-// weights are hints.
+// Orders shards for eviction, fullest first. It is the fallback for when no key is found at the
+// eviction threshold that all shards share (R5). The shards are not locked meanwhile, so their
+// weights are only hints.
 #pragma once
 
 #include <algorithm>
@@ -13,10 +14,10 @@
 
 namespace cobnut {
 
-// With more shards than these, a look at all of them costs more than the eviction of a key.
+// With more shards than this, reading all of them costs more than evicting one key.
 constexpr size_t kSampledShards = 8;
 
-// Shards by their weight. Those without weight are left out.
+// A max-heap of shards, ordered by weight. Shards with a weight of 0 are left out.
 class FullestFirst {
  public:
   template <typename Weigh>

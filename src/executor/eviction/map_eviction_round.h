@@ -1,5 +1,6 @@
-// One round of evictions in one map: until the map has room, or the time is up. A command makes one
-// before it runs (map_limits.h), and the loops make more in between (background_eviction.h).
+// One round of evictions in one map. It lasts until the map has room, or the time is up. A command
+// runs a round before it starts (map_limits.h), and the loops run more between commands
+// (background_eviction.h).
 #pragma once
 
 #include <cstdint>
@@ -13,19 +14,20 @@ namespace cobnut {
 
 // What a request is about to add to a map.
 struct MapDemand {
-  uint64_t keys = 0;   // new keys
-  uint64_t bytes = 0;  // the size of its arguments
+  uint64_t keys = 0;   // number of new keys
+  uint64_t bytes = 0;  // size of the request's arguments
 };
 
-// A limit in bytes admits a write while the map is below it, since nobody knows what the write will
-// take. Without a demand, this tells whether the map is within its limit.
+// Returns true if the map has room for `demand`. A limit in bytes admits any write while the map is
+// below it, because the size of the result is not known yet. With an empty demand, it returns
+// whether the map is within its limit.
 bool has_room(const MapTable& table, MapNumber map, const MapDemand& demand);
-// Whether the map's policy may evict some key in some shard. Any thread.
+// Returns true if some shard has a key that the map's policy may evict. Any thread may call it.
 bool has_candidates(const Server& server, MapNumber map);
 
 class MapEvictionRound final : SweepingRound {
  public:
-  // `spared`: the positions of keys that stay, sorted.
+  // `spared` has the sorted positions of the keys that must not be evicted.
   MapEvictionRound(Server& server, const MapTable& table, MapNumber map, const MapDemand& demand,
                    int64_t budget_us, std::span<const Position> spared = {})
       : server_(server),
@@ -36,8 +38,8 @@ class MapEvictionRound final : SweepingRound {
         spared_(spared) {}
 
   bool done() const { return time_is_up_ || has_room(table_, map_, demand_); }
-  // Evicts until done(). `written`: a shard that this thread holds anyway; nullptr: none. False: no
-  // key may go.
+  // Evicts until done() is true. `written` is a shard that this thread already holds, or nullptr.
+  // Returns false if no key can be evicted.
   bool run(Shard* written, const WithShardLock& with_lock);
 
  private:
@@ -61,11 +63,13 @@ class MapEvictionRound final : SweepingRound {
   const std::span<const Position> spared_;
   uint64_t searches_ = 0;
   MapDemand freed_;
-  int64_t deadline_us_ = 0;  // 0: so few were evicted that the clock was not read
+  int64_t deadline_us_ = 0;  // 0 until the clock is first read, after a few evictions
   bool time_is_up_ = false;
-  bool met_emptied_ = false;   // another thread has taken the last candidate of a visited shard
-  bool is_paused_ = false;     // by CLIENT PAUSE, or for a failover
-  bool is_importing_ = false;  // import-mode may last, so a full map refuses writes
+  bool met_emptied_ = false;  // true if another thread took a visited shard's last evictable key
+  bool is_paused_ = false;    // true if CLIENT PAUSE or a failover has paused eviction
+  // True if import-mode has stopped eviction. That mode may last long, so a full map refuses
+  // writes.
+  bool is_importing_ = false;
 };
 
 }  // namespace cobnut

@@ -12,14 +12,14 @@
 
 namespace cobnut {
 
-// The keys that a request names, those of EXEC being all that its queue names. They are not evicted
-// for it: it would find nothing where its client has just seen a value.
+// The keys that a request names, or for EXEC the keys of all queued commands. They are not evicted
+// to make room for that request, or it would miss a value that its client has just seen.
 class NamedKeys {
  public:
   explicit NamedKeys(const Request& request) {
     if (request.args.key_count() == 1) {
       one_ = request.args.key().position;
-      has_one_ = true;  // as most requests, which so need no vector
+      has_one_ = true;  // most requests have one key, so this avoids allocating a vector
       return;
     }
     for_each_command(request, [&](const CommandSpec& spec, const Args& args) {
@@ -28,7 +28,7 @@ class NamedKeys {
     std::ranges::sort(all_);
   }
 
-  std::span<const Position> positions() const {  // sorted
+  std::span<const Position> positions() const {  // returns them in ascending order
     return has_one_ ? std::span(&one_, 1) : std::span(all_);
   }
 
@@ -38,9 +38,9 @@ class NamedKeys {
   std::vector<Position> all_;
 };
 
-// The shards that this thread holds exclusively while it runs the request. MULTI may queue a
-// request while a batch is still gathered. The shards of that batch count as busy, and EXEC evicts
-// there.
+// The shards that this thread holds exclusively while it runs the request. A request may be queued
+// after MULTI while a batch is still being gathered. The shards of that batch then count as busy,
+// and EXEC evicts from them later.
 class ShardsOfRequest {
  public:
   ShardsOfRequest(const Request& request, const Keys* keys, Server& server)
@@ -68,7 +68,8 @@ class ShardsOfRequest {
     if (batch_ == nullptr) return;
     for (const uint32_t index : batch_->indexes()) f(*server_.shards[index]);
   }
-  // Calls f(shard), and locks the shard for that unless it is one of these. False: it is busy.
+  // Calls f(shard), and locks the shard for the call unless this thread already holds it. Returns
+  // false if the shard is busy.
   template <typename F>
   bool try_with(Shard& shard, const F& f) const {
     if (has(shard)) return f(shard), true;
@@ -82,7 +83,7 @@ class ShardsOfRequest {
 
   const Request& request_;
   const Keys* keys_;
-  const ShardSet* several_;  // set for EXEC and scripts
+  const ShardSet* several_;  // the held shards; set only for EXEC and scripts
   Server& server_;
   const BatchLocks* batch_ = nullptr;  // the batch that the request's loop is running
 };

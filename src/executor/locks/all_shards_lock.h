@@ -1,5 +1,6 @@
-// All shards, for a thread that is no loop and needs them for long: the last save, and a full sync.
-// Clients that need a shard wait meanwhile, and the loops serve the others.
+// Locks all shards for a thread that is not an event loop and needs them for long, as the final
+// save and a full sync do. Clients that need a shard wait meanwhile, and the loops serve the other
+// clients.
 //
 //   auto* const lock = new AllShardsLock(server);
 //   server.loops[0]->post(lock);
@@ -21,8 +22,8 @@ class AllShardsLock final : public MultiShardJob {
  public:
   explicit AllShardsLock(Server& server);
 
-  bool wait(std::chrono::milliseconds most);  // true: they are held
-  void unlock();                              // also fine while they are not held yet
+  bool wait(std::chrono::milliseconds most);  // returns true once the shards are locked
+  void unlock();                              // may also be called before the shards are locked
 
   void deliver() override { submit(this, *runs_on); }
   void execute(Mailbox& me) override;

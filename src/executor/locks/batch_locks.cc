@@ -96,7 +96,7 @@ void BatchLocks::unlock_all() {
   is_running_ = false;
   permit_.end();
   reading_.end();
-  // Other readers have taken some of these lines. So they come back at the same time.
+  // Other readers have taken some of these cache lines, so prefetch them all together.
   for (const uint32_t index : shared_) prefetch_for_writing(&server_.shards[index]->lock);
   for (const uint32_t index : shared_) {
     if (has(index)) continue;

@@ -1,9 +1,9 @@
-// The shards that a loop holds or shares for its current batch. It locks them one by one as it
-// finds their keys, and keeps the order of shard_guard.h: lock, set the time, record changes,
-// unlock. In a shard that it shares, it only reads (keyspace/read_context.h).
+// The shards that a loop has locked, exclusively or shared, for its current batch. It locks them
+// one by one as it finds their keys. It keeps the order of shard_guard.h: lock, set the time,
+// record changes, unlock. Under a shared lock it only reads (keyspace/read_context.h).
 //
-// One Effects serves all batches, and only while somebody reads changes: making one for each batch
-// would cost every GET. Owner: the loop's thread.
+// All batches reuse one Effects, because creating one for each batch would slow down every GET. It
+// records only while there is a change listener. Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ class BatchLocks {
   bool has(size_t index, LockMode mode = LockMode::kExclusive) const {
     return modes_[index] >= mode;
   }
-  // These two have the shards that are held exclusively.
+  // set() and indexes() both return the shards that are locked exclusively.
   const ShardSet& set() const { return set_; }
   std::span<const uint32_t> indexes() const { return indexes_; }
   // Whether clients are blocked on keys in a shard that is held exclusively.
@@ -38,30 +38,34 @@ class BatchLocks {
   void expect(size_t index, LockMode mode) const {
     if (!has(index, mode)) server_.shards[index]->prefetch_fields(mode);
   }
-  // False: the shard is busy. Those that were locked before stay locked.
+  // Locks a shard without waiting. Returns false if it is busy. Shards locked earlier stay locked.
   bool try_lock(size_t index, LockMode mode = LockMode::kExclusive);
-  Shard* busy() const { return busy_; }  // at which try_lock() has failed last
-  // Unlocks all shards, and then waits for these (ordered_lock.h). The waits add up from one
-  // kInterrupted to the next, since the loop comes back with the same request.
+  Shard* busy() const { return busy_; }  // the shard at which try_lock() last failed
+  // Unlocks all shards, and then waits briefly to lock `shards` (ordered_lock.h). After
+  // kInterrupted, the next call continues the same time budget, because the loop retries the same
+  // request.
   LockResult await(std::span<Shard* const> shards, LockMode mode);
 
-  // The monotonic time of the batch. It is never before the time of an locked shard.
+  // Returns the monotonic time of the batch, which is never earlier than that of a locked shard.
   int64_t clock_ms() const { return clock_ms_; }
   void set_clock(int64_t clock_ms) { clock_ms_ = clock_ms; }
-  // Gives that time to the shards and to the reader, for all that runs until they are unlocked.
+  // Sets the time of the locked shards and of reading() to clock_ms(). That time applies to
+  // everything that runs until they are unlocked.
   void set_shard_times();
-  // False while the batch is gathered and while its shards are unlocked. Nothing may change in them
-  // then, because they lack their time and their recorder (I19).
+  // Returns true from set_shard_times() until the shards are unlocked. While the batch is still
+  // being gathered, nothing may change in its shards, because their time is not set and changes are
+  // not recorded (I19).
   bool is_running() const { return is_running_; }
   int64_t now_ms() const { return now_ms_; }  // Unix time, as of set_shard_times()
   ReadContext& reading() { return reading_; }
 
-  // Records the changes of these shards until they are unlocked. REQUIRES: effects() is nullptr.
+  // Records the changes of the locked shards until they are unlocked.
+  // REQUIRES: effects() is nullptr.
   void record();
-  Effects* effects() const { return recording_; }  // nullptr: nothing is recorded
+  Effects* effects() const { return recording_; }  // nullptr unless record() was called
 
   void unlock_all();
-  // The positions that replies from the shards just unlocked have to wait for.
+  // The AOF and backup positions that replies from the shards just unlocked must wait for.
   bool has_log_needs() const { return log_needs_.any(); }
   AwaitedPositions take_log_needs() { return std::exchange(log_needs_, {}); }
   Awaits take_awaits(const Request& request) { return effects_.take_awaits(request); }
@@ -71,19 +75,20 @@ class BatchLocks {
 
   Server& server_;
   Mailbox& mailbox_;
-  std::vector<LockMode> modes_;  // indexed by shard
+  std::vector<LockMode> modes_;  // the lock that the batch has on each shard, by shard index
   ShardSet set_;
-  std::vector<uint32_t> indexes_;  // the same shards, in the order in which they were locked
-  std::vector<uint32_t> shared_;   // the shards with a shared lock. Some may be upgraded by now
+  std::vector<uint32_t> indexes_;  // the exclusively locked shards, in locking order
+  // Shards that were locked in shared mode; some may have been upgraded since.
+  std::vector<uint32_t> shared_;
   int64_t clock_ms_ = 0;
   int64_t now_ms_ = 0;
   Shard* busy_ = nullptr;
   std::vector<ShardLock*> awaited_;
-  int64_t waited_us_ = 0;  // for the request that was interrupted
+  int64_t waited_us_ = 0;  // time already waited for the request whose await() was interrupted
   bool have_waiters_ = false;
   bool is_running_ = false;
   [[no_unique_address]] ChangePermit permit_;
-  Effects* recording_ = nullptr;  // effects_, or nullptr
+  Effects* recording_ = nullptr;  // points to effects_ while recording, otherwise nullptr
   AwaitedPositions log_needs_;
   Effects effects_;
   ReadContext reading_;

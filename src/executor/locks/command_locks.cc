@@ -102,7 +102,8 @@ bool CommandLocks::lock_late(Shard& shard, Mailbox& me, const IsKilled& is_kille
   return true;
 }
 
-// Others may have seen these keys or their members gone, so the script must not see them.
+// Other clients may have seen these keys or their members as expired, so the script must not see
+// them.
 void CommandLocks::remove_expired_keys(const Request& request) {
   for_each_key(*request.spec, request.args, [&](const Key& key) {
     const size_t index = server_.shards.index_of(key.position);

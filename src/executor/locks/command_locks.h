@@ -1,5 +1,5 @@
-// The shards of a command that runs outside of a batch (executor/deferred/deferred_command.h), with
-// their time and the record of their changes.
+// The locked shards of a command that runs outside of a batch
+// (executor/deferred/deferred_command.h). It also keeps their time, and records their changes.
 //
 // A script with the script lock (shard/sequencer.h) starts with the shards of its KEYS, and locks
 // others when its commands need them. It keeps all until its end. That is two-phase locking, so the
@@ -26,12 +26,14 @@ class CommandLocks {
  public:
   explicit CommandLocks(Server& server) : server_(server), set_(server.shards) {}
 
-  // Sets the time of these shards. REQUIRES: they are held, and stay so until end().
+  // Starts with the shards in `first`, and sets their time.
+  // REQUIRES: they are locked, and stay locked until end().
   void begin(std::span<Shard* const> first);
   void record() { effects_.begin(server_.change_listeners, all_); }
-  // Each shard has its own time again, and all have the same. REQUIRES: nothing is recorded.
+  // Sets all locked shards to the present time, including those that were set back to the script's
+  // time. REQUIRES: changes are not being recorded.
   void advance_time();
-  // Unlocks the shards that lock_for() has locked. REQUIRES: nothing is recorded.
+  // Unlocks the shards that lock_for() has locked. REQUIRES: changes are not being recorded.
   void end(Mailbox& me);
 
   std::span<Shard* const> all() const { return all_; }
@@ -42,19 +44,22 @@ class CommandLocks {
   Call::Locks held() { return {now_.unix_ms, &set_, effects_.if_begun()}; }
   bool is_behind(const Keys& keys) const { return keys.held() == &set_; }
 
-  // -- for a script with the script lock
-  // Asked while it waits for a shard. It may yield. True: the script is to end.
+  // -- Locking further shards, for a script that holds the script lock
+  // A callback that is polled while the script waits for a shard. It may yield. It returns true if
+  // the script must end.
   using IsKilled = std::function<bool()>;
-  // Locks what a command of the script needs: the shards of its route, and those to which blocked
-  // clients would move its elements. False: the script was killed while it waited.
-  // REQUIRES: the request is routable, and has its keys. The caller is on a fiber of this loop.
+  // Locks the shards that one command of the script needs: those of its route, and those to which
+  // blocked clients would move its elements. Returns false if the script was killed while it
+  // waited.
+  // REQUIRES: the request is routable(), and its keys are set. The caller is on a fiber of this
+  // loop.
   bool lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed);
 
  private:
   struct SetBack {
     SetBack(Keyspace& keyspace, int64_t script_ms)
         : own_ms(keyspace.now_ms()), script_time(keyspace, script_ms) {}
-    const int64_t own_ms;  // Unix
+    const int64_t own_ms;  // the shard's own Unix time before it was set back
     const TimeOverride script_time;
   };
 
@@ -68,16 +73,17 @@ class CommandLocks {
 
   Server& server_;
   ShardSet set_;
-  std::vector<Shard*> all_;  // the first ones, and then those that were locked late
+  std::vector<Shard*> all_;  // the shards from begin(), then those that lock_for() has locked
   size_t first_count_ = 0;
   bool have_waiters_ = false;
   Timestamp now_{};
-  int64_t unix_us_ = 0;  // the same moment
+  int64_t unix_us_ = 0;  // the time of now_, as Unix microseconds
   Effects effects_;
-  // Late shards whose own time is after that of the script. They go by the script's time meanwhile,
-  // so that no key expires inside the script that set it.
-  std::unordered_map<size_t, SetBack> set_back_;  // by shard
-  std::unordered_set<Position> written_;          // keys that the script has written there
+  // The shards locked by lock_for() whose own time is later than the script's, by shard index. They
+  // use the script's time while it runs, so that no key expires inside the script that set it.
+  std::unordered_map<size_t, SetBack> set_back_;
+  // Keys that the script has written in the shards of set_back_.
+  std::unordered_set<Position> written_;
 };
 
 }  // namespace cobnut

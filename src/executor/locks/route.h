@@ -9,14 +9,14 @@
 
 namespace cobnut {
 
-// It keeps its memory from one request to the next.
+// Computes the list of shards for a request. It reuses its buffers from one request to the next.
 class WantedShards {
  public:
   explicit WantedShards(const Server& server);
-  // In slot order, each once. Valid until the next call. REQUIRES: the request is routable, and has
-  // its keys.
+  // Returns the request's shards in slot order, without duplicates. The result is valid until the
+  // next call. REQUIRES: the request is routable(), and its keys are set.
   std::span<Shard* const> of(const Request& request);
-  std::span<Shard* const> in_script(const Request& request);  // the same for a script's command
+  std::span<Shard* const> in_script(const Request& request);  // like of(), for a script's command
 
  private:
   std::span<Shard* const> find(const Request& request, bool is_inner);

@@ -99,7 +99,8 @@ class PlaceInQueue {
   }
 
  private:
-  std::atomic<bool> is_decided_{false};  // by the loop that takes it, or the thread that gives up
+  // Set by the loop that joins the queue, or by the thread that gives up.
+  std::atomic<bool> is_decided_{false};
   std::atomic<LateLock*> job_{nullptr};
 };
 

@@ -1,16 +1,17 @@
-// How everything but a command locks shards, and the duties that come with the lock.
+// Locks shards for all work outside of commands, and does the duties that come with the lock.
 //
 // The holder of a shard has duties to the clients that wait for its keys, to the AOF and to the
 // memory limit. A ShardGuard does them in this order:
 //
 //   1. It sets the time of the shards, the same for all of them.
-//   2. It records changes from here on (I19). So the holder may look keys up, which removes those
-//      that have expired. It may remove others, but only a command stores something.
+//   2. It starts recording changes (I19). So the holder may look keys up, which removes expired
+//      ones. It may also remove other keys, but only a command may store a value.
 //   3. At its end, it serves the blocked clients whose keys have changed.
-//   4. It tells the change listeners: first the AOF, then clients.
-//   5. It publishes the memory that the shards use.
+//   4. It notifies the change listeners: first the AOF, then clients.
+//   5. It publishes the shards' memory usage.
 //
-// Three calls lock shards, run a function under a guard, and unlock them. If a shard is busy:
+// There are three ways to lock shards, run a function under a guard, and unlock them. They differ
+// in what they do if a shard is busy:
 //
 //   try    try_with_shards() gives up.
 //   wait   with_shard() blocks the thread.
@@ -22,7 +23,7 @@
 // A thread that keeps all shards for long takes an AllShardsLock.
 //
 // Commands keep the same order without a guard. A batch (batch_locks.h) serves blocked clients
-// after each command. A deferred command (command_locks.h) posts its reply in the middle of 4.
+// after each command. A deferred command (command_locks.h) posts its reply in the middle of duty 4.
 #pragma once
 
 #include <atomic>
@@ -38,15 +39,19 @@
 
 namespace cobnut {
 
-// The defaults suit any thread, also inside a command. A loop that runs no command passes
-// between_commands() of executor/key_serving.h.
+// Options of a ShardGuard. The defaults suit any thread, even inside a command. A loop that is not
+// running a command passes between_commands() from executor/key_serving.h.
 struct GuardOptions {
-  // The caller's loop, which runs the queues of the shards. nullptr: some loop gets a message.
+  // The caller's loop, which runs the commands queued at the shards when they are unlocked. If it
+  // is nullptr, some loop gets a message to run them.
   Mailbox* loop = nullptr;
-  // Does duty 3, which runs commands. nullptr: the background work of a loop does it soon.
+  // The function that serves blocked clients by running their commands. If it is nullptr, a loop's
+  // background work serves them soon.
   void (*serve)(Server&, std::span<Shard* const>, Effects*) = nullptr;
-  bool keeps_time = false;   // skips duty 1, inside work that has set the time
-  bool keeps_slack = false;  // duty 5 may hold back a small change, as it does after a command
+  // True to leave the shards' time as it is, because the caller has set it.
+  bool keeps_time = false;
+  // True if a small change of memory usage may stay unpublished, as it does after a command.
+  bool keeps_slack = false;
 };
 
 class ShardGuard {
@@ -57,9 +62,10 @@ class ShardGuard {
   ShardGuard(const ShardGuard&) = delete;
   ShardGuard& operator=(const ShardGuard&) = delete;
 
-  Effects* effects() { return effects_.if_begun(); }  // nullptr: nobody listens
-  // Does duties 3 to 5 in place of the destructor. Returns what a reply must wait for if it shows
-  // something of these shards.
+  Effects* effects() { return effects_.if_begun(); }  // nullptr if changes are not being recorded
+  // Serves blocked clients, notifies listeners and publishes memory usage now, instead of in the
+  // destructor. Returns the AOF and backup positions that a reply must wait for if it shows data
+  // from these shards.
   AwaitedPositions finish();
 
   template <typename F>
@@ -81,18 +87,20 @@ class ShardGuard {
   Effects effects_;
 };
 
-// ---- the steps of the three calls
-// The loaders of a start use them without a guard: what they store is no change.
+// ---- Building blocks of the try, wait and post functions below
+// The loaders at startup use them without a guard, because loaded keys do not count as changes.
 
 // Sets these shards to the present time, and returns it as Unix time. REQUIRES: they are locked.
 int64_t advance_clocks(std::span<Shard* const> shards);
-int64_t advance_clocks_us(std::span<Shard* const> shards);  // returns microseconds
+// Like advance_clocks(), but returns microseconds.
+int64_t advance_clocks_us(std::span<Shard* const> shards);
 // Locks all of these shards, or none if one is busy. A thread that holds no shard and wants only
-// one waits up to 2 ms for its readers.
+// one waits up to 2 ms for that shard's readers to leave.
 bool try_lock_shards(const Server& server, std::span<Shard* const> shards);
-// Waits until all of them are free at once, and holds none meanwhile (I3). A single shard comes
-// even if its queue never ends. False: `cancel` was set while it waited.
-// REQUIRES: the thread is no loop, and holds no shard.
+// Waits until it can lock all of these shards at once, and holds none meanwhile (I3). A single
+// shard is obtained even if its queue is never empty. Returns false if `cancel` was set while it
+// waited.
+// REQUIRES: the thread is not an event loop, and holds no shard.
 bool lock_shards(Server& server, std::span<Shard* const> shards,
                  const std::atomic<bool>* cancel = nullptr);
 void publish_all_memory(std::span<Shard* const> shards);
@@ -101,9 +109,9 @@ void unlock_shards(const Server& server, std::span<Shard* const> shards, Mailbox
 std::future<void> post_locked(Server& server, std::span<Shard* const> shards,
                               std::function<void()> f);
 
-// ---- try
+// ---- Try: give up if a shard is busy
 
-// False: a shard is busy, and `f` has not run.
+// Runs `f` with the shards locked. Returns false without running `f` if a shard is busy.
 template <typename F>
 bool try_with_shards(Server& server, std::span<Shard* const> shards, F f,
                      const GuardOptions& options = {}) {
@@ -118,10 +126,10 @@ bool try_with_shard(Server& server, size_t index, F f, const GuardOptions& optio
   return try_with_shards(server, server.shards.all().subspan(index, 1), std::move(f), options);
 }
 
-// ---- wait
+// ---- Wait: block the thread until the shard is free
 
-// If `cancel` is set while it waits, it may return without running `f`.
-// REQUIRES: the thread is no loop, and holds no shard.
+// Locks the shard and runs `f`. If `cancel` is set while it waits, it may return without running
+// `f`. REQUIRES: the thread is not an event loop, and holds no shard.
 template <typename F>
 void with_shard(Server& server, size_t index, F f, const std::atomic<bool>* cancel = nullptr) {
   const std::span<Shard* const> shard = server.shards.all().subspan(index, 1);
@@ -130,10 +138,10 @@ void with_shard(Server& server, size_t index, F f, const std::atomic<bool>* canc
   unlock_shards(server, shard);
 }
 
-// ---- post
+// ---- Post: queue the function for a loop to run
 
-// `f` joins the queue of the shard, so its holder runs it. Any thread. With `options.loop`, it may
-// run inside this call.
+// Puts `f` into the shard's queue, where the thread that holds the shard runs it. Any thread may
+// call this. If `options.loop` is set, `f` may run before this call returns.
 template <typename F>
 void post_with_shard(Server& server, size_t index, const F& f, const GuardOptions& options = {}) {
   Mailbox& loop = options.loop ? *options.loop : *server.loops[index % server.loops.size()];
@@ -143,15 +151,18 @@ void post_with_shard(Server& server, size_t index, const F& f, const GuardOption
   options.loop ? push() : loop.post_call(push);
 }
 
-// A loop runs `f` when it has all of these shards. The result is ready when they are unlocked.
-// Any thread. REQUIRES: the loops run. `shards` is in ascending order, and lasts until then.
+// Makes a loop run `f` once it has locked all of these shards. The future is ready when they are
+// unlocked again. Any thread may call this.
+// REQUIRES: the loops are running. `shards` is in ascending order, and stays valid until the future
+// is ready.
 template <typename F>
 std::future<void> post_with_shards(Server& server, std::span<Shard* const> shards, F f) {
   return post_locked(server, shards,
                      [&server, shards, f = std::move(f)] { ShardGuard(server, shards).run(f); });
 }
 
-// These functions run in the order of their posting (I3).
+// Makes a loop run `f` with all shards locked. Such functions run in the order in which they were
+// posted (I3).
 template <typename F>
 std::future<void> post_with_all_shards(Server& server, F f) {
   return post_with_shards(server, server.shards.all(), std::move(f));

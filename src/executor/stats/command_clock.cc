@@ -16,7 +16,7 @@ uint64_t threshold_ns(int64_t threshold, uint64_t unit_ns) {
   return std::min(static_cast<uint64_t>(threshold), DurationHistogram::kMostNs / unit_ns) * unit_ns;
 }
 
-// The conjunction is negative only if both thresholds are off.
+// The bitwise AND is negative only if both thresholds are off.
 bool logs_large_commands(const Options& options) {
   return (options.commandlog_request_larger_than & options.commandlog_reply_larger_than) >= 0;
 }
@@ -99,7 +99,8 @@ void CommandClock::begin_batch() {
     weighs_ = true;
     if (keys_.tracks()) observed_ns_ = 0;
   }
-  // Ticks may come late: what takes two steps sees the clock go on.
+  // The coarse clock may tick late, so only a command that takes two steps is sure to see it
+  // advance.
   coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kTimeEach : coarse_clock_ns();
   last_ticks_ = ticks();
 }
@@ -115,7 +116,7 @@ uint64_t CommandClock::defer() {
   return lap_ns();
 }
 
-// Since the last call: the end of one run is the beginning of the next.
+// Returns the ns since the last call. The end of one run is the beginning of the next.
 uint64_t CommandClock::lap_ns() {
   const uint64_t now = ticks();
   const auto passed = static_cast<int64_t>(now - std::exchange(last_ticks_, now));

@@ -1,9 +1,9 @@
 // Measures the commands of one loop for INFO, SLOWLOG and LATENCY, and shows them to MONITOR.
 //
-// Reading the precise clock costs 25 ns on an Intel Xeon, because the processor first finishes what
-// it has begun. So commands of the same row that follow each other are timed together, as one run.
-// A run ends when a command of another row comes, when a command fails, or when the coarse clock
-// has moved on, which happens during every slow command.
+// Reading the precise clock costs 25 ns on an Intel Xeon, because the processor first finishes its
+// pending instructions. So consecutive calls of the same command are timed together, as one run. A
+// run ends when a different command comes, when a command fails, or when the coarse clock advances,
+// which happens during every slow command.
 //
 // Owner: the loop's thread.
 #pragma once
@@ -23,28 +23,30 @@ namespace cobnut {
 // How the execution of a request ended, for the statistics.
 struct CallStats {
   Outcome outcome = Outcome::kRan;
-  uint64_t ns = 0;           // how long it took
-  Bytes error_tag;           // empty: the reply is no error
-  bool after_wait = false;   // MONITOR has seen it when it began to wait
-  bool in_script = false;    // a script has called it
-  bool is_in_total = false;  // the client's total of commands has it already
+  uint64_t ns = 0;           // execution time
+  Bytes error_tag;           // empty unless the reply is an error
+  bool after_wait = false;   // true if the command has waited, and MONITOR has already shown it
+  bool in_script = false;    // true if a script called the command
+  bool is_in_total = false;  // true if the client's command count already includes it
 };
 
 class CommandClock {
  public:
   CommandClock(Server& server, size_t loop_index);
 
-  // Starts the clock, and reads the options that say which commands are observed.
+  // Starts the clock, and reads the options that decide which commands are observed, that is,
+  // reported to SLOWLOG, LATENCY and MONITOR.
   void begin_batch();
-  // The same before a command that runs solo. It is always observed, since it may change who
-  // observes (MONITOR, CONFIG SET).
+  // Like begin_batch(), before a command that runs alone. That command is always observed, because
+  // it may change the observers (MONITOR, CONFIG SET).
   void begin_solo();
-  // That command defers its reply, so account() and weigh() skip it until end_solo(). Returns the
-  // ns that it has taken so far.
+  // Notes that the solo command defers its reply, so account() and weigh() skip it until
+  // end_solo(). Returns the ns that the command has taken so far.
   uint64_t defer();
   void end_solo() { is_deferred_ = false; }
 
-  // A command of this loop has ended. REQUIRES: all since the last end_run() are of its row.
+  // Notes that a command of this loop has ended.
+  // REQUIRES: all requests since the last end_run() have the same CommandSpec.
   void ended(const Request& request, Outcome outcome, const Reply& reply) {
     run_length_++;
     const bool usual = !(static_cast<bool>(outcome) | reply.failed());
@@ -53,21 +55,23 @@ class CommandClock {
     end_run(request, {.outcome = outcome, .error_tag = reply.error_tag()});
   }
   bool in_run() const { return run_length_ > 0; }
-  // Ends the run and counts its time. The argument is its last command. REQUIRES: in_run().
+  // Ends the run and counts its time. `last` is the run's last request. REQUIRES: in_run().
   void end_run(const Request& last) { end_run(last, {.error_tag = {}, .is_in_total = true}); }
 
-  // Counts a command of one of this loop's sessions that was executed, here or elsewhere, and shows
-  // it to SLOWLOG, LATENCY and MONITOR where they want to see it.
+  // Counts a command of one of this loop's sessions, whichever thread executed it. Also reports it
+  // to SLOWLOG, LATENCY and MONITOR, if their settings ask for it.
   void account(const Request& request, const CallStats& call);
   // Whether weigh() has to be called for each command.
   bool weighs() const { return weighs_; }
-  // Keeps a large command for COMMANDLOG, and counts each for its slot and its keys.
+  // Logs the command in COMMANDLOG if its request or reply is large, and calls count_usage().
   void weigh(const Request& request, Outcome outcome, size_t reply_bytes);
-  void count_usage(const Request& request, Outcome outcome, size_t reply_bytes);  // only the latter
-  // account() does this for all commands except those with kSkipMonitor. Scripts call it
-  // themselves, so that they are seen ahead of the commands that they call.
+  // Counts the command in the slot statistics and the hot key statistics.
+  void count_usage(const Request& request, Outcome outcome, size_t reply_bytes);
+  // Shows the command to MONITOR clients. account() does this for all commands except those with
+  // kAdmin or kSkipMonitor. Scripts call it themselves, so that they appear before the commands
+  // that they call.
   void show_to_monitors(const Request& request, bool in_script = false);
-  // Sends what MONITOR shows of the commands since the last call. REQUIRES: no shard is held.
+  // Sends the MONITOR lines collected since the last call. REQUIRES: no shard is held.
   void publish_monitor_lines();
   size_t unpublished_monitor_bytes() const { return monitor_lines_.size(); }
 
@@ -79,7 +83,7 @@ class CommandClock {
   void log_if_large(const Request& request, size_t reply_bytes);
   LoggedCommand logged(const Request& request, int64_t amount) const;
 
-  // fixed after construction
+  // -- Fixed after construction
   Server& server_;
   LoopCounters& counters_;
   LoopStats& stats_;
@@ -87,16 +91,17 @@ class CommandClock {
   const uint64_t coarse_step_ns_;
 
   static constexpr int64_t kTimeEach = -1;
-  uint64_t last_ticks_ = 0;    // when the last run ended
-  uint64_t run_length_ = 0;    // commands that have ended since, all of one row
-  int64_t coarse_ns_ = 0;      // what the coarse clock shows during the run, or kTimeEach
-  uint64_t observed_ns_ = 0;   // a command that took at least as long is observed
-  uint64_t took_ns_ = 0;       // how long the last observed command took
-  bool track_latency_ = true;  // option latency-tracking, as of the batch
-  bool weighs_ = false;        // weigh() has a reader, as of the batch
-  bool counts_slots_ = false;  // option cluster-slot-stats-enabled, as of the batch
-  bool is_deferred_ = false;   // see defer()
-  std::string monitor_lines_;  // not yet published
+  uint64_t last_ticks_ = 0;  // value of ticks() when the last run ended
+  uint64_t run_length_ = 0;  // number of commands that have ended in the current run
+  // Value of the coarse clock during the run, or kTimeEach if each command is timed by itself.
+  int64_t coarse_ns_ = 0;
+  uint64_t observed_ns_ = 0;   // commands that take at least this long are passed to observe()
+  uint64_t took_ns_ = 0;       // execution time of the last observed command
+  bool track_latency_ = true;  // the option latency-tracking, read once per batch
+  bool weighs_ = false;        // true if COMMANDLOG, slot or key statistics need weigh()
+  bool counts_slots_ = false;  // the option cluster-slot-stats-enabled, read once per batch
+  bool is_deferred_ = false;   // true from defer() until end_solo()
+  std::string monitor_lines_;  // MONITOR output that has not been published yet
   SlotUsage slots_{server_.cluster};
   KeyUsage keys_;
 };

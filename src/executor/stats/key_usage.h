@@ -16,7 +16,8 @@ class KeyUsage {
  public:
   KeyUsage(HotKeyState& state, size_t loop_index) : state_(state), loop_index_(loop_index) {}
 
-  // `readers`: those of HotKeyState. True: one of them wants the commands of this batch.
+  // Starts a batch. `readers` is the value of HotKeyState::readers. Returns true if the sampler or
+  // the tracker wants the commands of this batch.
   bool begin_batch(uint8_t readers) {
     readers_ = readers;
     if (readers == 0) [[likely]]
@@ -29,6 +30,7 @@ class KeyUsage {
   bool samples() const { return (readers_ & HotKeyState::kSamples) != 0; }
   bool tracks() const { return (readers_ & HotKeyState::kTracker) != 0; }
 
+  // sample() and track() report the request's keys to the console's sampler and to HOTKEYS.
   // REQUIRES: the request has run.
   void sample(const Request& request);
   void track(const Request& request, uint64_t ns, size_t bytes);
@@ -38,9 +40,9 @@ class KeyUsage {
 
   HotKeyState& state_;
   const size_t loop_index_;
-  uint8_t readers_ = 0;  // as of begin_batch()
+  uint8_t readers_ = 0;  // the HotKeyState readers that want the current batch
   uint32_t batches_to_sample_ = 1;
-  std::vector<Key> keys_;  // for track()
+  std::vector<Key> keys_;  // scratch buffer of track()
 };
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
-// Counts the time and the bytes of commands for their slots (cluster-slot-stats-enabled). EXEC and
-// scripts count as a whole, if all that they ran has used one slot. Owner: a loop's thread. All
-// loops add to the same counters.
+// Adds the time and the bytes of commands to the statistics of their slots
+// (cluster-slot-stats-enabled). EXEC and scripts count as a whole, if all their commands used the
+// same slot. Owner: a loop's thread. All loops add to the same counters.
 #pragma once
 
 #include <cstddef>
@@ -16,21 +16,23 @@ class SlotUsage {
  public:
   explicit SlotUsage(ClusterState& cluster) : cluster_(cluster) {}
 
-  // A command of one of this loop's sessions has run.
+  // Counts the execution time of a command that one of this loop's sessions has run.
   void count_time(const Request& request, uint64_t ns, bool in_script);
-  // Does nothing unless count_time() has just counted the same request.
+  // Counts the bytes of a command. Does nothing unless count_time() has just counted the same
+  // request.
   void count_bytes(const Request& request, size_t request_bytes, size_t reply_bytes);
-  void stop() {  // the option is off
+  void stop() {  // called when cluster-slot-stats-enabled is off
     inner_slots_.clear();
     last_ = nullptr;
   }
 
  private:
   ClusterState& cluster_;
-  std::unordered_map<uint64_t, uint32_t> inner_slots_;  // by client, while its EXEC or script runs
-  SlotUse* last_ = nullptr;                             // what the last count_time() has counted in
+  // The slot that each running EXEC or script has used so far, by client id.
+  std::unordered_map<uint64_t, uint32_t> inner_slots_;
+  SlotUse* last_ = nullptr;  // the counters of the slot that the last count_time() chose
 };
 
-void reset(SlotUse& use);  // any thread
+void reset(SlotUse& use);  // zeroes the counters; any thread may call it
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
-// Inserts loaded rows into the keyspace, and invalidates them. A load is recorded as a change,
-// so that replicas can apply the changes that follow.
-// REQUIRES (all): the shards of the keys are held.
+// Inserts rows loaded from a store into the keyspace, and invalidates them. A load is recorded as a
+// change, so that replicas can apply the changes that follow.
+// All functions REQUIRE that the shards of the keys are held.
 #pragma once
 
 #include <span>
@@ -10,30 +10,36 @@
 
 namespace cobnut {
 
-// Makes room for these keys as for a write, and evicts none of them. Returns the error with which
-// such a write would be refused; empty: it would run. `session` may be nullptr.
+// Makes room for these keys as a write would, and evicts none of them. Returns the error that would
+// refuse such a write, or an empty string if it would run. `session` may be nullptr.
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names);
 
-// The value of a key as its store would get it. REQUIRES: it is not cold, and of a store's type.
+// Converts a key's value to the row that its store would get.
+// REQUIRES: the value is not cold, and has a type that stores support.
 StoreRow store_row_of(const Entry& entry, int64_t now_ms);
-// Whether the key has the value that this row would give it. REQUIRES: it is no stub.
+// Returns true if the key has the value that this row would give it.
+// REQUIRES: the value is not cold.
 bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 
-// The key expires at the earlier of the row's expiry and the TTL of its map. False: no memory.
-// REQUIRES: the key is absent, row.makes_key(), and no command is between its begin and its end.
+// Inserts the row as a key, which expires at the earlier of the row's expiry and the TTL of its
+// map. Returns false if memory is lacking.
+// REQUIRES: the key is absent, row.makes_key() is true, and no command is in progress.
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
-// The same while writes are paused or refused. No listener is notified, and the caller removes the
-// key again before it unlocks the shard.
+// Like keep_row(), but inserts the key only temporarily, for use while writes are paused or
+// refused. No listener is notified. The caller removes the key with take_row_back() before it
+// unlocks the shard.
 bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 void take_row_back(Keys& keys, const Key& key);
 
-// Removes a key whose value, as a request has just seen it, may not last. The clients that track or
-// watch the key are notified, even if it is absent (F2).
+// Removes a key whose value a request has just seen but which must not stay cached. The clients
+// that track or watch the key are notified, even if it is absent (F2).
 void invalidate_key(Server& server, const Key& key);
-// Invalidates a key because its row has changed, and outdates its load (F1). False: it was absent.
+// Invalidates a key because its row has changed, and marks any load of it as outdated (F1). Returns
+// false if the key was absent.
 bool drop_row(Shard& shard, const Key& key, Event event = Event::kInvalidated);
-// Marks the key's outbox entry, if any: the parts that no client has changed must be loaded again.
+// Marks the key's outbox entry, if any, as stale. The parts of the row that no client has changed
+// must then be loaded again.
 void mark_entry_stale(Shard& shard, const Key& key);
 
 }  // namespace cobnut

@@ -28,7 +28,8 @@ constexpr Bytes kPartsMark = "9223372036854775807", kNeedsRowMark = "92233720368
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
 
-// Calls write(std::span<const Bytes>). Nobody was promised the value of a write-through entry.
+// Calls write(std::span<const Bytes>) with the PUT record. The record of a write-through entry has
+// no value, because no client was told yet that it is stored.
 template <typename F>
 void with_put_args(Bytes key, const OutboxEntry& entry, F write) {
   const std::string number = std::to_string(entry.number);
@@ -44,7 +45,8 @@ void with_put_args(Bytes key, const OutboxEntry& entry, F write) {
   write(argv);
 }
 
-// The same for the parts. A new string with its expiry is the whole row, and needs no such record.
+// Calls `write` with the record that names the changed parts. A new string with its expiry is the
+// whole row, and needs no such record.
 template <typename F>
 void with_parts_args(Bytes key, const OutboxEntry& entry, F write) {
   if (entry.is_through) return;
@@ -67,7 +69,7 @@ void with_parts_args(Bytes key, const OutboxEntry& entry, F write) {
   write(argv);
 }
 
-// The same for all records that follow a PUT.
+// Calls `write` with each record that follows a PUT.
 template <typename F>
 void with_further_args(Bytes key, const OutboxEntry& entry, F write) {
   with_parts_args(key, entry, write);
@@ -165,7 +167,7 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
 
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects) {
   Shard& shard = server.shards.of(key.position);
-  shard.fetches.cancel(key.bytes);  // the entry may begin or end to stand for the row
+  shard.fetches.cancel(key.bytes);  // this changes whether the entry stands in for the row
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     ASSERT(entry.number != 0);  // the entry was there
     const std::string number = std::to_string(entry.number), text(reason);

@@ -1,10 +1,10 @@
-// Limits the life of what clients write into followed maps, since no report of the store may come
-// to correct it. In a map that loads, a written key without an outbox entry leaves when its request
-// ends (rule F6 of src/store/FOLLOW.md). In a map that the application fills, the follower is told
-// (F5).
+// Limits how long a client's write stays in a map that follows changes in its store, because the
+// store may never report a change that corrects it. In a map that loads missing keys, a written key
+// without an outbox entry is removed when its request ends (rule F6 of src/store/FOLLOW.md). In a
+// map that the application fills, the key is reported to the store's follower (F5).
 //
-// It goes by the keys that a command names, and needs no record of changes. So the hits of a map
-// that only reads do not pay for one. Owner: the thread that holds the shards of the request.
+// It uses the keys that a command names, and needs no record of changes. So cache hits in a
+// read-only map do not pay for recording. Owner: the thread that holds the shards of the request.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,8 @@ class OwnWrites {
   OwnWrites(Server& server, Keys& keys) : server_(server), keys_(keys) {}
 
   void begin_command(const Request& request);
-  // `is_inner`: EXEC or a script has called it. Its keys then stay until that ends.
+  // `is_inner` is true if EXEC or a script called the command. The written keys then stay until
+  // that EXEC or script ends.
   void end_command(const Request& request, bool is_inner);
 
  private:

@@ -53,13 +53,13 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
   return keys;
 }
 
-// A row keeps its expiry, or that of a change which it has yet to get.
+// Makes the change keep the row's expiry, or the expiry of an earlier change that is still unsent.
 void keep_expiry(RowChange& change, const RowChange* unsent, int64_t of_key_ms) {
   change.keeps_expiry = unsent == nullptr || unsent->keeps_expiry;
   change.row.expiry_ms = change.keeps_expiry ? of_key_ms : unsent->row.expiry_ms;
 }
 
-// The key is gone. Nothing: its row stays as it is.
+// Returns the change for a key that was removed, or nullopt if its row stays as it is.
 std::optional<RowChange> removal_of(const Context& cx, const Store& store,
                                     const RowChange* unsent) {
   if (cx.spec.key_flags.has(KeyFlags::kDeletes) || cx.spec.type == Type::kJson)
@@ -131,7 +131,8 @@ bool may_insert_row(const RowChange& change, const Store& store, const CommandSp
          static_cast<size_t>(std::ranges::count_if(change.fields, is_column)) >= columns;
 }
 
-// A replica need not know, since its takeover drops the keys.
+// Notes the keys that came from another node. A replica skips this, because it drops these keys
+// when it takes over.
 void note_imported_keys(Context& cx) {
   if (cx.server.replication.is_replica.load()) return;
   for (const Effects::Change& change : cx.keys.effects()->changes_of_command()) {

@@ -5,8 +5,9 @@
 
 namespace cobnut {
 
-// Call it after the command's function, and before Effects::end_command(). A write-through change
-// leaves a ticket with the Effects. REQUIRES: cx.keys.effects().
+// Call it after the command's function, and before Effects::end_command(). For a write-through
+// change, it adds to the Effects a ticket that the reply waits for.
+// REQUIRES: cx.keys.effects() is not nullptr.
 void note_store_changes(Context& cx, Args args);
 
 }  // namespace cobnut

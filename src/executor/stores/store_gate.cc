@@ -46,7 +46,8 @@ class StoreAsSource final : public ValueSource {
   const bool lends_;
 };
 
-// The key has expired, perhaps by the TTL of its map. Only the store knows whether the row has too.
+// Returns true if the change's key has expired, perhaps by the TTL of its map. Only the store knows
+// whether the row has expired too.
 bool lacks_expiry(const RowChange& change, int64_t now_ms) {
   return change.keeps_expiry && !change.row.texts.empty() && !change.row.makes_key(now_ms);
 }
@@ -60,7 +61,7 @@ const RowChange* change_for_miss(const Outbox& outbox, Bytes key, int64_t now_ms
 
 }  // namespace
 
-// These are the cases of look_at().
+// The cases here mirror those of look_at().
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
                       const ReadContext& reading) {
   const Store* const store = server.stores.of_key(db, key.bytes);
@@ -193,7 +194,8 @@ bool StoreGate::is_undeclared(const Key& key) const {
   return attempt_.script != nullptr && std::ranges::count(attempt_.script->keys, key.bytes) == 0;
 }
 
-// A takeover and a reset need no database, so the timeout of the store begins after them.
+// A takeover and a reset need no database, so the store's timeout starts only after they have
+// ended.
 void StoreGate::wait_until_open(Store& store) {
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   int64_t until_ms = now_ms_ + kShutMostMs;
@@ -239,7 +241,8 @@ void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool
     shard.fetches.cancel(key.bytes);
     asked = ask(false);
   }
-  // No report will correct the absence that `store-on-error miss` shows, so nobody may keep it.
+  // With `store-on-error miss`, the key is shown as absent. The store will report no change that
+  // corrects this, so clients must not cache it.
   if (!asked.error.empty() && store.source.follows && store.misses_on_error.load())
     outdated_.emplace_back(key.bytes);
   if (!asked.error.empty()) return refuse_load(store, asked.error);
@@ -263,8 +266,8 @@ void StoreGate::take_answer(const Store& store, const Key& key, FetchPointer fet
   answers_.push_back({key, row, expiry_ms, std::move(fetch), &store, replaces_key});
 }
 
-// Nothing can be loaded any more. The key may have left memory since EXEC or the script began, and
-// a write must not take that for "no such row".
+// Handles an absent key inside EXEC or a script, where nothing can be loaded any more. The key may
+// have left memory since they began, and a write must not take that for "no such row".
 void StoreGate::look_at_absent_inside(const Store& store, const Key& key) {
   const Shard& shard = server_.shards.of(key.position);
   const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys_.now_ms());

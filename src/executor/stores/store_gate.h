@@ -1,10 +1,11 @@
-// Stands between admission and a command whose keys belong to a map with a store. It has the absent
-// keys loaded first (waits/fetch.h), so no command needs to know of stores. It has the writes
-// checked (write_checks.h). And it makes the reply wait for each write-through that it shows.
+// Runs between admission and a command whose keys belong to a map with a store. It loads the absent
+// keys first (waits/fetch.h), so no command needs to know of stores. It checks the writes
+// (write_checks.h). It also makes the reply wait for each write-through whose result the reply
+// shows.
 //
-// A request that waits has not run. It is tried again from its beginning, and then finds its
-// answers. EXEC and scripts wait for the keys of their queue and for their KEYS, so the commands
-// inside never wait.
+// A request that waits has not run yet. It is retried from its beginning, and then finds the loaded
+// rows. EXEC and scripts wait in advance for the keys of their queue and for their KEYS, so the
+// commands inside them never wait.
 //
 // Owner: the thread that holds the shards of the request.
 #pragma once
@@ -23,14 +24,16 @@
 
 namespace cobnut {
 
-// Whether a read may simply take this key from memory. REQUIRES: store.guards_hits.
+// Returns true if a read may use this key from memory without going through the gate.
+// REQUIRES: store.guards_hits is true.
 inline bool serves_hit(const Server& server, const Store& store, const Key& key, int64_t now_ms) {
   return store.is_open(server.replication.role_epoch.load(), now_ms) &&
          (store.source.write != StoreWrite::kThrough ||
           server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
 }
 
-// The usual case, in a few instructions: a read of one key that is in memory.
+// Fast path that returns true if the request can skip the StoreGate. The usual case is a read of
+// one key that is in memory.
 inline bool needs_no_store(const Request& request, Keys& keys, const Server& server) {
   if (request.spec->route == Route::kLoop) return true;
   if (request.args.key_count() != 1 || (request.spec->flags & (kReadonly | kMayYield)) != kReadonly)
@@ -44,35 +47,35 @@ inline bool needs_no_store(const Request& request, Keys& keys, const Server& ser
   return !store->guards_hits || serves_hit(server, *store, key, keys.at(key).clock_ms());
 }
 
-// Whether the gate may act on a command that only reads this key. It writes nothing, so a reader
-// may ask (keyspace/read_context.h).
+// Returns true if a command that only reads this key may need the StoreGate. It changes nothing, so
+// it may be called under a shared lock (keyspace/read_context.h).
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
                       const ReadContext& reading);
 
 class StoreGate {
  public:
-  // `wait`: nullptr if the request runs in a batch, where it can wait neither before nor after.
+  // `wait` is nullptr if the request runs in a batch, where neither it nor its reply can wait.
   StoreGate(const AdmissionRequest& attempt, RequestWait* wait);
-  ~StoreGate();  // takes back the keys that may not stay in memory
+  ~StoreGate();  // removes the loaded keys that may not stay in memory
   StoreGate(const StoreGate&) = delete;
   StoreGate& operator=(const StoreGate&) = delete;
 
   enum class Verdict : uint8_t { kRuns, kWaits, kRefused };
   Verdict open();
-  const std::string& error() const { return error_; }  // kRefused
-  void close();                                        // after the command has run
+  const std::string& error() const { return error_; }  // the error reply after Verdict::kRefused
+  void close();                                        // call it after the command has run
 
-  // Prefetches: it only begins the loads of a request that comes later in the pipeline.
+  // Starts the loads of a request that comes later in the pipeline, without running it.
   void look_ahead();
 
  private:
   struct Answer {
     Key key;
-    const StoreRow* row;  // nullptr: there is none
+    const StoreRow* row;  // nullptr if the key has no row
     int64_t expiry_ms;    // overrides the row's expiry
-    FetchPointer fetch;   // nullptr: the outbox had the whole answer
+    FetchPointer fetch;   // nullptr if the outbox had the whole row, so nothing was loaded
     const Store* store;
-    bool replaces_key;  // a key in memory is replaced if it differs
+    bool replaces_key;  // true if a key in memory is replaced when it differs from the row
   };
 
   void look_at(const KeyAccess& access);
@@ -97,20 +100,24 @@ class StoreGate {
   Server& server_;
   Keys& keys_;
   RequestWait* const wait_;
-  const bool is_inner_;  // a command of EXEC or of a script
-  int64_t now_ms_ = 0;   // monotonic
+  const bool is_inner_;  // true for a command inside EXEC or a script
+  int64_t now_ms_ = 0;   // monotonic time
   FetchGate fetches_;
   WriteChecks writes_{attempt_, wait_, fetches_};
   WriteTurns turns_{attempt_, wait_, fetches_};
   OwnWrites own_writes_{server_, keys_};
 
   std::vector<Key> store_keys_;
-  std::vector<Key> unstored_keys_;  // their write-through is still pending
+  std::vector<Key> unstored_keys_;  // keys whose write-through is still pending
   std::vector<Answer> answers_;
-  std::forward_list<StoreRow> laid_over_;     // the rows of answers with pending parts
-  std::vector<FetchPointer> absent_;          // see Fetch::absent_for
-  std::vector<std::string> lent_, outdated_;  // copies, since EXEC frees its queue
-  bool must_defer_ = false;  // its reply may have to wait, which a batch does not allow
+  // Loaded rows with the unsent changes from the outbox applied on top.
+  std::forward_list<StoreRow> laid_over_;
+  // The loads that found no row. This gate has incremented Fetch::absent_for of each.
+  std::vector<FetchPointer> absent_;
+  // Names of the keys that the destructor removes, because they were inserted only temporarily or
+  // are outdated. They are copies, because EXEC frees its queue.
+  std::vector<std::string> lent_, outdated_;
+  bool must_defer_ = false;  // true if the reply may have to wait, which a batch does not allow
   bool looks_ahead_ = false;
   std::string error_;
 };

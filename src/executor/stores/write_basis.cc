@@ -34,7 +34,8 @@ WriteBasis::WriteBasis(const Server& server, const Store& store, const Key& key)
       shard_(server.shards.of(key.position)),
       map_(server.maps.in_force().match(0, key.bytes)) {}
 
-// The entry of a predecessor has the text that the row will get.
+// Without a known origin, uses the outbox entry that a previous master left, which has the text
+// that the row will get.
 RowOrigin WriteBasis::origin() const {
   RowOrigin origin = shard_.origins.of(map_, key_.bytes);
   if (store_.has_hashes || origin.loaded_ms != RowOrigin::kUnknown) return origin;
@@ -109,7 +110,8 @@ bool WriteBasis::suffices(int64_t loaded_ms) const {
   return added ? added->empty() : !store_.source.is_sql();
 }
 
-// A key that is only read may pass for older than it is. That saves memory, and may cost one load.
+// A key that is only read may be treated as older than it is. That saves memory, and may cost one
+// load.
 void WriteBasis::set_origin(RowOrigin origin, bool is_for_write) {
   const int64_t usual_ms = shard_.origins.usual_ms(map_);
   const bool is_exception = origin.spellings != nullptr || origin.loaded_ms < usual_ms ||

@@ -1,6 +1,7 @@
-// A key may lack something that its row has: a column that the table has got since the load, or
-// digits of a number in a document. A write must not take the key for the row then (rules O17 and
-// O18 of src/store/README.md). This class reads and keeps shard/row_origins.h for one key.
+// Tracks whether a cached key is complete enough for a write to build on. The key may lack
+// something that its row has: a column added to the table since the load, or digits of a number in
+// a document. A write must then not treat the key as the whole row (rules O17 and O18 of
+// src/store/README.md). This class reads and updates one key's entry in shard/row_origins.h.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -12,7 +13,7 @@
 
 namespace cobnut {
 
-// Whether a JSON command leaves parts of the old document.
+// Returns true if a JSON command keeps parts of the old document.
 bool edits_document(const KeyAccess& access);
 
 class WriteBasis {
@@ -24,16 +25,20 @@ class WriteBasis {
   // REQUIRES: matters_to(store).
   WriteBasis(const Server& server, const Store& store, const Key& key);
 
-  // -- before a write
-  bool needs_load(const KeyAccess& access) const;  // both the key and its entry are too old
+  // -- Checks before a write
+  // Returns true if the row must be loaded again, because both the key and its outbox entry are too
+  // old for this write.
+  bool needs_load(const KeyAccess& access) const;
   bool is_too_old(const Fetch& load, const KeyAccess& access) const;
   bool has_rounded_number() const;
 
-  // Call it before the row is inserted. `row` is nullptr if the store has none.
+  // Records a load of the key. Call it before the row is inserted. `row` is nullptr if the store
+  // has none.
   void note_load(const Fetch& load, const StoreRow* row, bool is_for_write);
-  // Restores the row's spelling of numbers in the printed text of a written document.
+  // Restores the numbers in `text`, the JSON text of a written document, to the spelling that they
+  // had in the row.
   void restore_numbers(std::string& text, bool is_replaced);
-  void note_import();  // the key has come from another node
+  void note_import();  // notes that the key has come from another node
 
  private:
   RowOrigin origin() const;

@@ -34,7 +34,8 @@ std::optional<Bytes> key_part_of_field(const Store& store, Bytes key, Bytes fiel
 // The error for a write that would give a key column another value; else empty.
 std::string refusal_of_key_fields(const Store& store, const KeyAccess& access) {
   const bool removes = access.row_flags.has(KeyFlags::kDelete);
-  if (removes && store.column_count() > 0) return {};  // then a row does not show its key
+  // A row then has no fields for its key columns.
+  if (removes && store.column_count() > 0) return {};
   const KeyRange fields = key_range_by_rule(access.spec.fields, access.args.argv());
   const bool computes = access.spec.key_flags.has(KeyFlags::kAccess);  // as HINCRBY does
   for (size_t i = 0; i < fields.count; i++) {

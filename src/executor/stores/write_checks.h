@@ -1,5 +1,5 @@
-// Decides whether a write to a map with a store may run now. It refuses what the store could not
-// follow, and makes the request wait while the outbox is full or is being drained.
+// Decides whether a write to a map with a store may run now. It refuses writes that the store could
+// not apply, and makes the request wait while the outbox is full or is being drained.
 //
 // An object serves one attempt to run one request. Owner: the thread that holds its shards.
 #pragma once
@@ -14,17 +14,18 @@ namespace cobnut {
 
 class WriteChecks {
  public:
-  // The request waits through `gate`. `wait` is as for StoreGate.
+  // `gate` is used to make the request wait. `wait` is nullptr if the request runs in a batch.
   WriteChecks(const AdmissionRequest& attempt, RequestWait* wait, FetchGate& gate)
       : attempt_(attempt), wait_(wait), gate_(gate) {}
 
-  // Both return the error that refuses the request; empty: it runs, or `gate` makes it wait.
-  // REQUIRES: the store writes, and the command writes to this key of it.
+  // check() and check_script() return the error that refuses the request. They return an empty
+  // string if the request may run, or if `gate` makes it wait.
+  // REQUIRES: the store accepts writes, and the command writes to this key of the store.
   std::string check(Store& store, const KeyAccess& access, int64_t now_ms);
-  // A script cannot wait for keys that it has not declared. If it has filled an outbox with them,
-  // its next run waits for room.
+  // A script cannot wait for keys that it has not declared. So if its writes to such keys have
+  // filled an outbox, this makes its next run wait for room.
   std::string check_script(const CommandSpec& spec, const Args& args);
-  void note_run();  // the request has run
+  void note_run();  // call it after the request has run
 
  private:
   std::string check_fields(Store& store, const KeyAccess& access, int64_t now_ms);
@@ -35,8 +36,8 @@ class WriteChecks {
   const AdmissionRequest& attempt_;
   RequestWait* const wait_;
   FetchGate& gate_;
-  std::vector<uint64_t> script_hashes_;  // one for each script that the request runs
-  size_t puts_before_ = 0;               // Effects::outbox_puts() before the request ran
+  std::vector<uint64_t> script_hashes_;  // one hash for each script that the request runs
+  size_t puts_before_ = 0;               // size of Effects::outbox_puts() before the request ran
 };
 
 }  // namespace cobnut

@@ -15,7 +15,8 @@ bool may_delete_row(const KeyAccess& access) {
          (access.spec.type == Type::kJson && access.flags().has(KeyFlags::kDelete));
 }
 
-// The entry is still there only because writes were paused.
+// Returns true for a write-through entry that the store has refused. Such an entry remains only
+// while writes are paused.
 bool is_refused_through(const OutboxEntry* entry) {
   return entry != nullptr && entry->is_through && entry->answer == OutboxEntry::Answer::kRefused;
 }
@@ -38,7 +39,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   if (const Effects* effects = attempt_.keys->effects())
     puts_before_ = effects->outbox_puts().size();
   if (!error.empty()) {
-    // The queue may have taken the time that a load now lacks.
+    // The time in the queue may have caused the load's timeout.
     if (wait_->turn != nullptr && error == "STORE timeout") error = err::kStoreNotRun;
     return leave_queues(), error;
   }
@@ -78,8 +79,8 @@ SignalPointer WriteTurns::obstacle(const Wanted& wanted) const {
   return merges(wanted, *entry) ? nullptr : outbox.ticket(key);
 }
 
-// A write-behind may be left from the time before the map wrote through. It was acknowledged, so it
-// must share no refusal.
+// A write-behind entry may be left from before the map was write-through. It was acknowledged, so
+// it must not merge with a write that may be refused.
 bool WriteTurns::merges(const Wanted& wanted, const OutboxEntry& entry) const {
   if (!entry.is_through) return false;
   const ThroughState& pending = entry.through;
@@ -94,7 +95,7 @@ void WriteTurns::leave_queues() {
   for (const Wanted& each : wanted_) outbox_of(each.key).queues().drop_fired(each.key.bytes);
 }
 
-// A script has written an undeclared key for which others wait.
+// Returns true if a script has written an undeclared key for which other requests wait.
 bool WriteTurns::has_overtaken(const Key& key) const {
   const auto is_same = [&](const Wanted& each) { return each.key.position == key.position; };
   return has_script_ && outbox_of(key).queues().ahead_of(key.bytes, nullptr) != nullptr &&

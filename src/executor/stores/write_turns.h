@@ -1,8 +1,8 @@
-// Makes a request that writes wait for the earlier write-throughs of its keys, so that it builds on
-// no value that the store may yet refuse (rule O13 of src/store/README.md).
+// Makes a write wait for the earlier write-throughs of its keys, so that it does not build on a
+// value that the store may still refuse (rule O13 of src/store/README.md).
 //
 // The request joins the queues of all its keys while it holds all their shards. So two requests
-// have the same order in each queue, and none waits in a circle. It sleeps with no shard held.
+// have the same order in each queue, and cannot deadlock. A request holds no shard while it waits.
 //
 // An object serves one attempt to run one request. Owner: the thread that holds its shards.
 #pragma once
@@ -19,24 +19,25 @@ namespace cobnut {
 
 class WriteTurns {
  public:
-  // The request waits through `gate`. `wait` is as for StoreGate.
+  // `gate` is used to make the request wait. `wait` is nullptr if the request runs in a batch.
   WriteTurns(const AdmissionRequest& attempt, RequestWait* wait, FetchGate& gate)
       : attempt_(attempt), wait_(wait), gate_(gate) {}
 
-  // Call it for each key of a map that writes through. Returns the error that refuses the request,
-  // if any.
+  // Call it for each key of the request that is in a write-through map. Returns the error that
+  // refuses the request, if any.
   std::string add(Store& store, const KeyAccess& access);
-  // Call it after all other checks of a request that may write. `error` is their refusal, if any.
-  // Returns the final one; empty: the request runs, or `gate` makes it wait. REQUIRES: it has a
-  // `wait`.
+  // Checks whether it is the request's turn, and otherwise queues the request. Call it after all
+  // other checks of a request that may write, and pass their error, if any. Returns the final
+  // error, or an empty string if the request may run or `gate` makes it wait.
+  // REQUIRES: `wait` is not nullptr.
   std::string take(std::string error, int64_t now_ms);
-  void note_run();  // tells the entries what kind of request has changed them
+  void note_run();  // records in the outbox entries what kind of request has changed them
 
  private:
   struct Wanted {
-    Key key;  // after EXEC has run, only its position is valid
+    Key key;  // after EXEC has run, only key.position is valid
     Store* store;
-    bool may_merge;  // the command writes the key, and does not delete it
+    bool may_merge;  // true if the command writes the key and does not delete it
   };
 
   Outbox& outbox_of(const Key& key) const { return attempt_.server.shards.of(key.position).outbox; }
@@ -49,9 +50,10 @@ class WriteTurns {
   RequestWait* const wait_;
   FetchGate& gate_;
   std::vector<Wanted> wanted_;
-  bool is_plain_ = true;  // it overwrites each of these keys unread, as a plain SET does
+  // True if the request overwrites each key without reading it, as a plain SET does.
+  bool is_plain_ = true;
   bool has_script_ = false;
-  std::optional<size_t> puts_before_;  // Effects::outbox_puts() at take()
+  std::optional<size_t> puts_before_;  // size of Effects::outbox_puts() when take() was called
 };
 
 }  // namespace cobnut

@@ -55,7 +55,8 @@ bool KeyScan::has_type(const Entry* entry) const {
   return entry != nullptr && (!plan_.type || entry->type() == *plan_.type);
 }
 
-// The whole entry keeps its load, so a request that the visit runs finds it at the tier's gate.
+// The MaterializedEntry keeps the loaded value, so the TierGate of a request that the visit runs
+// finds it.
 Result<KeyScan::Next> KeyScan::visit_next(Keyspace& keyspace, const Visit& visit) {
   const int db = walk_->db();
   const Key key(chosen_.back());

@@ -1,5 +1,6 @@
-// Runs the tasks of one loop in turn. Together they get one slice in each turn of the loop, so
-// its other clients wait no longer for a hundred tasks than for one. Owner: the loop's thread.
+// Runs the tasks of one loop round-robin. Together they get one time slice in each turn of the
+// loop, so its other clients wait no longer for a hundred tasks than for one.
+// Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +13,14 @@ namespace cobnut {
 
 class TaskScheduler final : private Runnable {
  public:
-  static constexpr int64_t kSliceUs = 250;  // also how long a step of a task locks its shards
+  // Length of the time slice. It also limits how long one step of a task locks its shards.
+  static constexpr int64_t kSliceUs = 250;
 
   class Work {
    public:
     virtual ~Work() = default;
-    // Until this monotonic time. It calls add() again if it wants more, and may delete itself.
+    // Works until this monotonic time. It calls add() again if it wants more time, and may delete
+    // itself.
     virtual void work_until(int64_t deadline_us) = 0;
   };
 
@@ -31,10 +34,10 @@ class TaskScheduler final : private Runnable {
 
   Mailbox& mailbox_;
   const LoopCounters& counters_;
-  std::deque<Work*> ready_;  // at most one for each client
+  std::deque<Work*> ready_;  // tasks that are ready to run, at most one for each client
   bool is_scheduled_ = false;
   uint64_t turn_ = 0;
-  int64_t left_us_ = 0;  // in turn_
+  int64_t left_us_ = 0;  // time that remains of the current turn's slice
 };
 
 }  // namespace cobnut

@@ -1,4 +1,4 @@
-// An executor without sockets and with commands of its own, for its tests.
+// A test harness for the executor. It has no sockets, and defines its own small command table.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -29,7 +29,7 @@ inline void cmd_put(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-// Fails after its first key.
+// Writes its first key, and then fails.
 inline void cmd_half(Context& cx, Args args) {
   const Key key = args.key();
   cx.keys.put(key, cx.keys.edit(key), string_value(args[2]), kNoExpiry, Event::kSet);
@@ -60,7 +60,7 @@ inline void cmd_count(Context& cx, Args) {
   cx.reply.integer(static_cast<int64_t>(total));
 }
 
-// Says nothing of what it does but to the keyspace.
+// Flushes or swaps databases directly in the keyspace, without telling Effects.
 inline void cmd_wipe(Context& cx, Args args) {
   const Bytes what = args[1];
   for (Shard* shard : cx.keys.shards()) {
@@ -82,7 +82,7 @@ inline void cmd_end(Context& cx, Args) {
   cx.reply.ok();
 }
 
-// Takes so many milliseconds.
+// Busy-waits for the number of milliseconds in its argument.
 inline void cmd_nap(Context& cx, Args args) {
   const int64_t end_us = monotonic_clock_us() + parse_int(args[1]).value_or(0) * 1000;
   while (monotonic_clock_us() < end_us) {
@@ -90,16 +90,16 @@ inline void cmd_nap(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-// Whether the command may use its session.
+// Replies 1 if the command has access to its session, and otherwise 0.
 inline void cmd_session(Context& cx, Args) { cx.reply.integer(cx.session != nullptr); }
 
-// Blocks until a time, which is its argument.
+// Blocks the client until the time in its argument.
 inline void cmd_block(Context& cx, Args args) {
   const auto reply_seven = [](Session&, Reply& reply) { reply.integer(7); };
   wait_for_event(cx, {parse_int(args[1]).value_or(INT64_MAX), reply_seven});
 }
 
-// Waits until its key is there.
+// Blocks the client until its key exists.
 inline void cmd_await(Context& cx, Args args) {
   static constexpr KeyTaker kTaker{
       Type::kString, [](Context& at, Args argv, size_t) { return !!at.keys.peek(argv.key()); },
@@ -107,7 +107,7 @@ inline void cmd_await(Context& cx, Args args) {
   take_or_wait(cx, args, kTaker, INT64_MAX);
 }
 
-// Another thread could have written its reply.
+// Replies through DeferredReply::post(), as another thread would.
 inline void cmd_later(Context& cx, Args args) {
   std::make_shared<DeferredReply>(cx, args)->post([](Reply& reply) { reply.ok(); });
 }
@@ -208,8 +208,8 @@ class Intruder {
   std::thread thread_;
 };
 
-// A process of one loop, without a socket. With `loops` above 1 it shares shards, as if there were
-// others.
+// A server with one loop and no socket. With `loops` above 1 it takes shared locks, as if other
+// loops existed.
 struct Harness : Flusher {
   explicit Harness(size_t shards = 4, size_t loops = 1)
       : server(Options{}, loops), executor((build(shards), server), 0, mailbox, *this) {
@@ -227,7 +227,7 @@ struct Harness : Flusher {
     server.loops.push_back(&mailbox);
   }
 
-  // Flusher: a socket that takes `room` bytes more.
+  // Acts as a socket that accepts `room` more bytes.
   void flush(Session& session) override {
     if (executor.home().gate.withholds(session)) return session.output.detach_from_arena();
     while (!session.output.empty() && room > 0) {
@@ -256,7 +256,7 @@ struct Harness : Flusher {
     }
     executor.home().sessions.ready(session);
   }
-  // Everything that the session's bytes lead to.
+  // Feeds `bytes` to the session, runs until no work is left, and returns all output written.
   std::string run(Session& session, Bytes bytes) {
     receive(session, bytes);
     do executor.run_turn(monotonic_clock_ms());

@@ -1,4 +1,4 @@
-// For tests: a store without threads or a database, behind the map "m:*".
+// A fake store for tests, without threads or a database. It backs the map "m:*".
 #pragma once
 
 #include <memory>
@@ -33,7 +33,7 @@ struct FakeStore final : Store {
   bool has_stopped() const override { return true; }
   void await_stop() override {}
 
-  std::vector<FetchPointer> asked;  // the test answers them
+  std::vector<FetchPointer> asked;  // the submitted loads, which the test answers
   std::vector<std::string> new_columns;
   const SignalPointer synced = std::make_shared<Signal>();
 };

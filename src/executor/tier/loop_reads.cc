@@ -21,7 +21,7 @@ size_t load_bytes_max_in_transaction(const Server& server) {
   return std::max(load_bytes_max(server), kLoadBytesWithoutLimit);
 }
 
-// A pipeline has one more turn if this one was cut short.
+// If this turn was cut short, the loads are kept for one more turn, for the rest of their pipeline.
 void LoopReads::end_turn(bool has_ready_sessions) {
   kept_before_.clear();
   has_ready_sessions ? kept_.swap(kept_before_) : kept_.clear();

@@ -1,12 +1,13 @@
-// Reads cold values before they are needed, so that nobody waits for the disk inside a shard.
+// Reads cold values before they are needed, so that no thread waits for the disk while it holds a
+// shard.
 //
-//   1. With the shard held or shared, add() the entries that the next slice will need.
+//   1. With the shard locked in either mode, add() the entries that the next slice will need.
 //   2. Unlock the shard, and load() them.
-//   3. Run the slice as without a tier. A MaterializedEntry, or the gate of a command, finds the
-//      loads for as long as this object keeps them. What has gone down meanwhile is read in place.
+//   3. Run the slice as without a tier. A MaterializedEntry or a TierGate finds the loaded values
+//      for as long as this object keeps them. A value demoted meanwhile is read synchronously.
 //
-// So reading ahead is only a hint, and faults show in step 3. Without a stub it allocates nothing.
-// Owner: one thread at a time.
+// So reading ahead is only a hint, and read errors surface in step 3. It allocates nothing unless a
+// value is cold. Owner: one thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +26,8 @@ class LoadGroup;
 
 class ReadAhead {
  public:
-  // What a walk reads at once. Twice the depth of a queue keeps the disk busy for most of the wait.
+  // Limits on what a scan reads at once. Twice the depth of an I/O queue keeps the disk busy for
+  // most of the wait.
   static constexpr size_t kReadsMax = 256, kBytesMax = 4 << 20;
 
   void add(const Keyspace& keyspace, const Entry& entry) {
@@ -35,15 +37,16 @@ class ReadAhead {
   void add(std::shared_ptr<tier::ValueLoad> load);
   bool empty() const { return group_ == nullptr; }
   size_t bytes() const;
-  bool is_full() const;  // a walk adds no more
+  bool is_full() const;  // returns true once kReadsMax or kBytesMax is reached
   void clear() { group_.reset(); }
 
-  // Waits for the disk. REQUIRES: the thread is no loop. A loop uses LoopReads::begin() instead.
+  // Reads the values, and blocks until they are loaded.
+  // REQUIRES: the thread is not an event loop. A loop uses LoopReads::begin() instead.
   void load();
 
-  // -- for LoopReads and the gate. REQUIRES: !empty()
+  // -- Functions for LoopReads and TierGate. Both REQUIRE !empty().
   std::shared_ptr<tier::LoadGroup> group() const;
-  SignalPointer signal() const;  // fires when a Reader has ended the group
+  SignalPointer signal() const;  // fires when the disk reader has finished all loads of the group
 
  private:
   class Group;

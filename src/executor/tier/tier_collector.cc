@@ -22,7 +22,7 @@ constexpr size_t kFreeSegmentsMin = tier::kCollectorSegments + 2;
 constexpr int64_t kBackoffMsMin = 10, kBackoffMsMax = 640;
 constexpr size_t kSliceRecords = 64, kSliceBytes = 256 << 10;  // about 100 us
 
-constexpr double kSweepAbove = 0.8;  // of the file
+constexpr double kSweepAbove = 0.8;  // share of the file that is live
 
 struct SweptMap {
   uint64_t cold_bytes;
@@ -96,7 +96,8 @@ bool copy_record(Keyspace& keyspace, Found stub, const tier::ValueRecord& record
   return true;
 }
 
-// A key that awaits the number of a new map stays for now (M1). It gets its tags with that number.
+// A key that is about to be reassigned to a new map is not evicted yet (M1). It gets its tags when
+// it gets the new map's number.
 void sweep_record(Keyspace& keyspace, int db, const Key& key, const Entry& stub, tier::Tags tags) {
   if ((sweep_tags_of(stub) & tags) != 0 && keyspace.maps().of(db, stub) == stub.map())
     keyspace.evictor().evict_if_allowed(db, key);
@@ -153,7 +154,8 @@ void TierCollector::run() {
 
 // ---- one segment
 
-// A sweep may only leave holes. So while writers lack a segment, sweeps and copies take turns.
+// A sweep may free no segment, and only leave holes. So while writers lack a segment, sweeps and
+// copies take turns.
 bool TierCollector::choose_segment(Pass& pass) {
   const bool evicts = (server_.maps.any_evicts() || server_.maps.eviction().evicts()) &&
                       server_.lifecycle.has_data() && !server_.replication.is_replica.load();
@@ -205,8 +207,9 @@ bool TierCollector::begin_segment() {
   return true;
 }
 
-// A bad segment makes way for the others at once, while a sound one keeps its turn during a short
-// outage. A copied one is put off too, since damaged records or flushed keys may keep it.
+// A bad segment is put off at once, while a sound one keeps its turn during a short outage. A
+// copied segment is put off too, since damaged records or flushed keys may keep it from being
+// freed.
 bool TierCollector::end_segment() {
   const std::shared_ptr<Pass> pass = current();
   const auto has_work = [](const Pass::OfShard& part) { return part.has_work.load(); };

@@ -1,13 +1,13 @@
-// The thread that frees segments of the tier. It reads one, and looks up the key of each record, in
-// slices. A record lives if a stub has its address.
+// The garbage collector thread of the tier's file. It reads one segment, and looks up the key of
+// each record, in slices. A record is live if a stub has its address. There are two kinds of pass:
 //
-//   sweep   Above 80 % of live bytes, it evicts the keys of the largest map from the oldest segment
-//           that has some.
-//   copy    Below 4 free segments, it takes the emptiest one, and appends what lives anew.
+//   sweep   When live bytes exceed 80 % of the file, it evicts the keys of the largest map from the
+//           oldest segment that has some.
+//   copy    When fewer than 4 segments are free, it rewrites the live records of the emptiest one.
 //
-// It frees no segment itself: that happens when the last stub and pin have gone (T2). So a record
-// that it cannot read stays where it is. Its segment is tried again later, and after a failure the
-// thread backs off. It also probes a disk whose reads time out or fail.
+// The collector frees no segment itself. A segment is freed when its last stub and pin are gone
+// (T2). So a record that cannot be read stays where it is. Its segment is tried again later, and
+// the thread backs off after a failure. The thread also probes a disk whose reads time out or fail.
 //
 // Cost: one segment of memory, and 50 bytes for each of its records, while it has work.
 #pragma once
@@ -24,19 +24,21 @@ namespace cobnut {
 
 class TierCollector {
  public:
-  explicit TierCollector(Server& server);  // REQUIRES: it has a tier
+  explicit TierCollector(Server& server);  // REQUIRES: the server has a tier
   ~TierCollector();
 
-  // -- main thread
+  // -- Functions for the main thread
   Status start();
-  void stop() { worker_.stop(); }  // REQUIRES: the shards become free, and the loops still run
+  // Stops the thread. REQUIRES: the shards will become free, and the loops still run.
+  void stop() { worker_.stop(); }
 
-  // Does the work of these shards on the current segment. REQUIRES: they are held.
+  // Processes the records of the current segment that belong to these shards.
+  // REQUIRES: the shards are held.
   void help(std::span<Shard* const> held);
 
-  // -- the steps of the thread. A test that holds all shards calls help() between them.
-  bool begin_segment();  // False: none is due
-  bool end_segment();    // False: it is incomplete, and may be chosen again
+  // -- The steps of the collector thread. A test that holds all shards calls help() between them.
+  bool begin_segment();  // returns false if no segment needs collecting
+  bool end_segment();    // returns false if the segment is unfinished, and may be chosen again
 
  private:
   struct Pass;
@@ -51,12 +53,12 @@ class TierCollector {
   tier::Tier& tier_;
   Worker worker_;
 
-  // the thread
-  bool has_swept_ = false;  // the last pass was a sweep
-  int64_t backoff_ms_ = 0;  // the sleep after the last pass
+  // -- Used only by the collector thread
+  bool has_swept_ = false;  // true if the last pass was a sweep
+  int64_t backoff_ms_ = 0;  // how long to sleep after the last pass
 
   std::atomic<bool> has_pass_{false};
-  Mutex mutex_;  // a leaf
+  Mutex mutex_;  // no other lock is taken while this one is held
   std::shared_ptr<Pass> pass_ GUARDED_BY(mutex_);
 };
 

@@ -19,9 +19,10 @@
 namespace cobnut {
 namespace {
 
-// On a slow disk, other values of a request often go down while it waits.
+// Limits the waits for the tier. On a slow disk, other values of a request are often demoted while
+// it waits.
 constexpr int kColdWaitsMax = 8;
-// Each read has a timeout of its own. This one ends the wait for a turn.
+// Each read has its own timeout. This one limits the wait before a read is started.
 constexpr int64_t kColdWaitMs = 60'000;
 
 bool runs_commands(const CommandSpec& spec) {
@@ -53,7 +54,7 @@ bool records_whole_value(const Server& server, const KeyAccess& access) {
   return store != nullptr && store->writes() && access.needs_old();
 }
 
-// Such a write, as HDEL, needs memory only if its value is cold.
+// Returns true for a write, such as HDEL, that needs memory only if its value is cold.
 bool grows_if_cold(const Server& server, const KeyAccess& access) {
   return (access.spec.flags & (kWrite | kDenyOom)) == kWrite && access.needs_value() &&
          server.tier->forced() == tier::Forced::kNo;
@@ -63,7 +64,7 @@ bool grows_if_cold(const Server& server, const KeyAccess& access) {
 // the request needs.
 template <typename F>
 void for_each_needed_stub(const AdmissionRequest& attempt, F f) {
-  const Args* needs_acl_check = nullptr;  // once for all keys of a command
+  const Args* needs_acl_check = nullptr;  // the command last checked, so each is checked only once
   bool is_refused = false;
   for_each_access(attempt, [&](const KeyAccess& access) {
     const Key key = access.key();
@@ -139,7 +140,8 @@ TierGate::Verdict TierGate::open() {
   return Verdict::kRuns;
 }
 
-// Each stub once, in the order of addresses. The loads of an earlier call stay until it has ended.
+// Lists each stub once, sorted by address. The loads from an earlier call stay alive until this
+// call has ended.
 void TierGate::find_stubs(bool with_script_keys) {
   const std::vector<Cold> before = std::exchange(cold_, {});
   const bool is_admitted_once = attempt_.client.never_waits || attempt_.client.over_limit;  // I36
@@ -174,7 +176,8 @@ bool TierGate::fits_memory() const {
                              : load_bytes_max(attempt_.server));
 }
 
-// Only those who have waited for a failed load still know it.
+// Takes over the failed loads that this request waited for, because only their waiters still
+// know of the failure.
 bool TierGate::take_faults_of_wait() {
   if (wait_ == nullptr || wait_->cold.empty()) return true;
   if (!wait_->cold.signal()->has_fired()) return refuse(err::kTierTimeout);
@@ -231,7 +234,7 @@ void TierGate::read_in_place(const std::function<void()>& meanwhile) {
   if (lacking.empty()) return;
   tier.stats.reads_in_place += lacking.size();
   tier.read(lacking, meanwhile);
-  for (Cold& cold : cold_) {  // a loop may have begun some
+  for (Cold& cold : cold_) {  // a loop may have started some of the loads
     if (!cold.load->has_ended()) cold.load = tier.read_in_place(cold.stub, meanwhile);
   }
 }
@@ -256,7 +259,8 @@ bool TierGate::swap_in() {
 
 // ---- after the command
 
-// All borrowed values are back before others make room for the promoted ones.
+// Values that are not promoted become stubs again before other values are demoted to make room for
+// the promoted ones.
 TierGate::~TierGate() {
   int64_t promoted_bytes = 0;
   for (Cold& cold : cold_) {
@@ -293,15 +297,15 @@ bool TierGate::promotes(const Cold& cold, MapNumber map, int64_t promoted_bytes)
     const auto needed = static_cast<int64_t>(is_tiered ? limit / 64 + cold.stub.value_bytes : 0);
     return limit == 0 || round.excess() + uncounted + needed <= 0;
   };
-  // The weight of a map has the borrowed value already, and the published memory has not.
+  // The map's size already includes the swapped-in value, but the published memory usage does not.
   if (has_room({server, 0}, server.options.current().maxmemory, promoted_bytes) &&
       has_room({server, table, map, 0}, table[map].max_bytes, -int64_t{cold.stub.value_bytes}))
     return true;
   return is_tiered && is_recent && server.tier->writer.room() == tier::Room::kYes;
 }
 
-// Other values go down for a promoted one. Inside EXEC they might be those of the next command, so
-// there the loops do it later.
+// Demotes other values to make room for a promoted one. Inside EXEC the next command might need
+// those values, so there the loops do it later.
 void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   constexpr int64_t kBudgetUs = 10'000;
   Server& server = attempt_.server;
@@ -325,9 +329,9 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
   if (server.options.current().maxmemory > 0) run({server, kBudgetUs});
 }
 
-// False: the request goes on without one. A pause stops other writers, and MAP.FCALL between its
-// slices. None stops a script, so it waits here. It does not wait for a free segment, since the
-// collector needs the script's shards for that.
+// Makes a script wait for a write buffer, and returns false if the request goes on without one. A
+// pause stops other writers, and MAP.FCALL between its slices, but no pause stops a script. It does
+// not wait for a free segment, since the collector needs the script's shards to free one.
 bool TierGate::await_write_buffer() {
   if (attempt_.script == nullptr || attempt_.client.has_one_key) return false;
   tier::SegmentWriter& writer = attempt_.server.tier->writer;

@@ -76,9 +76,9 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
   Session* session = blocked_.take(wait.info->id);
   ASSERT(session != nullptr);  // B4
   unblock(*session);
-  // Who served it has removed it from that key.
+  // The thread that served the client has already removed it from that one key.
   if (wait.sources > 1) forget_keys(server_, session->blocked->keys, mailbox_);
-  // The log has what the reply shows since before the message was posted.
+  // The changes that the reply shows were appended to the log before the message was posted.
   need_all_changes(*session, server_, awaits);
   session->reply_needs.add_positions(needs_of_write(wait.spec, server_), awaits);
   end_wait(*session, reply, took_ns, error_tag);

@@ -1,5 +1,5 @@
-// The clients of one loop that a command of theirs has blocked (clients/blocking.h): BLPOP, WAIT,
-// WAITAOF and the like. Owner: the loop's thread.
+// The clients of one loop that are blocked in a command such as BLPOP, WAIT or WAITAOF
+// (clients/blocking.h). Owner: the loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -18,23 +18,24 @@ class BlockedClients {
   BlockedClients(Server& server, Mailbox& mailbox, ReadySessions& sessions, CommandClock& clock,
                  LoopCounters& counters);
 
-  void block(Session& session);  // as session.blocked says
-  // The session ends while it is blocked. False: a message that wakes it is on its way, and
-  // Session::on_completed() will be called when it arrives (B4).
+  void block(Session& session);  // starts the wait that session.blocked describes
+  // Unblocks a session that is closing. Returns false if a message that wakes it is already on its
+  // way. Session::on_completed() is then called when that message arrives (B4).
   bool end_block(Session& session);
   // Wakes a blocked client. REQUIRES: the caller has claimed it (B2).
   void wake(uint64_t client, UnblockReason how);
-  void post_wake(uint64_t client, UnblockReason how);  // the same on any thread
-  // The same for one that got something from a key that it waited for.
+  void post_wake(uint64_t client, UnblockReason how);  // like wake(), but any thread may call it
+  // Wakes a blocked client that was served from one of its keys, and gives it the reply.
   void served(const KeyWait& wait, Output& reply, uint64_t took_ns, Bytes error_tag, Awaits awaits);
 
-  // When wake_due() is to be called, monotonic ms; INT64_MAX: not at all.
+  // Returns the monotonic time at which wake_due() must be called, or INT64_MAX if nothing is due.
   int64_t next_wake_ms() const { return blocked_.next_ms(); }
   void wake_due(int64_t now_ms);
 
-  // -- WAITAOF
-  void await_fsync(Session& session);       // the command has just blocked it
-  void positions_moved() { bell_.ring(); }  // any thread
+  // -- Clients that are blocked in WAITAOF
+  void await_fsync(Session& session);  // registers a session that WAITAOF has just blocked
+  // Makes the loop check the clients in WAITAOF again. Any thread may call it.
+  void positions_moved() { bell_.ring(); }
 
  private:
   void unblock(Session& session);
@@ -48,7 +49,7 @@ class BlockedClients {
   LoopCounters& counters_;
   BlockedSessions blocked_;
   Doorbell bell_;
-  // Some may not wait any more, and some may be here twice.
+  // The clients in WAITAOF. The list may have duplicates, and clients that no longer wait.
   std::vector<std::shared_ptr<ClientInfo>> fsync_waiters_;
 };
 

@@ -1,7 +1,8 @@
-// Tells a loop that a position has moved, but only if the loop waits for one.
+// Notifies a loop that a position in the stream of changes has advanced, but only if the loop is
+// waiting for that.
 //
-// The thread that moves a position publishes it, and then rings. The loop arms the bell, and then
-// reads the position once more. So they cannot miss each other.
+// The thread that advances a position publishes it, and then calls ring(). The loop calls arm(),
+// and then reads the position once more. So no wakeup is lost.
 #pragma once
 
 #include <atomic>
@@ -17,8 +18,8 @@ class Doorbell {
   Doorbell(Mailbox& mailbox, std::function<void()> on_ring)
       : mailbox_(mailbox), on_ring_(std::move(on_ring)) {}
 
-  void arm() { is_armed_.store(true); }  // the loop's thread; it lasts for one ring
-  void ring() {                          // any thread
+  void arm() { is_armed_.store(true); }  // the loop calls this to receive the next ring()
+  void ring() {                          // any thread may call it
     if (is_armed_.exchange(false)) mailbox_.post_call([this] { on_ring_(); });
   }
 

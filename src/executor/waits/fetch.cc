@@ -34,8 +34,8 @@ std::vector<FetchPointer> FetchGate::outdated_answers(Bytes key) const {
   return answers;
 }
 
-// An outdated answer is new enough, but it cannot stay in memory. So the request asks once more,
-// and takes such an answer only if that does not help.
+// An outdated answer is recent enough for the request, but cannot be cached. So the request fetches
+// once more, and uses the outdated answer only if that does not help.
 FetchGate::Asked FetchGate::ask(ValueSource& source, Fetches& fetches, Bytes key, int64_t now_ms) {
   const std::vector<FetchPointer> outdated =
       source.lends_outdated() ? outdated_answers(key) : std::vector<FetchPointer>();

@@ -1,9 +1,9 @@
-// How a request waits for values that are not in memory. It has not run. A FetchGate asks the
-// source of each such key, the request sleeps until these fetches have fired, and it is tried again
-// from its beginning. Then the gate finds the answers.
+// Makes a request wait, before it runs, for values that are not in memory. A FetchGate asks the
+// source of each such key. The request sleeps until these fetches have completed, and is then
+// retried from its beginning. On that retry the gate finds the answers.
 //
-// Only the requests that have joined a fetch are woken by its answer (shard/signal.h). Times are
-// monotonic. Owner: the thread that holds the shards of the request, and in between its loop.
+// An answer wakes only the requests that have joined its fetch (shard/signal.h). Times are
+// monotonic. Owner: the thread that holds the shards of the request, and its loop between attempts.
 #pragma once
 
 #include <cstdint>
@@ -17,53 +17,57 @@ namespace cobnut {
 
 class ValueSource {
  public:
-  // Queues the fetch, and fires it some time on any thread. Returns why it cannot; empty: it will.
+  // Queues the fetch, whose signal fires later on any thread. Returns an error text if it cannot be
+  // queued, or else an empty string.
   virtual std::string submit(const FetchPointer& fetch) = 0;
-  virtual int64_t timeout_ms() const = 0;               // how long a request waits
-  virtual bool lends_outdated() const { return true; }  // else a request asks until its timeout
+  virtual int64_t timeout_ms() const = 0;  // how long a request waits for a fetch
+  // Returns true if a request may use an answer whose row changed while it was being loaded.
+  // Otherwise the request fetches again until its timeout.
+  virtual bool lends_outdated() const { return true; }
 
  protected:
   ~ValueSource() = default;
 };
 
-// What a request keeps from one try to the next.
+// The state that a waiting request keeps from one attempt to the next.
 struct FetchWait {
-  int64_t began_ms = 0;                // 0: the request has not waited yet
-  int64_t until_ms = 0;                // when it is tried again at the latest
-  std::vector<FetchPointer> fetches;   // it keeps their answers
-  std::vector<SignalPointer> signals;  // it is tried again when all have fired
-  ReadAhead cold;                      // it keeps these loads from the tier
-  int cold_waits = 0;                  // how often it has waited for some
+  int64_t began_ms = 0;               // when the wait began, or 0 if the request has not waited yet
+  int64_t until_ms = 0;               // latest time at which the request is retried
+  std::vector<FetchPointer> fetches;  // keeps the answers alive for the retry
+  std::vector<SignalPointer> signals;  // the request is retried when all of these have fired
+  ReadAhead cold;                      // keeps the loads from the tier alive for the retry
+  int cold_waits = 0;                  // how often the request has waited for the tier
 
-  // nullptr: the wait is over.
+  // Returns a signal that has not fired yet, or nullptr if the wait is over.
   Signal* next_signal(int64_t now_ms);
   void forget_cold();
 };
 
-// For one try of one request.
+// Collects what one attempt of one request has to wait for.
 class FetchGate {
  public:
-  // `wait`: nullptr if the request cannot sleep where it is. `role_epoch`:
+  // `wait` is nullptr if the request cannot sleep where it runs. `role_epoch` is the current
   // ReplicationState::role_epoch.
   FetchGate(FetchWait* wait, uint64_t role_epoch);
 
-  // Neither an answer nor an error: the request waits.
+  // The result of ask(). If it has neither an answer nor an error, the request must wait.
   struct Asked {
     FetchPointer answer;
     std::string error;
   };
-  // Joins the fetch of the key, or begins one. REQUIRES: `fetches` are those of the key's shard.
+  // Joins the key's running fetch, or starts one. REQUIRES: `fetches` belongs to the key's shard.
   Asked ask(ValueSource& source, Fetches& fetches, Bytes key, int64_t now_ms);
 
-  // The request waits for this too. False: it has waited for `timeout_ms` in all, and gives up.
+  // Adds a signal for the request to wait for. Returns false if the request has already waited for
+  // `timeout_ms` in total, and must give up.
   bool wait_for(SignalPointer signal, int64_t timeout_ms, int64_t now_ms);
-  // The same until a time. It does not count against any timeout.
+  // Like wait_for(), but waits at most until `until_ms`. This wait counts against no timeout.
   void wait_until(SignalPointer signal, int64_t until_ms);
 
   bool waits() const { return until_ms_ != INT64_MAX; }
   // How long the request has waited for this answer.
   int64_t waited_ms(const Fetch& answer, int64_t now_ms) const;
-  // Notes in the FetchWait what the request waits for. REQUIRES: waits().
+  // Stores in the FetchWait what the request waits for. REQUIRES: waits().
   void sleep(int64_t now_ms);
 
  private:
@@ -72,7 +76,7 @@ class FetchGate {
 
   FetchWait* const wait_;
   const uint64_t role_epoch_;
-  std::vector<FetchPointer> outdated_;  // from earlier tries
+  std::vector<FetchPointer> outdated_;  // outdated answers from earlier attempts
   std::vector<FetchPointer> fetches_;
   std::vector<SignalPointer> signals_;
   int64_t until_ms_ = INT64_MAX;

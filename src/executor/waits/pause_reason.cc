@@ -14,7 +14,7 @@ namespace {
 struct PauseCandidate {
   const Request& request;
   Server& server;
-  uint64_t flags;  // of the command; for EXEC also of all that is queued
+  uint64_t flags;  // the command's flags; for EXEC also those of all queued commands
   int64_t now_ms;
 };
 
@@ -96,7 +96,7 @@ constexpr uint8_t wait_stages(std::initializer_list<DispatchStage> some) {
 }
 
 constexpr uint8_t kEveryStage = UINT8_MAX;
-// A command that has waited for a busy shard was allowed before the hold began, and may still run.
+// A command that has waited for a busy shard was allowed before the pause began, and may still run.
 // Each client has at most one such command.
 constexpr uint8_t kFromInput = wait_stages(
     {DispatchStage::kQueue, DispatchStage::kBatch, DispatchStage::kSolo, DispatchStage::kSlice});
@@ -104,7 +104,7 @@ constexpr uint8_t kFromInput = wait_stages(
 struct PauseRule {
   PauseReason reason;
   WaitKind kind;
-  bool (*stops)(const PauseCandidate&);  // asked only while the hold is set
+  bool (*stops)(const PauseCandidate&);  // called only while this pause reason is set
   uint8_t stages = kEveryStage;
 };
 constexpr PauseRule kWaitRules[] = {

@@ -1,13 +1,14 @@
-// Whether a request must wait before it runs: one table in pause_reason.cc, with one row for each
-// reason. Every way to run a command asks it. A request that waits has had no effect yet. It is
-// checked again after Server::resume_clients(), and may then wait for another reason.
+// Decides whether a request must wait before it runs. A table in pause_reason.cc has one row for
+// each reason, and every way of running a command consults it. A request that waits has had no
+// effect yet. It is checked again after Server::resume_clients(), and may then wait for another
+// reason.
 //
-// EXEC waits for whatever one of its queued commands would wait for, and a script for whatever its
-// flags allow. So a transaction never waits half way.
+// EXEC waits if any of its queued commands would. A script waits if any command that its flags
+// allow would. So a transaction never pauses halfway.
 //
-// To add a reason, add a value to the list PauseReason (clients/pauses.h) and a row to the table.
-// The row applies at every stage unless it names some. commands/client/pause_reason_test.cc checks
-// that.
+// To add a reason, add a value to PauseReason (clients/pauses.h) and a row to the table. A row
+// applies at every stage, unless it lists specific stages. commands/client/pause_reason_test.cc
+// checks that.
 #pragma once
 
 #include <cstdint>
@@ -19,24 +20,24 @@
 
 namespace cobnut {
 
-// Where a request is about to go.
+// The stage of dispatch at which a request is checked for pauses.
 enum class DispatchStage : uint8_t {
-  kQueue = 1 << 0,    // into the queue of MULTI
-  kBatch = 1 << 1,    // into a batch, whose shards are held
-  kSolo = 1 << 2,     // to run by itself: a script, EXEC, a command that may block, and the like
-  kGranted = 1 << 3,  // to run on any loop, after it has waited for a busy shard
-  // To run on its own loop, which has its shards now: a step of a task, or a script.
-  // Also back to its shards, after it was parked.
+  kQueue = 1 << 0,  // The request is about to be queued after MULTI.
+  kBatch = 1 << 1,  // The request is about to join a batch, whose shards are held.
+  kSolo = 1 << 2,   // The request is about to run alone, as scripts, EXEC and blocking commands do.
+  kGranted = 1 << 3,  // The request has waited for a busy shard, and is about to run on any loop.
+  // A step of a task, or a script, has got its shards and is about to run on its own loop. This
+  // stage also applies when a parked request is sent back to its shards.
   kSlice = 1 << 4,
 };
 
-// The first of `pauses` for which the request waits. Callers use pause_reason().
+// Returns the first reason in `pauses` that makes the request wait. Call pause_reason() instead.
 std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet pauses,
                                               const Request& request, Server& server,
                                               int64_t now_ms);
 
-// Nothing: the request may go on. That lasts only while its shards are held. `now_ms` is monotonic.
-// REQUIRES: the command is known.
+// Returns why the request must wait, or nullopt if it may run. That answer holds only while its
+// shards are held. `now_ms` is monotonic. REQUIRES: the command is known.
 [[gnu::always_inline]] inline std::optional<PauseReason> pause_reason(DispatchStage stage,
                                                                       const Request& request,
                                                                       Server& server,
@@ -45,7 +46,8 @@ std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet paus
   if ((stage == DispatchStage::kSolo || stage == DispatchStage::kSlice) &&
       server.channels.is_full())
     pauses.add(PauseReason::kSubscribersBehind);
-  // A loop notices a lapsed lease when its turn begins, and a grant may come much later.
+  // A loop notices an expired lease when its turn begins, but a queued request may get its shards
+  // much later.
   if ((stage == DispatchStage::kGranted || stage == DispatchStage::kSlice) &&
       server.cluster.enabled())
     pauses.add(PauseReason::kLeaseLapsed);
@@ -54,6 +56,6 @@ std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet paus
   return first_pause_reason(stage, pauses, request, server, now_ms);
 }
 
-WaitKind wait_kind_of(PauseReason reason);  // REQUIRES: it is a reason for which requests wait
+WaitKind wait_kind_of(PauseReason reason);  // REQUIRES: `reason` is one that makes requests wait
 
 }  // namespace cobnut

@@ -60,7 +60,8 @@ PauseSet PostponedRequests::pauses_now() const {
   return pauses;
 }
 
-// A client pause ends by the clock. Another reason that has ended needs no message any more.
+// A client pause ends at a known time. If another reason has already ended, the requests resume at
+// once, without waiting for a message.
 int64_t PostponedRequests::first_end_ms() const {
   if (!pauses_now().has_all_of(reasons_)) return 0;
   return reasons_.has(PauseReason::kClientPause) ? server_.client_pause.until_ms() : INT64_MAX;

@@ -1,5 +1,5 @@
-// The sessions of one loop whose next request waits in their input (pause_reason.h). Owner: the
-// loop's thread.
+// The sessions of one loop whose next request is paused, and stays in their input buffer
+// (pause_reason.h). Owner: the loop's thread.
 #pragma once
 
 #include <array>
@@ -20,14 +20,17 @@ class PostponedRequests {
       : server_(server), sessions_(sessions) {}
 
   void add(Session& session, PauseReason reason);
-  // The same for a command that has left the input: it is deferred, or runs in slices.
+  // Postpones a deferred command or a Task, which is no longer in the input buffer. resume() calls
+  // `goes_on`.
   void add(std::function<void()> goes_on, PauseReason reason);
-  void resume();  // all try again, in the order in which they came, and may have to wait again
+  void resume();  // Retries all postponed requests in arrival order. They may have to wait again.
   void forget(Session& session);
   bool empty() const { return postponed_.empty() && others_.empty(); }
-  void count_long_waits(WaitCounts& counts);  // for the census (metrics/wait_kind.h)
+  // Adds the requests that have waited for long to `counts` (metrics/wait_kind.h).
+  void count_long_waits(WaitCounts& counts);
 
-  // When resume() is due without a message, monotonic ms; INT64_MAX: not at all.
+  // Returns the monotonic time at which resume() must be called even if no message asks for it, or
+  // INT64_MAX for never.
   int64_t next_wake_ms() const { return empty() ? INT64_MAX : first_end_ms(); }
 
  private:
@@ -40,8 +43,8 @@ class PostponedRequests {
   Server& server_;
   ReadySessions& sessions_;
   WithReasons<Session*> postponed_;
-  WithReasons<std::function<void()>> others_;  // requests that have left the input
-  PauseSet reasons_;                           // why they wait
+  WithReasons<std::function<void()>> others_;  // postponed deferred commands and tasks
+  PauseSet reasons_;                           // the reasons for which requests are waiting
   // For each reason, how long it has kept requests waiting without a break.
   std::array<WaitAge, kPostponingReasons> ages_;
 };

@@ -13,7 +13,7 @@ namespace {
 
 // ---- the conditions on a position in the stream of changes
 
-// How a condition stands. Of two, the higher one counts.
+// The state of a condition. When two are combined, the higher value wins.
 struct ConditionState {
   enum class Is : uint8_t { kMet, kMetWithoutBackup, kPending, kLost } is = Is::kMet;
   Bytes error;  // kLost: what the client is told
@@ -33,8 +33,8 @@ ConditionState backups_have(const Server& server, const AwaitedPositions& awaite
   return {};
 }
 
-// After a crash, a master with appendfsync always counts as a whole copy (I30). So its disk must
-// have all for which the backups were awaited.
+// After a crash, a master with appendfsync always counts as a complete copy (I30). So its disk must
+// have every change for which the reply waited for the backups.
 ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
   if (!server.aof.hand_to_kernel(awaited.disk)) return {ConditionState::Is::kPending};
   const uint64_t position =
@@ -44,7 +44,8 @@ ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
   return {ConditionState::Is::kPending};
 }
 
-// Who changes the standing of one of these calls Server::positions_moved() afterwards.
+// Code that changes the state of one of these conditions calls Server::positions_moved()
+// afterwards.
 constexpr ConditionState (*kPositionConditions[])(const Server&, const AwaitedPositions&) = {
     backups_have, disk_has};
 
@@ -107,7 +108,8 @@ bool ReplyGate::judge(Session& session) {
 bool ReplyGate::waits_for_lease(Session& session) {
   ReplyNeeds& needs = session.reply_needs;
   if (!needs.lease) return false;
-  const bool lapsed = has_lapsed(server_.cluster);  // first: a loss is counted before the new lease
+  // Read first, because a loss is counted before the new lease is set.
+  const bool lapsed = has_lapsed(server_.cluster);
   if (server_.cluster.lease_losses.load() != needs.lease_losses) {
     log::verbose("cluster",
                  "client %s is closed without its replies: this node may have lost its slots "

@@ -1,6 +1,7 @@
-// What a request waits for from the stores of its keys: before it runs, for loads, for its turn or
-// for room in the outbox; afterwards, for each write-through that its reply shows. Owner: the
-// thread that runs the request, and in between its loop. Times are monotonic.
+// What a request waits for from the stores of its keys. Before it runs, it may wait for loads, for
+// its turn, or for room in the outbox. Afterwards it waits for each write-through that its reply
+// shows. Times are monotonic. Owner: the thread that runs the request, and its loop between
+// attempts.
 #pragma once
 
 #include <cstdint>
@@ -15,33 +16,39 @@
 namespace cobnut {
 
 struct RequestWait : FetchWait {
-  int64_t shut_until_ms = 0;  // when it gives up on a map that is taken over or reset
-  // The Store::ask_columns() after which the request refuses a field that is no column.
+  // Time at which the request stops waiting for a map that is being taken over or reset.
+  int64_t shut_until_ms = 0;
+  // The result of this request's Store::ask_columns(). Once that query is answered, the request
+  // refuses a field that is not a column.
   uint64_t columns_query = 0;
 
-  // Its place in the queues of its keys (executor/stores/write_turns.h). It leaves them however the
-  // request ends.
+  // The request's place in the write queues of its keys (executor/stores/write_turns.h). The
+  // destructor gives the place up, however the request ends.
   struct Turn {
     const SignalPointer signal = std::make_shared<Signal>();
     ~Turn() { signal->fire(); }
   };
   std::unique_ptr<Turn> turn;
-  // The ticket of the previous write in its pipeline, if that has no reply yet.
+  // The ticket of the previous write in the same pipeline, if that write has no reply yet.
   TicketPointer after;
 
   std::vector<TicketPointer> tickets;
   int64_t tickets_until_ms = 0;
-  // Forgets the tickets of writes that the stores have taken. nullptr: the reply waits no more.
+  // Drops the tickets of writes that the stores have accepted, and returns the next one to wait
+  // for. Returns nullptr if the reply need not wait any longer.
   Signal* next_ticket(int64_t now_ms);
-  // The error that replaces the reply, once there is no next_ticket(); empty: there is none.
+  // Returns the error that replaces the reply, or an empty string if there is none. Call it after
+  // next_ticket() has returned nullptr.
   std::string tickets_error() const;
 
-  // A refusal says whether the request has given other keys to a store.
+  // Notes a key that the request has sent to a store, so that an error can say whether other keys
+  // were sent too.
   void note_written(Bytes key);
   std::optional<std::string> first_written;
   bool has_written_more = false;
 };
 
+// Returns the error reply for a write-through that has failed.
 // REQUIRES: the ticket has fired with an error.
 std::string error_of_ticket(const WriteTicket& ticket, bool has_other_keys);
 

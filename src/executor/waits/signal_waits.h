@@ -1,4 +1,4 @@
-// The requests of one loop that wait for a signal (shard/signal.h), each until a time of its own.
+// The requests of one loop that wait for a signal (shard/signal.h), each with its own deadline.
 // Owner: the loop's thread.
 #pragma once
 
@@ -15,11 +15,12 @@ class SignalWaits {
  public:
   explicit SignalWaits(Mailbox& mailbox) : mailbox_(mailbox) {}
 
-  // Calls goes_on() once: when the signal fires, or at this monotonic time.
+  // Calls goes_on() once, when the signal fires or at the monotonic time `until_ms`.
   void add(Signal& signal, int64_t until_ms, std::function<void()> goes_on);
 
   int64_t next_wake_ms() const { return waiters_.empty() ? INT64_MAX : waiters_.begin()->first; }
-  // INT64_MAX wakes all. They may begin to wait again.
+  // Wakes the waiters whose deadline has come, or all if `now_ms` is INT64_MAX. They may begin to
+  // wait again.
   void wake_due(int64_t now_ms);
 
  private:

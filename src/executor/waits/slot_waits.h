@@ -1,11 +1,11 @@
-// Which commands have to wait for their slots:
+// Decides which commands have to wait because of their slots:
 //
-//   - While MIGRATE has closed a slot, those that may change one of its keys (I23). Reads go on.
-//   - While a move of whole slots has closed them, all that may use one of their keys (I31).
-//   - While the target of such a move catches up, those that write to them.
-//   - While the lease of a master has run out, all that use keys (I24).
+//   - While MIGRATE has closed a slot, commands that may change its keys wait (I23). Reads go on.
+//   - While a slot migration has closed slots, commands that may use their keys wait (I31).
+//   - While the target of a slot migration catches up, commands that write to those slots wait.
+//   - While the lease of a master has expired, all commands that use keys wait (I24).
 //
-// pause_reason.h asks these functions. Any loop.
+// pause_reason.cc calls these functions. Any loop may call them.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ bool uses_closed_slot(const Request& request, const Server& server);
 bool uses_throttled_slot(const Request& request, const Server& server);
 bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms);
 
-// Whether the reply to this command is only right while the lease holds.
+// Returns true if the reply to this command is valid only while this master holds its lease.
 constexpr bool needs_lease(const CommandSpec& spec) {
   return (spec.flags & (kWrite | kSearches)) || spec.prefix != nullptr ||
          (spec.keys.first != 0 && !(spec.flags & kPubsub));
