@@ -77,7 +77,7 @@ Result<int> listen_without_name(int socket) {
 }
 
 // A line about one map begins with its name and a tab.
-void log_told_line(const std::string& line) {
+void log_child_stderr(const std::string& line) {
   const size_t tab = line.find('\t');
   const std::string text = tab == Bytes::npos
                                ? ": " + line
@@ -96,7 +96,7 @@ Result<int> start_logger(Thread* logger) {
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
   fcntl(ends[1], F_SETFL, O_NONBLOCK);
   Result<Thread> thread =
-      start_thread("store-log", [pipe = ends[0]] { read_lines(pipe, log_told_line); });
+      start_thread("store-log", [pipe = ends[0]] { read_lines(pipe, log_child_stderr); });
   if (thread.ok()) {
     *logger = std::move(*thread);
     return ends[1];
