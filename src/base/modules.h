@@ -8,7 +8,7 @@ namespace cobnut {
 
 struct BuiltInModule {
   Bytes name;
-  Bytes group;     // of its commands
+  Bytes group;     // the command group that holds the module's commands
   Bytes files[2];  // a part of the name of its library, for Redis and for Valkey
 };
 inline constexpr BuiltInModule kBuiltInModules[] = {

@@ -28,14 +28,15 @@ size_t format_uint(uint64_t value, char* out);
 std::string to_text(int64_t value);
 // 17 significant digits as Redis's INCRBYFLOAT writes them: fixed notation, trailing zeros cut.
 std::string format_long_double(long double value);
+// Room for "-1.7976931348623157e+308" and "-9007199254740993000000".
+constexpr size_t kDoubleTextMax = 32;
 // The shortest text that reads back equal, as Redis 7.2 replies doubles: "inf", "-inf", "nan",
 // "-0", integers up to 2^62 in full. Writes no terminating zero; returns the length, at most
 // kDoubleTextMax.
-constexpr size_t kDoubleTextMax =
-    32;  // of "-1.7976931348623157e+308" and "-9007199254740993000000"
 size_t format_double(double value, char* out);
 std::string format_double(double value);
-// The same, but large integers are not written in full: 1e+8. DEBUG DIGEST sees scores like this.
+// Like format_double(), but large integers are not written in full (1e+8). DEBUG DIGEST sees scores
+// like this.
 size_t format_decimal(double value, char* out);
 // "100", "64kb", "2gb", "1g" (k = 1000, kb = 1024, as redis.conf); no digits are 0, as there,
 // and what is too large is UINT64_MAX. nullopt when malformed or negative.

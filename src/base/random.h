@@ -8,7 +8,7 @@
 namespace cobnut {
 
 uint64_t secure_random();
-std::string random_hex(size_t digits);  // of secure_random()
+std::string random_hex(size_t digits);  // hex digits drawn from secure_random()
 uint64_t fast_random();  // one generator a thread (splitmix64), seeded by secure_random()
 
 }  // namespace cobnut

@@ -28,9 +28,9 @@ std::optional<std::vector<std::string>> parse_name_list(Bytes item);
 struct ColumnNames {
   std::vector<std::string> key;
   bool has_only_key = false;
-  std::string value;                // empty: rows are hashes
-  std::vector<std::string> fields;  // of a hash; empty: all other columns
-  std::string expiry;               // may be empty
+  std::string value;                // the value column; empty if rows are hashes
+  std::vector<std::string> fields;  // the columns of a hash; empty means all other columns
+  std::string expiry;               // the expiry column; may be empty
 };
 constexpr size_t kKeyColumnsMax = 16;  // as in an index of MySQL
 constexpr Bytes kColumnNamesAllowed =

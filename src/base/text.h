@@ -30,10 +30,12 @@ std::string printable(Bytes text, size_t size_max = SIZE_MAX);
 
 struct Character {
   uint32_t code;
-  uint32_t size;  // bytes; 0: what stands there is no UTF-8
+  uint32_t size;  // length in bytes; 0 if the bytes are not valid UTF-8
 };
-Character utf8_character(Bytes text);  // the first one. REQUIRES: !text.empty()
-size_t utf8_size(Bytes text);          // of the part before the first byte that is none
+// Decodes the first character of `text`. REQUIRES: !text.empty().
+Character utf8_character(Bytes text);
+// Returns the length in bytes of the longest prefix that is valid UTF-8.
+size_t utf8_size(Bytes text);
 inline bool is_utf8(Bytes text) { return utf8_size(text) == text.size(); }
 
 }  // namespace cobnut

@@ -8,7 +8,8 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kConnectionBytes = 750;  // of an idle connection (net/connection.h), for tot-mem
+// Size of an idle connection (net/connection.h), which CLIENT LIST counts in tot-mem.
+constexpr size_t kConnectionBytes = 750;
 
 // What changes while a client is served. For the client that asks it is read from its session,
 // since the published fields are those of the end of the last turn.

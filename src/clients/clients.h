@@ -38,8 +38,8 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   int fd = -1;
   bool unix_socket : 1 = false;
   bool tls : 1 = false;
-  bool local : 1 = true;       // of this machine
-  bool needs_no_login = true;  // `default` was open when it came
+  bool local : 1 = true;       // the client connects from this machine
+  bool needs_no_login = true;  // the user `default` was open when the client connected
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE

@@ -36,7 +36,8 @@ class Session : public SessionState {
   Output output;
   std::unique_ptr<Transaction> transaction;  // made by the first MULTI or WATCH
 
-  Args parsed_args() const {  // of the parser's request
+  // Returns the arguments of the request that the parser has read.
+  Args parsed_args() const {
     Args args(parser.argv());
     args.set_big_args(input.big_args());
     return args;

@@ -102,7 +102,9 @@ class Tracking final : public ChangeListener {
     Mutex mutex;
     // The ids of each key's readers, in ascending order.
     std::unordered_map<std::string, std::vector<uint64_t>> readers GUARDED_BY(mutex);
-    uint64_t period GUARDED_BY(mutex) = 0;  // of an earlier one: nobody from then is left
+    // The value of period_ when the table was last used. If it is outdated, none of the table's
+    // readers is left.
+    uint64_t period GUARDED_BY(mutex) = 0;
   };
   struct Tracked {
     std::shared_ptr<ClientInfo> info;

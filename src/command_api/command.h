@@ -131,12 +131,12 @@ enum CommandFlag : uint64_t {
 
 // How a command finds its shards.
 enum class Route : uint8_t {
-  kLoop,    // it needs none: it runs on the connection's loop and may use cx.session
-  kKeys,    // the shards of its keys
+  kLoop,    // no shard: the command runs on the connection's loop and may use cx.session
+  kKeys,    // the shards of the command's keys
   kAll,     // every shard (implies kSolo)
-  kCustom,  // those that CommandSpec::shards marks (implies kSolo)
-  kQueued,  // those of all commands that the client has queued, and of the keys that it watches:
-            // EXEC (implies kSolo)
+  kCustom,  // the shards that CommandSpec::shards marks (implies kSolo)
+  // The shards of the client's queued commands and watched keys, for EXEC (implies kSolo).
+  kQueued,
 };
 
 // What a script is proven to use (script/proof/README.md). A greater value promises more.

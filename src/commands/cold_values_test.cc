@@ -215,7 +215,8 @@ class ColdWalk : TieredServer {
   std::map<std::string, std::string> models_[2];
   std::unique_ptr<tier::DiskReader> reader_ = std::move(*tier->open_reader(true));
   std::deque<Kept> kept_;
-  std::optional<size_t> next_shard_;  // of the collector; nothing: it has no segment
+  // The shard that the collector visits next, or nullopt while the collector has no segment.
+  std::optional<size_t> next_shard_;
 };
 
 TEST_CASE("cold values: a random walk keeps each value, and the counts of segments") {
@@ -258,7 +259,7 @@ TEST_CASE("cold values: a segment that cannot be parsed stays until its stubs ar
   TieredServer s(32);
   s.fill(0, 500);
   const size_t kept = s.first_cold();
-  s.disk->flip_bit(3);  // of the first length
+  s.disk->flip_bit(3);  // damages the first length in the file
   std::minstd_rand random;
   for (int i = 0; i < 5000; i++) {
     if (const size_t number = random() % 500; number != kept) s.fill(number, number + 1);

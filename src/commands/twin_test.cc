@@ -314,7 +314,7 @@ class TwinTest {
   bool has_maps_ = false;
   RequestGenerator generator_;
   std::string asked_;
-  const CommandSpec* last_ = nullptr;  // of the step, if it is one command
+  const CommandSpec* last_ = nullptr;  // the step's command; nullptr unless it is a single one
   std::set<std::string_view> wrote_;
 };
 

@@ -7,10 +7,11 @@ namespace cobnut::compression {
 namespace {
 
 constexpr size_t kSampleBytesMax = 2 << 20;
-constexpr size_t kPieceBytesMax = 16 << 10;  // of one value; a dictionary hardly helps after that
+// Most bytes that are sampled from one value. A dictionary hardly helps beyond them.
+constexpr size_t kPieceBytesMax = 16 << 10;
 // Long values end a sample or a window sooner than their number would.
 constexpr size_t kEnoughPlainBytes = 4 << 20;
-constexpr size_t kHeldOutOneIn = 8;  // values of a sample that test the dictionary
+constexpr size_t kHeldOutOneIn = 8;  // one in this many sampled values tests the dictionary
 constexpr uint32_t kFailuresMax = 6;
 
 // Shares of the plain size.

@@ -93,13 +93,16 @@ class Trainer {
 
   size_t sample_values_ GUARDED_BY(mutex_) = 1;
   std::vector<std::string> sample_ GUARDED_BY(mutex_);
-  Tally sampled_ GUARDED_BY(mutex_);  // stored_bytes: what the sample has kept of them
+  // Totals of the sampled values. Here stored_bytes counts the bytes that the sample has kept.
+  Tally sampled_ GUARDED_BY(mutex_);
   Model model_ GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<const Dictionary>> living_ GUARDED_BY(mutex_);  // the oldest first
   Tally window_ GUARDED_BY(mutex_);
-  double alarming_share_ GUARDED_BY(mutex_) = 0;  // of the window that has asked for this sample
+  // Tally::share() of the window that triggered the current sample.
+  double alarming_share_ GUARDED_BY(mutex_) = 0;
   uint64_t values_since_training_ GUARDED_BY(mutex_) = 0;
-  uint32_t failures_ GUARDED_BY(mutex_) = 0;  // in a row; each doubles the next small sample
+  // Consecutive failed trainings. Each doubles the size of the next small sample.
+  uint32_t failures_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace cobnut::compression

@@ -42,12 +42,13 @@ struct UserSetting {
 struct ConfigLoader {
   Options options;
   std::vector<UserSetting> users;
-  std::vector<std::string> problems;      // "c.conf:3: port abc: must be ...", in the order found
-  std::vector<std::string> notes;         // what may not do what its writer thinks
-  std::string directory;                  // relative names of files are relative to it; empty: here
-  int depth = 0;                          // of files that include files
-  std::optional<Setting::Syntax> syntax;  // of the first file; nullopt: there was none
-  RenameCommand rename_command;           // empty: renames are passed over
+  std::vector<std::string> problems;  // "c.conf:3: port abc: must be ...", in the order found
+  // Warnings about settings that may not do what their writer thinks.
+  std::vector<std::string> notes;
+  std::string directory;  // base of relative file names; empty means the working directory
+  int depth = 0;          // nesting depth of included files
+  std::optional<Setting::Syntax> syntax;  // syntax of the first file; nullopt if there was none
+  RenameCommand rename_command;           // if empty, renames are ignored
 
   // Takes a value as redis.conf writes it.
   void set(const Option& option, Bytes text, Setting written);
@@ -83,9 +84,10 @@ struct ConfigLoader {
   void note_without_effect();
   void refuse_unfit_maps();
 
-  std::map<const Option*, std::vector<Source>> sources_;  // of values that are no default
-  std::vector<const Option*> order_;                      // as first set
-  std::vector<MapStep> map_steps_;  // each change of a map, in the order of reading
+  // Where each option that does not have its default value was set.
+  std::map<const Option*, std::vector<Source>> sources_;
+  std::vector<const Option*> order_;  // the options in the order in which they were first set
+  std::vector<MapStep> map_steps_;    // each change of a map, in the order of reading
 };
 
 // What word processors make of " and ' and of a blank.

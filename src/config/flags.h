@@ -22,11 +22,11 @@ struct ClusterTrial {
   static constexpr int64_t kBusPortAbove = 10000;  // a node's bus port, above its client port
 
   int64_t masters = 0;
-  int64_t replicas = 0;  // of each master
+  int64_t replicas = 0;  // number of replicas per master
   int64_t first_port = 7001;
-  std::string dir;                     // empty: nothing is kept
+  std::string dir;                     // if empty, the nodes keep no data
   std::vector<std::string> node_args;  // the other flags, which each node gets
-  int64_t first_http_port = 0;         // 0: the nodes have none
+  int64_t first_http_port = 0;         // 0 means that the nodes have no HTTP port
   std::vector<std::string> http_bind;
   std::string console_ip;  // see console_address.h
   std::string password;    // requirepass, with which the nodes also log in to each other
@@ -54,12 +54,13 @@ struct CommandLine {
     kPrintCommandSyntax,    // --print-command-syntax: for docs/reference/own-commands.md
   };
   Action action = Action::kRun;
-  std::string path;    // of kCheckLog and kDumpLog
-  ClusterTrial trial;  // of kTryCluster
+  std::string path;    // the argument of --check-log or --dump-log
+  ClusterTrial trial;  // the settings for --try-cluster
   Options options;
   std::vector<UserSetting> users;
-  ConfigSource source;             // the file, and where the program was started
-  std::vector<std::string> notes;  // what may not do what its writer thinks; printable
+  ConfigSource source;  // the file, and where the program was started
+  // Printable warnings about settings that may not do what their writer thinks.
+  std::vector<std::string> notes;
 };
 
 // `argv`: argv without the program's name. `rename`: what rename-command does. The error has one

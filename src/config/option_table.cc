@@ -88,7 +88,8 @@ std::string nearest_option(Bytes written) {
     best = &option;
     best_distance = away;
   }
-  const size_t away = best_distance / 2;  // of short names not half of the letters
+  // At most half of the letters may differ, which matters for short names.
+  const size_t away = best_distance / 2;
   if (away > std::max<size_t>(2, last.size() / 3) ||
       away * 2 > std::max(last.size(), best->name.size()))
     return {};

@@ -56,28 +56,30 @@ using OptionField =
 enum class OptionUnit : uint8_t { kNone, kSeconds, kMilliseconds, kMicroseconds, kMemory, kOctal };
 
 struct Option {
-  Bytes table;  // of the TOML file
+  Bytes table;  // the TOML table that holds the option
   Bytes name;   // TOML key, redis.conf name, flag without its dashes
   OptionField field;
   OptionUnit unit = OptionUnit::kNone;
-  int64_t min = 0;                      // of numbers
-  uint64_t max = INT64_MAX;             // of numbers
-  bool excludes_bounds = false;         // of fractions: neither `min` nor `max` will do
-  int64_t Options::*percent = nullptr;  // of sizes: "75%" of the memory will do, and is kept here
-  bool power_of_two = false;            // of sizes: only such ones
-  std::span<const Bytes> names;         // of enums, and of texts of which only these are known
-  bool runtime = false;                 // CONFIG SET may change it
+  int64_t min = 0;               // smallest value of a number
+  uint64_t max = INT64_MAX;      // largest value of a number
+  bool excludes_bounds = false;  // a fraction may equal neither `min` nor `max`
+  // If set, a size may be given as a share of the memory, such as "75%". This field keeps the
+  // share.
+  int64_t Options::*percent = nullptr;
+  bool power_of_two = false;     // a size must be a power of two
+  std::span<const Bytes> names;  // the allowed values of an enum, or of a text with fixed choices
+  bool runtime = false;          // CONFIG SET may change it
   bool ours = false;     // redis-server has no such option: CONFIG SET takes the value that it has
   bool guarded = false;  // only where enable-protected-configs allows it
   bool secret = false;   // never shown in messages and logs
   bool hidden = false;   // CONFIG GET shows it only when it is named
   bool is_multi_arg = false;  // redis.conf writes it as several words
-  Bytes alias;                // a second name for the same, or empty
-  Bytes second_table;         // in which TOML files may have it or its alias too, or empty
-  Bytes missing;              // of an option without effect: "sockets are not marked"
+  Bytes alias;                // a second name of the option, or empty
+  Bytes second_table;         // another TOML table that may hold the option or its alias, or empty
+  Bytes missing;              // why the option has no effect, such as "sockets are not marked"
   Bytes refused;              // why it cannot have another value than its default, or empty
-  // Of texts, lists and stored options: what is wrong with it in Redis's words, or empty; it may
-  // normalise the text.
+  // Validates a text, a list or a stored option, and may normalise `text`. Returns the error in
+  // Redis's words, or an empty string.
   std::string (*check)(std::string& text) = nullptr;
   Bytes doc;  // one line
 

@@ -124,23 +124,23 @@ struct Options {
   BloomKind bf_kind = BloomKind::kRedis;
 
   // memory
-  uint64_t maxmemory = 0;         // bytes; 0: no limit
-  int64_t maxmemory_percent = 0;  // of the memory, if it was set as such a share; 0: it was not
+  uint64_t maxmemory = 0;         // bytes; 0 means no limit
+  int64_t maxmemory_percent = 0;  // maxmemory as a share of the memory; 0 if not set that way
   std::string maxmemory_policy = "noeviction";
-  std::string maxmemory_clients = "0";  // bytes, or "5%" of maxmemory; 0: no limit
-  uint64_t maxmemory_queries = 0;       // bytes; 0: QueryBudget::default_limit()
+  std::string maxmemory_clients = "0";  // bytes, or "5%" of maxmemory; 0 means no limit
+  uint64_t maxmemory_queries = 0;       // bytes; 0 means QueryBudget::default_limit()
   int64_t maxmemory_eviction_tenacity =
       10;  // how long one command may evict: executor/eviction/eviction.cc
   bool memory_curve = true;
   int64_t lfu_log_factor = 10;
-  int64_t lfu_decay_time = 1;  // minutes; 0: never
+  int64_t lfu_decay_time = 1;  // minutes; 0 means never
   Allocator allocator = Allocator::kPooled;
   uint64_t memory_page_size = 4 << 20;      // bytes
   uint64_t memory_min_block_size = 16;      // bytes
-  double metadata_space_percentage = 12.5;  // of maxmemory; 0: no limit
-  bool compression = false;                 // of keys outside of maps
+  double metadata_space_percentage = 12.5;  // percent of maxmemory; 0 means no limit
+  bool compression = false;                 // compresses the values of keys outside of maps
   int64_t compression_sample = 2000;        // values
-  std::string tier_dir;                     // empty: there is no tier
+  std::string tier_dir;                     // empty means that there is no tier
   uint64_t tier_size = 0;                   // bytes
   uint64_t tier_segment_size = 16 << 20;    // bytes; smaller only for tests
   std::string tier_debug = "no";  // what DEBUG TIER has at the start: no, always or in-place

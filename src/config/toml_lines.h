@@ -22,8 +22,9 @@ std::optional<TomlAdvice> advice_for_toml_line(Bytes line, bool twice);
 // it calls unreachable.
 size_t foreign_letter(Bytes text);
 
-std::string toml_string(Bytes text);             // in double quotes
-std::string toml_list(Bytes words);              // an array of these words, which blanks separate
-size_t line_start(Bytes text, uint32_t number);  // of line `number`, from 1
+std::string toml_string(Bytes text);  // in double quotes
+std::string toml_list(Bytes words);   // an array of these words, which blanks separate
+// Returns the offset at which line `number` begins. Lines count from 1.
+size_t line_start(Bytes text, uint32_t number);
 
 }  // namespace cobnut

@@ -25,7 +25,7 @@ struct ClientLoads::Load {
   uint64_t buffer_bytes;
   int64_t idle_s;
 
-  // Of equal loads, the client that was active last comes first, and then the oldest.
+  // When loads are equal, the most recently active client comes first, and then the oldest.
   std::tuple<float, int64_t, uint64_t> rank() const {
     const float bytes = bytes_per_s + static_cast<float>(buffer_bytes);
     return {-(commands_per_s + bytes / kBytesPerCommand), idle_s, client->id};

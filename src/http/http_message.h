@@ -9,7 +9,8 @@
 
 namespace cobnut::http {
 
-struct Credentials {  // of HTTP Basic
+// The credentials of HTTP Basic authentication.
+struct Credentials {
   std::string user, password;
 };
 

@@ -28,8 +28,10 @@ constexpr char kRequestTooLarge[] =
 // The library keeps a request, a copy of its cookies, an index of both and the answer's headers.
 constexpr size_t kConnectionMemory = 3 * kRequestBytesMax;
 constexpr unsigned kSilenceMaxS = 5;
-constexpr int64_t kExchangeMaxMs = 30'000;  // of a request and its answer, however they trickle
-constexpr int64_t kAcceptRestMs = 100;      // after a failure, such as a lack of descriptors
+// Time limit for a request and its answer together, however slowly their bytes trickle.
+constexpr int64_t kExchangeMaxMs = 30'000;
+// Pause after a failed accept, for example when descriptors have run out.
+constexpr int64_t kAcceptRestMs = 100;
 
 // The page may load its own files and ask its own port, and nobody may embed what the port answers.
 constexpr std::pair<const char*, const char*> kHeaders[] = {

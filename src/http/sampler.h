@@ -22,13 +22,15 @@ class Sampler {
 
   // The first call only notes where the counters stand. REQUIRES: the thread may read the options.
   void sample(int64_t now_ms, const ClientImpact& impact);
-  const ServerStats& stats() const { return stats_; }  // of the last call
+  // Returns the stats that the last sample() has read.
+  const ServerStats& stats() const { return stats_; }
   // Returns MapSample::id. REQUIRES: stats() has the map.
   uint64_t id_of_map(const std::string& name) const { return map_ids_.at(name); }
 
  private:
   static constexpr size_t kRows = DurationHistogram::kBuckets / kBucketsPerRow;
-  struct Counted {  // of a command, at the last call
+  // The counters of one command at the last sample().
+  struct Counted {
     uint64_t calls = 0;
     std::array<uint64_t, kRows> rows{};
   };
@@ -44,12 +46,12 @@ class Sampler {
   std::array<const MapMetric*, kMapSeries.size()> map_metrics_{};
   std::map<std::string, uint64_t> map_ids_;  // by name; only the maps of stats_
   uint64_t last_map_id_ = 0;
-  int64_t last_ms_ = 0;  // monotonic; 0: there was no call yet
+  int64_t last_ms_ = 0;  // monotonic time of the last sample(); 0 before the first
   ServerStats stats_;
   std::map<uint16_t, Counted> commands_;  // by number; only those that ran
   uint64_t flush_position_ = 0;           // in the FlushLog
   uint64_t options_version_ = 0;
-  Options options_;  // of that version
+  Options options_;  // copy of the options at options_version_
 };
 
 }  // namespace cobnut::http

@@ -18,7 +18,8 @@
 namespace cobnut {
 namespace {
 
-constexpr int64_t kHeadStartMs = 250;  // of one address before the next one is tried too
+// How long one address is tried alone before the next one is tried too.
+constexpr int64_t kHeadStartMs = 250;
 
 using Addresses = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 

@@ -17,8 +17,8 @@
 
 // The system calls of this program fail as a test wants.
 namespace {
-int missing_family = -1;  // that the kernel does not have
-int accept_error = 0;     // of each connection whose turn is odd
+int missing_family = -1;  // an address family that the kernel pretends to lack
+int accept_error = 0;     // if not 0, every second accept fails with this errno
 int accept_turn = 0;
 }  // namespace
 

@@ -327,7 +327,7 @@ TlsSession::Outcome TlsSession::fail(int error, std::string why) {
   return Outcome::kFailed;
 }
 
-// Of a call that has not succeeded.
+// Classifies the result of an OpenSSL call that has not succeeded.
 TlsSession::Outcome TlsSession::outcome_of(int returned) {
   const int system_error = errno;
   const int kind = SSL_get_error(ssl_, returned);

@@ -20,7 +20,8 @@
 namespace cobnut {
 namespace {
 
-constexpr char kDefaultPidfile[] = "/run/cobnut.pid";  // of a daemon; Redis has /var/run/redis.pid
+// A daemon's pidfile if none is configured. Redis uses /var/run/redis.pid.
+constexpr char kDefaultPidfile[] = "/run/cobnut.pid";
 
 // Where the process's number is written; the working directory may change later.
 std::string pidfile_path(const Options& options, bool daemon) {

@@ -33,7 +33,7 @@ struct StackFrame {
   int number;
   uintptr_t pc;
   const char* object = nullptr;  // the path of its library; glibc leaves the program's empty
-  uintptr_t offset = 0;          // of `pc` in the object
+  uintptr_t offset = 0;          // offset of `pc` in the object
   bool is_logged = false;
 };
 

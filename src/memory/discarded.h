@@ -21,9 +21,9 @@ class DiscardedBlocks {
   ~DiscardedBlocks();  // frees all
 
   void add(char* block, size_t bytes);  // `bytes` as allocated
-  bool step();                          // one slice; true: more is left
+  bool step();                          // frees one slice; returns true if more is left
   bool empty() const { return blocks_.empty(); }
-  size_t held_bytes() const { return held_bytes_; }  // of what waits
+  size_t held_bytes() const { return held_bytes_; }  // bytes that wait to be freed
 
  private:
   struct Block {

@@ -65,7 +65,7 @@ struct alignas(16) FitHeap::Region {
   FitHeap* heap;
   size_t dirty_pages = 0;
   uint64_t dirty[kWords] = {};    // a bit for each page
-  uint64_t decayed[kWords] = {};  // of these, the pages that the last purge() has seen
+  uint64_t decayed[kWords] = {};  // the dirty pages that the last purge() has already seen
 
   char* memory() { return reinterpret_cast<char*>(this); }
   Chunk* first() { return Chunk::of(memory() + sizeof(Region) + 2 * Chunk::kHeaderBytes); }

@@ -39,20 +39,22 @@ class LargeAllocator {
   // The same for a block that the caller will fill to its end. It is resident already if possible,
   // so zero_behind() holds only for what it grows by.
   virtual char* allocate_to_fill(size_t bytes) { return allocate(bytes); }
-  // The same content at a new size; may move. nullptr: no memory, the old block is untouched.
+  // Resizes the block, which keeps its content and may move. Returns nullptr if there is no memory,
+  // and then leaves the old block untouched.
   virtual char* reallocate(char* block, size_t old_bytes, size_t bytes) = 0;
   virtual void release(char* block, size_t bytes) = 0;  // bytes: as asked for
   // Releases the block if its pages can stay for the next one, which takes no time to speak of.
-  // False: the block is still the caller's.
+  // Returns false if the block is still the caller's.
   virtual bool recycle(char* /*block*/, size_t /*bytes*/) { return false; }
-  // Frees about `part` bytes at the end of the block. Returns how many bytes are left; 0: the block
-  // is gone. A block that cannot be freed in parts is freed at once.
+  // Frees about `part` bytes at the end of the block. Returns how many bytes are left, or 0 if the
+  // block is gone. A block that cannot be freed in parts is freed at once.
   virtual size_t release_part(char* block, size_t bytes, size_t part) {
     static_cast<void>(part);
     release(block, bytes);
     return 0;
   }
-  virtual bool releases_parts() const { return false; }  // of blocks of more than 2 MiB
+  // Returns true if release_part() frees blocks of more than 2 MiB in parts.
+  virtual bool releases_parts() const { return false; }
   // For a block that was just allocated (old_bytes 0) or has just grown, and that never was larger:
   // from which byte on it is known to be zero, and not resident yet, because the system has just
   // given these pages. Returns `bytes` if no part of it is.

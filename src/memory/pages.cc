@@ -30,8 +30,8 @@ struct PagePool::Page {
   bool huge = false;       // it lies on huge pages, as far as the kernel had some
   uint64_t hollow = 0;     // spans: see set_hollow()
   uint64_t dirty = 0;      // free spans whose memory is still resident
-  uint64_t decayed = 0;    // of these, those that were dirty at the last look too
-  uint64_t looked_at = 0;  // the tick of that
+  uint64_t decayed = 0;    // dirty spans that were already dirty at the last look
+  uint64_t looked_at = 0;  // the tick of the last look
   Page *previous_dirty = nullptr, *next_dirty = nullptr;
 
   bool is_full() const { return free == 0 && hollow == 0; }
@@ -40,7 +40,7 @@ struct PagePool::Page {
 
 namespace {
 
-constexpr int64_t kTickUs = 100'000;  // of tick()
+constexpr int64_t kTickUs = 100'000;  // interval between calls of tick()
 constexpr uint64_t kTicksBeforeMove = 100;
 constexpr int64_t kMovesShare = 100;         // moves take 1/100 of a core's time at most
 constexpr uint64_t kTicksBetweenLooks = 10;  // at a page with dirty spans

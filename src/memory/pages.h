@@ -45,8 +45,8 @@ class PagePool {
   char* allocate(size_t spans);
   void release(char* memory, size_t spans);  // all of an allocation or a part of it
   size_t mapped_bytes() const;               // taken from the operating system
-  size_t free_bytes() const;                 // mapped, in no shard's hands
-  size_t dirty_bytes() const;                // of these, not yet given back
+  size_t free_bytes() const;                 // mapped bytes that no shard holds
+  size_t dirty_bytes() const;  // free bytes that were not yet given back to the system
   size_t page_bytes() const { return page_bytes_; }
   // Unmaps whole free pages (all but one, against thrashing). Outside of any shard.
   void trim();

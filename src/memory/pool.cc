@@ -22,9 +22,9 @@ static_assert(Pool::kBlocksPerSpanMax * kGranule == kSpanBytes);
 
 namespace {
 
-constexpr uint16_t kNoBlock = UINT16_MAX;  // of granules
-constexpr uint8_t kFrameFree = UINT8_MAX;  // of size classes
-constexpr uint8_t kNoRoom = UINT8_MAX;     // of orders
+constexpr uint16_t kNoBlock = UINT16_MAX;  // in place of a granule number
+constexpr uint8_t kFrameFree = UINT8_MAX;  // in place of a size class
+constexpr uint8_t kNoRoom = UINT8_MAX;     // in place of an order
 constexpr uint32_t kAllFrames = 0xffff;
 // A fine class leaves half a span unused. With so much in blocks, it saves as much on average.
 constexpr size_t kBytesOfCommonSize = 8 * kSpanBytes;
@@ -92,7 +92,7 @@ struct alignas(64) Pool::Span {
   Run runs[kFramesPerSpan];  // by frame
   uint32_t previous, next;   // in the list of its order, while a frame is free
   uint16_t free_frames;      // bit i: frame i belongs to no run
-  uint8_t order;             // of the longest run that it has room for, or kNoRoom
+  uint8_t order;             // order of the longest run that fits in the span, or kNoRoom
   bool retired;
   uint8_t begun_for[kFramesPerSpan];  // by the first frame of a run: see granules_for_
 };

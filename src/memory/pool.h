@@ -81,21 +81,24 @@ class Pool {
   // -- for defragmentation
   static uint32_t span_of(Handle handle) { return handle >> 12; }
   uint32_t span_limit() const { return span_limit_; }  // every span's index is below it
-  size_t span_used_bytes(uint32_t span) const;         // 0: no such span
+  size_t span_used_bytes(uint32_t span) const;         // returns 0 if there is no such span
   size_t span_bytes(uint32_t span) const;              // REQUIRES, as is_oversized(): it exists
   // The span dates from when the pool had far more. It should be emptied, however full it is.
   bool is_oversized(uint32_t span) const;
-  // So much of what the sheets waste is not worth moving blocks for.
+  // Returns the part of the sheets' waste that is not worth moving blocks for.
   size_t slack_bytes() const;
-  size_t surplus_bytes() const;  // of the spans that would be empty if the others were full
-  void shrink_tables();          // may lower span_limit()
+  // Returns the size of the spans that would be empty if the others were full.
+  size_t surplus_bytes() const;
+  void shrink_tables();  // may lower span_limit()
   // A retired span gets no new blocks. It goes back to the PagePool with the last of its blocks.
   void retire(uint32_t span);
-  bool reopen(uint32_t span);  // it gets new blocks again. False: it was not retired
+  // Lets a retired span get new blocks again. Returns false if it was not retired.
+  bool reopen(uint32_t span);
   bool is_retired(Handle handle) const {
     return (marks_[span_of(handle) / 64].retired >> span_of(handle) % 64 & 1) != 0;
   }
-  // Returns the new place of the block, which keeps its size. kNoHandle: no memory, it stays.
+  // Returns the new place of the block, which keeps its size. Returns kNoHandle if there is no
+  // memory, and then the block stays.
   Handle move(Handle handle);
   bool can_defrag() const { return heap_ == nullptr; }
 
@@ -108,7 +111,7 @@ class Pool {
   void add_usage(std::span<ClassUsage, kSizeClasses> classes) const;
 
  private:
-  static constexpr uint32_t kNone = UINT32_MAX;  // of run numbers and span indexes
+  static constexpr uint32_t kNone = UINT32_MAX;  // in place of a run number or a span index
   static constexpr uint32_t kSpanCapacityMin = 16;
 
   struct Run;
@@ -118,8 +121,9 @@ class Pool {
     uint64_t taken, retired;
   };
 
-  Run& run_at(uint32_t run) const;            // by run number: span index . frame
-  void prefetch_next(uint32_t number) const;  // of a run; kNone: of none
+  Run& run_at(uint32_t run) const;  // by run number: span index . frame
+  // Prefetches the next free block of run `number`. Does nothing for kNone.
+  void prefetch_next(uint32_t number) const;
   uint32_t class_of(Handle handle) const;
   Handle take_block(uint32_t size_class);
   Handle allocate_elsewhere(uint32_t wanted);

@@ -65,7 +65,7 @@ class QueryBudget {
   static size_t default_limit(size_t maxmemory, size_t machine_bytes);
 
   struct Stats {
-    uint64_t bytes = 0, bytes_peak = 0;  // of all charges
+    uint64_t bytes = 0, bytes_peak = 0;  // sum of all charges, now and at its peak
     uint64_t cursor_bytes = 0;
     uint64_t waiting = 0, waits = 0;
   };
@@ -89,7 +89,8 @@ class QueryBudget {
   mutable Mutex mutex_;
   Queue queries_ GUARDED_BY(mutex_);
   Queue parts_ GUARDED_BY(mutex_);
-  size_t limited_bytes_ GUARDED_BY(mutex_) = 0;  // of the charges that make queries wait
+  // Sum of the charges that can make queries wait.
+  size_t limited_bytes_ GUARDED_BY(mutex_) = 0;
   Stats stats_ GUARDED_BY(mutex_);
 };
 

@@ -12,12 +12,13 @@
 namespace cobnut {
 
 struct alignas(kGranule) SheetHeap::Header {
-  struct Bits {  // of 64 granules. These follow the header, a granule each
+  // The bitmaps for 64 granules. An array of Bits follows the header, and each takes one granule.
+  struct Bits {
     uint64_t starts, hole_edges;
   };
 
-  uint32_t granules;  // of the sheet
-  uint32_t used;      // of these, in blocks
+  uint32_t granules;  // size of the sheet in granules
+  uint32_t used;      // granules that belong to blocks
   bool is_open;
 
   static uint64_t bit(uint32_t granule) { return uint64_t{1} << granule % 64; }

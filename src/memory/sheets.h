@@ -27,7 +27,7 @@ class Sheets {
   char* allocate();  // at a multiple of sheet_bytes() in its span. nullptr: no memory
   void release(char* sheet);
 
-  size_t dirty_bytes() const;  // of free sheets that may be resident
+  size_t dirty_bytes() const;  // size of the free sheets that may be resident
   // Gives back the memory of the free sheets, except for a few. Outside of any shard.
   void purge(int64_t deadline_us);
 
@@ -38,9 +38,9 @@ class Sheets {
 
   PagePool& pages_;
   const size_t sheet_bytes_;
-  const uint64_t all_sheets_;  // of a span
+  const uint64_t all_sheets_;  // mask with one bit for each sheet of a span
   mutable Mutex mutex_;
-  // A span without a free sheet is in neither.
+  // A span without a free sheet is in neither dirty_ nor purged_.
   Spans dirty_ GUARDED_BY(mutex_);
   Spans purged_ GUARDED_BY(mutex_);
   size_t sheets_dirty_ GUARDED_BY(mutex_) = 0;

@@ -29,8 +29,8 @@ constexpr size_t kCoarseClasses = 16 + 4 * 8;                // to 256 bytes, an
 constexpr size_t kFineBytesMin = 512, kFineBytesMax = 2176;  // the longest inline value and a key
 
 struct SizeClass {
-  uint16_t granules;  // of a block
-  uint16_t blocks;    // in a run
+  uint16_t granules;  // granules per block
+  uint16_t blocks;    // blocks per run
   uint8_t order;      // a run has 2^order frames, aligned in its span to its size
   uint8_t coarse;     // the smallest coarse class whose blocks are as large
 

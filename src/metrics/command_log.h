@@ -14,11 +14,11 @@
 namespace cobnut {
 
 struct LoggedCommand {
-  int64_t id = 0;                 // since the start; add() gives it
-  int64_t time_s = 0;             // Unix, of its end
+  int64_t id = 0;                 // counts from the server's start; add() assigns it
+  int64_t time_s = 0;             // Unix time at which the command ended
   int64_t amount = 0;             // microseconds that it took, or bytes of its request or reply
   std::vector<std::string> argv;  // cut to what is worth keeping, secrets blanked
-  std::string address;            // of the client
+  std::string address;            // the client's address
   std::string client_name;
 };
 

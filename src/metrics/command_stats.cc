@@ -33,7 +33,8 @@ double DurationCounts::percentile(double percent) const {
 
 std::vector<std::pair<uint64_t, uint64_t>> DurationCounts::cumulative_usec() const {
   constexpr uint64_t kFirstNs = 1024;
-  constexpr unsigned kDigitBits = 7;  // of Redis's histogram: a limit is the end of its step
+  // Precision of Redis's histogram. Each limit is reported as the end of its step there.
+  constexpr unsigned kDigitBits = 7;
   std::vector<std::pair<uint64_t, uint64_t>> steps;
   uint64_t seen = 0, told = 0;
   size_t next = 0;

@@ -71,10 +71,10 @@ class DurationCounts {
 
 struct alignas(64) CommandStats {
   Counter calls;
-  Counter nanoseconds;          // of all calls
+  Counter nanoseconds;          // total duration of all calls
   Counter rejected;             // not run: arity, AUTH, memory ...
   Counter failed;               // run, and answered by an error
-  DurationHistogram histogram;  // of the calls that were tracked
+  DurationHistogram histogram;  // durations of the calls that were tracked
 };
 
 // Error replies by their code ("ERR", "WRONGTYPE"). Codes beyond kKindsMax are not told apart: they
@@ -128,7 +128,7 @@ class alignas(64) LoopStats {
   const CommandStats* find(size_t number) const { return commands_[number].load(); }
   // The numbers of the commands that find() finds.
   std::span<const uint16_t> used() const { return {used_.data(), used_count_.load()}; }
-  uint64_t calls() const { return calls_.get(); }  // of all commands
+  uint64_t calls() const { return calls_.get(); }  // sum over all commands
   void clear();                                    // CONFIG RESETSTAT: may lose counts that race it
 
   ErrorStats errors;

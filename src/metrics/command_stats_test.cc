@@ -32,7 +32,7 @@ TEST_CASE("percentiles of durations") {
   DurationCounts counts;
   CHECK(counts.percentile(50) == 0);
   counts.add(histogram);
-  counts.add(histogram);  // of a second loop
+  counts.add(histogram);  // as if from a second loop
   CHECK(counts.total() == 200);
   for (const double percent : {0.0, 1.0, 50.0, 98.0}) {
     CHECK(counts.percentile(percent) >= 1000);

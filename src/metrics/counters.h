@@ -18,7 +18,8 @@ class Counter {
   [[gnu::always_inline]] void add(uint64_t n = 1) {
     value_.store(value_.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
   }
-  void set(uint64_t n) {  // of what can also shrink; the line stays clean when nothing changes
+  // Sets a value that can also shrink. The cache line stays clean if the value is unchanged.
+  void set(uint64_t n) {
     if (get() != n) value_.store(n, std::memory_order_relaxed);
   }
   uint64_t get() const { return value_.load(std::memory_order_relaxed); }
@@ -54,17 +55,17 @@ struct alignas(64) LoopCounters {
   Counter errors;               // error replies
   Counter net_input_bytes;
   Counter net_output_bytes;
-  Counter reads;   // of sockets
-  Counter writes;  // to sockets
+  Counter reads;   // reads from sockets
+  Counter writes;  // writes to sockets
   Counter turns;
   Counter batches;
   Counter query_buffer_limit_disconnections;
   Counter output_buffer_limit_disconnections;
   Counter accepts_failed;
   // defragmentation (executor/background/defrag_pace.h)
-  Counter defrag_us;        // spent
-  Counter defrag_percent;   // of the loop's time it may take now; 0: nothing is due
-  Counter defrag_since_ms;  // monotonic: when it became due; 0: it is not
+  Counter defrag_us;        // time spent on defragmentation
+  Counter defrag_percent;   // share of the loop's time that it may take now; 0 if nothing is due
+  Counter defrag_since_ms;  // monotonic time at which it became due; 0 if it is not due
   ReaderCounters readers;
   Counter proven_script_calls;
   Counter unproven_script_calls;  // functions too

@@ -17,13 +17,15 @@ namespace cobnut {
 struct MapStats {
   std::string name;
   uint64_t keys = 0, bytes = 0;
-  uint64_t max_keys = 0, max_bytes = 0;  // 0: no limit
+  uint64_t max_keys = 0, max_bytes = 0;  // 0 means no limit
   uint64_t hits = 0, misses = 0, evicted = 0, expired = 0;
-  uint64_t refused = 0;           // writes, because the map was full
-  uint64_t keys_to_reassign = 0;  // of all maps: the walk after a change has yet to look at so many
-  std::optional<CompressionStats> compression;  // while it is on, or a dictionary is left
+  uint64_t refused = 0;  // writes that were refused because the map was full
+  // Keys that the walk after a change of maps has yet to visit. The count covers all maps.
+  uint64_t keys_to_reassign = 0;
+  // Set while compression is on, or a dictionary is left.
+  std::optional<CompressionStats> compression;
   std::optional<StoreStats> store;
-  std::optional<MapTierStats> tier;  // while it is on, or a value is still cold
+  std::optional<MapTierStats> tier;  // set while the tier is on, or a value is still cold
 };
 
 }  // namespace cobnut

@@ -16,7 +16,7 @@ using namespace metric_rows;  // NOLINT(google-build-using-namespace): the words
 
 constexpr int64_t kSecondsPerDay = 86400;
 
-// Of a node of a cluster. Else there is no such line.
+// of_node() reads a field of these stats. Outside of a cluster, INFO omits the line.
 using NodeStats = Stats::Cluster;
 template <auto kField>
 Value of_node(const Stats& stats) {

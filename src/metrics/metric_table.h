@@ -58,15 +58,16 @@ struct ServerStats {
   uint64_t process_resident = 0, process_resident_peak = 0;
   uint64_t machine_bytes = 0;
   uint64_t maxmemory = 0, withheld_bytes = 0;
-  uint64_t memory_at_start = 0, memory_peak = 0;  // of keyspace_bytes
-  uint64_t entry_bytes = 0;                       // of keyspace_bytes: keys and values
+  uint64_t memory_at_start = 0, memory_peak = 0;  // keyspace_bytes at the start and at its peak
+  uint64_t entry_bytes = 0;                       // the part of keyspace_bytes in keys and values
   CompressionStats compression;
-  uint64_t compression_overhead = 0;  // of keyspace_bytes: dictionaries, contexts and samples
+  // The part of keyspace_bytes in dictionaries, contexts and samples.
+  uint64_t compression_overhead = 0;
   uint64_t shards_repacking = 0;
   TierStats tier;
   uint64_t query_bytes = 0, query_bytes_peak = 0, query_bytes_limit = 0, cursor_bytes = 0;
   uint64_t queries_waiting = 0, query_waits = 0;
-  uint64_t client_buffer_bytes = 0;  // of all clients, input and output
+  uint64_t client_buffer_bytes = 0;  // input and output buffers of all clients
   bool cluster_enabled = false;
   uint64_t cluster_links = 0, cluster_link_bytes = 0, migrate_links = 0;
   struct Cluster {
@@ -189,12 +190,12 @@ enum class MetricKind : uint8_t {
 using MetricValue = std::variant<std::monostate, uint64_t, int64_t, double, std::string>;
 
 struct Metric {
-  std::string_view section;  // of INFO, as its heading is printed
-  std::string_view name;     // in INFO
+  std::string_view section;  // the INFO section, as its heading is printed
+  std::string_view name;     // the field's name in INFO
   MetricKind kind;
   MetricValue (*get)(const ServerStats&);
   std::string_view doc;
-  int digits = 2;  // after the point, of a double
+  int digits = 2;  // decimal places, if the value is a double
 };
 
 std::span<const Metric> metric_table();  // grouped by section, in INFO's order

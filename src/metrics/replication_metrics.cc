@@ -6,7 +6,8 @@
 namespace cobnut::metric_rows {
 namespace {
 
-// Of a replica, and while all keys of its master arrive. Else there is no such line.
+// INFO has the lines of of_replica() only on a replica, and those of of_sync() only during a full
+// sync.
 using Replica = Stats::Replica;
 template <auto kField>
 Value of_replica(const Stats& stats) {

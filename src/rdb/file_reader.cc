@@ -188,7 +188,8 @@ class FileParser {
   }
 
   Status other(uint8_t code) {
-    constexpr uint8_t kSlotImport = 243;  // of Valkey 9; in files of Redis it means something else
+    // An opcode of Valkey 9. In files of Redis the number means something else.
+    constexpr uint8_t kSlotImport = 243;
     constexpr uint16_t kValkeyVersion = 80;
     if (code == kSlotImport && version_ >= kValkeyVersion) return slot_import();
     switch (static_cast<Opcode>(code)) {

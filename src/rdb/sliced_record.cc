@@ -13,8 +13,10 @@
 namespace cobnut::rdb {
 namespace {
 
-constexpr size_t kUnslicedBytesMax = 32 << 10;  // of a value in memory
-constexpr size_t kStepBytes = 4 << 10;          // the same, between two looks at the clock
+// A value that takes at most this much memory is serialized in one piece.
+constexpr size_t kUnslicedBytesMax = 32 << 10;
+// Bytes of a value in memory that are serialized between two looks at the clock.
+constexpr size_t kStepBytes = 4 << 10;
 constexpr size_t kNamesForgottenAtOnce = 1024;
 constexpr size_t kNameNodeBytes = 80;  // a node of the tree, with its hash and string
 

@@ -18,10 +18,10 @@ enum class LongTexts : uint8_t { kCompressed, kPlain, kLeft };
 
 // Which deadlines of members a reader knows. The others are left out: their members stay for ever.
 enum class Deadlines : uint8_t {
-  kAll,           // of this server
-  kRedis88,       // as kRedisFields; besides, this reader and kAll know extended streams
-  kRedisFields,   // of hashes, in the form of Redis 7.4
-  kValkeyFields,  // of hashes, in the form of Valkey 9
+  kAll,           // all deadlines that this server has
+  kRedis88,       // like kRedisFields; this reader and kAll also know extended streams
+  kRedisFields,   // deadlines of hash fields, in the form of Redis 7.4
+  kValkeyFields,  // deadlines of hash fields, in the form of Valkey 9
   kNone,
 };
 

@@ -83,8 +83,9 @@ class Output {
     bool lent = false;  // heap too, but the data is borrowed, and only to be read
   };
   const Segment* segments() const { return head_; }
-  size_t bytes() const { return bytes_; }  // of closed segments
-  size_t written() const { return bytes_ + static_cast<size_t>(cursor_ - start_); }  // also if open
+  size_t bytes() const { return bytes_; }  // counts only closed segments
+  // Like bytes(), but also counts the open segment.
+  size_t written() const { return bytes_ + static_cast<size_t>(cursor_ - start_); }
   bool empty() const { return head_ == nullptr; }
   void consume(size_t n);    // the first n bytes were written
   void detach_from_arena();  // copies what lies in the arena to the heap: before the arena is reset

@@ -270,7 +270,7 @@ void RequestParser::place(const char* arg) {
                                                                const ParserLimits& limits,
                                                                Arena& arena) {
   Partial& partial = *partial_;
-  if (partial.parsed > data.size()) {  // of what is after a placed argument
+  if (partial.parsed > data.size()) {  // the CRLF after a placed argument is incomplete
     ASSERT(partial.placed);
     wanted_ = partial.parsed;
     arriving_ = wanted_ - 2;

@@ -58,7 +58,7 @@ class Reply {
     to = line_end(put_unsigned(to, bytes.size()));
     out_.commit(line_end(put(to, bytes)));
   }
-  // The same for `size` bytes that fill(char*) writes straight into the output.
+  // Writes a bulk string of `size` bytes, which fill(char*) puts straight into the output.
   template <typename Fill>
   void bulk_filled(size_t size, const Fill& fill) {
     char* to = out_.reserve(size + 1 + kDigitsMax + 2 + 2);
@@ -68,12 +68,13 @@ class Reply {
     fill(to);
     out_.commit(line_end(to + size));
   }
-  void bulk(Bytes bytes, Loan loan);  // of the block that has `bytes`, which are not copied
-  void bulk_integer(int64_t value);   // the decimal text as a bulk
+  // Writes a bulk string without copying `bytes`. `loan` is a loan of the block that holds them.
+  void bulk(Bytes bytes, Loan loan);
+  void bulk_integer(int64_t value);  // the decimal text as a bulk
   void null() { raw(resp_ == 2 ? Bytes("$-1\r\n") : Bytes("_\r\n")); }
   void null_array() { raw(resp_ == 2 ? Bytes("*-1\r\n") : Bytes("_\r\n")); }
-  void array(size_t count) { header('*', count); }  // then `count` replies
-  // Then 2 * `pairs` replies.
+  void array(size_t count) { header('*', count); }  // `count` replies must follow
+  // 2 * `pairs` replies must follow.
   void map(size_t pairs) { resp_ == 2 ? header('*', 2 * pairs) : header('%', pairs); }
   void set(size_t count) { header(resp_ == 2 ? '*' : '~', count); }
   void push(size_t count) { header(resp_ == 2 ? '*' : '>', count); }

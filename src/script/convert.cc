@@ -239,7 +239,7 @@ class ReplyConverter {
   // level of the recursion has to take little of the stack.
   struct Array {
     size_t elements = 0;
-    size_t bytes = 0;  // of texts
+    size_t bytes = 0;  // total length of the strings
     bool has_tables = false;
   };
   void add_top() {
@@ -337,7 +337,8 @@ class ReplyConverter {
     }
   }
 
-  void write_elements() {  // of the array that was looked through
+  // Writes the elements of the array that look_through() has examined.
+  void write_elements() {
     constexpr size_t kSmall = size_t{1} << 20;
     if ((array_.has_tables || array_.bytes > kSmall) && !fits()) return;
     const size_t elements = array_.elements;

@@ -46,7 +46,8 @@ constexpr int kEnterPlace = 1;  // the function enter() on the outermost stack
 int keep(lua_State* lua) { return luaL_ref(lua, LUA_REGISTRYINDEX); }
 void push_kept(lua_State* lua, int number) { lua_rawgeti(lua, LUA_REGISTRYINDEX, number); }
 
-void set_elements(lua_State* lua, std::span<const Bytes> texts) {  // of the table on top
+// Stores `texts` as the elements of the table on top of the stack.
+void set_elements(lua_State* lua, std::span<const Bytes> texts) {
   for (size_t i = 0; i < texts.size(); i++) {
     lua_pushlstring(lua, texts[i].data(), texts[i].size());
     lua_rawseti(lua, -2, static_cast<int>(i + 1));

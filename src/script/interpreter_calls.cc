@@ -15,7 +15,7 @@
 namespace cobnut {
 namespace {
 
-constexpr int kArgsMax = 1 << 20;  // of one redis.call, as a request may have
+constexpr int kArgsMax = 1 << 20;  // most arguments of one redis.call, the same as for a request
 
 // Turns the numbers among the arguments into texts, in their places: whole numbers without an
 // exponent, others so that they read back equal. False: one is neither number nor text.

@@ -165,7 +165,7 @@ class Decoder {
   }
 
   void read_number() {
-    constexpr int kDigitsMax = 15;  // of a whole number that a double has exactly
+    constexpr int kDigitsMax = 15;  // a double holds every integer of this many digits exactly
     const char* end = at_;
     int64_t whole = 0;
     while (*end >= '0' && *end <= '9' && end - at_ < kDigitsMax) whole = whole * 10 + *end++ - '0';
@@ -233,7 +233,8 @@ class Decoder {
     return ((first & 0x3ff) << 10 | (second & 0x3ff)) + 0x10000;
   }
 
-  void push_value() {  // of the token that was read last
+  // Pushes the value of the token that was read last.
+  void push_value() {
     switch (token_) {
       case Token::kText:
         return lua_pushlstring(lua_, string_.data(), string_.size());

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "script/libraries.h"
 
-extern "C" int luaopen_cjson(lua_State* lua);  // of Debian's lua-cjson
+extern "C" int luaopen_cjson(lua_State* lua);  // defined in Debian's lua-cjson
 
 using namespace cobnut;
 

@@ -16,7 +16,8 @@
 // linker leaves it out.
 namespace {
 
-struct Object {  // of any type
+// The header that Lua objects of all types share.
+struct Object {
   Object* next;
   uint8_t type;
   uint8_t marked;
@@ -44,7 +45,7 @@ struct Userdata {
 static_assert(sizeof(Userdata) == 40);
 
 struct GlobalState {
-  Text** chains;  // of texts, by their hash
+  Text** chains;  // hash table of the interned strings
   uint32_t count;
   int size;  // a power of two
   lua_Alloc allocate;

@@ -13,8 +13,8 @@
 namespace cobnut {
 namespace {
 
-constexpr int kTableDepthMax = 16;   // of tables that are packed
-constexpr int kReadDepthMax = 1000;  // of what is unpacked
+constexpr int kTableDepthMax = 16;   // deepest nesting of tables when packing
+constexpr int kReadDepthMax = 1000;  // deepest nesting when unpacking
 
 // ---- packing
 
@@ -40,7 +40,7 @@ void add_length(LuaBuffer& to, const LengthForms& forms, uint64_t length) {
 void add_integer(LuaBuffer& to, int64_t value) {
   const auto bits = static_cast<uint64_t>(value);
   if (value >= -32 && value < 128) return to.add_byte(bits & 255);
-  int size_log2 = 0;  // of the bytes
+  int size_log2 = 0;  // log2 of the number of bytes
   if (value >= 0) {
     while (size_log2 < 3 && bits >> (8 << size_log2) != 0) size_log2++;
   } else {

@@ -25,10 +25,10 @@ struct IndexState {
   double indexing_ms = 0;
   uint64_t uses = 0;
   std::array<bool, 4> dialects_used{};
-  uint64_t cursors = 0, cursors_max = 0;  // of this index
-  uint64_t all_cursors = 0;               // of all indexes
+  uint64_t cursors = 0, cursors_max = 0;  // open cursors of this index, and their limit
+  uint64_t all_cursors = 0;               // open cursors of all indexes
   uint64_t failures = 0;
-  std::string last_error, last_error_key;  // empty: none
+  std::string last_error, last_error_key;  // empty if there was no error
 };
 
 // `stores` are those of this node, as Index::vector_stores() has them. The index covers

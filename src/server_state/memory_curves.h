@@ -26,9 +26,10 @@ class MemoryCurves {
   void follow(const Options& options);
 
   // -- any thread
-  void tick(int64_t now_ms);        // monotonic
-  std::vector<CurveStats> stats();  // That of maxmemory comes first.
-  void reset_stats();               // after the counters of hits and misses
+  void tick(int64_t now_ms);  // monotonic
+  // The curve for maxmemory comes first.
+  std::vector<CurveStats> stats();
+  void reset_stats();  // after the counters of hits and misses
 
  private:
   void update() NEEDS(mutex_);

@@ -30,8 +30,8 @@ class StoreHealth {
   void note_failure(Side side, Operation what, const std::string& cause);
   // The writer's session works. So a few bad keys keep no write-through out for long.
   void note_session(bool is_outbox_empty);
-  void note_duration(Side side, int64_t us);  // of a request
-  void note_error(const std::string& cause);  // it does not count against the store
+  void note_duration(Side side, int64_t us);  // records how long one request took
+  void note_error(const std::string& cause);  // the error does not count against the store
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
 

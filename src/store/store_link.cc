@@ -21,8 +21,10 @@ namespace {
 using Reply = ParsedReply::Kind;
 using Failure = StoreFailure::Kind;
 
-constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one query
-constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next query
+// Limit on the total size of all replies to one query.
+constexpr size_t kAnswerBytesMax = size_t{1} << 30;
+// A buffer up to this size is kept for the next query.
+constexpr size_t kKeptBytesMax = 4 << 20;
 constexpr int64_t kSilenceLeastMs = 15'000;
 
 MaybeStoreFailure first_error(std::span<const ParsedReply> replies) {

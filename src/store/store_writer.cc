@@ -11,13 +11,16 @@ namespace cobnut::store {
 namespace {
 
 constexpr int64_t kWriterSleepMs = 100;
-constexpr int64_t kWriterSoonMs = 5;        // while it waits for the server itself
-constexpr int64_t kSweepEveryMs = 1000;     // at least, while there are entries
-constexpr int64_t kRetriesTurnMs = 200;     // then new entries come first again
-constexpr int64_t kRefusalWaitMs = 60'000;  // of a write-behind, for the writes that it may need
+constexpr int64_t kWriterSoonMs = 5;     // sleep while the writer waits for the server itself
+constexpr int64_t kSweepEveryMs = 1000;  // longest time between sweeps while there are entries
+// After retrying for this long, new entries come first again.
+constexpr int64_t kRetriesTurnMs = 200;
+// How long a refused write-behind waits for other writes that it may depend on.
+constexpr int64_t kRefusalWaitMs = 60'000;
 // When so many keys have failed in a row, the store is more likely to blame than they are.
 constexpr uint32_t kFailedKeysMax = 8;
-constexpr uint32_t kFailedBatchesMax = 16;  // from then on it pauses after each
+// After this many failed batches, each is followed by a pause.
+constexpr uint32_t kFailedBatchesMax = 16;
 
 using Answer = OutboxEntry::Answer;
 using Failure = StoreFailure::Kind;

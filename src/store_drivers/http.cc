@@ -23,7 +23,8 @@ constexpr size_t kParallelRequestsMax = 16;
 constexpr int64_t kBeginningPercent = 40;
 constexpr int kCurlPollMs = 1'000;
 constexpr size_t kErrorBodyBytesMax = 32 * 1024;  // holds the longest password, to be hidden
-constexpr size_t kSecretBytesLeast = 8;           // of a word in a header
+// A word in a header counts as a secret if it has at least this many bytes.
+constexpr size_t kSecretBytesLeast = 8;
 constexpr char kPingKey[] = "cobnut-ping";
 
 // One request, and what has come of it.
@@ -31,9 +32,9 @@ struct Exchange {
   Bytes key;
   const Write* write = nullptr;  // for PUT and DELETE
 
-  long status = 0;  // 0: there is no whole response
+  long status = 0;  // 0 if there is no complete response
   MaybeFailure failure;
-  std::string value;  // of a GET
+  std::string value;  // the value that a GET has returned
   Lifetimes lifetimes;
   int64_t began_ms = 0;  // Unix time
 
@@ -440,7 +441,7 @@ class HttpDriver final : public Driver {
   std::string user_;
   std::string password_;
   std::vector<std::string> secrets_;
-  std::map<std::string, Expiry> expiries_;  // of the last load, by key
+  std::map<std::string, Expiry> expiries_;  // the expiries that the last load found, by key
   Pace pace_;
   bool has_worked_ = false;
 };

@@ -46,7 +46,7 @@ typedef enum {
 
 typedef struct {
   cobnut_status status;
-  const char* cause;  // of a failure, or NULL; must stay valid until the next call
+  const char* cause;  // why the call failed, or NULL; must stay valid until the next call
 } cobnut_result;
 
 // Expiries are Unix times in milliseconds, or -1 for none.
@@ -77,11 +77,12 @@ static inline void cobnut_store_changed(const char* key, size_t size);
 
 enum {
   COBNUT_CLIENTS_MAX = 64,
-  COBNUT_WORDS_MAX = 1001,            // of a request: MGET with 1,000 keys
-  COBNUT_QUEUED_MAX = 30000,          // commands of a transaction
-  COBNUT_BYTES_MAX = 1 << 30,         // of a request, and of a transaction
-  COBNUT_BUFFER_BYTES = 65536,        // of a client's input
-  COBNUT_PUSHED_BYTES_MAX = 1 << 22,  // that wait for one client; more become "any key"
+  COBNUT_WORDS_MAX = 1001,      // most words in a request: MGET with 1,000 keys
+  COBNUT_QUEUED_MAX = 30000,    // most commands in a transaction
+  COBNUT_BYTES_MAX = 1 << 30,   // most bytes in a request, and in a transaction
+  COBNUT_BUFFER_BYTES = 65536,  // size of a client's input buffer
+  // Most bytes of pushes that wait for one client. More become "any key".
+  COBNUT_PUSHED_BYTES_MAX = 1 << 22,
   COBNUT_ERROR_BYTES = 256
 };
 
@@ -123,9 +124,9 @@ typedef struct {
   char input[COBNUT_BUFFER_BYTES];
   size_t input_begin, input_end;
   FILE* reply;                     // in memory, so that an error can replace a part of it
-  char error[COBNUT_ERROR_BYTES];  // of the running request
+  char error[COBNUT_ERROR_BYTES];  // error text of the running request
   cobnut_request* question;        // the last GET or MGET, while its PEXPIRETIME may follow
-  size_t next_key;                 // of that question
+  size_t next_key;                 // index of the next key in `question`
   int is_in_multi;
   cobnut_request *queue, **queue_end;
   size_t queued, queued_bytes;

@@ -44,8 +44,8 @@ class ReadErrors {
  private:
   struct Suspect {
     Extent extent;
-    uint64_t generation = 0;  // of its segment
-    int64_t due_ms = 0;       // monotonic, as is the next one
+    uint64_t generation = 0;  // generation of the extent's segment
+    int64_t due_ms = 0;       // monotonic time, like fails_since_ms
     std::optional<int64_t> fails_since_ms;
     bool is_damaged = false;
   };

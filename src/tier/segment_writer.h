@@ -25,7 +25,7 @@ namespace cobnut::tier {
 enum class Lane : uint8_t { kDemoted, kCopied };
 
 constexpr size_t kCollectorSegments = 2;  // the last free ones, which only Lane::kCopied gets
-constexpr uint64_t kFullPercent = 90;     // of live bytes
+constexpr uint64_t kFullPercent = 90;  // the file is full when live bytes exceed this share of it
 
 class SegmentWriter {
  public:
@@ -50,7 +50,7 @@ class SegmentWriter {
   bool is_failing() const;          // the last write has failed, or this one has timed out
   bool has_refused_lately() const;  // room() was kNo within the last second
   Extent last_write();              // the first bytes of the last buffer that was written
-  size_t memory_bytes() const { return memory_bytes_.load(); }  // of all buffers
+  size_t memory_bytes() const { return memory_bytes_.load(); }  // total size of all write buffers
 
   // The collector tells whether it can evict keys. If so, a full tier has room soon.
   void expect_sweep(bool expects) { expects_sweep_.store(expects); }

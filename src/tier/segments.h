@@ -31,7 +31,7 @@ class Pin {
   ~Pin();
 
   explicit operator bool() const { return segments_ != nullptr; }
-  uint64_t address() const;  // of the segment
+  uint64_t address() const;  // where the segment begins in the file
 
  private:
   friend class Segments;

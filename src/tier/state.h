@@ -29,7 +29,8 @@ enum class Forced : uint8_t {
 };
 
 struct Tunables {
-  std::atomic<int64_t> timeout_ms{5000};  // of a read, of a write, and of the wait for room
+  // Time limit for a read, for a write, and for the wait for room.
+  std::atomic<int64_t> timeout_ms{5000};
   std::atomic<Forced> forced{Forced::kNo};
 };
 

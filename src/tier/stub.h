@@ -20,11 +20,11 @@ constexpr uint64_t round_up_to(uint64_t unit, uint64_t bytes) {  // `unit` is a 
 }
 
 struct Stub {
-  uint64_t address = 0;  // of the record in the file
+  uint64_t address = 0;  // offset of the record in the file
   uint32_t value_bytes = 0;
-  uint32_t checksum = 0;   // of the value
+  uint32_t checksum = 0;   // checksum of the value
   uint16_t key_bytes = 0;  // not packed, since the entry has the key
-  uint8_t round = 0;       // of its last read (keyspace/cold/cold_values.h)
+  uint8_t round = 0;       // round of the value's last read (keyspace/cold/cold_values.h)
   bool is_embstr = false;  // only DEBUG TIER demotes such short strings
 
   size_t record_bytes() const {

@@ -65,7 +65,8 @@ class Tier {
   std::unique_ptr<DiskReader> take_reader(const WaitCallback& on_wait);
   void give_back(std::unique_ptr<DiskReader> reader);
   void note_timeout(uint64_t address);
-  Fault note_failure(const Stub& stub, bool is_value, int error);  // of a ValueLoad's second read
+  // Judges a ValueLoad's read that has failed for the second time.
+  Fault note_failure(const Stub& stub, bool is_value, int error);
   bool is_readable(const Extent& extent);
 
   std::atomic<uint64_t> timed_out_at_{kNoTimeout};  // an address

@@ -36,7 +36,7 @@ class LoadTable {
   LoadPointer join(const Stub& stub);
   LoadPointer replace(const Stub& stub);  // a new one in any case
 
-  size_t memory_bytes() const { return memory_bytes_.load(); }  // of all loads
+  size_t memory_bytes() const { return memory_bytes_.load(); }  // memory that all loads hold
 
  private:
   friend class ValueLoad;
@@ -91,7 +91,7 @@ class ValueLoad : public std::enable_shared_from_this<ValueLoad> {
 
   LoadTable& table_;
   const Stub stub_;
-  const uint64_t generation_;  // of its segment
+  const uint64_t generation_;  // generation of the value's segment
   const bool is_value_;
   std::atomic<bool> is_claimed_{false}, has_ended_{false};
   Fault fault_ = Fault::kNone;

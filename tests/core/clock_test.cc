@@ -48,7 +48,7 @@ class ShiftedServer {
   std::unique_ptr<ServerProcess> server_;
 };
 
-// Of the entry that XADD makes in a new stream.
+// Returns the time, in seconds, in the id that XADD gives the first entry of a new stream.
 int64_t new_id_s(Connection& client) {
   client.run({"DEL", "new stream"});
   return std::stoll(client.run({"XADD", "new stream", "*", "f", "v"}).text()) / 1000;

@@ -199,7 +199,8 @@ TEST_CASE("limits: what a client sends is received while it does not read what i
   const std::string set = request({"SET", "k", std::string(kBody, 'v')});
   // A request is known to be incomplete, then its client is made to wait, then it is completed.
   REQUIRE(client.send("GET owed\r\n" + set.substr(0, set.size() / 2)));
-  const auto shown = [&](const std::string& field) {  // of the client, which came last
+  // Returns a field of CLIENT LIST for `client`, which connected last.
+  const auto shown = [&](const std::string& field) {
     const std::string list = admin.run({"CLIENT", "LIST"}).text();
     const size_t at = list.rfind(" " + field + "=");
     return at == std::string::npos ? 0 : std::stoull(list.substr(at + field.size() + 2));

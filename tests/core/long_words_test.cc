@@ -307,7 +307,8 @@ TEST_CASE("long words: a client's input is counted while one arrives, limited, a
   ServerProcess server({"--client-query-buffer-limit", "16mb"});
   REQUIRE(server.ok());
   Connection admin = server.connect();
-  const auto field = [&](const std::string& name) -> size_t {  // of the client that came last
+  // Returns a field of CLIENT LIST for the client that connected last.
+  const auto field = [&](const std::string& name) -> size_t {
     const std::string list = admin.run({"CLIENT", "LIST"}).text();
     const size_t at = list.rfind(" " + name + "=");
     return at == std::string::npos ? 0 : std::stoull(list.substr(at + name.size() + 2));

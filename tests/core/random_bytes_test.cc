@@ -16,8 +16,8 @@ namespace {
 
 const int kStreams = rounds(100'000);
 constexpr int kThreads = 3;
-// Of so many streams one comes by TCP: each leaves a port in TIME_WAIT, and there are 28,000 of
-// them.
+// Only one in this many streams is sent over TCP, because each leaves a port in TIME_WAIT, and
+// there are 28,000 ports.
 constexpr int kTcpEvery = 16;
 
 // Pure noise, protocol-like noise, or valid commands with a few bytes changed.

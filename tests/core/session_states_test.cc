@@ -26,7 +26,7 @@ struct SessionFixture {
   const Directory directory;
   FaultyServer server;
   Connection other;
-  std::string id;  // of the client that waits
+  std::string id;  // id of the client that waits
   std::optional<RawSocket> subscriber;
 };
 

@@ -40,7 +40,8 @@ void check_equal(const std::string& got, const std::string& wanted) {
 }
 
 TEST_CASE("sizes: a string of 512 MB") {
-  Sizes sizes("string", {"--proto-max-bulk-len", "600mb"});  // of its payload in RESTORE
+  // The limit leaves room for the string's payload in RESTORE.
+  Sizes sizes("string", {"--proto-max-bulk-len", "600mb"});
   REQUIRE(sizes.ok());
   const size_t bytes = test_string_bytes();
   const std::string text = noise(bytes, 1);

@@ -451,7 +451,8 @@ TEST_CASE("ending: BGSAVE and save points without a thread are an error, and the
   Connection client = server->connect();
   server.set(DiskFault::kNoThreads);
   CHECK(client.run({"SET", "a", "1"}).text() == "OK");
-  CHECK(says(*server, "BGSAVE failed: cannot start the thread bgsave"));  // of the save point
+  // The save point triggers this BGSAVE.
+  CHECK(says(*server, "BGSAVE failed: cannot start the thread bgsave"));
   CHECK(client.run({"BGSAVE"}).text() == "ERR The system allows no more threads. Check logs.");
   CHECK(info_value(client, "persistence", "rdb_last_bgsave_status") == "err");
   server.set(DiskFault::kNone);

@@ -28,10 +28,10 @@ TEST_CASE("listeners: another port, none, and the first again; clients stay conn
   for (const int threads : {1, 3}) {
     ServerProcess server({}, threads);
     REQUIRE(server.ok());
-    std::vector<Connection> clients;  // of all loops: CONFIG SET runs on each
+    std::vector<Connection> clients;  // one for each loop, so that CONFIG SET runs on each
     for (int i = 0; i < threads; i++) {
       clients.push_back(server.connect());
-      // One that waits for its accept() yet is reset when the port goes.
+      // A connection that still waits for its accept() is reset when the port closes.
       REQUIRE(clients.back().run({"PING"}).text() == "PONG");
     }
     int before = server.port();

@@ -49,7 +49,7 @@ TEST_CASE("monitor: every command of every connection, with its database and add
   shows(5, "\"INCRBY\" \"n\" \"x\"");
   client.run({"GET", "a", "b"});  // did not run
   client.run({"nosuch"});
-  client.run({"CONFIG", "GET", "port"});  // of operators: not shown
+  client.run({"CONFIG", "GET", "port"});  // admin commands are not shown
   client.run({"AUTH", "joe", "secret"});
   shows(5, "\"AUTH\" \"(redacted)\" \"(redacted)\"");
   client.run({"HELLO", "2", "AUTH", "default", "secret", "SETNAME", "me"});

@@ -372,8 +372,8 @@ class LaterLog {
 
   aof::testing::TestLog log_;
   bool in_older_files_ = false;
-  std::vector<bool> first_;        // whole records of 1.log: whether they count
-  std::vector<std::string> kept_;  // those of 1.kept, which all do
+  std::vector<bool> first_;        // for each whole record of 1.log, whether it counts
+  std::vector<std::string> kept_;  // the records of 1.kept, which all count
   std::vector<uint16_t> databases_;
   std::string later_;
 };

@@ -37,7 +37,8 @@ TEST_CASE("backup: a copy of it starts with a state that was, though clients wer
   constexpr int kClients = 3, kBackups = 4;
   using Counts = std::array<int64_t, kClients>;
   const Directory directory;
-  std::vector<std::pair<Counts, Counts>> limits;  // of each backup, by what clients were told
+  // The writes that were acknowledged to each client before and after each backup.
+  std::vector<std::pair<Counts, Counts>> limits;
   {
     ServerProcess server(with_log(directory));
     REQUIRE(server.ok());

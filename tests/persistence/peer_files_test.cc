@@ -201,7 +201,7 @@ Strings zset_of(Connection& client, const std::string& key) {
 
 struct HowToRead {
   bool field_deadlines = false;
-  Names left_out = kInternals;  // of XINFO
+  Names left_out = kInternals;  // fields of XINFO that are not compared
 };
 
 Strings describe_key(Connection& client, const std::string& key, const HowToRead& how) {
@@ -274,7 +274,8 @@ TEST_CASE("peer files: dump.rdb, and ours on the way back") {
     REQUIRE(server.ok());
     Connection here = server.connect();
     check_same(here, there, {});
-    // Of what this server adds to the format, Valkey and Redis before 7.4 read no such deadlines.
+    // Valkey, and Redis before 7.4, cannot read the deadlines of hash fields that this server
+    // writes.
     const bool reads_deadlines = knows(there, "hpexpiretime") && !contains(peer_binary(), "valkey");
     for (Connection* client : {&here, &there}) client->run({"SELECT", "0"});
     for (const std::string& key : texts_of(here.run({"KEYS", "*hash *"}))) {

@@ -28,7 +28,7 @@ using Value = uint32_t;
 
 struct SimulatedEntry {
   Value value = 0;
-  uint64_t number = 0;  // of the change that has made it
+  uint64_t number = 0;  // number of the change that made this entry
   bool is_aside = false;
   bool operator==(const SimulatedEntry&) const = default;
 };
@@ -45,12 +45,12 @@ struct SimulatedRecords {
 struct Change {
   uint64_t number = 0;  // no other has it, so it also stands for all changes before it
   int64_t written_ms = 0;
-  bool has_plain_writes = false;  // of the client that a Ledger judges
+  bool has_plain_writes = false;  // the data hold writes of the client that a Ledger judges
   std::array<Value, kSimulatedKeys> keys{};
   std::shared_ptr<const Roster> roster;
   StreamPosition roster_position = 0;
   std::shared_ptr<const SimulatedRecords> records;  // never nullptr
-  std::shared_ptr<const SimulatedOutbox> outbox;    // the same
+  std::shared_ptr<const SimulatedOutbox> outbox;    // never nullptr
 
   bool has_keys() const { return has_plain_writes || keys != decltype(keys){}; }
 };

@@ -42,12 +42,12 @@ struct Machine {
     std::unique_ptr<BusState> state;
     std::unordered_map<LinkId, LinkEnd> links;
     std::vector<SlotState> slots = std::vector<SlotState>(kSlots);
-    std::optional<uint16_t> first_slot;  // of those that it owns
+    std::optional<uint16_t> first_slot;  // the first of the slots that the process owns
     BackupStats backups;
     action::SetRole role = {.is_master = true};
     action::Serve serve;
     int64_t tick_ms = kForever, disk_busy_until_ms = 0, writes_paused_until_ms = 0;
-    int64_t synced_ms = 0;  // 0: never, with this master
+    int64_t synced_ms = 0;  // 0 if it has never synced with this master
     int64_t paused_until_ms = 0;
     std::vector<std::function<void()>> held;   // the events that came during the pause
     std::optional<ExportRequest> slot_export;  // without a slot migrator, the test carries it out
@@ -156,8 +156,8 @@ class Network {
   std::mt19937_64 random_;
   int64_t now_ms_ = 1000;
   uint64_t changes_ = 0;
-  std::multimap<int64_t, Event> events_;                      // those of one time keep their order
-  std::map<std::tuple<size_t, size_t, Port>, int64_t> cuts_;  // when they end
+  std::multimap<int64_t, Event> events_;  // events with equal times keep their order
+  std::map<std::tuple<size_t, size_t, Port>, int64_t> cuts_;  // the time at which each cut ends
 };
 
 }  // namespace cobnut::cluster

@@ -22,7 +22,7 @@
 
 namespace cobnut::cluster::walks {
 
-using Set = uint32_t;  // of copies or of witnesses, as bits
+using Set = uint32_t;  // a bit set of copies or of witnesses
 inline bool has(Set set, size_t member) { return (set >> member & 1) != 0; }
 
 const NodeId& copy_id(size_t copy);
@@ -31,7 +31,7 @@ NodeIds copy_ids(Set copies);
 NodeIds witness_ids(Set witnesses);
 Set set_of(const NodeIds& ids);
 
-using Log = std::vector<uint32_t>;  // of entries, by their numbers
+using Log = std::vector<uint32_t>;  // a list of entry numbers
 
 struct Copy {
   Log log;
@@ -41,7 +41,7 @@ struct Copy {
   bool fsyncs_always = false;
   bool is_whole = true;
   Promise promise;
-  uint64_t epoch = 0;  // of the master that it is or follows
+  uint64_t epoch = 0;  // epoch of the master that this copy is or follows
   // After a lost end: the epoch of the master that it has met, and how much that one had then.
   std::optional<uint64_t> met_epoch;
   StreamPosition needed = 0;
@@ -163,7 +163,8 @@ class Walk {
   std::ostringstream* trace_;
   const char* failure_ = nullptr;
 
-  std::vector<std::unique_ptr<const Roster>> entries_;  // of all streams; nullptr: a write
+  // The entries of all streams. nullptr stands for a write.
+  std::vector<std::unique_ptr<const Roster>> entries_;
   std::vector<Copy> copies_;
   std::vector<WitnessNode> witnesses_;
   std::vector<Attempt> attempts_;
@@ -171,14 +172,14 @@ class Walk {
   RosterRound distorted_round_{{}, 0};
   uint64_t current_epoch_ = 0;
   Set silent_ = 0;   // no stream reaches these copies for a while
-  Set masters_ = 0;  // of the cluster; they become the witnesses of the next list
+  Set masters_ = 0;  // the cluster's masters, which become the witnesses of the next list
 
-  size_t backup_count_min_ = 0;  // of all lists that have one
+  size_t backup_count_min_ = 0;  // lower bound on the backup count of all lists that have one
   bool is_mixed_ = false;        // some lists have no witnesses
   bool is_stormy_ = false;       // any number of copies may lose the end of their logs
-  bool is_broken_ = false;       // more have than a list has backups
+  bool is_broken_ = false;       // more copies have lost that end than a list has backups
   bool is_calm_ = false;         // the faults are over, and the group must go on
-  Set dead_ = 0;                 // then
+  Set dead_ = 0;                 // the copies that are dead once the faults are over
   std::vector<Answer> answers_;
   std::map<uint64_t, Win> wins_;  // by epoch
 };

@@ -64,7 +64,7 @@ class World : private Network {
   bool chance(uint64_t one_in) { return random_below(one_in) == 0; }
   std::optional<size_t> pick(const std::function<bool(size_t)>& fits);  // among running machines
   std::optional<size_t> pick_voter();
-  std::optional<size_t> pick_mate(size_t machine);  // of its group
+  std::optional<size_t> pick_mate(size_t machine);  // picks another machine of the same group
   std::vector<size_t> group_around(size_t machine);
   bool bears_loss_of(size_t victim);
   int64_t fault_ms();
@@ -121,11 +121,11 @@ class World : private Network {
   Clients clients_{*this};
   Reshard reshard_{*this, clients_};
   std::vector<Fate> fates_;
-  std::vector<std::string> lost_ids_;  // of nodes that will never return
+  std::vector<std::string> lost_ids_;  // ids of nodes that will never return
   size_t hot_key_ = 0;                 // clients prefer the keys from here on
-  int64_t faults_end_ms_ = 0;          // the last pause or partition
+  int64_t faults_end_ms_ = 0;          // when the last pause or partition ends
   size_t leaves_ = 0;
-  bool had_stranger_ = false;  // or a reset
+  bool had_stranger_ = false;  // there has been a stranger or a reset
   std::optional<size_t> reset_machine_;
 };
 

@@ -44,7 +44,7 @@ class SimulatedWriter {
   // What ends with a role.
   struct Role {
     uint64_t inherited = 0;  // entries up to this number are a predecessor's
-    bool is_first = false;   // of its process
+    bool is_first = false;   // this is the first role of its process
     bool has_taken_over = false, has_fenced = false;
     bool forces = true;                   // its next session fences, and does not only claim
     int64_t refused_until_ms = kForever;  // the end of the lease under which it was first refused

@@ -282,7 +282,8 @@ class Replay {
     return text;
   }
 
-  std::vector<std::span<const Transaction>> left_;  // of each client that has some
+  // The remaining transactions of each client that has some.
+  std::vector<std::span<const Transaction>> left_;
   std::map<std::string, std::map<int64_t, Uses>> versions_;
   std::map<std::string, State> now_;
 };

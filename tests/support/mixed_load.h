@@ -8,8 +8,8 @@
 namespace cobnut::test {
 
 struct MixedLoad {
-  int transactions = 0;        // of each client. A single command counts as one.
-  int depth = 1;               // of its pipelines
+  int transactions = 0;        // number per client; a single command counts as one
+  int depth = 1;               // pipeline depth of each client
   bool only_commands = false;  // no EXEC and no scripts
   bool evicts = false;  // one more client floods the server, which must have a volatile policy
   bool kills = false;   // one more client sends SCRIPT KILL

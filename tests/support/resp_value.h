@@ -13,8 +13,8 @@ namespace cobnut::test {
 struct RespValue {
   char kind = 0;                 // the first byte of the reply: $ * % ~ : , # _ ...
   bool nil = false;              // $-1 and *-1 of RESP2, _ of RESP3
-  std::string text;              // of strings, numbers and errors: the bytes as they came
-  std::vector<RespValue> items;  // of aggregates; a map's names and values in turn
+  std::string text;              // the bytes of a string, a number or an error, as they came
+  std::vector<RespValue> items;  // an aggregate's elements; a map's names and values alternate
 };
 
 // The next reply; nothing when the bytes are not a reply or end within one. Bytes that are not of

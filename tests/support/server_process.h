@@ -36,7 +36,8 @@ bool is_sanitized();    // it has the address or the thread sanitizer: slow, and
 int rounds(int count);  // as many repetitions, or a quarter of them when it is sanitized
 std::string redis_binary();  // redis-server 7.0.15 of redis-tools, to exchange data with
 int free_port();             // a loopback TCP port that nobody listens on now
-std::string temporary_path(std::string_view suffix);  // of a file that does not exist yet
+// Returns the path of a file that does not exist yet.
+std::string temporary_path(std::string_view suffix);
 
 // A program run to its end.
 struct Finished {
@@ -50,10 +51,10 @@ Finished run_program(const std::vector<std::string>& arguments, const std::strin
 class Answer {
  public:
   explicit Answer(redisReply* reply) : reply_(reply, freeReplyObject) {}
-  bool ok() const { return reply_ != nullptr; }  // false: the connection broke
+  bool ok() const { return reply_ != nullptr; }  // false if the connection broke
   bool is_error() const { return reply_ && reply_->type == REDIS_REPLY_ERROR; }
   bool is_nil() const { return reply_ && reply_->type == REDIS_REPLY_NIL; }
-  // Of a string, status or error; empty for others.
+  // Returns the text of a string, a status or an error. It is empty for other replies.
   std::string text() const;
   int64_t integer() const { return reply_ ? reply_->integer : INT64_MIN; }
   size_t size() const { return reply_ ? reply_->elements : 0; }

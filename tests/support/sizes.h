@@ -22,8 +22,8 @@ using Strings = std::vector<std::string>;
 
 constexpr size_t kStringMax = size_t{512} << 20;  // bytes: Redis's longest string
 
-size_t test_elements();      // of each collection
-size_t test_string_bytes();  // of each long string; kStringMax when the elements are a million
+size_t test_elements();      // number of elements in each collection
+size_t test_string_bytes();  // size of each long string; kStringMax for a million elements
 
 // Keys of four shards of any server with four or more of them.
 constexpr const char* kKey = "{foo}";      // slot 12182

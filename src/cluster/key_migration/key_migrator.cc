@@ -14,10 +14,10 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kMigrateLinksMax = 16;
-constexpr int64_t kLinkIdleMs = 10'000;  // then it is closed
+constexpr int64_t kLinkIdleMs = 10'000;  // a link that is idle for this long is closed
 // For idle links, and between two attempts to send strays.
 constexpr int64_t kMigratorTickMs = 1000;
-constexpr size_t kStrayKeys = 1024;  // of one migration
+constexpr size_t kStrayKeys = 1024;  // most stray keys that one migration sends
 constexpr int64_t kStrayTimeoutMs = 2000;
 constexpr int64_t kWarnEveryMs = 60'000;
 // Between two migrations in a row, so that the commands that have waited get their turn.

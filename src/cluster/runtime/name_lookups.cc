@@ -15,7 +15,8 @@ constexpr size_t kNameLookupsMax = 2 * kSeedsMax;  // at once: the seeds, and ho
 
 struct NameLookups::Lookup {
   Seed seed;
-  Result<std::vector<std::string>> ips = Error{};  // of its thread, until `has_ended`
+  // The addresses found. Only the lookup's thread may touch them until `has_ended` is set.
+  Result<std::vector<std::string>> ips = Error{};
   std::atomic<bool> has_ended{false};
 };
 

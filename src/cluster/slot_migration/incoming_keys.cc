@@ -19,7 +19,8 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kShownBytes = 128;         // of the source's words, in errors
+// Most bytes of a text from the source that an error message quotes.
+constexpr size_t kShownBytes = 128;
 constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for so long has failed
 
 // Whether the keys take more than maxmemory, and nothing can change that. REQUIRES: a loop.

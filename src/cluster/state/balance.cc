@@ -10,7 +10,8 @@ namespace {
 constexpr int64_t kSlackPercent = 2;
 constexpr int64_t kMigrationShowsMs = 300;  // a tick tells of a new migration by then
 constexpr int64_t kMigrationPauseMsMin = 1000, kMigrationPauseMsMax = 30'000;
-constexpr size_t kMovedRangesMax = 256;  // of one migration; the rest follows in the next
+// Most slot ranges that one migration moves. The rest follows in the next migration.
+constexpr size_t kMovedRangesMax = 256;
 
 struct SlotTransfer {
   const Node* taker = nullptr;  // nullptr: this node gives nothing now
@@ -23,7 +24,8 @@ int64_t slots_in_all(const std::vector<const Node*>& masters) {
   return sum;
 }
 
-// Of the masters that leave, that with the smallest id goes first. nullptr: none has slots.
+// Returns the leaving master with the smallest id, which goes first. Returns nullptr if no leaving
+// master has slots.
 const Node* first_leaver(const BusContext& bus) {
   const Node* first = nullptr;
   for (const auto& node : bus.members.all())

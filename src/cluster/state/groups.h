@@ -21,7 +21,7 @@ int64_t wanted_copies(const BusContext& bus);
 
 // The groups whose master neither fails nor leaves, in the order of the masters' ids.
 std::vector<GroupCount> staying_groups(const BusContext& bus);
-// Those of them whose master balances.
+// The staying groups whose master takes part in balancing.
 std::vector<GroupCount> balancing_groups(const BusContext& bus);
 
 // Whether only groups with all their backups get slots.

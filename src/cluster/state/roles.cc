@@ -60,7 +60,8 @@ void take_over(BusContext& bus, uint64_t epoch) {
   bus.announces = true;
 }
 
-// A replica's data stay good. So it can replace a winner that dies before their link is up.
+// A replica keeps its last sync time, so that it stays electable if the new master dies before
+// their link is up.
 void follow_successor(BusContext& bus, Node& successor) {
   const int64_t synced_ms = bus.myself().is_master() ? kNever : bus.synced_ms;
   follow(bus, successor);

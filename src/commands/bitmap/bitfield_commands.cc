@@ -30,7 +30,7 @@ struct FieldOperation {
   enum Kind : uint8_t { kGet, kSet, kIncrby } kind;
   FieldType type;
   Overflow overflow;
-  uint64_t offset;  // of the first bit
+  uint64_t offset;  // position of the field's first bit
   int64_t operand;
 };
 

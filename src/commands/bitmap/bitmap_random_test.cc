@@ -9,7 +9,7 @@ namespace {
 
 struct BitmapModel {
   RandomRun& run;
-  std::map<std::string, std::string> all{};  // of the keys that are there; none is empty
+  std::map<std::string, std::string> all{};  // the value of each existing key; none is empty
 
   std::string of(const std::string& key) const { return all.contains(key) ? all.at(key) : ""; }
   void put(const std::string& key, const std::string& bytes) {

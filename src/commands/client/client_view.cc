@@ -11,7 +11,7 @@
 namespace cobnut {
 namespace {
 
-constexpr Bytes kFlagLetters = "AbBcdeIMNOPrRStTuUx";  // those of Redis, and Valkey's I
+constexpr Bytes kFlagLetters = "AbBcdeIMNOPrRStTuUx";  // Redis's client flags, and Valkey's I
 
 // The type as client_type() names it. Empty: there is no such type.
 Bytes type_named(Bytes arg) {

@@ -30,7 +30,7 @@ inline char* writable(Context& cx, const Key& key, Found found, size_t bytes) {
 
 struct Registers {
   alignas(32) uint8_t values[hll::kRegisters] = {};
-  bool any_dense = false;  // of the values that were merged
+  bool any_dense = false;  // at least one of the merged values was dense
 };
 
 // Merges a key's value; false: an error is replied.

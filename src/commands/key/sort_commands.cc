@@ -144,12 +144,13 @@ LookedUp look_up(Context& cx, const Pattern& pattern, Found found, const Use& us
   return {.is_there = value.has_value()};
 }
 
-// Of a compressed weight only so many bytes are kept, since a few bytes may stand for 1 MiB.
+// Only this many bytes of a compressed weight are kept, since a few compressed bytes may stand for
+// 1 MiB.
 constexpr size_t kWeightPrefixBytes = 128;
 
 struct SortElement {
   Bytes text;
-  Bytes weight;                         // of BY with ALPHA
+  Bytes weight;                         // the text to sort by, for BY with ALPHA
   const Entry* whole_weight = nullptr;  // set if `weight` is only its prefix
   bool has_weight = false;
   double score = 0;  // always 0 with ALPHA
@@ -183,7 +184,8 @@ class SortOperation {
   TextCopies texts_;
   TextBuffer weight_a_, weight_b_;
   std::unordered_map<const Entry*, Bytes> cold_weights_;
-  size_t cold_bytes_ = 0;  // of those. They may take as much as the loads of a request
+  // Total size of cold_weights_. It has the same limit as the loads of one request.
+  size_t cold_bytes_ = 0;
 };
 
 // An integer that is its own weight gets its score here, which saves parsing its digits.

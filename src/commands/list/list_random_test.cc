@@ -10,7 +10,7 @@ using Elements = std::deque<std::string>;
 
 struct Lists {
   RandomRun& run;
-  Elements k{}, o{};  // of the keys k and o, which are in different shards
+  Elements k{}, o{};  // models of the keys k and o, which are in different shards
 
   Elements& of(const std::string& key) { return key == "k" ? k : o; }
 };

@@ -145,7 +145,7 @@ class EntryProcessor final : public MapTask {
 
   const EntryQuery query_;
   const CommandSpec& fcall_;
-  std::vector<Bytes> argv_;  // of one call
+  std::vector<Bytes> argv_;  // arguments of one function call
   Output results_;
   size_t result_count_ = 0;
   std::atomic<bool> is_killed_{false};

@@ -60,13 +60,13 @@ struct MemberExpireRequest {
 // How a family writes the list of members, and complains about it.
 struct MemberListSyntax {
   const char* keyword;       // "FIELDS", "MEMBERS"
-  Bytes missing;             // the argument is not there
-  Bytes count_not_positive;  // HEXPIRE's text
-  Bytes count;               // the others'
+  Bytes missing;             // error if the keyword is missing
+  Bytes count_not_positive;  // HEXPIRE's error for a bad count
+  Bytes count;               // the other commands' error for a bad count
   Bytes count_mismatch;
 };
-extern const MemberListSyntax kFieldsSyntax;   // of hashes
-extern const MemberListSyntax kMembersSyntax;  // of sets and sorted sets, in the same words
+extern const MemberListSyntax kFieldsSyntax;   // for hashes
+extern const MemberListSyntax kMembersSyntax;  // for sets and sorted sets, in the same words
 
 // All parse_...() reply the error themselves and return nothing then.
 // A time as it is given: seconds (`scale` 1000) or milliseconds, from now on or Unix time.

@@ -52,7 +52,7 @@ constexpr Step kScriptSteps[] = {
     {"eval \"return bit.band(5, 4)\" 0", ":4"},
     {"script debug no", "+OK"},
     {"script debug x", "-ERR Use SCRIPT DEBUG YES/SYNC/NO"},
-    // of Lua 5.1, and of libraries that answer as those of Redis
+    // Lua 5.1 and its libraries behave as they do in Redis.
     {"eval \"return '\\\\.\\\\/\\\\-\\\\[\\\\%\\\\d'\" 0", "\"./-[%d\""},
     {"eval \"return string.format('%.2f %.0f %5.1f|%-4d|%q', 0.125, 2.5, 3.14, 7, 'a')\" 0",
      "\"0.12 2   3.1|7   |\\\"a\\\"\""},

@@ -162,7 +162,8 @@ TEST_CASE("log content: parts take the place of the members in their range") {
                   {.first = first, .last = last, .members = members});
       log.copy(record);
     };
-    part(body_of(source, "old"), 0, kMiddle - 1);  // of an earlier compaction: nothing of it stays
+    // This part is left from an earlier compaction. None of its members may stay.
+    part(body_of(source, "old"), 0, kMiddle - 1);
     part(body_of(source, "high"), kMiddle, UINT64_MAX);
     part(body_of(source, "low"), 0, kMiddle - 1);
     part(body_of(source, "high"), kMiddle, UINT64_MAX);

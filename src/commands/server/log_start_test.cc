@@ -73,8 +73,8 @@ struct Recorded {
   TestServer server;
   TestLog log;
   std::string bytes;
-  std::vector<size_t> ends;          // of the header and of each frame
-  std::vector<std::string> digests;  // of all keys after it
+  std::vector<size_t> ends;          // offsets at which the header and each frame end
+  std::vector<std::string> digests;  // digest of all keys at each of `ends`
 };
 
 TEST_CASE("log start: a log that is cut at any byte brings back what its whole frames hold") {

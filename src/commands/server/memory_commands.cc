@@ -154,10 +154,10 @@ std::string memory_limit_report(uint64_t maxmemory) {
 }
 
 std::string doctor_report(const ServerStats& stats) {
-  constexpr uint64_t kWorthwhile = 5 << 20;  // bytes: below, shares say nothing
+  constexpr uint64_t kWorthwhile = 5 << 20;  // bytes; below this, ratios mean nothing
   constexpr double kPeak = 1.5, kFragmented = 1.4;
-  constexpr size_t kGapsPercent = 40;            // of what is allocated
-  constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes a client
+  constexpr size_t kGapsPercent = 40;  // share of the allocated bytes from which gaps are reported
+  constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes per client
   std::string report = memory_limit_report(stats.maxmemory);
   if (stats.keyspace_bytes < kWorthwhile)
     return report + "There is so little data here that nothing can be said about its memory.\n";

@@ -39,7 +39,7 @@ TEST_CASE("MEMORY USAGE is what a key really takes") {
   for (const size_t size : {1, 100, 2'000, 3'000, 100'000, 5'000'000}) {
     INFO(size);
     const size_t before = server.server.shards[0]->keyspace.entry_bytes();
-    const std::string key = "{06S}" + std::to_string(size);  // of slot 0
+    const std::string key = "{06S}" + std::to_string(size);  // hashes to slot 0
     REQUIRE_EQ(key_slot(key), 0u);
     server.run({"set", key, std::string(size, 'x')});
     const auto grown =
@@ -114,7 +114,7 @@ TEST_CASE("MEMORY DOCTOR tells gaps in the pools once, and not as gaps in the he
   const std::string report = server.run("memory doctor");
   INFO(report);
   CHECK(report.find("The pools hold") != std::string::npos);
-  CHECK(heap_gaps().bytes < 20 << 20);  // those of the pools are 40 MB
+  CHECK(heap_gaps().bytes < 20 << 20);  // the 40 MB of gaps in the pools do not count
   // With larger pages, earlier tests leave gaps in the heap that are worth a line.
   if (kHeapPageBytes == 4096) CHECK(report.find("gaps between long strings") == std::string::npos);
 }

@@ -107,7 +107,7 @@ class Copy {
     CHECK(!in_transaction_);
   }
   TestServer server;
-  std::set<std::string> names;  // of the commands that a replica has to know
+  std::set<std::string> names;  // names of the commands that a replica has to know
 
  private:
   void run(const Strings& argv) {

@@ -49,12 +49,12 @@ void pop_one(Context& cx, const Key& key) {
 // as counting them does.
 template <typename Reply>
 void pop_living(const SetView& view, size_t count, const Reply& reply, SetEdit* set) {
-  std::vector<std::string> popped;  // the first that goes moves others
+  std::vector<std::string> popped;  // copies, because erasing one member moves others
   view.part(
       count,
       [&](const SetMember& member) {
         reply(member);
-        popped.emplace_back(member.bytes);  // of a table: never an integer
+        popped.emplace_back(member.bytes);  // a member of a table is never stored as an integer
       },
       [](const SetMember&) {});
   for (const std::string& member : popped) ASSERT(set->erase(member));

@@ -11,7 +11,7 @@ using Members = std::map<std::string, int64_t>;  // with their deadlines; 0: non
 struct Sets {
   RandomRun& run;
   Strings names{};
-  Members s{}, t{};  // of the keys s and t, which are in different shards
+  Members s{}, t{};  // models of the keys s and t, which are in different shards
 
   Members& of(const std::string& key) { return key == "s" ? s : t; }
 };

@@ -101,7 +101,7 @@ struct AddArguments : TrimArguments {
   bool id_given = false;
   bool auto_seq = false;
   bool create = true;
-  size_t pairs_at = 0;                 // of the arguments
+  size_t pairs_at = 0;                 // index of the argument at which the field-value pairs begin
   std::optional<MessageName> message;  // IDMPAUTO leaves its iid empty
 };
 

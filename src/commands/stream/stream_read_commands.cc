@@ -95,11 +95,11 @@ std::optional<ReadArguments> parse_read(Context& cx, Args args) {
 
 // One stream of the request.
 struct StreamSource {
-  size_t index;  // of its key
+  size_t index;  // index of the stream's key
   StreamValue* stream = nullptr;
   ConsumerGroup* group = nullptr;
-  StreamId after;        // entries after this one
-  bool history = false;  // of the consumer's pending entries
+  StreamId after;        // only entries after this id are read
+  bool history = false;  // the request reads the consumer's pending entries
 };
 
 // "$", ">", "+" (the last entry, as Valkey 8 and Redis 7.4) or an id. False: an error is replied.

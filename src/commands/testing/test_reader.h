@@ -54,8 +54,10 @@ class TestReader {
   }
 
   Client client;
-  int64_t ahead_ms = 0;  // of the node's monotonic clock. Its Unix time is that of the node
-  // Of the last batch, if somebody listens.
+  // How far the reader's monotonic clock is ahead of the node's. Both have the same Unix time.
+  int64_t ahead_ms = 0;
+  // What the reply to the last batch has to wait for. It is set only if somebody listens to
+  // changes.
   AwaitedPositions needs;
   Awaits awaits = kAwaitsBoth;
 

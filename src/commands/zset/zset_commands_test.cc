@@ -419,7 +419,8 @@ TEST_CASE("events of sorted sets") {
 
 namespace {
 
-std::vector<std::string> bulks_of(const std::string& reply) {  // of an array of bulks
+// Returns the strings in a reply that is an array of bulk strings.
+std::vector<std::string> bulks_of(const std::string& reply) {
   std::vector<std::string> bulks;
   for (size_t at = reply.find('"'); at != std::string::npos; at = reply.find('"', at)) {
     const size_t end = reply.find('"', at + 1);

@@ -289,7 +289,7 @@ TEST_CASE("sorted sets: many deadlines are reaped in order") {
   CHECK(s.run("zcard z") == ":2000");
   s.now_ms += 2000;
   reap(s);
-  CHECK(s.run("zcard z") == ":1450");  // those of 1000 to 2098 ms
+  CHECK(s.run("zcard z") == ":1450");  // members with TTLs of 1000 to 2098 ms have expired
   s.now_ms += 2000;
   reap(s);
   CHECK(s.run("zcard z") == ":1000");

@@ -22,7 +22,7 @@ using Element = std::pair<double, std::string>;
 struct SortedSets {
   RandomRun& run;
   Strings names{};
-  Members z{}, y{};  // of the keys z and y, which are in different shards
+  Members z{}, y{};  // models of the keys z and y, which are in different shards
 
   Members& of(const std::string& key) { return key == "z" ? z : y; }
 };

@@ -54,10 +54,10 @@ class BackgroundScan {
 
  private:
   struct Seen {
-    size_t at, size;  // of the name in names_
+    size_t at, size;  // where the key's name lies in names_
     int db;
     Type type;
-    uint64_t amount;  // its bytes, or its rank as a stream
+    uint64_t amount;  // the key's size in bytes, or its rank as a stream
   };
 
   bool read_segment(Keyspace& keyspace, const HiddenSlots& hidden);
@@ -74,9 +74,9 @@ class BackgroundScan {
   KeySizes sizes_;
   std::vector<FoundStream> streams_;
 
-  // Where it goes on.
+  // The position at which the scan continues.
   size_t shard_ = 0;
-  std::optional<SlicedWalk> walk_;  // of that shard, once it was locked
+  std::optional<SlicedWalk> walk_;  // the walk over shard_; set once that shard was locked
 
   // The keys of a segment. They are checked and counted after the shard is unlocked.
   std::string names_;

@@ -23,7 +23,8 @@ class HottestKeys {
 
   // The amounts are estimated uses in the window. The hottest key comes first.
   std::vector<CountedKey> list(const std::function<bool(const CountedKey&)>& is_hidden = {}) const;
-  uint64_t uses() const { return samples_ * KeySamples::kRatio; }  // of all keys
+  // Returns the estimated uses of all keys in the window.
+  uint64_t uses() const { return samples_ * KeySamples::kRatio; }
   size_t seconds() const { return seconds_.size(); }
 
  private:

@@ -55,7 +55,7 @@ class BrowsePage {
 
  private:
   struct Seen {
-    size_t at, size;  // of the name in names_
+    size_t at, size;  // where the key's name lies in names_
     Type type;
     bool is_cold;
     int64_t expiry_ms;

@@ -16,7 +16,7 @@ struct BrowseRequest {
 
   int db = 0;
   Bytes pattern;
-  uint64_t cursor = 0;  // of SCAN
+  uint64_t cursor = 0;  // a SCAN cursor
 };
 
 // Scans until it has a page of keys, its time is up, or it meets a busy shard.

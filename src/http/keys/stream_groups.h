@@ -16,7 +16,8 @@ namespace cobnut::http {
 
 class StreamGroups {
  public:
-  // Of a stream's groups, and of a group's consumers, only so many are read, in the order of names.
+  // Most groups that are read per stream, and most consumers per group. Both are read in the order
+  // of their names.
   static constexpr size_t kReadMax = 100;
   struct Limits {
     size_t groups;     // those with the largest backlog

@@ -9,10 +9,10 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kKeysAtOnce = 32;              // between two looks at the clock
+constexpr size_t kKeysAtOnce = 32;              // keys between two looks at the clock
 constexpr size_t kNameOverheadBytes = 64;       // a node of the set with its string, and a bucket
 constexpr size_t kStubOverheadBytes = 256;      // a ColdKey with its entry and its load, about
-constexpr size_t kNameBytesPerCall = 64 << 10;  // of on_put_aside
+constexpr size_t kNameBytesPerCall = 64 << 10;  // bytes of names between calls of on_put_aside
 
 }  // namespace
 

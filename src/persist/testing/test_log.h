@@ -80,7 +80,7 @@ class TestLog {
     frame(records);
     frame_flags = 0;
   }
-  size_t size() const { return bytes_.size(); }  // of the file
+  size_t size() const { return bytes_.size(); }  // size of the current file
 
   std::string directory;
   // For the next header.

@@ -23,7 +23,7 @@ enum class Kind : uint8_t {
   kPlain,          // any plain value
 
   // The proof knows each variable that may hold a tracked value.
-  kClosure,  // of Bytecode::functions[index]
+  kClosure,  // a closure of Bytecode::functions[index]
   kKeysTable,
   kRedis,
   kRedisCall,  // redis.call or redis.pcall

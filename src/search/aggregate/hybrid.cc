@@ -62,7 +62,7 @@ class Fusion {
     }
   }
 
-  // Of the two rows of a key, that of the text query stays.
+  // If a key has a row from each query, the row of the text query stays.
   void join_equal_keys() {
     Scratch<Value> keys(rows_.size(), budget_);
     for (size_t i = 0; i < rows_.size() && budget_.step(); ++i) keys.emplace_back(rows_[i]->key);

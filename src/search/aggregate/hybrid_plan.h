@@ -12,8 +12,8 @@ struct HybridRequest::Plan {
 
   struct Side {
     Selection selection;
-    std::string score_name;  // YIELD_SCORE_AS; empty: none
-    double weight;           // of LINEAR
+    std::string score_name;  // the name from YIELD_SCORE_AS, or empty
+    double weight;           // this side's weight in a LINEAR combination
   };
 
   Side search{{}, {}, 0.3}, vsim{{}, {}, 0.7};

@@ -8,7 +8,7 @@
 namespace cobnut::search::aggregation {
 
 struct SortKey {
-  std::span<const Value> values;  // of all rows
+  std::span<const Value> values;  // one value for each row
   bool descending = false;        // nulls come last either way
 };
 

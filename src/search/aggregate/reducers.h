@@ -13,8 +13,8 @@ namespace cobnut::search::aggregation {
 class Accumulator {
  public:
   struct Options {
-    double parameter;  // of QUANTILE and RANDOM_SAMPLE
-    bool descending;   // of FIRST_VALUE
+    double parameter;  // the quantile for QUANTILE, or the size for RANDOM_SAMPLE
+    bool descending;   // the sort direction for FIRST_VALUE
     Budget& budget;
   };
   struct Item {

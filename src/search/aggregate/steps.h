@@ -18,7 +18,7 @@ struct Property {
 
 struct Formula {
   Expression expression;
-  std::vector<size_t> columns = {};  // of its properties
+  std::vector<size_t> columns = {};  // the column of each property in the expression
 };
 
 struct ApplyStep {

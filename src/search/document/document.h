@@ -87,7 +87,7 @@ struct Document {
   Language language = Language::kEnglish;
   float score = 1;
   int64_t expiry_ms = kNoExpiry;  // Unix ms. The key has expired when the time is greater
-  uint64_t hash = 0;              // of the values, the score and the language
+  uint64_t hash = 0;              // hash of the values, the score and the language
   FieldValues values = {};
   std::string error = {};
 

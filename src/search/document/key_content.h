@@ -19,8 +19,8 @@ namespace cobnut::search {
 constexpr Bytes kKeyProperty = "__key";
 
 struct Locator {
-  std::string field = {};  // of a hash
-  json::Path path = {};    // of a JSON document
+  std::string field = {};  // the field to read, if the key is a hash
+  json::Path path = {};    // the path to read, if the key is a JSON document
 };
 
 // Makes locators, and owns the memory of their paths.
@@ -32,7 +32,7 @@ class Locators {
   Status status() const;  // After a failure, no locator may be used.
 
  private:
-  // Of all paths together. Their parsed form is up to 50 times as large.
+  // Limit on the total length of all paths. Their parsed form is up to 50 times as large.
   static constexpr size_t kPathBytesMax = 256 << 10;
 
   KeyType type_;

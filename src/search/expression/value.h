@@ -49,8 +49,10 @@ class Value {
 
   Value or_null() const { return is_missing() ? null() : *this; }
   bool is_true() const { return is_number() ? number_ != 0 : size_ != 0; }
-  std::optional<double> to_number() const;  // of a number, or of a string that spells one
-  size_t cost() const { return 1 + (is_list() ? size_ : size_ / 32); }  // to read it, in steps
+  // Returns the value as a number, if it is a number or a string that spells one.
+  std::optional<double> to_number() const;
+  // Returns the number of steps that reading the value costs.
+  size_t cost() const { return 1 + (is_list() ? size_ : size_ / 32); }
 
  private:
   explicit Value(Kind kind) : kind_(kind) {}

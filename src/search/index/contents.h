@@ -74,11 +74,11 @@ struct Contents {
   // An overlay cannot mark shared records as dead. It notes the keys that it has changed, each with
   // the serial of its private document, or 0.
   std::map<KeyId, Serial> replaced = {};
-  Renewals renewals = {};  // of an overlay
+  Renewals renewals = {};  // only an overlay has any
   Serial last_serial = 0;
   Serial last_published = 0;  // Later documents are private, and no store has their vectors.
-  uint64_t documents = 0;     // live ones that have not failed
-  double length = 0;          // the sum of theirs
+  uint64_t documents = 0;     // live documents that have not failed
+  double length = 0;          // total length of the counted documents
   size_t key_bytes = 0;
 };
 

@@ -15,7 +15,7 @@
 namespace cobnut::search {
 
 struct Clause {
-  static constexpr size_t kTermsMax = 100'000;  // of one pattern
+  static constexpr size_t kTermsMax = 100'000;  // most terms that one pattern may match
 
   struct List {
     Bytes postings;

@@ -36,7 +36,7 @@ void Positions::sort_from(uint32_t begin) {
 // word, but not all of them.
 bool Positions::are_near(uint32_t slop) {
   if (operands_.size() < 2) return true;
-  // Of two operands at one word, the one with the nearer next position moves on.
+  // If two operands are at the same word, the one with the nearer next position moves on.
   const auto rank = [this](Operand operand) {
     return std::pair(all_[operand.at],
                      operand.at + 1 < operand.end ? all_[operand.at + 1] : UINT32_MAX);

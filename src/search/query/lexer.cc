@@ -10,7 +10,7 @@ namespace {
 
 using TokenKind = Token::Kind;
 
-constexpr size_t kScanUnits = 5;  // of a Budget
+constexpr size_t kScanUnits = 5;  // Budget units that scanning one token costs
 
 // A point only begins a number where it does not end a word.
 size_t number_size(Bytes text, bool follows_word) {

@@ -21,7 +21,8 @@ constexpr size_t kQueryBytesMax = size_t{1} << 20;
 constexpr size_t kQueryDepthMax = 128;
 constexpr size_t kQueryNodesMax = 100'000;
 constexpr size_t kParametersMax = 10'000;
-constexpr size_t kParameterBytesMax = size_t{4} << 20;  // of all uses together
+// Limit on the bytes of parameters in one query. Each use of a parameter counts.
+constexpr size_t kParameterBytesMax = size_t{4} << 20;
 constexpr int kDialectMax = 4;
 
 struct QueryOptions {

@@ -14,7 +14,7 @@ namespace cobnut::search {
 
 class TokenReader {
  public:
-  static constexpr size_t kNodeUnits = 20;  // of a Budget, for making or moving a node
+  static constexpr size_t kNodeUnits = 20;  // Budget units that making or moving a node costs
 
   TokenReader(Bytes text, const Definition& definition, const QueryOptions& options,
               Budget* budget);

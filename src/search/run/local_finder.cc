@@ -336,8 +336,8 @@ class Finding {
   Matcher matcher_;
   uint64_t offset_ = 0, limit_ = 0;
 
-  std::vector<Neighbour> neighbours_;  // of this round, by Ranked::arrival
-  std::vector<double> distances_;      // of the row that is being read
+  std::vector<Neighbour> neighbours_;  // this round's KNN results, indexed by Ranked::arrival
+  std::vector<double> distances_;      // distances of the row that is being read
   ResultRows found_;
   bool may_be_unsorted_ = false;
 };

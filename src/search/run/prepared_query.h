@@ -14,8 +14,10 @@ namespace cobnut::search {
 
 struct PreparedQuery : Query {
   Scorer scorer = Scorer::kNone;
-  std::vector<const VectorQuery*> named_ranges = {};  // those of the tree that yield a distance
-  std::vector<std::string> distance_names = {};       // that of KNN, and then those of the ranges
+  // The range queries in the tree that yield a distance.
+  std::vector<const VectorQuery*> named_ranges = {};
+  // The name of the KNN distance, followed by the names of the ranges' distances.
+  std::vector<std::string> distance_names = {};
   bool has_vectors = false;
 };
 

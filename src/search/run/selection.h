@@ -69,7 +69,8 @@ struct Selection {
   std::vector<LoadItem> loads;
   bool load_all = false;  // the fields of a hash, or a JSON document as "$"
 
-  std::shared_ptr<const ParsedAhead> parsed;  // of parse_ahead(); other nodes do not get it
+  // The result of parse_ahead(). It is not sent to other nodes.
+  std::shared_ptr<const ParsedAhead> parsed;
 };
 
 struct RowValue {
@@ -89,7 +90,7 @@ struct NamedValue {
 struct ResultRow {
   std::string key;
   double score = 0;
-  double distance = 0;  // of KNN
+  double distance = 0;  // the KNN distance
   RowValue sort_value;  // with Order::kField
   std::vector<NamedValue> values;
 
@@ -97,10 +98,10 @@ struct ResultRow {
 };
 
 struct ResultRows {
-  uint64_t total = 0;  // of all matches, whatever the offset and the limit
+  uint64_t total = 0;  // number of all matches, whatever the offset and the limit
   std::vector<ResultRow> rows;
   std::optional<uint64_t> knn_k;            // if the query has KNN
-  std::vector<std::string> distance_names;  // all that the query names, that of KNN first
+  std::vector<std::string> distance_names;  // all distances that the query names, KNN's first
 };
 
 class Finder {

@@ -20,7 +20,7 @@ Result<Definition> parse_alter(const Definition& definition, std::span<const Byt
 
 // ENSURES: parse_create() makes an equal definition of them.
 std::vector<std::string> canonical_argv(const Definition& definition);
-// Those of these arguments that follow the type of a field.
+// Returns the part of canonical_argv() that follows the type of `field`.
 std::vector<std::string> canonical_options(const Field& field);
 
 }  // namespace cobnut::search

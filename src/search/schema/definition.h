@@ -43,7 +43,8 @@ struct Field {
 struct Definition {
   static constexpr size_t kFieldsMax = 1024;
   static constexpr size_t kPrefixesMax = 1024;
-  static constexpr size_t kBytesMax = size_t{256} << 10;  // of all its arguments
+  // Limit on the total size of the arguments.
+  static constexpr size_t kBytesMax = size_t{256} << 10;
 
   std::string name;
   KeyType on = KeyType::kHash;

@@ -31,7 +31,7 @@ struct VectorOptions {
   uint32_t ef_runtime = 64;
   double epsilon = 0.01;  // a range query looks this share beyond its radius
 
-  size_t bytes() const { return dimensions * element_bytes(type); }  // of one vector
+  size_t bytes() const { return dimensions * element_bytes(type); }  // size of one vector
   bool operator==(const VectorOptions&) const = default;
 };
 

@@ -138,7 +138,7 @@ class SegmentBuilder {
     DocId doc_id = 0;
     Language language = {};
     const Field* field = nullptr;
-    uint32_t values = 0;  // of that field, so far
+    uint32_t values = 0;  // number of values that `field` has had so far
     uint32_t serials = 1;
     uint32_t position = 0;
     double length = 0;

@@ -24,14 +24,14 @@ class Inverter {
 
   struct Term {
     uint64_t head;
-    uint32_t offset, size;  // in texts_
+    uint32_t offset, size;  // where the term's text lies in texts_
     uint32_t hash;
-    uint32_t first, last;  // in occurrences_
+    uint32_t first, last;  // indexes into occurrences_
   };
   struct Occurrence {
     DocId doc_id;
     uint32_t position;
-    uint32_t next;  // of the same term
+    uint32_t next;  // the next occurrence of the same term
     FieldNumber field;
   };
 

@@ -20,7 +20,7 @@ struct SkipEntry {
   static constexpr uint32_t kPostings = 128;
 
   DocId previous;   // the last document before the block
-  uint32_t offset;  // of the block, from the first posting
+  uint32_t offset;  // where the block begins, counted from the first posting
 };
 
 class PostingsWriter {

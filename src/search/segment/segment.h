@@ -58,7 +58,7 @@ struct Norms {
   static float cut(double value) { return static_cast<float>(std::min(value, 1e30)); }
 
   float length = 0;
-  float frequency_max = 1;  // of any one term
+  float frequency_max = 1;  // highest frequency of any one term in the document
 };
 
 struct Segment {
@@ -81,9 +81,9 @@ struct Segment {
   Terms terms;
   std::vector<NumberColumn> numbers;
   std::vector<StringColumn> strings;
-  NumberColumn serial_counts;  // of the documents that have more than one
+  NumberColumn serial_counts;  // number of serials of each document that has more than one
 
-  uint64_t weight = 0;   // of all records
+  uint64_t weight = 0;   // total weight of all records
   uint64_t entries = 0;  // postings and numbers
   size_t document_bytes = 0, term_bytes = 0, column_bytes = 0;
 };

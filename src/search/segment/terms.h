@@ -21,7 +21,8 @@ class TermSpace {
  public:
   static constexpr size_t kBytes = 2;
 
-  static TermSpace words() { return TermSpace(0); }  // of all TEXT fields, with their stems
+  // The words of all TEXT fields, with their stems.
+  static TermSpace words() { return TermSpace(0); }
   static TermSpace failed() { return TermSpace(1); }
   static TermSpace tags(FieldNumber field) { return TermSpace(2 + 2 * field); }
   static TermSpace missing(FieldNumber field) { return TermSpace(3 + 2 * field); }

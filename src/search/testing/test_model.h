@@ -164,7 +164,7 @@ class Model {
 
   const Definition& definition_;
   double count_ = 0, length_ = 0;
-  std::map<std::string, int> counts_;  // of the documents with each word
+  std::map<std::string, int> counts_;  // number of documents that contain each word
 };
 
 }  // namespace cobnut::search

@@ -54,8 +54,9 @@ class Graph {
   const size_t ef_construction_;
 
   Mutex mutex_;
-  std::atomic<Slot> entry_{kNoSlot};           // changes under the mutex
-  Slot highest_ GUARDED_BY(mutex_) = kNoSlot;  // of the nodes that will survive the sweep
+  std::atomic<Slot> entry_{kNoSlot};  // changes under the mutex
+  // The highest of the nodes that will survive the sweep.
+  Slot highest_ GUARDED_BY(mutex_) = kNoSlot;
 };
 
 }  // namespace cobnut::search::ann

@@ -25,7 +25,8 @@ class Records {
     return table_.load(std::memory_order_acquire)[chunk] +
            (slot - chunk * chunk_records_) * record_bytes_;
   }
-  Slot end() const { return end_.load(std::memory_order_acquire); }  // of all that were ever in use
+  // Returns one more than the highest slot that was ever in use.
+  Slot end() const { return end_.load(std::memory_order_acquire); }
 
   Slot allocate();  // a new record is zero, and a reused one is as it was left
   void release(Slot slot) { free_.push_back(slot); }
@@ -46,7 +47,7 @@ class Records {
   const size_t record_bytes_, chunk_bytes_, chunk_records_;
   const uint64_t reciprocal_;  // 2^64 / chunk_records_, rounded up
 
-  std::atomic<char**> table_{nullptr};  // of chunks
+  std::atomic<char**> table_{nullptr};  // array of pointers to the chunks
   std::atomic<Slot> end_{0};
 
   std::vector<std::vector<char*>> tables_;  // readers may still use the older, smaller ones

@@ -335,11 +335,12 @@ class PostgresStream {
     return not_ready(feed.settings(), is_uninspected ? Phase::kAwaitsEarlier : member.phase);
   }
 
-  Settings settings_;  // those of the first member, with the longest timeout of all
+  // The first member's settings, with the longest timeout of all members.
+  Settings settings_;
   Subscribers& subscribers_;
   PostgresConnection queries_;
   ReplicationConnection replication_;
-  std::optional<LiveSlot> slot_;  // is made when the first member has passed its inspection
+  std::optional<LiveSlot> slot_;  // created when the first member has passed its inspection
   int64_t silence_ms_ = 0;        // PostgreSQL sends a keepalive after half of this time
   PgoutputReader reader_;
 

@@ -9,7 +9,8 @@
 namespace cobnut::store_drivers {
 namespace {
 
-constexpr int kReceivesMax = 32;  // of one read(); then commits and the client get their turn
+// Most receives in one read(). After them, commits and the client get their turn.
+constexpr int kReceivesMax = 32;
 constexpr size_t kBacklogBytesMin = 4096;  // a receive that brings less has emptied the socket
 
 }  // namespace

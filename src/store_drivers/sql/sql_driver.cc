@@ -408,7 +408,8 @@ class SqlDriver final : public Driver {
   SqlTable table_;
   std::vector<Column> adopted_;  // the last columns with which all statements were right
   bool is_checked_ = false;
-  std::optional<TableCatalog> kept_catalog_;  // of SQLite, where Q2 notices any change of a table
+  // The cached catalog. It is kept only for SQLite, where Q2 notices any change of a table.
+  std::optional<TableCatalog> kept_catalog_;
 
   Fence fence_ = Fence::kNone;
   std::optional<FenceRequest> held_;  // the name that this client holds, or has held

@@ -219,7 +219,7 @@ class Sqlite final : public Database {
   };
   struct Prepared {
     std::unique_ptr<sqlite3_stmt, Finalize> statement;
-    std::vector<size_t> numbers;  // of its parameters, in SQLite's order
+    std::vector<size_t> numbers;  // the n of each parameter $n, in SQLite's order
   };
 
   bool is_in_transaction() const { return !sqlite3_get_autocommit(database_.get()); }
@@ -353,7 +353,7 @@ class Sqlite final : public Database {
 
   std::unique_ptr<sqlite3, decltype(&sqlite3_close_v2)> database_{nullptr, sqlite3_close_v2};
   std::unordered_map<std::string, Prepared> prepared_;  // by SQL
-  std::vector<Cells> version_;                          // of the schema, at describe()
+  std::vector<Cells> version_;  // the schema version at the time of describe()
   SqliteFence fence_;
   bool has_noted_wal_ = false;
 };

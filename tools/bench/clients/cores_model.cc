@@ -32,7 +32,7 @@
 namespace {
 
 constexpr int kClients = 50, kDepth = 16;
-constexpr int kCountedTurns = 128;  // of all loops together, at least
+constexpr int kCountedTurns = 128;  // least number of counted turns, over all loops together
 
 // These are the server's: see executor.h, executor_gather.cc and ordered_lock.h.
 constexpr int kBatchCommands = 32, kBatchKeys = 128, kBusyMax = 4;  // each ends a batch
@@ -42,11 +42,13 @@ constexpr int kPatienceNs = 80'000, kPollNs = 300;
 // These are assumptions.
 constexpr int kGatherParts = 3;   // a third of a command's time passes before its batch runs
 constexpr int kLinesAtOnce = 4;   // a batch fetches several lines at once, so each costs less
-constexpr int kWrittenLines = 2;  // of a shard, besides its lock
-constexpr int kColdNs = 400;  // of a batch that has met a busy shard: the misses that nothing hides
+constexpr int kWrittenLines = 2;  // cache lines that a write changes in a shard, besides its lock
+// Extra time for a batch that has met a busy shard. It stands for the cache misses that nothing
+// hides.
+constexpr int kColdNs = 400;
 
 struct Setup {
-  std::string_view choice;  // of keys
+  std::string_view choice;  // how keys are chosen: uniform, zipf or hot
   int read_keys, write_keys, write_percent, threads, shards;
   int read_ns, write_ns, handover_ns, socket_us;
 };
@@ -71,7 +73,7 @@ struct Shard {
 
 struct Batch {
   int commands = 0, keys = 0, busy = 0, run_ns = 0;
-  int client_commands = 0, client_keys = 0;  // of the client whose turn it is
+  int client_commands = 0, client_keys = 0;  // counts for the client whose turn it is
   std::vector<Pipeline> passed_over, later;
 };
 

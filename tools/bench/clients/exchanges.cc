@@ -115,7 +115,7 @@ class Exchange {
   virtual ~Exchange() = default;
   virtual void begin() { step(); }
   virtual void step() = 0;
-  virtual uint64_t operations() const = 0;  // of one step
+  virtual uint64_t operations() const = 0;  // number of operations in one step
 
   size_t lines_due = 0;
 };

@@ -74,7 +74,7 @@ class Request {
 
  private:
   std::string text_;
-  std::vector<size_t> places_;  // of the number
+  std::vector<size_t> places_;  // offsets in text_ at which the number stands
 };
 
 struct Client {

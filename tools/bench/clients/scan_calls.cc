@@ -69,7 +69,7 @@ class Connection {
 
   const int socket_;
   std::string out_, in_;
-  size_t at_ = 0;  // of in_
+  size_t at_ = 0;  // read position in in_
 };
 
 }  // namespace

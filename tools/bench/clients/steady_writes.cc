@@ -105,7 +105,7 @@ class Writes {
   std::mt19937_64 random_;
   int64_t due_ns_ = now_ns();
   std::string unsent_;
-  std::vector<int64_t> due_, took_ns_;  // of each write
+  std::vector<int64_t> due_, took_ns_;  // when each request was due, and how long it took
   size_t received_ = 0;
 };
 

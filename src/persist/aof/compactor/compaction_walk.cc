@@ -300,8 +300,8 @@ void CompactionWalk::keep(int db, const Entry& entry, const LiveRecords::RecordR
   spot.marks->set(spot.index, at_from_[static_cast<size_t>(db)], is_used);
 }
 
-// Of the record of a value. A large collection takes more in memory than in the log, and a JSON
-// document less.
+// Estimates the size of a value's record. A large collection takes more in memory than in the log,
+// and a JSON document less.
 uint64_t CompactionWalk::estimate(const Entry& entry) {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
   if (entry.type() == Type::kJson && entry.is_cold())

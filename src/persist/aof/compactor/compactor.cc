@@ -66,7 +66,8 @@ uint64_t Compactor::changes() const {
 
 // A compaction leaves some garbage. So the next one also waits for changes that are worth a walk.
 bool Compactor::is_due() const {
-  constexpr double kNewerLeast = 0.16;  // of the log, with a percentage of 100
+  // The share of the log that new changes must reach, if the configured percentage is 100.
+  constexpr double kNewerLeast = 0.16;
   const uint64_t bytes = server_.aof.bytes.load(), base = server_.aof.base_bytes.load();
   const uint64_t percent = percent_.load();
   if (percent == 0 || bytes < least_bytes_.load() || bytes <= base) return false;

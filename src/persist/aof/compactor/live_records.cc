@@ -54,7 +54,7 @@ void LiveRecords::begin_shard(uint16_t shard, const LogLocations& locations) {
   for (const Area area : {Area::kStream, Area::kYoung, Area::kOld}) {
     std::vector<Run>& runs = runs_[static_cast<size_t>(area)];
     runs = {{0, nullptr, nullptr}};
-    uint64_t end = 0;  // of the run before
+    uint64_t end = 0;  // end of the previous run
     for (const LogLocations::Run& run : locations.runs(area)) {
       if (run.first != end) runs.push_back({end, nullptr, nullptr});
       end = run.first + run.count;

@@ -20,7 +20,7 @@ struct CountedLog {
     files.add({kKept, 7}, {});
     for (const uint32_t serial : {5, 10, 15, 20, 30, 50}) add(kStream, serial);
     locations.forget_files(kStream, [](uint32_t serial) { return serial == 5 || serial == 15; });
-    add(kYoung, 6);  // of a compaction that has failed
+    add(kYoung, 6);  // the file of a compaction that has failed
     add(kYoung, 7);
   }
   void add(LogLocation::Area area, uint32_t file) {

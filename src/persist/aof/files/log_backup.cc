@@ -63,7 +63,7 @@ Status link_backup(const LogDirectory& directory, std::span<const FileName> file
   }
   if (const int error = sync_parent(backups); error != 0)
     return failed("sync the folder of", backups, error);
-  remove_directory(unfinished);  // of a server that was killed
+  remove_directory(unfinished);  // a server that was killed may have left it
   Status linked = link_files(directory, files, newest, unfinished, is_marked);
   if (linked.ok() && rename(unfinished.c_str(), path.c_str()) != 0)
     linked = failed("make", path, errno);

@@ -96,7 +96,7 @@ struct MarkedLog : TestLog {
     MarksContent content{.from = 7, .file = 3, .count = 2, .counts = "\2", .used = Bytes("\0", 1)};
     std::string records;
     append_marks(records, 0, content);
-    content.from = 6;  // of a compaction that did not end
+    content.from = 6;  // marks from a compaction that did not end
     content.file = 4;
     append_marks(records, 0, content);
     copy(records);

@@ -61,7 +61,7 @@ void read_as_rename(std::string content) {
 
 void check_file(const std::string& file, const std::vector<std::string>& written) {
   FrameReader reader(kHeader, file);
-  size_t next = 0;  // of written
+  size_t next = 0;  // index into `written`
   uint64_t end = FileHeader::kBytes;
   do {
     for (FileFrame frame; reader.next(&frame);) {

@@ -42,7 +42,7 @@ std::string and_marks(uint32_t marks) {
   return ", with the older records that marks from " + file_name(marks) + " on name";
 }
 
-// Of the kinds that concern no single key. read_record() has refused malformed ones.
+// Describes a record that concerns no single key. read_record() has refused malformed ones.
 std::string other_line_of(const Record& record) {
   if (const auto rename = rename_in(record)) {
     return std::string(rename->command_name()) + ": the value of " + in_quotes(rename->from) +

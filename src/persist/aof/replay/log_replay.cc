@@ -12,9 +12,9 @@ namespace cobnut::aof {
 
 struct LogReplay::Part {
   LogApplier applier;
-  size_t next = 0;           // of LogReplay::files_
-  bool has_applied = false;  // all of them
-  bool finished = false;     // it does not touch its shards any more
+  size_t next = 0;           // index of the next file in LogReplay::files_
+  bool has_applied = false;  // the part has applied all files
+  bool finished = false;     // the part does not touch its shards any more
   Thread thread;
 };
 

@@ -56,7 +56,8 @@ uint64_t LogStream::append(Bytes records, int64_t now_ms, uint32_t flags, uint32
     if (readers_.empty() || copier.begin.load(std::memory_order_acquire) != Copier::kIdle)
       return append_small(records, now_ms, flags, note);
     begin = appended_.load();
-    copier.begin.store(begin, std::memory_order_release);  // of the thread's earlier frames
+    // The release order publishes the frames that this thread has copied earlier.
+    copier.begin.store(begin, std::memory_order_release);
     address = reserve(size, flags);
   }
   copy_frame(address, records, now_ms, flags, note);

@@ -111,8 +111,9 @@ bool LogWriter::write_chunk(const Chunk& chunk) {
     sealed_ = true;
     chunk_begin_ = file_->size();
   }
-  const uint64_t before = file_->size() - chunk_begin_;  // of an attempt that found the disk full
-  ASSERT_OP(before, <=, chunk.size);                     // W4
+  // An earlier attempt that found the disk full may have written a part of the chunk.
+  const uint64_t before = file_->size() - chunk_begin_;
+  ASSERT_OP(before, <=, chunk.size);  // W4
   const int error = file_->write({chunk.bytes + before, chunk.size - before});
   if (error != 0) write_error_ = {"write", error};
   return error == 0;

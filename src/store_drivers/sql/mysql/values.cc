@@ -11,8 +11,8 @@ namespace cobnut::store_drivers {
 namespace {
 
 constexpr unsigned kBinaryCharset = 63;
-constexpr int kMysqlVectorType = 242;    // of MySQL 9, which libmariadb does not know
-constexpr int64_t kUtf8mb4BytesMax = 4;  // of a character
+constexpr int kMysqlVectorType = 242;    // MySQL 9's VECTOR type, which libmariadb does not know
+constexpr int64_t kUtf8mb4BytesMax = 4;  // most bytes per character
 
 // 0: the type is no integer.
 int bits_of_integer(enum_field_types type) {
