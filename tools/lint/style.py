@@ -7,6 +7,7 @@ that it does not exceed; an entry that is no longer needed fails too, so the lis
 """
 import re
 import sys
+from collections.abc import Iterator
 
 import files
 
@@ -42,6 +43,8 @@ BANNED_TEXT = [
     (r".*", r"[ \t]+$", "blanks at the end of the line"),
     (r".*", r"\r", "carriage return"),
 ]
+# matched at the start of a C++ comment
+LEADING_OF = re.compile(r"/[/*]+[!<]*[\s*]*((that|those)\s+)?of\b(?![-=])", re.IGNORECASE)
 
 
 def functions(text):
@@ -120,6 +123,20 @@ def check_lengths(path, text, allowed, used):
             yield f"{path}:{first}: {what} has {lines} lines, more than {limit}: what could be split?"
 
 
+def check_comments(path: str, text: str) -> Iterator[str]:
+    """Refuses a comment that begins with "of". A `//` right below another one continues it, and may begin so."""
+    continuation_at = -1
+    for token in files.TOKENS.finditer(text):
+        if token.start() != continuation_at and LEADING_OF.match(token[0]):
+            line = text.count("\n", 0, token.start()) + 1
+            yield (f'{path}:{line}: a comment begins with "of": name the thing first, '
+                   'as in "Size of the file in bytes" for "Of the file"')
+        if token[0].startswith("//") and token[0].strip("/ "):
+            column = token.start() - text.rfind("\n", 0, token.start()) - 1
+            if text.startswith("\n" + " " * column + "//", token.end()):
+                continuation_at = token.end() + 1 + column
+
+
 def check_text(path, text):
     columns_max = COLUMNS_MAX if path.endswith((".h", ".cc")) else SCRIPT_COLUMNS_MAX
     for number, line in enumerate(text.splitlines(), 1):
@@ -131,6 +148,8 @@ def check_text(path, text):
                 continue
             for hit in re.finditer(what, searched, re.MULTILINE):
                 yield f"{path}:{searched.count(chr(10), 0, hit.start()) + 1}: {why}"
+    if path.endswith((".h", ".cc")):
+        yield from check_comments(path, text)
     if text and not text.endswith("\n"):
         yield f"{path}: no newline at the end"
     if path.endswith(".h"):
@@ -153,6 +172,8 @@ def main():
         if path != ourselves:
             problems += check_text(path, text)
         problems += check_lengths(path, text, allowed, used)
+    for path in files.ours("tools/*.h", "tools/*.cc"):
+        problems += check_comments(path, files.read(path))
     problems += [f"{ALLOW}: {what} needs no exception any more: remove its line" for what in allowed
                  if what not in used]
     print("\n".join(problems), end="\n" if problems else "")
