@@ -380,7 +380,7 @@ TEST_CASE("twin: MSETEX and INCREX with a time in the past remove their keys els
   TwinTest(1).run_each({"mset a 1 b 2 c 3", "msetex 3 a 4 new 5 a 6 pxat 1", "increx b pxat 1"});
 }
 
-TEST_CASE("twin: the same with maps, whose weights stay exact") {
+TEST_CASE("twin: records make the same values elsewhere with maps, whose weights stay exact") {
   const uint64_t first = number_from_environment("COBNUT_SEED", 1);
   for (uint64_t seed = first; seed < first + 2; seed++) {
     TwinTest test(seed);
@@ -389,7 +389,7 @@ TEST_CASE("twin: the same with maps, whose weights stay exact") {
   }
 }
 
-TEST_CASE("twin: the same with every value cold") {
+TEST_CASE("twin: records make the same values elsewhere when every value is cold") {
   const tier::FakeTier fake(1024);
   TwinTest test(number_from_environment("COBNUT_SEED", 1));
   test.keep_values_cold(fake);
@@ -398,7 +398,7 @@ TEST_CASE("twin: the same with every value cold") {
   CHECK(fake.tier->stats.reads > 100);
 }
 
-TEST_CASE("twin: the same with every string compressed") {
+TEST_CASE("twin: records make the same values elsewhere when every string is compressed") {
   TwinTest test(number_from_environment("COBNUT_SEED", 1));
   test.compress_all_strings();
   test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));

@@ -83,7 +83,7 @@ TEST_CASE("effects: who wants only the changed keys costs no records") {
   CHECK(keys.take() == all.take());
 }
 
-TEST_CASE("effects: of commands that found their shard busy, too") {
+TEST_CASE("effects: a reader gets the changes of a command that found its shard busy") {
   Harness h;
   const auto client = make_session();
   Reader reader(h.server);

@@ -72,7 +72,7 @@ def failover(cluster: Cluster) -> str:
 
 @long
 def libraries(cluster: Cluster) -> str:
-    """the same through ioredis, node-redis and redis-py"""
+    """ioredis, node-redis and redis-py keep working through a master's kill and return, a failover and a reshard"""
     cluster.flags += QUICK_FAILOVER
     nodes = cluster.form(replicas=3)
     for master, third in zip(nodes, THIRDS):

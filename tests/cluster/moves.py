@@ -137,7 +137,7 @@ def move_slots(cluster: Cluster) -> None:
 
 @long
 def move_valkey(cluster: Cluster) -> None:
-    """the same between Cobnut and Valkey 9, each with a replica of the other program"""
+    """CLUSTER MIGRATESLOTS there and back between Cobnut and Valkey 9, each with a replica of the other program"""
     first, second, _, *replicas = cluster.form(replicas=2)
     assert first.is_cobnut != second.is_cobnut, "name Cobnut and Valkey 9 with --servers"
     there_and_back(cluster, first, second, FIELD_DEADLINES)
@@ -190,13 +190,13 @@ def move_granted(cluster: Cluster) -> str:
 
 @long
 def move_restarts(cluster: Cluster) -> str:
-    """the same at each step of a move"""
+    """the source or the target is killed at each step of a move, and starts again from its log"""
     cluster.flags += ["--appendonly", "yes", "--appendfsync", "always"]
     return kill_amid_moves(cluster, STEPS, fails_over=False)
 
 
 @long
 def move_failovers(cluster: Cluster) -> str:
-    """the same with backup-count 1, where a replica takes over"""
+    """with backup-count 1, the source or the target is killed at each step of a move, and a replica takes over"""
     cluster.flags += QUICK_FAILOVER + ["--backup-count", "1"]
     return kill_amid_moves(cluster, STEPS, fails_over=True)

@@ -58,6 +58,6 @@ def test_shop(fixture: MapFixture) -> None:
 
 
 def test_shop_without_maps(fixture: MapFixture) -> str:
-    """without maps, the same flood logs customers out"""
+    """without maps, a flood at maxmemory evicts Django's sessions, which logs customers out"""
     assert (found := survivors(fixture, {}))["sessions"] < 100, found
     return f"{found['sessions']} of 100 sessions and {found['jobs']} of 100 jobs are left"

@@ -47,7 +47,7 @@ def test_atomic_migration(fixture: MapFixture) -> None:
 
 
 def test_migration_by_keys(fixture: MapFixture) -> None:
-    """the same with MIGRATE"""
+    """keys that MIGRATE moves keep their TTLs, join the target's maps and restart their idle times"""
     check_travels(fixture, key_by_key)
 
 
@@ -83,7 +83,7 @@ def test_walk_loses_slot(fixture: MapFixture) -> None:
 
 @long
 def test_walk_loses_keys(fixture: MapFixture) -> None:
-    """the same with MIGRATE"""
+    """MAP.FCALL ends with an error when MIGRATE takes its keys, and the target has exactly the calls it counts"""
     source, target, old, new = pair(fixture, {"m:*": ""}, {"m:*": ""})
     keys, walker = fill(old, f"m:{TAG}", CRAWL_KEYS), fixture.connect(source)
     begin_crawl(source, walker, "m:*")

@@ -31,5 +31,5 @@ def test_libraries_wait_for_backup(fixture: MapFixture) -> None:
 
 
 def test_libraries_wait_for_disk(fixture: MapFixture) -> None:
-    """the same for the disk, beside a map with appendfsync no"""
+    """EXEC with FUNCTION LOAD or DELETE and a key of a map with appendfsync no waits for the disk"""
     check_libraries_wait(disk_probe(fixture, "appendfsync no"))

@@ -94,7 +94,7 @@ def test_idle_after_replay(fixture: MapFixture) -> None:
 
 @long
 def test_idle_after_snapshot(fixture: MapFixture) -> None:
-    """the same for dump.rdb, which stores idle times"""
+    """a start from dump.rdb restarts idle times although the file stores them, and keys that idled out stay gone"""
     check_idle_after_start(fixture, "--save", "3600 1")
 
 

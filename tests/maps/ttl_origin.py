@@ -143,7 +143,7 @@ def test_origin_by_keys(fixture: MapFixture) -> None:
 
 
 def test_origin_in_atomic_migration(fixture: MapFixture) -> None:
-    """so does an atomic migration, for the keys that it finds and for those that are written meanwhile"""
+    """an atomic migration tells the target whose TTL a key has, also for keys that are written meanwhile"""
     fixture.flags += DURABLE
     source, target, old, new = pair(fixture, MAPS, {"m:*": "ttl 5h"})
     keys = write_histories(old, "found")

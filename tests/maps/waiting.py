@@ -27,7 +27,7 @@ def test_wait_for_disk(fixture: MapFixture) -> None:
 
 @long
 def test_wait_without_persistence(fixture: MapFixture) -> None:
-    """the same for a map without persistence"""
+    """while the disk hangs, only requests that keep to a map without persistence are answered"""
     disk_probe(fixture, "persistence no").check_all()
 
 

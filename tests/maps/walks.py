@@ -55,7 +55,7 @@ def test_exactly_once(fixture: MapFixture) -> str:
 
 @long
 def test_exactly_once_in_many_shards(fixture: MapFixture) -> str:
-    """the same with small tables"""
+    """MAP.FCALL visits each key once while the small tables of 64 shards grow and shrink"""
     return check_exactly_once(fixture, "--shards", 64)
 
 

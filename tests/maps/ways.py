@@ -67,7 +67,7 @@ def test_ttl_in_every_way(fixture: MapFixture) -> None:
 
 @smoke
 def test_refusal_in_every_way(fixture: MapFixture) -> None:
-    """a full map refuses each such command, which then has no effect"""
+    """a full map refuses each command that creates a key, and the command has no effect"""
     def is_refused(client: Client, _: str, reply: Any) -> bool:
         unchanged = client.call_all(lines("EXISTS m:new other; EXISTS string set; LLEN list")) == [0, 2, 2]
         return is_error(reply) and full("m:*") in reply and unchanged
@@ -77,7 +77,7 @@ def test_refusal_in_every_way(fixture: MapFixture) -> None:
 
 @smoke
 def test_eviction_in_every_way(fixture: MapFixture) -> None:
-    """a full map evicts one of its own keys for each such command"""
+    """a full map evicts one of its own keys for each command that creates a key"""
     def has_evicted(client: Client, way: str, _: Any) -> bool:
         if way == "script without keys":  # the server learns of the key too late, and evicts in the background
             until("the map is within its limit", lambda: len(client.call("KEYS", "m:*")) <= 3)

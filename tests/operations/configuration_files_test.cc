@@ -33,7 +33,7 @@ Finished start(const std::vector<std::string>& flags) {
 
 constexpr char kCannotStart[] = "cobnut: cannot start with this configuration:\n";
 
-TEST_CASE("configuration files: of an image, which starts") {
+TEST_CASE("configuration files: the server starts with a container image's file") {
   if (is_redis()) return;
   CHECK(check_file("image") == 0);
   ServerProcess server({COBNUT_SOURCES "/tests/data/configurations/image.conf"});

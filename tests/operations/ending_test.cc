@@ -189,7 +189,7 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
   }
 }
 
-TEST_CASE("ending: when data can't be read, the same until the process ends, and no file changes") {
+TEST_CASE("ending: when data can't be read, clients get -LOADING to the end, and no file changes") {
   if (is_redis()) return;
   const Directory directory;
   save_keys(directory, {}, "100");

@@ -70,11 +70,9 @@ void check_replica(const ServerProcess& other) {
   CHECK(info_value(client, "stats", "sync_full") == "1");
 }
 
-TEST_CASE("a replica of the same kind has all keys and each change") {
-  check_replica(ServerProcess(kFlags));
-}
+TEST_CASE("a Cobnut replica gets all keys and changes") { check_replica(ServerProcess(kFlags)); }
 
-TEST_CASE("so has redis-server") {
+TEST_CASE("a Redis replica gets all keys and changes") {
   const Directory directory;  // it keeps what it gets from its master in a file
   check_replica(ServerProcess(
       {"--save", "", "--enable-debug-command", "yes", "--dir", directory.path}, 1, redis_binary()));

@@ -63,7 +63,7 @@ def test_aggregations_in_cluster(fixture: SearchFixture) -> None:
 
 @long
 def test_aggregations_beside_previous_release(fixture: SearchFixture) -> None:
-    """the same beside --old-binary, if that has search"""
+    """a master beside one of --old-binary, if that has search, aggregates as one server does"""
     fixture.programs = [fixture.binary, fixture.old_release()]
     nodes = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [])
     require(nodes[1].ask("FT._LIST") == [], "an --old-binary with search", in_ci=False)
@@ -112,7 +112,7 @@ def test_aggregation_uses_only_returned_keys(fixture: SearchFixture) -> None:
 
 @unsanitized
 def test_aggregation_uses_keys_of_other_masters(fixture: SearchFixture) -> None:
-    """the same in a cluster"""
+    """in a cluster, a key stays idle unless the client gets its row"""
     fixture.flags += ["--maxmemory-policy", "allkeys-lru"]
     nodes = fixture.cluster([NO_MAPS] * 2)
     nodes[0].order(*WITH_VECTORS.split())

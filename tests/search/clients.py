@@ -147,7 +147,7 @@ def test_not_tracked(fixture: SearchFixture) -> None:
 
 
 def test_long_query(fixture: SearchFixture) -> None:
-    """it ends at its timeout, with its client, its permissions, its index or its server; its loop serves others"""
+    """a long query ends at its timeout, or with its client, permissions, index or server; its loop serves others"""
     node, admin = fixture.node("--threads", 1)
     prepare_long_query(admin)
     assert "Timeout limit was reached" in admin.call(*LONG_QUERY, "TIMEOUT", 1)

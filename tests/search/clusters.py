@@ -274,5 +274,5 @@ def test_redis_master(fixture: SearchFixture) -> None:
 
 @long
 def test_old_master(fixture: SearchFixture) -> None:
-    """the same beside an --old-binary that has no search"""
+    """beside an --old-binary master without search no index is made, and the error names that master"""
     check_master_without_search(fixture, fixture.old_release())

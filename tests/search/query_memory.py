@@ -68,7 +68,7 @@ def test_crowd_costs_no_key(fixture: SearchFixture) -> None:
 
 @long
 def test_crowd_over_large_cache(fixture: SearchFixture) -> None:
-    """the same with 100 MB, so that queries wait and most cursors keep only names"""
+    """with 100 MB of keys, queries wait and most cursors keep only names: no key is evicted, and no write refused"""
     for policy in ("allkeys-lru", "noeviction"):
         check_crowd(fixture, policy, 100, 35_000)
 
@@ -92,7 +92,7 @@ def test_streaming(fixture: SearchFixture) -> None:
 
 @unsanitized
 def test_streaming_in_cluster(fixture: SearchFixture) -> None:
-    """the same on each master"""
+    """in a cluster, GROUPBY and a top ten take little memory on each master"""
     nodes = cluster_with(fixture, 1000, 10_000)
     check_streams(nodes, fixture.connect(nodes[0]), 1000, copies(30))
 
@@ -183,6 +183,6 @@ def test_cursors_of_names(fixture: SearchFixture) -> None:
 
 @unsanitized
 def test_cursors_of_names_in_cluster(fixture: SearchFixture) -> None:
-    """the same for the keys of two masters"""
+    """a cursor over two masters keeps names if its rows do not fit, and each page tests keys and permissions again"""
     node, _ = cluster_with(fixture, 30, 100_000)
     check_cursors_of_names(node, fixture.connect(node))

@@ -44,7 +44,7 @@ def test_atomic_migration(fixture: StoreFixture) -> None:
 
 
 def test_migration_by_keys(fixture: StoreFixture) -> None:
-    """the same with MIGRATE"""
+    """with MIGRATE, the source sends its entries first, and the target neither loads nor writes what it gets"""
     check_migration(fixture, key_by_key)
 
 

@@ -74,7 +74,7 @@ def test_through_delete_waits(fixture: StoreFixture, table: SqliteTable) -> None
 
 @with_each("sqlite")
 def test_delete_is_set_aside(fixture: StoreFixture, table: AnyTable) -> None:
-    """with the write before it; RETRY does not send it first, also after that write was corrected"""
+    """a delete is set aside with the write before it; RETRY does not send it first, also after a correction"""
     node, client = fixture.serve_maps(create(table))
     run(client, lines(f"HSET m:1 folder 0 body {BAD}; DEL f:1"))
     until("the delete is set aside", lambda: folders_of(node)["set-aside"] == 1)

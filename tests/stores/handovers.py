@@ -78,7 +78,7 @@ def test_fence_before_keys(fixture: StoreFixture) -> None:
 
 @long
 def test_fence_before_slots(fixture: StoreFixture) -> None:
-    """its atomic migration fails until then"""
+    """an atomic migration from a new master fails until that master has fenced"""
     store = fixture.own_store()
     successor, target = successor_without_store(fixture, store)
     begin_atomic(successor, target)
@@ -126,7 +126,7 @@ def test_unheard_defeat(fixture: StoreFixture) -> None:
 
 @long
 def test_unheard_victory(fixture: StoreFixture) -> None:
-    """so it does not write over the rows of a replica that has won"""
+    """a master that has not heard of its replica's victory does not write over that replica's rows"""
     store = fixture.own_store()
     master, replica = deaf_master(fixture, store)
     replica.order("DEBUG", "DROP-CLUSTER-PACKET-FILTER", NO_TYPE)
@@ -158,7 +158,7 @@ def test_forced_failover(fixture: StoreFixture) -> None:
 
 
 def test_migrate_times_out(fixture: StoreFixture) -> None:
-    """the copy that such a MIGRATE leaves at the target hides no later write, also when the source evicts the key"""
+    """the copy that a timed-out MIGRATE leaves at the target hides no later write, also after an eviction"""
     def follow(*words: object) -> Any:
         reply = source.ask(*words)
         return fixture.connect(target).call_all([("ASKING",), words])[1] if is_error(reply, "ASK") else reply

@@ -63,7 +63,7 @@ def hand_over(master: StoreNode, replica: StoreNode) -> None:
 
 @with_each("sqlite")
 def test_deleted_row_later(fixture: StoreFixture, table: AnyTable) -> None:
-    """such a write-behind is set aside, also after kill -9, a compaction, a full sync and a failover"""
+    """a write-behind to a deleted row is set aside, also after kill -9, a compaction, a full sync and a failover"""
     node, client = fixture.serve_maps(accounts(table, BEHIND), *DURABLE)
     patch_deleted_row(node, table, 1)
     script(client, "HINCRBY m:9 bal 1 -> 1 \n HINCRBY m:9 bal 1 -> 2")
@@ -80,7 +80,7 @@ def test_deleted_row_later(fixture: StoreFixture, table: AnyTable) -> None:
 @long
 @with_each("sqlite")
 def test_deleted_row_released(fixture: StoreFixture, table: AnyTable) -> None:
-    """such a write inserts its row if --old-binary, up to 0.4.0, has made it or sends it: by the log or a failover"""
+    """a write to a deleted row inserts it if --old-binary, up to 0.4.0, has made or sends it, by log or failover"""
     released = fixture.release(has_stores=True)
     maps = accounts(table, BEHIND)
     node, _ = fixture.serve_maps(maps, *DURABLE)
@@ -136,7 +136,7 @@ def test_new_columns(fixture: StoreFixture, table: AnyTable) -> None:
 @long
 @with_each("postgres")
 def test_new_columns_of_new_row(fixture: StoreFixture, table: AnyTable) -> None:
-    """the same for the defaults that a new row has got while its key was written again"""
+    """a write finds the defaults that a new row has got while its key was written again"""
     maps = accounts(table, BEHIND)
     table.sql(f"""{ADD_QUOTA}; CREATE TABLE go (); CREATE SEQUENCE reached;
         CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM nextval('reached');
@@ -155,7 +155,7 @@ def test_new_columns_of_new_row(fixture: StoreFixture, table: AnyTable) -> None:
 
 @with_each("sqlite")
 def test_new_columns_at_start(fixture: StoreFixture, table: AnyTable) -> None:
-    """the same for keys and entries from the log; a key that equals its row keeps its WATCH"""
+    """after a start from the log, a write finds a new column's value; a key that equals its row keeps its WATCH"""
     node, client = fixture.serve_maps(accounts(table, BEHIND), *DURABLE)
     client.expect("EXISTS m:1 m:2 m:3", "3")
     table.sql(f"{ADD_QUOTA}; UPDATE accounts SET quota = NULL WHERE id = '2'")
@@ -204,7 +204,7 @@ def test_new_columns_of_cold_keys(fixture: StoreFixture, table: AnyTable) -> Non
 
 @with_each("sqlite")
 def test_new_columns_moved(fixture: StoreFixture, table: AnyTable) -> None:
-    """the same for a key that has come with its slot"""
+    """a write finds the value of a new column in a key that has come with its slot"""
     fixture.flags += ["--map", f"{MAP} {accounts(table, THROUGH)[MAP]}"]
     source, target = fixture.cluster([{}] * 2)
     assert source.ask("HGET", f"m:{TAG}", "bal") == b"500"

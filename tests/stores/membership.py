@@ -69,17 +69,17 @@ def test_replica_leaves(fixture: StoreFixture) -> None:
 
 
 def test_replica_is_reset(fixture: StoreFixture) -> None:
-    """the same after CLUSTER RESET, with a kill right after its reply"""
+    """a replica that is killed right after CLUSTER RESET sends none of its old write-behind when it gets the slot"""
     check_outbox_ends(fixture, reset, LOGGED)
 
 
 def test_reset_in_transaction(fixture: StoreFixture) -> None:
-    """the same inside EXEC"""
+    """a replica that has run CLUSTER RESET inside EXEC sends none of its old write-behind when it gets the slot"""
     check_outbox_ends(fixture, reset_in_transaction, LOGGED)
 
 
 def test_replica_is_detached(fixture: StoreFixture) -> None:
-    """the same after CLUSTER REPLICATE NO ONE"""
+    """after CLUSTER REPLICATE NO ONE, a former replica sends none of its old write-behind when it gets the slot"""
     check_outbox_ends(fixture, lambda node: node.order("CLUSTER", "REPLICATE", "NO", "ONE"), LOGGED)
 
 
@@ -99,7 +99,7 @@ def test_slot_is_flushed(fixture: StoreFixture) -> None:
 
 
 def test_replica_changes_group(fixture: StoreFixture) -> None:
-    """it drops the data of the first group before the second one answers, and gets them all again if it returns"""
+    """a replica that changes groups drops its data before the new group answers, and gets them again if it returns"""
     fixture.flags += LOGGED
     first, second, replica = fixture.store_cluster(fixture.own_store(), BEHIND, 3, [0])
     first.delay_writes(f"m:{TAG}none")

@@ -120,7 +120,7 @@ def test_rich_table(fixture: StoreFixture, database: AnyTable) -> None:
 
 @not_under_tsan
 def test_rich_table_pooled(fixture: StoreFixture) -> None:
-    """the same behind a transaction pooler"""
+    """defaults, triggers, generated columns, foreign keys and row-level security work behind a transaction pooler"""
     rich_table(fixture, fixture.database("postgres"), "transaction")
 
 
@@ -177,7 +177,7 @@ def test_two_maps_session_pooler(fixture: StoreFixture) -> None:
 
 @long
 def test_two_maps_transaction_pooler(fixture: StoreFixture) -> None:
-    """the same with a session for each transaction"""
+    """two maps behind a transaction pooler keep to their tables, and leave nothing in its sessions"""
     two_maps(fixture, "transaction")
 
 
@@ -262,11 +262,11 @@ def test_schema_changes(fixture: StoreFixture, database: AnyTable) -> None:
 
 @long
 def test_schema_changes_session_pooler(fixture: StoreFixture) -> None:
-    """the same with write-through, behind a session pooler"""
+    """columns change under write-through, behind a session pooler, and no cell changes that no client has changed"""
     schema_changes(fixture, fixture.database("postgres"), THROUGH, "session")
 
 
 @long
 def test_schema_changes_transaction_pooler(fixture: StoreFixture) -> None:
-    """the same with write-behind, behind a transaction pooler"""
+    """columns change under write-behind, behind a transaction pooler, and no cell changes that no client changed"""
     schema_changes(fixture, fixture.database("postgres"), BEHIND, "transaction")

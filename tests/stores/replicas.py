@@ -42,13 +42,13 @@ def test_promotion(fixture: StoreFixture, database: Database) -> None:
 
 
 def test_full_sync(fixture: StoreFixture) -> None:
-    """the same when a full sync has brought the entries"""
+    """after FAILOVER the new master sends the entries that a full sync has brought"""
     check_promotion(fixture, fixture.own_store(), "full")
 
 
 @long
 def test_partial_sync(fixture: StoreFixture) -> None:
-    """the same after a partial one"""
+    """after FAILOVER the new master sends the entries that a partial sync has brought"""
     check_promotion(fixture, fixture.own_store(), "partial")
 
 

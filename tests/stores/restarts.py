@@ -155,7 +155,7 @@ def test_dump(fixture: StoreFixture) -> None:
 
 
 def test_log_snapshot(fixture: StoreFixture) -> None:
-    """so are those from a log snapshot, also after a further restart"""
+    """entries from a log snapshot are set aside until RETRY, also after a further restart"""
     store = fixture.own_store()
     store.put(ROWS)
     node, client = fixture.serve(store, BEHIND, *DURABLE)

@@ -22,7 +22,7 @@ def delay(table: RemoteTable, event: str, condition: str) -> None:
 @long.on("mysql")
 @with_each("postgres", "mysql")
 def test_slow_write(fixture: StoreFixture, table: RemoteTable) -> None:
-    """the other keys of its batch and later ones pass it, its own next change does not, and a successor ends it"""
+    """other keys pass a slow write, the next change of its own key does not, and a successor ends it"""
     table.put({"slow": 0})
     is_closed = "EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = 'gate')"  # takes no lock
     delay(table, "UPDATE", f"NEW.body = 'waits' AND {is_closed}")

@@ -55,7 +55,7 @@ def test_backup_stops_first(fixture: StoreFixture) -> None:
 
 @long
 def test_all_nodes_stop(fixture: StoreFixture) -> None:
-    """the same for three groups, whose last master would wait for a copy until its lease has ended"""
+    """three groups stop and send all acknowledged writes, though the last master would wait for a copy"""
     store = fixture.own_store()
     fixture.flags += ["--cluster-node-timeout", "4000"]
     masters, backups = groups_with_entries(fixture, store, 3, [0, 1, 2])

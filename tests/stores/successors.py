@@ -40,7 +40,7 @@ def check_outdated(node: StoreNode, database: Database, rows: dict[str, str]) ->
 @long.on("postgres", "mysql")
 @with_each("sqlite", "postgres", "mysql")
 def test_killed_master_returns(fixture: StoreFixture, database: Database) -> None:
-    """it overwrites no row of its successor, and does not fence it, also after another restart"""
+    """a killed master that returns neither overwrites its successor's rows nor fences it, also after a restart"""
     old, client = fixture.serve(database, BEHIND, *DURABLE)
     replica = follow(fixture, old)
     leave_pending(old, client, database)
@@ -58,7 +58,7 @@ def test_killed_master_returns(fixture: StoreFixture, database: Database) -> Non
 @long.on("own")
 @with_each("own", "sqlite")
 def test_successor_has_gone(fixture: StoreFixture, database: Database) -> None:
-    """the same if the successor has stopped, so that the name is free"""
+    """a killed master that returns overwrites no row of a successor that has stopped and left the name free"""
     old, client = fixture.serve(database, BEHIND, *DURABLE)
     replica = follow(fixture, old)
     leave_pending(old, client, database)
@@ -112,7 +112,7 @@ def test_cut_master_returns(fixture: StoreFixture, table: RemoteTable) -> None:
 @long
 @with_each("postgres", "mysql")
 def test_cut_master_misses_successor(fixture: StoreFixture, table: RemoteTable) -> None:
-    """it sends nothing old either if the successor has come and gone"""
+    """a master that was cut off sends nothing old, even if its successor has come and gone"""
     with cut_off_master(fixture, table) as (old, replica):
         promote_and_write(fixture, replica)
         replica.terminate()
@@ -123,7 +123,7 @@ def test_cut_master_misses_successor(fixture: StoreFixture, table: RemoteTable) 
 @long.on("mysql")
 @with_each("postgres", "mysql")
 def test_cut_without_failover(fixture: StoreFixture, table: RemoteTable) -> None:
-    """if its replica is still its replica, it sends its entries"""
+    """a master that was cut off sends its entries if its replica is still its replica"""
     with cut_off_master(fixture, table) as (old, _):
         pass
     old.await_store(state="up", outbox_keys=0)
@@ -214,7 +214,7 @@ def test_replica_starts_as_master(fixture: StoreFixture) -> None:
 
 
 def test_log_was_off(fixture: StoreFixture) -> None:
-    """neither has the log of a server that has run without it meanwhile"""
+    """the log of a server that has run without it meanwhile has neither the newest keys nor the newest entries"""
     store = fixture.own_store()
     node, client = fixture.serve(store, BEHIND, *DURABLE)
     client.ok("SET m:n 1")

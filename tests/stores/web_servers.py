@@ -103,7 +103,7 @@ def test_nginx_rate_limit(fixture: StoreFixture) -> None:
 
 @long
 def test_nginx_retry_after(fixture: StoreFixture) -> None:
-    """the same with a burst, 429 and Retry-After"""
+    """1,000 writes drain through limit_req at 100 requests a second, with a burst, 429 and Retry-After"""
     drains_at_100_a_second(
         fixture, "limit_req zone=all burst=100 nodelay; limit_req_status 429; add_header Retry-After 1 always;", 429)
 

@@ -97,7 +97,7 @@ def test_own_sql(fixture: StoreFixture, database: Table) -> None:
 
 @long
 def test_conditional_deletes(fixture: StoreFixture) -> None:
-    """they compare with the row, and delete it only if the condition holds"""
+    """DELEX and DELIFEQ compare with the row, and delete it only if the condition holds"""
     store = fixture.own_store()
     store.put(dict.fromkeys("abcd", 1))
     _, client = fixture.serve(store, THROUGH)

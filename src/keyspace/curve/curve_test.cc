@@ -183,8 +183,8 @@ struct CacheWithCurve {
 TEST_CASE("curve: it predicts an even load, also beside a hot key in the sample") {
   constexpr uint64_t kKeys = 20'000;
   bool is_hot_key_stored = false;
-  SUBCASE("that always hits") { is_hot_key_stored = true; }
-  SUBCASE("that nobody stores") {}
+  SUBCASE("the hot key always hits") { is_hot_key_stored = true; }
+  SUBCASE("nobody stores the hot key") {}
   CacheWithCurve cache(kKeys / 5);
   uint64_t hot = kKeys;
   while (rank_of(sample_event(Kind::kHit, hot).position) > kRanks / 100) hot++;

@@ -89,7 +89,7 @@ def seventh_node(grid: Grid) -> None:
 
 @long
 def eighth_node(grid: Grid) -> None:
-    """with an eighth node it makes a fourth pair, whose master may die"""
+    """an eighth node and a spare replica make a fourth pair, whose master may die"""
     writers = load_on_all_groups(grid, SIX_NODES)
     join(grid)
     await_backed_rest(grid, [2, 2, 3])

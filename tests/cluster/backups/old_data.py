@@ -77,7 +77,7 @@ def snapshot_before_move(grid: Grid) -> None:
 
 @long
 def snapshot_during_move(grid: Grid) -> None:
-    """nor does a group with backups whose snapshot is from the middle of a migration"""
+    """a group with backups that restores a snapshot taken amid a migration does not claim the slot that has left"""
     source, target, replica = grid.build(BACKED_TARGET)
     with slot_taken(grid, source, target, replica):
         target.order("BACKUP", "monday")

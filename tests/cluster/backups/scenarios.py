@@ -136,7 +136,7 @@ def check_goes_on(grid: Grid, replica: Node) -> None:
 
 
 def forced(grid: Grid) -> None:
-    """CLUSTER FAILOVER FORCE lets such a replica take over; the old master follows it later"""
+    """CLUSTER FAILOVER FORCE lets a dropped replica replace its dead master, which follows it later"""
     master, replica = strand(grid)
     replica.order("CLUSTER", "FAILOVER", "FORCE")
     check_goes_on(grid, replica)
@@ -147,7 +147,7 @@ def forced(grid: Grid) -> None:
 
 @long
 def impatient(grid: Grid) -> None:
-    """so does `failover-after`"""
+    """`failover-after` lets a dropped replica replace its dead master"""
     _, replica = strand(grid)
     replica.order("CONFIG", "SET", "failover-after", 100)
     check_goes_on(grid, replica)
@@ -199,7 +199,7 @@ def no_witnesses(grid: Grid) -> None:
 
 @long
 def answers_anyway(grid: Grid) -> None:
-    """with `fail-on-indeterminate no` such writes are answered and counted"""
+    """with `fail-on-indeterminate no`, writes that no backup has acknowledged are answered and counted"""
     grid.own_flags += ["--fail-on-indeterminate", "no"]
     master, replica = grid.build(LONE_PAIR)
     write(master, "backed")

@@ -124,7 +124,7 @@ def unheard_setslot(grid: Grid) -> str:
 
 @long
 def outvoted_setslot(grid: Grid) -> str:
-    """its group is cut off instead, while the source's group gets higher epochs: the slot keeps its keys"""
+    """a key-by-key migration's target group is cut off while the source's gets higher epochs: no key is lost"""
     source, target, _, source_replica, target_replica = grid.build(TWO_PAIRS, "none")
     with cut_before_setslot(grid, source, target, grid.partition([target, target_replica])) as is_acknowledged:
         outvote(source, source_replica)
@@ -168,7 +168,7 @@ def open_source_dies(grid: Grid) -> None:
 
 @long
 def open_source_stops(grid: Grid) -> None:
-    """the same when it stops gracefully"""
+    """the source of an open slot stops gracefully: its successor answers ASK, and `--cluster fix` loses nothing"""
     fail_over_with_open_slot(grid, grid.shut_down, ends_source=True)
 
 
@@ -179,7 +179,7 @@ def open_target_dies(grid: Grid) -> None:
 
 
 def open_target_stops(grid: Grid) -> None:
-    """the same when it stops gracefully"""
+    """the target of an open slot stops gracefully: its successor serves the keys that have arrived"""
     fail_over_with_open_slot(grid, grid.shut_down, ends_source=False)
 
 

@@ -63,7 +63,7 @@ def crash(grid: Grid, plan: Plan) -> Counts:
 @unsanitized
 @entry("--rounds 2 --seed 7 --timeout 1000 --without joins --without leaves --without partitions", seconds=20)
 def stores(grid: Grid, plan: Plan) -> Counts:
-    """the same with maps before PostgreSQL; it and cobnut-store are killed too"""
+    """rounds of random faults under load on maps backed by PostgreSQL; it and cobnut-store are killed too"""
     if not plan.shape.backups:
         raise SkipTest("without backups a failover may lose what write-behind has acknowledged")
     return Counts(StoreRounds(grid, plan).play())

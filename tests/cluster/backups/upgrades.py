@@ -67,5 +67,5 @@ def upgrade(grid: Grid) -> str:
 
 @long
 def upgrade_no_log(grid: Grid) -> str:
-    """the same without a data log"""
+    """nodes without a data log restart from --old-binary to --binary under load, and migrate slots"""
     return upgrade_under_load(grid, "none")

@@ -106,7 +106,7 @@ def test_changed(fixture: TlsFixture) -> None:
 
 
 def test_standard_allocator(fixture: TlsFixture) -> None:
-    """the same with blocks of the other allocator"""
+    """with the standard allocator, a slow reader gets the old value although its key changes meanwhile"""
     check_changes(fixture, fixture.start("--allocator", "standard"), SIZES[1:2])
 
 
@@ -124,12 +124,12 @@ def check_removal(fixture: TlsFixture, remove: Callable[[Client], None]) -> None
 
 
 def test_flushed(fixture: TlsFixture) -> None:
-    """the database is flushed"""
+    """a slow reader gets its values although the database is flushed"""
     check_removal(fixture, lambda admin: admin.ok("FLUSHALL"))
 
 
 def test_evicted(fixture: TlsFixture) -> None:
-    """the keys are evicted"""
+    """a slow reader gets its values although their keys are evicted"""
     check_removal(fixture, lambda admin: admin.ok("CONFIG SET maxmemory-policy allkeys-lru maxmemory 1"))
 
 

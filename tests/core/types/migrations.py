@@ -71,6 +71,6 @@ def test_target_with_older_replica(fixture: ModuleFixture) -> None:
 
 @long
 def test_old_release_as_target(fixture: ModuleFixture) -> None:
-    """so does a migration to --old-binary"""
+    """a migration of documents and filters to --old-binary fails, and the source keeps the keys"""
     fixture.programs = [fixture.binary, fixture.old_release()]
     check_keys_stay(fixture, *fixture.cluster([NO_MAPS] * 2))

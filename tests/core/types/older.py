@@ -26,7 +26,7 @@ def rest_of(link: Client) -> bytes:
 
 
 def test_refusals(fixture: ModuleFixture) -> None:
-    """while an older replica is connected, no command, transaction, script or RESTORE makes such a key"""
+    """while an older replica is connected, no command, transaction, script or RESTORE makes a document or filter"""
     master, client = fixture.node()
     link = fixture.older_replica(master)
     for line in CREATIONS:
@@ -59,7 +59,7 @@ def test_replica_before_exec(fixture: ModuleFixture) -> None:
 
 
 def test_refused_loads(fixture: ModuleFixture) -> None:
-    """nor does a store: a read gets its row, which does not stay in memory"""
+    """while an older replica is connected, a read gets its document from the store, but does not keep it"""
     store = fixture.database("own")
     store.put({"a": "[1]"})
     master, client = fixture.node(maps=map_of(store.fields(), "value-type json"))
@@ -76,7 +76,7 @@ def test_refused_loads(fixture: ModuleFixture) -> None:
 
 
 def test_older_in_chain(fixture: ModuleFixture) -> None:
-    """a replica drops its older replica before the first such key, and refuses it also after a restart"""
+    """a replica drops its older replica before the first document or filter, and refuses it also after a restart"""
     master, client = fixture.node()
     middle = fixture.logged(*following(master.port))
     middle.await_synced(master)
@@ -92,7 +92,7 @@ def test_older_in_chain(fixture: ModuleFixture) -> None:
 
 @long
 def test_old_release_as_replica(fixture: ModuleFixture) -> None:
-    """--old-binary holds such keys off its master; behind a new replica its link goes down, and its log says why"""
+    """--old-binary keeps documents and filters off its master; behind a new replica it loses its link, and logs why"""
     program = fixture.old_release()
     master, client = fixture.node()
     old = fixture.replica(master, NO_MAPS, program=program)
@@ -110,7 +110,7 @@ def test_old_release_as_replica(fixture: ModuleFixture) -> None:
 
 @long
 def test_old_release_starts(fixture: ModuleFixture) -> None:
-    """--old-binary refuses each log and dump.rdb with such a key, and loads a log without one"""
+    """--old-binary refuses each log and dump.rdb with a document or filter, and loads a log without one"""
     old = fixture.spare()
     old.program = fixture.old_release()
     plain, fresh, compacted = (fixture.logged() for _ in range(3))

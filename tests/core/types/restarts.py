@@ -122,7 +122,7 @@ def log_with_kept_keys(fixture: ModuleFixture) -> LogNode:
 
 
 def test_format_of_kept_keys(fixture: ModuleFixture) -> None:
-    """a log whose only such keys lie in kept files still has a file of format 5"""
+    """a log whose only documents and filters lie in kept files still has a file of format 5"""
     node = log_with_kept_keys(fixture)
     assert log_format(node) == MODULE_FORMAT
     script(node.restart(node.kill), "JSON.GET buried:json -> [1] \n BF.EXISTS buried:bloom 1 -> 1")

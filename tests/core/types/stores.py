@@ -97,14 +97,14 @@ def test_postgres_columns(fixture: ModuleFixture) -> None:
 
 @smoke
 def test_sqlite(fixture: ModuleFixture) -> None:
-    """the same with SQLite; a row that is no JSON fails alone"""
+    """documents are loaded from and written to SQLite; a row that is no JSON fails alone"""
     check_writes(fixture, database := fixture.database("sqlite"))
     check_bad_rows(fixture, database)
 
 
 @smoke
 def test_http(fixture: ModuleFixture) -> None:
-    """the same with HTTP"""
+    """documents are loaded from and written to an HTTP service; a value that is no JSON fails alone"""
     check_writes(fixture, service := Service(fixture))
     check_bad_rows(fixture, service)
 

@@ -94,7 +94,7 @@ def test_chain_of_valkey(fixture: ModuleFixture) -> None:
 
 
 def test_chain_of_redis(fixture: ModuleFixture) -> None:
-    """those of a scripted Redis get Redis's"""
+    """replicas of a scripted Redis get its outcomes: in a chain, after a promotion, and from their logs"""
     check_chain(fixture, "redis")
 
 

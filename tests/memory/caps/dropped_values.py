@@ -59,7 +59,7 @@ def test_dropped_in_pipeline(fixture: Fixture) -> None:
 
 
 def test_dropped_in_many_shards(fixture: Fixture) -> None:
-    """each result has another name; in a transaction and a script, and by flushes"""
+    """results under many names are deleted or flushed in a transaction or script, within the memory limit"""
     check_requests(fixture, with_sources(fixture),
                    [["MULTI"], *rounds("COPY string copy#", "UNLINK copy#"), ["EXEC"]],
                    [["EVAL", SCRIPT, 0, ROUNDS]],

@@ -77,7 +77,7 @@ def test_slow_bgsave(fixture: Fixture) -> None:
 
 
 def test_slow_full_sync(fixture: Fixture) -> None:
-    """the same with a replica's snapshot, and with hashes"""
+    """a replica's snapshot takes the old hashes from all shards, though its walk stands at its first keys"""
     master, replica = start(fixture), start(fixture)
     write_all(master, as_hash, b"a")
     resident = master.memory_bytes("VmRSS")

@@ -68,7 +68,7 @@ def test_small_queue_of_values(fixture: Fixture) -> None:
 
 
 def test_small_queue_of_names(fixture: Fixture) -> None:
-    """new keys arrive meanwhile, whose names the snapshot has to skip"""
+    """new keys arrive while the snapshot of a full sync stands still, and it has to skip their names"""
     check_stalled_sync(fixture, "save_names_bytes", "n" * 1000, 3000, 10)
 
 

@@ -50,13 +50,13 @@ def one_tag(fixture: Fixture) -> None:
 
 
 def several_tags(fixture: Fixture) -> None:
-    """so do keys under ten tags in many shards, and keys that count their uses"""
+    """keys under ten tags in many shards, and tagged keys under LFU, take the place of unused keys"""
     check_working_set(cache(fixture, "allkeys-lru", "--shards", 128, "--maxmemory", "9mb"), 10)
     check_working_set(cache(fixture, "allkeys-lfu", "--threads", 1), 1)
 
 
 def tags_in_maps(fixture: Fixture) -> None:
-    """the same holds at a map's limit in bytes or in keys, and for a map's own policy at maxmemory"""
+    """tagged keys replace unused ones at a map's limit in bytes or keys, and under its own policy at maxmemory"""
     for fields in ("max-size 7mb", f"max-size {ROOM} eviction lfu"):
         check_working_set(cache(fixture, "allkeys-lru", "--maxmemory", 0, "--map", f"m:* {fields}"), 1, "m:")
     check_working_set(cache(fixture, "noeviction", "--map", "m:* eviction lru"), 1, "m:")
@@ -127,7 +127,7 @@ def few_large_values(fixture: Fixture) -> None:
 
 @long
 def large_values_with_many_threads(fixture: Fixture) -> None:
-    """the same with values of 2 MB and 64 threads"""
+    """with values of 2 MB and 64 threads, neither the popular nor the newest keys are evicted"""
     check_large_values(cache(fixture, "allkeys-lru", "--threads", 64, "--maxmemory", "256mb"), "v" * (2 << 20), 150)
 
 

@@ -120,7 +120,7 @@ def test_writes_fail(fixture: TierFixture) -> None:
 
 @sanitized
 def test_writes_time_out(fixture: TierFixture) -> None:
-    """the same for a write that hangs"""
+    """while a write hangs the tier counts as full, and its buffers serve reads until the disk is back"""
     check_bad_writes(fixture, Fault.WRITES_HANG)
 
 

@@ -41,7 +41,7 @@ def waiting_client(fixture: TierFixture, node: TierNode, *lines: str) -> Client:
 
 @sanitized
 def test_commands_without_value(fixture: TierFixture) -> None:
-    """they run on a stub without a read, with the log, a store, an index and a snapshot on"""
+    """commands that need no value run on a stub without a read, with the log, a store, an index and a snapshot on"""
     store = fixture.endings.enter_context(HttpStore())
     node = fixture.server("--appendonly", "yes", "--maxmemory", "64mb", faulty=True, maps=[
         "* tier yes", f"row:* tier yes store http store-address {store.address} write through store-timeout 60s"])

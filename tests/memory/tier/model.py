@@ -105,11 +105,11 @@ def test_tenfold_one_loop(fixture: TierFixture) -> Counts:
 
 @smoke
 def test_tenfold_two_loops(fixture: TierFixture) -> Counts:
-    """the same with two loops"""
+    """with two loops and ten times maxmemory, every reply and every value is that of the model"""
     return check_model(fixture, fixture.server("--tier-size", "56mb"), 10)
 
 
 @sanitized
 def test_model_always_cold(fixture: TierFixture) -> Counts:
-    """the same with fewer keys, which each command demotes, so that clients meet at the shared stubs"""
+    """replies and values are those of the model when each command demotes its keys, so that clients share stubs"""
     return check_model(fixture, fixture.server("--tier-size", "32mb", "--tier-debug", "always"), 4)

@@ -122,7 +122,7 @@ def test_drive_is_slow(fixture: TierFixture) -> None:
 
 @long
 def test_drive_fails_for_a_second(fixture: TierFixture) -> None:
-    """it costs no key under any policy, and space is reclaimed afterwards"""
+    """a drive that fails for a second costs no key under any policy, and space is reclaimed afterwards"""
     for policy in "noeviction", "allkeys-lru":
         with traffic_on_drive(fixture, "--maxmemory-policy", policy) as traffic:
             traffic.suffer(Health.READS_FAIL, 1)

@@ -16,7 +16,7 @@ LARGE = 16_000  # bytes of a value, so that few of them fill the tier
 
 @smoke
 def test_what_goes_down(fixture: TierFixture) -> None:
-    """strings, packed hashes and small documents of tiered maps do, within the limits of size"""
+    """strings, packed hashes and small documents of tiered maps are demoted, within the limits of size"""
     node = fixture.server(maps=["* tier yes", "other:* tier no"])
     largest, fields = SEGMENT_BYTES // 4, [word for pair in values(10, size=50).items() for word in pair]
     cold = {"shortest": value_of("a", size=128), "longest": value_of("b", size=largest), "k" * 1024: value_of("c")}
@@ -187,7 +187,7 @@ def test_mget_of_everything(fixture: TierFixture) -> None:
 
 @smoke
 def test_compressed_values(fixture: TierFixture) -> None:
-    """they go down as plain text, keep no dictionary there, and are compressed again when they come up"""
+    """compressed values are demoted as plain text, keep no dictionary, and are compressed again when promoted"""
     node = fixture.server("--maxmemory", "64mb", maps=["key:* tier yes compression yes"])
     node.order("CONFIG", "SET", "compression-sample", compression.TINY_SAMPLE)
     write(node, records := {f"key:{number}": compression.record(number) for number in range(50)})

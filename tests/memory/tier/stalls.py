@@ -73,7 +73,7 @@ def test_refused_reads(fixture: TierFixture) -> None:
 
 @sanitized
 def test_script_yields_for_a_read(fixture: TierFixture) -> None:
-    """its loop serves others during a read in place, and SCRIPT KILL leaves no half of the script"""
+    """a script's loop serves others during a read in place, and SCRIPT KILL leaves no half of the script"""
     node = fixture.server(*ONE_LOOP, "--busy-reply-threshold", 0, faulty=True)  # so SCRIPT KILL does not wait
     node.write_cold("read", "written")
     with node.disk.having(Fault.READS_HANG):
@@ -90,7 +90,7 @@ def test_script_yields_for_a_read(fixture: TierFixture) -> None:
 
 
 def test_script_yields_for_a_write(fixture: TierFixture) -> None:
-    """its loop serves others while the script waits for a write buffer"""
+    """a script's loop serves others while the script waits for a write buffer"""
     node = fixture.server(*ONE_LOOP, faulty=True)
     stored = node.fill(2, size=20_000)
     node.flush()

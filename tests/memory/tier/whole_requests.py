@@ -49,7 +49,7 @@ def test_pipeline_outlives_its_client(fixture: TierFixture) -> None:
 
 
 def test_held_pipeline_outlives_its_client(fixture: TierFixture) -> None:
-    """the same for writes that wait for a slow disk"""
+    """writes that wait for a slow disk all run, although their client has left without reading"""
     node = fixture.server("--threads", 1, faulty=True)
     with ThreadPoolExecutor(1) as pool:
         with node.disk.having(Fault.WRITES_HANG):

@@ -59,7 +59,7 @@ def test_backup_of_the_same_name(fixture: Fixture) -> None:
 
 
 def test_snapshot(fixture: Fixture) -> None:
-    """the same with `redis-cli --rdb`, for a server with save points and for one with the AOF"""
+    """each backup by `redis-cli --rdb` brings back its own week, on a server with save points or with the AOF"""
     operator = Operator(fixture)
     for flags in (["--save", "3600 1"], WITH_AOF):
         check_weeks(operator, start_server(fixture, fixture.binary, flags=flags), way=1)
@@ -86,7 +86,7 @@ def test_restore_in_cluster(fixture: Fixture, backup_count: int = 0) -> None:
 
 
 def test_restore_with_synchronous_replica(fixture: Fixture) -> None:
-    """the same with `backup-count 1`"""
+    """with `backup-count 1`, a restored master stays the master, and its replica gets the restored keys"""
     test_restore_in_cluster(fixture, backup_count=1)
 
 

@@ -107,7 +107,7 @@ def test_migration_under_sentinel(fixture: Fixture, moves: int = 1) -> None:
 
 @long
 def test_two_migrations_under_sentinel(fixture: Fixture) -> None:
-    """nor does a second move with the same steps"""
+    """two moves from Redis to Cobnut with the same steps lose no write"""
     test_migration_under_sentinel(fixture, moves=2)
 
 
@@ -130,7 +130,7 @@ def test_upgrade_under_sentinel(fixture: Fixture) -> None:
 
 @long
 def test_coordinated_failover(fixture: Fixture) -> None:
-    """the same with SENTINEL FAILOVER COORDINATED, if PATH has Valkey 9"""
+    """two failovers by SENTINEL FAILOVER COORDINATED lose no write, if PATH has Valkey 9"""
     program = shutil.which("valkey-server") or ""
     needs.require(program and programs.version(program).startswith("Valkey 9"), "Valkey 9 on PATH", in_ci=False)
     check_failovers(Site(fixture, fixture.binary, program), blocks_of(REPLICAS, PLANNED_FAILOVER)[1])

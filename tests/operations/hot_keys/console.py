@@ -57,7 +57,7 @@ def test_zipf(fixture: HotKeysFixture) -> None:
 
 @long
 def test_zipf_without_pipeline(fixture: HotKeysFixture) -> None:
-    """the same, with one command at a time from each client"""
+    """under a Zipf load without pipelines, the list has nine of the true ten keys, also after they have changed"""
     check_zipf(fixture, pipeline=1)
 
 

@@ -51,7 +51,7 @@ def browser_health(fixture: HttpFixture) -> None:
 
 @long
 def browser_health_phone(fixture: HttpFixture) -> None:
-    """the same at the width of a phone"""
+    """at the width of a phone, each outage turns the first line, which turns back afterwards"""
     watch_outages(fixture, "phone")
 
 

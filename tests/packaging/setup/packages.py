@@ -90,7 +90,7 @@ def test_goes_on_without_root(fixture: Fixture) -> None:
 
 
 def test_quiet_in_conda(fixture: Fixture) -> None:
-    """but only in an environment that has a compiler"""
+    """in a conda environment, setup is silent and installs nothing only if there is a compiler"""
     system = System(fixture, {**DEBIAN, "g++": ""})
     assert system.setup("dev", CONDA_PREFIX=fixture.folder) == "" and not system.has_installed()
     (system.programs / "g++").unlink()

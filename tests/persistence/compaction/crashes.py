@@ -89,7 +89,7 @@ def kills(fixture: LogFixture, seed: int) -> str:
 
 
 def power_cuts(fixture: LogFixture, seed: int) -> str:
-    """the same, and all that was not synced is lost"""
+    """the power fails before each system call of a compaction, and all that was not synced is lost"""
     recording = Recording(fixture, seed)
     return recording.check(distinct([Crash(f"a power cut before call {number}, {moment.call}", files, moment.steps)
                                      for number, moment in enumerate(recording.moments)

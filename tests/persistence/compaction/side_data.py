@@ -41,7 +41,7 @@ def test_new_kind_in_log(fixture: LogFixture) -> None:
 
 
 def test_new_kind_in_dump(fixture: LogFixture) -> None:
-    """it is in the files of BGSAVE and SAVE, from which a log can begin, and which the usual server reads"""
+    """a new kind of side data is in the files of BGSAVE and SAVE, which can begin a log and the usual server reads"""
     node = with_notes(fixture, *DEBUG, "--save", "")
     written = write_notes(node)
     assert node.ask("BGSAVE") == b"Background saving started"
@@ -61,7 +61,7 @@ def test_new_kind_in_dump(fixture: LogFixture) -> None:
 
 
 def test_new_kind_at_replicas(fixture: LogFixture) -> None:
-    """a full sync replaces it, its changes follow, and Redis as a replica sees none of them"""
+    """a full sync replaces a new kind of side data, its changes follow, and Redis as a replica sees none of them"""
     master, replica = with_notes(fixture, "--save", ""), with_notes(fixture, *LOGGED)
     written = write_notes(master)
     replica.order("NOTE.SET", "own", 1)

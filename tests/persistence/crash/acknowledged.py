@@ -75,7 +75,7 @@ def test_few_kills(fixture: Fixture, options: argparse.Namespace) -> str:
 
 @long
 def test_many_kills(fixture: Fixture, options: argparse.Namespace) -> str:
-    """the same with 300 kills for each of the four"""
+    """no acknowledged INCR is lost in 300 kills, each with 1 and 16 clients and with 1 and 8 threads"""
     return kill_often(fixture, options.seed, 300)
 
 

@@ -103,7 +103,7 @@ def test_paused_replica(fixture: LinkFixture) -> str:
 
 
 def test_paused_without_disk(fixture: LinkFixture) -> str:
-    """The same when the file cannot be written."""
+    """A paused replica keeps its master within the limit of memory, also when the file cannot be written."""
     capped = Capped(fixture, "master", 24 * MB + SLACK, "--client-output-buffer-limit", "replica 24mb 0 0")
     capped.disk.set(DISK_FULL)
     assert outrun_replica(fixture, capped) <= MB

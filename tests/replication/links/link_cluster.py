@@ -57,7 +57,7 @@ def test_stranger(fixture: LinkFixture, peer: str) -> None:
 
 
 def test_stranger_with_user(fixture: LinkFixture, peer: str) -> None:
-    """The same with a user that may not send CLUSTER MYID. The true master is still followed."""
+    """With a user that may not send CLUSTER MYID, a replica follows its true master, but no stranger at its address."""
     replace_master(fixture, peer, CLUSTER + WITH_USER)
 
 

@@ -112,5 +112,5 @@ def test_redis(fixture: FollowFixture) -> None:
 
 
 def test_valkey(fixture: FollowFixture) -> None:
-    """so is Valkey"""
+    """Valkey with a password is followed as it is"""
     check_server_as_store(fixture, program_of("valkey"))

@@ -87,7 +87,7 @@ def test_atomic_migration(fixture: FollowFixture) -> None:
 
 
 def test_migration_by_keys(fixture: FollowFixture) -> None:
-    """F7: the same with MIGRATE"""
+    """F7: the map's keys do not come with MIGRATE; the source still tells its near caches"""
     check_migration(fixture, key_by_key)
 
 

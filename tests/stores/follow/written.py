@@ -41,7 +41,7 @@ def test_pending_fields(fixture: FollowFixture) -> None:
 
 
 def test_pending_fields_resets(fixture: FollowFixture) -> None:
-    """the same with SQLite, where each commit is a reset"""
+    """with SQLite, where each commit is a reset, a hash shows changed columns beside fields that wait"""
     check_pending_fields(fixture, fixture.database("sqlite"))
 
 

@@ -29,7 +29,7 @@ def catalog(client: StoreClient) -> tuple[int, str, str]:
 
 
 def test_catalog(fixture: SqlFixture) -> None:
-    """it follows chains of foreign keys, and migrations; a trigger, a view and own SQL may reach any table"""
+    """the catalog follows foreign keys and migrations; a trigger, a view and own SQL may reach any table"""
     fixture.sql(table_sql("t") + "CREATE VIEW v AS SELECT * FROM t;"
                 "CREATE TABLE stock (id integer PRIMARY KEY, body integer CHECK (body > 0))")
     client = fixture.start()

@@ -123,7 +123,7 @@ def test_key_parts_use_index(fixture: SqlFixture) -> None:
 
 
 def test_chosen_fields(fixture: SqlFixture) -> None:
-    """the other columns are neither read nor written, and need no grant"""
+    """columns outside of the chosen fields are neither read nor written, and need no grant"""
     fixture.sql("CREATE TABLE t (tenant integer, id integer, secret text DEFAULT 'new', price integer DEFAULT 5,"
                 " name text, twice integer GENERATED ALWAYS AS (price * 2) STORED, ends bigint, UNIQUE (tenant, id));"
                 "INSERT INTO t (tenant, id, secret, price, name) VALUES (1, 1, 'old', 3, 'Nut')")

@@ -41,7 +41,7 @@ def test_routed_and_guarded_rows(fixture: PostgresFixture) -> None:
 
 
 def test_deferrable_key(fixture: PostgresFixture) -> None:
-    """such a table takes new rows, also in groups, through a view, and beside another session's insert"""
+    """a table with a deferrable key takes new rows, also in groups, through a view, and beside another insert"""
     fixture.sql("CREATE TABLE t (id integer PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, body text);"
                 "CREATE TABLE u (id integer UNIQUE DEFERRABLE, body text); CREATE VIEW v AS TABLE u")
     for table in ("v", "t"):

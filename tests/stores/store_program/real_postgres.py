@@ -272,7 +272,7 @@ def test_routines(fixture: PostgresFixture) -> None:
 
 
 def test_unknown_parameter(fixture: PostgresFixture) -> None:
-    """the error names it, unless it may be a part of the password"""
+    """the error names an unknown parameter of the address, unless it may be a part of the password"""
     fixture.check(1, "the parameter 'pgbouncer' in the address; remove it",
                   address=f"postgresql://{HOST}/a?pgbouncer=true")
     fixture.check(1, "the parameter 'database'", address=f"host={HOST} database=app password=x")

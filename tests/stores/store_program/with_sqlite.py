@@ -94,7 +94,7 @@ def test_command_line(fixture: SqliteFixture) -> None:
 
 
 def test_socket(fixture: SqliteFixture) -> None:
-    """its mode, redis-cli, a second start, and the limit of clients"""
+    """the Unix socket: its mode, redis-cli, a second start, and the limit of clients"""
     fixture.sql(STRINGS)
     fixture.start().close()
     assert stat.S_IMODE(os.stat(fixture.socket).st_mode) == 0o600
@@ -112,7 +112,7 @@ def test_socket(fixture: SqliteFixture) -> None:
 
 
 def test_wrong_requests(fixture: SqliteFixture) -> None:
-    """each gets one error in its place, and a transaction with one writes nothing"""
+    """each wrong request gets one error in its place, and a transaction with one writes nothing"""
     fixture.sql(STRINGS)
     client = fixture.start()
     for wrong in (["FLUSHALL"], ["a\r\nb"], ["GET"], ["GET", "a", "b"], ["MGET"], ["MGET", *range(1001)], ["SET", "k"],

@@ -289,7 +289,7 @@ TEST_CASE("log files: a kill or a power cut at any step leaves a log that a star
   check_states(watch);
 }
 
-TEST_CASE("log files: the same where syncs fail again and again") {
+TEST_CASE("log files: a kill or a power cut amid failing syncs leaves a log that a start reads") {
   const TestLog data;
   const std::string directory = data.directory + "/log";
   Watch watch(directory);

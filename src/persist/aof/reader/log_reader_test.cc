@@ -245,19 +245,19 @@ TEST_CASE_FIXTURE(ThreeFiles, "log reader: the newest file is missing, or its en
     write_file(log.path(3), newest.substr(0, newest.size() - 1));
     check(std::to_string(newest.size() - 1) + ": the end of the file is missing", 4);
   }
-  SUBCASE("and all others") {
+  SUBCASE("all files are missing") {
     for (const uint32_t number : {1, 2, 3}) std::filesystem::remove(log.path(number));
     for (const ReadOptions& how : {ReadOptions{}, kCut, kSkip})
       CHECK(read(log.directory, how).error.find("3.log is damaged") != std::string::npos);
   }
-  SUBCASE("but nothing names it") {
+  SUBCASE("the newest file is missing, but nothing names it") {
     std::filesystem::remove(log.path(3));
     for (const std::string name : {"", "file=3", "file=-1 bytes=0 skipped-before=0\n"}) {
       write_file(log.directory + "/newest", name);
       CHECK(read(log.directory).keys == "abcd");
     }
   }
-  SUBCASE("but an earlier version has written on") {
+  SUBCASE("an earlier version has written beyond the named file") {
     log.begin(4);
     log.frame(set("f"));
     CHECK(read(log.directory).keys == "abcdef");
@@ -311,7 +311,7 @@ TEST_CASE("log reader: a finished compaction tells where the stream begins") {
     std::filesystem::remove(log.path(3));
     CHECK(read(log.directory).keys == "bcd");
   }
-  SUBCASE("and without its end the log does not hold everything") {
+  SUBCASE("a log does not hold everything if the end of its compaction is damaged") {
     log.begin(5, 4);
     std::string damaged = read_file(log.path(4));
     damaged[compaction_end - 1] = 'x';
@@ -351,13 +351,13 @@ TEST_CASE("log reader: the log before one that never held everything counts") {
   log.frame(set("c"));
   log.begin(4, 0, FileHeader::kBesideData, 8);
   log.frame(set("d"));
-  SUBCASE("unless its end is missing") {
+  SUBCASE("an earlier log without its end is an error") {
     REQUIRE(write_newest(log.directory, {.number = 2}) == 0);
     CHECK(read(log.directory).keys == "ab");
     std::filesystem::remove(log.path(2));
     CHECK(read(log.directory).error.find("2.log is damaged at byte 0") != std::string::npos);
   }
-  SUBCASE("and the writer goes on behind it") {
+  SUBCASE("the writer goes on after the earlier log") {
     const Read before = read(log.directory);
     CHECK(before.error == "");
     CHECK(before.keys == "ab");
@@ -365,24 +365,24 @@ TEST_CASE("log reader: the log before one that never held everything counts") {
     CHECK(before.left_out == std::vector<uint32_t>{3, 4});
     CHECK(before.notes.find("which ends with 2.log") != std::string::npos);
   }
-  SUBCASE("over several such logs") {
+  SUBCASE("the earlier log counts across several incomplete logs") {
     log.begin(5, 0, FileHeader::kBesideData, 9);
     log.frame(set("e"));
     CHECK(read(log.directory).keys == "ab");
     CHECK(read(log.directory).next_number == 3);
   }
-  SUBCASE("from its own newest compaction on") {
+  SUBCASE("the earlier log counts from its own newest compaction on") {
     log.begin(2);
     log.frame(set("b"));
     log.frame(compaction_record(2));
     CHECK(read(log.directory).keys == "b");
     CHECK(read(log.directory).needless == std::vector<uint32_t>{1});
   }
-  SUBCASE("unless the newer one has finished a compaction") {
+  SUBCASE("the newer log counts once it has finished a compaction") {
     log.frame(compaction_record(4));
     CHECK(read(log.directory).keys == "d");
   }
-  SUBCASE("unless it never held everything either") {
+  SUBCASE("no log counts if none ever held everything") {
     for (const uint32_t number : {1, 2}) log.begin(number, 0, FileHeader::kBesideData);
     const Read none = read(log.directory);
     CHECK(none.error == "");
@@ -390,13 +390,13 @@ TEST_CASE("log reader: the log before one that never held everything counts") {
     CHECK(none.next_number == 1);
     CHECK(none.left_out.size() == 4);
   }
-  SUBCASE("unless the caller has newer keys") {
+  SUBCASE("the earlier log does not count if the caller has newer keys") {
     REQUIRE(write_newest(log.directory, {.number = 2}) == 0);
     const Read none = read(log.directory, {.may_fall_back = false});
     CHECK(none.error == "");
     CHECK(none.keys == "");
   }
-  SUBCASE("and its damage is damage") {
+  SUBCASE("damage in the earlier log is an error") {
     write_file(log.path(1), read_file(log.path(1)).substr(0, FileHeader::kBytes + 8));
     CHECK(read(log.directory).error.find("1.log is damaged") != std::string::npos);
   }
