@@ -257,8 +257,8 @@ void print_start(const Options& options, const Server& server, size_t threads) {
   if (is_output_structured(options)) {
     const std::string stats =
         std::string("Cobnut ") + kCobnutVersion + ", PID: " + std::to_string(getpid()) +
-        ", listening: " + where + ", loops: " + std::to_string(threads) +
-        ", shards: " + std::to_string(server.shards.size()) + ", memory: " + memory;
+        ", listening: " + where + ", threads: " + std::to_string(threads) +
+        ", lock stripes: " + std::to_string(server.shards.size()) + ", memory: " + memory;
     for (const char* text : {stats.c_str(), "Server initialized", "Ready to accept connections"})
       log::always(log::Level::kNotice, "server", text);
     return;

@@ -345,7 +345,7 @@ Status Shutdown::save() {
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok())
-    log::warning("log", "cannot flush the AOF at shutdown: %s", saved.error().c_str());
+    log::warning("aof", "cannot flush the AOF at shutdown: %s", saved.error().c_str());
   const bool is_logged = saved.ok() && keeper_.is_whole() && !server_.aof.lacks_keys.load();
   if ((saved.ok() || flags.force) && saves && !server_.lifecycle.hurries()) {
     const InterruptHandler exits(nullptr);

@@ -77,7 +77,7 @@ Result<fs::path> temporary_directory() {
   std::error_code error;
   std::string path = fs::temp_directory_path(error) / "cobnut-cluster-XXXXXX";
   if (!error && mkdtemp(path.data()) != nullptr) return fs::path(path);
-  return Error{"cannot make a temporary folder: " + (error ? error.message() : strerror(errno)) +
+  return Error{"cannot make a temporary directory: " + (error ? error.message() : strerror(errno)) +
                "; --dir names another one"};
 }
 
@@ -121,7 +121,7 @@ class Trial {
     }
     printf("\nEach node logs to %s.\n", (directory_ / "PORT" / TrialNode::kLogName).c_str());
     printf("Ctrl-C ends them. %s\n", asked_.dir.empty()
-                                         ? "Their data go with them: --dir FOLDER keeps the data."
+                                         ? "Their data go with them: --dir DIR keeps the data."
                                          : "Their data stay for the next start.");
     printf("Try it in another terminal:\n\n  redis-cli -c -p %s%s\n\n",
            to_text(asked_.first_port).c_str(), asked_.password.empty() ? "" : " --askpass");
@@ -193,11 +193,12 @@ class Trial {
     if (std::string kept; std::getline(std::ifstream(directory_ / kShapeFile), kept)) {
       if (kept == shape()) return Ok{};
       return Error{directory_.string() + " holds another cluster: start it with " +
-                   printable(kept, 80) + ", or name another folder"};
+                   printable(kept, 80) + ", or name another directory"};
     }
     for (const TrialNode& node : nodes_) {
       if (std::error_code ignored; fs::exists(fs::symlink_status(node.directory(), ignored)))
-        return Error{node.directory().string() + " exists already: name another folder with --dir"};
+        return Error{node.directory().string() +
+                     " exists already: name another directory with --dir"};
     }
     is_new_ = true;
     return Ok{};

@@ -67,7 +67,7 @@ Status set_sql_time_zone(Settings& settings, Bytes text) {
 Status set_load(Settings& settings, Bytes text) {
   settings.loads = text != "none";
   if (!settings.loads && settings.kind == DriverKind::kMysql)
-    return Error{"load none needs follow, which mysql does not have"};
+    return Error{"load = none requires follow = yes, which mysql does not support"};
   settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
 }
@@ -106,25 +106,25 @@ Result<Settings> if_complete(const Settings& settings) {
   if (settings.address.empty()) return Error{"the setting address is missing"};
   if (settings.kind == DriverKind::kHttp && !settings.ca_file.empty() &&
       !settings.address.starts_with("https://")) {
-    return Error{"ca-file needs an address that begins with https://"};
+    return Error{"ca-file requires an address that begins with https://"};
   }
   if (has_authorization(settings.headers) && !settings.password_file.empty()) {
     return Error{"password-file sets the header Authorization, so headers must not have it"};
   }
   if (settings.kind == DriverKind::kHttp) return settings;
-  if (!settings.follows && !settings.loads) return Error{"load is none, which needs follow"};
+  if (!settings.follows && !settings.loads) return Error{"load = none requires follow = yes"};
   if (!settings.follows && !settings.follow_tables.empty())
-    return Error{"follow-tables needs follow"};
+    return Error{"follow-tables requires follow = yes"};
   if (!settings.loads) return settings;
   if (settings.columns.key.empty() && settings.table.empty())
     return Error{"without a table, columns must name the key"};
   const int own_writes = !settings.save_sql.empty() + !settings.delete_sql.empty();
   if (settings.is_read_only && own_writes > 0) {
-    return Error{"a read-only store has no use for save and delete"};
+    return Error{"save and delete require read-only = no"};
   }
   if (settings.table.empty() &&
       (settings.load_sql.empty() || (!settings.is_read_only && own_writes < 2))) {
-    return Error{"the setting table is missing; without it, load, save and delete are needed"};
+    return Error{"the setting table is missing; without it, load, save and delete are required"};
   }
   return settings;
 }

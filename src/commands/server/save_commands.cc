@@ -46,7 +46,7 @@ void cmd_bgsave(Context& cx, Args args) {
 // Without a log it has Redis's reply all the same: scripts of operators send it to each server.
 void cmd_bgrewriteaof(Context& cx, Args) {
   const bool has_log = cx.server.aof.on.load();
-  if (!has_log) log::info("log", "BGREWRITEAOF wrote nothing: with appendonly no there is no AOF");
+  if (!has_log) log::info("aof", "BGREWRITEAOF wrote nothing: with appendonly no there is no AOF");
   !has_log || cx.server.aof.log->begin_compaction()
       ? cx.reply.simple("Background append only file rewriting started")
       : cx.reply.simple("Background append only file rewriting scheduled");

@@ -153,7 +153,7 @@ void AofManager::unmark_snapshot() {
 // The files of the old log stay until the new one holds all keys.
 Status AofManager::load_dump_instead(const Options& options, DumpSaver& saver,
                                      std::unique_ptr<LogDirectory> directory) {
-  log::info("log",
+  log::info("aof",
             "%s was saved after the AOF in %s was turned off, so it is loaded instead, and a new "
             "AOF is started",
             options.dbfilename.c_str(), directory->path().c_str());
@@ -167,7 +167,7 @@ std::string AofManager::warn_of_unread(const Options& options) {
   std::string unread = log_newer_than_dump(options);
   if (unread.empty()) return unread;
   log::warning(
-      "log",
+      "aof",
       "%s is newer than %s, and is not read, since appendonly is no. To load its keys, stop this "
       "server and start it with appendonly yes; CONFIG SET appendonly yes replaces them",
       unread.c_str(), options.dbfilename.c_str());
@@ -175,7 +175,7 @@ std::string AofManager::warn_of_unread(const Options& options) {
 }
 
 void AofManager::warn_of(const std::string& newer) const {
-  log::warning("log",
+  log::warning("aof",
                "%s is newer than the AOF in %s, which was loaded. To load what Redis has written, "
                "stop this server, move that directory away and start again",
                newer.c_str(), path().c_str());
@@ -183,7 +183,7 @@ void AofManager::warn_of(const std::string& newer) const {
 
 // The damage goes with its files. Until then, a start with log-corrupt stop would find it again.
 void AofManager::write_anew() {
-  log::info("log", "parts of the AOF were skipped, so it is being rewritten");
+  log::info("aof", "parts of the AOF were skipped, so it is being rewritten");
   compactor_.hurry();
   compactor_.begin();
 }
@@ -326,7 +326,7 @@ void AofManager::tick() {
 void AofManager::forget_unlogged_keys(const MapTable& maps) {
   feed_.write_for_log(clear_records(maps), kSecondFormat);
   if (const Status settled = settle(); !settled.ok()) {
-    log::warning("log", "the AOF may still hold keys of a map without persistence: %s",
+    log::warning("aof", "the AOF may still hold keys of a map without persistence: %s",
                  settled.error().c_str());
   }
 }
@@ -405,7 +405,7 @@ Status AofManager::change_directory(const Options& options) {
   compactor_.begin();  // also after an error, which has ended the one that ran
   if (!begun.ok()) return config_set_failed("dir", begun.error());
   log::info(
-      "log",
+      "aof",
       "the AOF continues in %s; when INFO shows aof_rewrite_in_progress:0, %s is no longer needed",
       after.c_str(), before.c_str());
   return Ok{};

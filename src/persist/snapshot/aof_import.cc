@@ -207,7 +207,7 @@ class Importer {
     if (!is_last) return Error{"it is truncated, and other files follow it"};
     if (!how_.cuts_torn_end)
       return Error{"it is truncated; to start without its end, set aof-load-truncated to yes"};
-    log::warning("log", "the append-only file is truncated: its last command is skipped");
+    log::warning("aof", "the append-only file is truncated: its last command is skipped");
     return Ok{};
   }
 
@@ -370,11 +370,11 @@ Result<bool> import_aof(Server& server, const std::string& directory, const AofI
       return Error{added.error()};
   }
   if (importer.failures() > 0) {
-    log::warning("log", "%llu commands of the append-only file failed, the first one: %s",
+    log::warning("aof", "%llu commands of the append-only file failed, the first one: %s",
                  static_cast<unsigned long long>(importer.failures()),
                  importer.first_failure().c_str());
   }
-  log::info("log", "Redis's append-only file is loaded files=%zu ms=%lld", parts.size(),
+  log::info("aof", "Redis's append-only file is loaded files=%zu ms=%lld", parts.size(),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
   return true;
 }

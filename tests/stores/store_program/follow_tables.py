@@ -133,7 +133,7 @@ def test_no_loads(fixture: StreamFixture) -> None:
     fixture.check(0)
     fixture.check(1, "columns must name the key", columns="")
     fixture.check(1, "follow needs follow-tables", table="")
-    fixture.check(1, "needs follow", follow="no")
+    fixture.check(1, "requires follow = yes", follow="no")
     for settings in ({"table": "t"}, {"table": "", "columns": "", "follow_tables": "t.(tenant, id)"}):
         stream = fixture.follow(**settings)
         expect(fixture, stream, "INSERT INTO t VALUES ('1:2', 'a'), ('2', 'a:1'), (NULL, 'b')", b"a:1:2")

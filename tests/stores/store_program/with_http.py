@@ -312,7 +312,7 @@ def test_credentials(fixture: ProgramFixture) -> None:
                     f"http://{place}/#{{key}}"):
         assert "secret" not in fixture.check(1, "the address must be", address=address)
     fixture.check(1, "http has no setting columns", columns="id, *")
-    fixture.check(1, "ca-file needs", ca_file="ca.crt")
+    fixture.check(1, "ca-file requires", ca_file="ca.crt")
 
 
 @smoke

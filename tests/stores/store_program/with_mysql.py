@@ -144,4 +144,4 @@ def test_placeholders(fixture: MysqlFixture) -> None:
     fails(client.call("DEL", "a"), "TRYAGAIN", "must not end the transaction")
     fixture.check(1, "must be called $1", delete="DELETE FROM t WHERE id = ?")
     fixture.check(1, "mysql has no setting follow", follow="yes")
-    fixture.check(1, "needs follow", load="none")
+    fixture.check(1, "requires follow = yes", load="none")

@@ -90,7 +90,7 @@ def test_command_line(fixture: SqliteFixture) -> None:
     fixture.check(1, "address is missing", address="")
     fixture.check(1, "sqlite has no setting password-file", password_file="x")
     fixture.check(1, "timeout-ms must be", timeout_ms=0)
-    fixture.check(1, "no use for save", read_only="yes", save="x")
+    fixture.check(1, "require read-only = no", read_only="yes", save="x")
 
 
 def test_socket(fixture: SqliteFixture) -> None:

@@ -113,7 +113,7 @@ void Compactor::note_obstacle(const std::string& obstacle) {
   constexpr std::chrono::milliseconds kRetryAfter{500};
   if (obstacle != this->obstacle()) {
     if (!obstacle.empty())
-      log::warning("log", "the compaction cannot continue, so the AOF grows: %s", obstacle.c_str());
+      log::warning("aof", "the compaction cannot continue, so the AOF grows: %s", obstacle.c_str());
     server_.aof.compaction_ok.store(obstacle.empty());
   }
   MutexLock lock(mutex_);
@@ -138,10 +138,10 @@ void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms)
   aof.compactions.fetch_add(1);
   const auto copied = static_cast<unsigned long long>(aof.copied.load() - aof.copied_before.load());
   if (!seen_) {
-    log::info("log", "the AOF is rewritten bytes=%llu ms=%lld", copied,
+    log::info("aof", "the AOF is rewritten bytes=%llu ms=%lld", copied,
               static_cast<long long>(took_ms));
   } else {
-    log::info("log", "the AOF is compacted bytes=%llu living=%llu copied=%llu ms=%lld",
+    log::info("aof", "the AOF is compacted bytes=%llu living=%llu copied=%llu ms=%lld",
               static_cast<unsigned long long>(aof.bytes.load()),
               static_cast<unsigned long long>(seen_->living), copied,
               static_cast<long long>(took_ms));

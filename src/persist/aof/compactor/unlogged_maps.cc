@@ -74,7 +74,7 @@ bool drop_unlogged_keys(Server& server) {
         apply_clear(server.shards.all(), cleared_database(maps[map]), cleared_keys(maps, map));
     if (removed == 0) return;
     had_some = true;
-    log::info("log", "map '%s' has no persistence, so its keys in the AOF are dropped keys=%llu",
+    log::info("aof", "map '%s' has no persistence, so its keys in the AOF are dropped keys=%llu",
               printable(maps[map].name).c_str(), static_cast<unsigned long long>(removed));
   });
   return had_some;

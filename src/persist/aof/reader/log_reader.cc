@@ -276,7 +276,7 @@ void LogReader::leave_out_newest_log(std::vector<StoredFile>* there) {
   const auto is_readable = [](const StoredFile& file) { return file.problem.empty(); };
   auto first =
       std::ranges::find(*there, log_id_, [](const StoredFile& file) { return file.header.log_id; });
-  std::string note = "the log from " + path_of(first->number) +
+  std::string note = "the AOF from " + path_of(first->number) +
                      " on does not count: the server ended before it held all keys";
   if (how_.may_fall_back && std::any_of(there->begin(), first, is_readable)) {
     note += ". Loading the previous AOF, which ends with " + file_name((first - 1)->number);

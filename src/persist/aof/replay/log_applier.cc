@@ -76,7 +76,7 @@ void LogApplier::drop_unfinished() {
                   {.flags = Record::kGone, .db = static_cast<uint16_t>(db), .argv = argv});
   }
   if (!removals_.empty())
-    log::warning("log", "the AOF holds only a part of some large values: their keys are skipped");
+    log::warning("aof", "the AOF holds only a part of some large values: their keys are skipped");
 }
 
 void LogApplier::end() {
@@ -283,7 +283,7 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   if (record.kind == Record::Kind::kRename) return apply_rename(record);
   if (record.kind == Record::Kind::kClear) apply_clear(shards_, record.db, *clear_in(record));
   if (record.kind == Record::Kind::kStore && first_ == 0 && !std::exchange(has_store_, true)) {
-    log::warning("log",
+    log::warning("aof",
                  "the AOF has store records that this version does not know: they are skipped");
   }
   return Ok{};

@@ -71,7 +71,7 @@ Status tidy(const std::string& directory, const LogReader& reader) {
   for (const uint32_t number : left_out) {
     const std::string path = reader.path_of(number);
     if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return start_error("rename", path);
-    log::warning("log", "%s is ignored, and was renamed to %s.dropped", path.c_str(), path.c_str());
+    log::warning("aof", "%s is ignored, and was renamed to %s.dropped", path.c_str(), path.c_str());
   }
   if (!left_out.empty()) {
     errno = sync_directory(directory);
@@ -130,15 +130,15 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
     server.saving.loaded_bytes.fetch_add(bytes);
   }
   if (Status applied = replay.finish(); !applied.ok()) return applied;
-  for (const std::string& note : reader.notes()) log::warning("log", "%s", note.c_str());
+  for (const std::string& note : reader.notes()) log::warning("aof", "%s", note.c_str());
   if (replay.failures() > 0) {
-    log::warning("log", "%llu records could not be applied, and are skipped",
+    log::warning("aof", "%llu records could not be applied, and are skipped",
                  static_cast<unsigned long long>(replay.failures()));
   }
   uint64_t keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   if (!reader.files().empty()) {
-    log::info("log", "the AOF is loaded files=%zu keys=%llu ms=%lld",
+    log::info("aof", "the AOF is loaded files=%zu keys=%llu ms=%lld",
               reader.files().size() + reader.older_files(), static_cast<unsigned long long>(keys),
               static_cast<long long>(monotonic_clock_ms() - began_ms));
   }
@@ -201,7 +201,7 @@ Status reload_log(Server& server, const std::string& directory, const ReadOption
   if ((*checked)->files().empty()) return Error{"no data log in " + directory + " holds all keys"};
   Status sound = for_files(**checked, [](const CheckedFile&) { return Status(Ok{}); });
   if (!sound.ok()) return sound;
-  for (const std::string& note : (*checked)->notes()) log::warning("log", "%s", note.c_str());
+  for (const std::string& note : (*checked)->notes()) log::warning("aof", "%s", note.c_str());
 
   auto reader = LogReader::open(directory, how);
   if (!reader.ok()) return Error{reader.error()};

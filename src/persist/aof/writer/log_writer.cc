@@ -139,7 +139,7 @@ bool LogWriter::run_round(int64_t* stop_by_ms) {
     }
     *stop_by_ms = std::min(*stop_by_ms, monotonic_clock_ms() + kGiveUpMs);
     if (monotonic_clock_ms() >= *stop_by_ms) {
-      log::warning("log", "cannot write the last changes to disk: bytes=%llu are lost",
+      log::warning("aof", "cannot write the last changes to disk: bytes=%llu are lost",
                    static_cast<unsigned long long>(unsynced));
       return false;
     }

@@ -86,7 +86,7 @@ void LogWriter::finish_compaction() {
   if (aof.failed.load() && !disk_full_) aof.in_kernel.store(written_);  // before writes are served
   if (aof.failed.exchange(false)) {
     retry_after_ms_ = kRetryLeastMs;
-    log::info("log", "all keys are on disk again: commands that write are served");
+    log::info("aof", "all keys are on disk again: commands that write are served");
     aof.durable.store(synced_);
     tell_loops();
   }
@@ -154,7 +154,7 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
     for (const FileName name : names) {
       const int error = directory_->remove(name.number, name.kind);
       if (error == 0 || error == ENOENT) continue;
-      log::warning("log", "cannot delete %s/%s: %s", directory_->path().c_str(),
+      log::warning("aof", "cannot delete %s/%s: %s", directory_->path().c_str(),
                    file_name(name.number, name.kind).c_str(), strerror(error));
     }
   });

@@ -27,9 +27,9 @@ void LogWriter::disk_is_full() {
   server_.aof.write_ok.store(false);
   if (disk_full_) return;
   disk_full_ = true;
-  log::warning("log",
+  log::warning("aof",
                "the disk is full: the last changes wait in memory, and commands that write are "
-               "refused until there is room folder=%s",
+               "refused until there is room directory=%s",
                directory_->path().c_str());
   space_checked_ms_ = monotonic_clock_ms() - kLookEveryMs;
   check_free_space();  // first, so that no further write is acknowledged
@@ -41,7 +41,7 @@ void LogWriter::disk_has_room() {
   disk_full_ = false;
   publish_written(written_);
   server_.aof.write_ok.store(!server_.aof.failed.load());
-  log::info("log", "the disk has room again: AOF writes have resumed");
+  log::info("aof", "the disk has room again: AOF writes have resumed");
 }
 
 void LogWriter::check_free_space() {
@@ -57,7 +57,7 @@ void LogWriter::check_free_space() {
     const char* const what = space == Space::kEnough ? "commands that write are served again"
                              : space == Space::kLow  ? "commands that need space are refused"
                                                      : "all commands that write are refused";
-    log::warning("log", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
+    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
                  directory_->path().c_str(),
                  static_cast<unsigned long long>(directory_->free_bytes() >> 20),
                  static_cast<unsigned long long>(least >> 20), what);
@@ -82,9 +82,9 @@ std::string LogWriter::refusal(uint64_t flags) const {
 // ---- a broken disk (W5)
 
 void LogWriter::disk_failed(const char* what, int error) {
-  log::warning("log",
+  log::warning("aof",
                "cannot %s: %s; commands that write are refused until all keys are written to a new "
-               "file folder=%s",
+               "file directory=%s",
                what, strerror(error), directory_->path().c_str());
   {
     const MutexLock guard(mutex_);

@@ -149,7 +149,7 @@ void LogWriter::end_log(const std::string& dump) {
   // before it, and stays.
   if (is_whole()) pending_off_mark_ = {.last = next_.number - 1, .dump = dump};
   if (const int error = write_pending_off_mark(); error != 0) {
-    log::warning("log",
+    log::warning("aof",
                  "cannot write to %s: %s; until that succeeds, a start with appendonly yes loads "
                  "this AOF, even if dump.rdb is newer",
                  directory_->path().c_str(), strerror(error));
