@@ -199,6 +199,11 @@ class Manual(unittest.TestCase):
         self.assertCountEqual(pages.MARKED.findall(self.text),
                               ["run", "cores run", *pages.SECTIONS, *re.findall(r'Table\("([a-z ]+)"', sources)])
 
+    def test_only_another_machine_is_named_in_a_caption(self) -> None:
+        overview = " ".join(Path(ROOT, pages.OVERVIEW).read_text(encoding="utf-8").split())
+        usual = re.findall(r"all results are from (.*?\))\.", overview)[0]
+        self.assertEqual([pages.on_other_machine(name) for name in (usual, "a laptop")], ["", " on a laptop"])
+
     def test_the_front_page_quotes_the_tables(self) -> None:
         """`--write-docs` leaves its sentences alone, so this tells which of their figures a new run has changed."""
         front = Path(ROOT, "README.md").read_text(encoding="utf-8")

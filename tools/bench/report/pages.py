@@ -1,7 +1,7 @@
 """Shows a comparison on the terminal, and writes it into the manual: the plot, and the marked tables.
 
 A page marks a table's place with `<!-- figures: NAME -->` and `<!-- /figures -->`. The name `run` stands for the
-machine and the command, and `cores run` for those of the section that can be measured alone. Each of SECTIONS has
+load and the command, and `cores run` for those of the section that can be measured alone. Each of SECTIONS has
 a run of its own, and is no part of a comparison. Targets and verdicts go only to the terminal.
 """
 import math
@@ -10,10 +10,13 @@ import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 
+from tests.harness import ROOT
+
 from . import plot
 from .figures import Comparison, Figure, Limits, Table, rounded
 from .judged import verdict
 
+OVERVIEW = "docs/benchmarks/README.md"
 PAGES = ("docs/benchmarks/core.md", "docs/benchmarks/features.md")
 PLOT = "docs/benchmarks/comparison.svg"
 BEGIN, END = "<!-- figures: {} -->", "<!-- /figures -->"
@@ -30,8 +33,14 @@ def markdown(table: Table, servers: Sequence[str]) -> str:
     return "\n".join(lines)
 
 
+def on_other_machine(machine: str) -> str:
+    """Returns " on MACHINE" for a caption, or nothing if OVERVIEW already names this machine for all results."""
+    overview = " ".join(Path(ROOT, OVERVIEW).read_text(encoding="utf-8").split())
+    return "" if f"all results are from {machine}." in overview else f" on {machine}"
+
+
 def origin(subject: str, machine: str, command: str) -> str:
-    text = f"{subject} are from one run of this command on {machine}:"
+    text = f"{subject} are from one run of this command{on_other_machine(machine)}:"
     return f"{textwrap.fill(text, COLUMNS)}\n\n    {command}"
 
 
@@ -82,7 +91,7 @@ def write_part(page: Path, name: str, part: str) -> None:
 
 def write_row(page: Path, row: str, parts: Sequence[str], machine: str, command: str) -> None:
     """Writes a row that has a place and a run of its own."""
-    source = textwrap.fill(f"From `{command}` on {machine}.", COLUMNS, break_on_hyphens=False)
+    source = textwrap.fill(f"From `{command}`{on_other_machine(machine)}.", COLUMNS, break_on_hyphens=False)
     write_part(page, row.replace("_", " "), "\n\n".join([*parts, source]))
 
 
