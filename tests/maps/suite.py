@@ -1,6 +1,6 @@
 """Maps where they meet the other features; entry processors; Django and RQ beside a flood.
 
-tests/maps/README.md says which scenarios cover what.
+tests/maps/README.md says which file covers what.
 """
 import functools
 

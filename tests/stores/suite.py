@@ -1,6 +1,6 @@
 """Maps with a store: loads, write-through and write-behind, beside failures, restarts, replicas and clusters.
 
-tests/stores/README.md says which scenarios cover what.
+tests/stores/README.md says which file covers what.
 """
 import functools
 

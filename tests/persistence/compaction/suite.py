@@ -1,6 +1,6 @@
 """Compactions that leave old data in older and kept files, beside writes, crashes, faults and the other features.
 
-tests/persistence/compaction/README.md says which scenarios cover what.
+tests/persistence/compaction/README.md says which file covers what.
 """
 import functools
 

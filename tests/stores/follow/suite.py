@@ -1,6 +1,6 @@
 """Maps that follow their store: each rule against a scripted store, and then real databases.
 
-tests/stores/follow/README.md says which scenarios cover what.
+tests/stores/follow/README.md says which file covers what.
 """
 import functools
 import random
