@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Checks the pages of src/ against the tree, and that comments name only what a reader can find.
+"""Checks the developers' pages against the tree, and that comments name only what a reader can find.
 
 - A rule cited in a comment, I7 or B4, is defined, and only once: in the table of one of RULE_PAGES, or by a line of the
   comment that opens a header: the number, two blanks, and what always holds.
 - src/INVARIANTS.md lists each series of rules with its file.
 - A .md file named in a comment exists, and no comment cites a section of another document by its number.
 - The table of src/LAYERS.md orders the folders of src/ as tools/lint/layers.py does.
-- The C++ that a page of src/ shows stands in the file that it names, and other files that it names in backquotes exist.
+- The C++ that a page of src/ shows stands in the file that it names.
+- The functions, types, constants, files and make targets that a page for developers names in backquotes exist.
 """
 import os
 import re
@@ -14,12 +15,14 @@ import sys
 from collections.abc import Iterator
 
 import files
+import mentions
 from layers import LAYERS
 
 RULES = "src/INVARIANTS.md"
 RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_drivers/follow/README.md",
               "src/search_service/README.md", "src/tier/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
+DEVELOPER_PAGES = ("src/*.md", "tests/*.md", "tools/*.md", "conf/README.md", ".github/*.md")
 # Whose letter no rule has, a word such as L1 is a citation only where it stands in parentheses.
 IN_PARENTHESES = re.compile(r"\(([A-Z]\d{1,2})\)")
 
@@ -87,9 +90,6 @@ def check_page(path: str) -> Iterator[str]:
             yield f"{path}:{line}: the line before the code names no file: `src/...`:"
         elif not os.path.exists(os.path.join(files.ROOT, source[1])) or shown[1] not in files.read(source[1]):
             yield f"{path}:{line}: this code is not in {source[1]}"
-    for named in re.finditer(r"`([\w/]+/\w+\.(?:h|cc|py))`", text):
-        if not any(os.path.exists(os.path.join(files.ROOT, folder, named[1])) for folder in ("src", "")):
-            yield f"{path}:{text.count(chr(10), 0, named.start()) + 1}: there is no {named[1]}"
 
 
 def main() -> int:
@@ -98,6 +98,8 @@ def main() -> int:
     problems = [*check_definitions(defined), *check_index(defined), *check_layers()]
     for path in files.ours("src/*.md"):
         problems += check_page(path)
+    for path in files.ours(*DEVELOPER_PAGES):
+        problems += mentions.check(path)
     for path in files.ours("src/*.h", "src/*.cc", "tests/*.h", "tests/*.cc"):
         problems += check_comments(path, files.read(path), known)
     print("\n".join(problems), end="\n" if problems else "")
