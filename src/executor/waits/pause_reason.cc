@@ -131,7 +131,7 @@ constexpr bool has_row_for_each_reason() {
   }
   return next == kPostponingReasons;
 }
-static_assert(has_row_for_each_reason(), "each reason to wait needs a row, in the order of Hold");
+static_assert(has_row_for_each_reason(), "each reason to wait needs a row, as in PauseReason");
 
 }  // namespace
 
