@@ -33,9 +33,9 @@ bool may_store_module_value(Context& cx, const Key& key, size_t bytes) {
   if (cx.server.maps.any_limit() &&
       !fits_map(cx, cx.keys.db(), key, cx.keys.at(key).weight_for(key, bytes)))
     return false;
-  if (cx.server.module_keys.are_refused()) return cx.reply.error(ModuleKeys::kRefusal), false;
-  cx.server.module_keys.note_key();
-  return true;
+  const Bytes error = cx.server.features.try_note(kModuleTypesFeature);
+  if (!error.empty()) cx.reply.error(error);
+  return error.empty();
 }
 
 }  // namespace cobnut

@@ -18,6 +18,7 @@
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/scopes.h"
 #include "rdb/codec.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut {
 namespace {
@@ -174,8 +175,7 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   rdb::Loaded loaded(keyspace);
   if (!rdb::load(record.value, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
-  if (is_module_type(loaded.value.type)) server_.module_keys.note_key();
-  if (loaded.is_extended_stream) server_.extended_streams.note_one();
+  server_.features.note(features_of(loaded));
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};

@@ -5,8 +5,12 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "persist/aof/files/log_format.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
+
+static_assert(kFeatures.rows().back().log_format <= kFormat,
+              "this server must read what it writes");
 
 namespace {
 
@@ -62,8 +66,9 @@ void ChangeFeed::on_changes(const Effects& effects) {
     stream_.need_format(kRenameFormat);
   if (effects.logs_map_ttl()) [[unlikely]]
     stream_.need_format(kMapTtlFormat);
-  if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);
-  if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);
+  if (const FeatureSet used = server_.features.used(); used != 0)  // I39
+    kFeatures.for_each(used,
+                       [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
   const bool changes = records.size() != checkpoint.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
                        effects.keyless_format() == 0 &&

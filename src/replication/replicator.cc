@@ -212,8 +212,7 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
   static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end() - 1)));
   peer.user = said.back();
   peer.make_of_stream = applier_.speaks_valkey() ? kValkeyMake : kRedisMake;
-  peer.module_keys = &server_.module_keys;
-  peer.extended_streams = &server_.extended_streams;
+  peer.features = &server_.features;
   const Options now = options();
   if (now.repl_disable_tcp_nodelay) delay_small_packets(socket.fd);
   if (ends_) {

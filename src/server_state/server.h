@@ -36,13 +36,12 @@
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
 #include "server_state/compression.h"
-#include "server_state/extended_streams.h"
+#include "server_state/feature_use.h"
 #include "server_state/group_records.h"
 #include "server_state/hot_keys/state.h"
 #include "server_state/lifecycle.h"
 #include "server_state/maps.h"
 #include "server_state/memory_curves.h"
-#include "server_state/module_keys.h"
 #include "server_state/replication.h"
 #include "server_state/saver.h"
 #include "server_state/search_indexes.h"
@@ -167,8 +166,7 @@ struct Server {
   AppendOnlyLogState aof;
   ReplicationState replication;
   // The alignment keeps it off the cache line of the replication counters, which change often.
-  alignas(64) ModuleKeys module_keys{replication};
-  ExtendedStreams extended_streams;
+  alignas(64) FeatureUse features{kFeatures, replication.is_replica};
   BackupState backups{aof};
   SideDataList side_data;
   GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());

@@ -11,6 +11,7 @@
 #include "keyspace/values/collection.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
+#include "server_state/feature_table.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -90,7 +91,8 @@ void cmd_restore(Context& cx, Args args) {
         value.collection == nullptr ? value.bytes.size() : value.collection->bytes();
     if (!may_store_module_value(cx, key, bytes)) return;
   }
-  if (loaded.is_extended_stream) cx.server.extended_streams.note_one();
+  if (const Bytes error = cx.server.features.try_note(features_of(loaded)); !error.empty())
+    return cx.reply.error(error);
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
   if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;

@@ -171,12 +171,12 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
   if (takes_over(args)) wanted.add_all();
 }
 
-// I38
-bool would_lose_keys(const Context& cx) {
-  replication::ReplicaPeer peer{.module_keys = &cx.server.module_keys};
+// Returns a feature in use that the replica on this connection lacks, or nullptr (I38).
+const FeatureRow* lost_feature(const Context& cx) {
+  replication::ReplicaPeer peer{.features = &cx.server.features};
   if (const auto& said = cx.session->info().replconf; said != nullptr)
     peer.say(std::vector<Bytes>(said->begin(), said->end()));
-  return peer.would_lose_keys();
+  return peer.lost_feature();
 }
 
 // PSYNC and SYNC. The connection goes to the replication thread when the replies to earlier
@@ -188,7 +188,7 @@ void cmd_psync(Context& cx, Args args) {
   }
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
-  if (would_lose_keys(cx)) return cx.reply.error(ModuleKeys::kRefusal);
+  if (const FeatureRow* const lost = lost_feature(cx)) return cx.reply.error(lost->refusal);
   if (args.size() >= 3 && !integer_argument(cx, args[2])) {
     return log::warning("replication",
                         "Replica %s asks for synchronization but with a wrong offset",

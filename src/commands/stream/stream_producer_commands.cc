@@ -47,7 +47,7 @@ void cmd_xcfgset(Context& cx, Args args) {
   const std::optional<ProducerLimits> limits = parse_producer_limits(cx, args, old);
   if (!limits) return;
   if (stream->producers() == nullptr || *limits != old) {
-    cx.server.extended_streams.note_one();
+    cx.server.features.note(kExtendedStreamsFeature);
     stream->track_producers(*limits);
     stream_changed(cx, args.key(), Event::kNone);
     record_limits(cx, args.key(), *limits);

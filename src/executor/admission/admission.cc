@@ -17,7 +17,7 @@
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/tier/tier_gate.h"
-#include "rdb/format.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut {
 namespace {
@@ -199,15 +199,16 @@ Bytes queue_has_memory(const AdmissionRequest& attempt) {
 
 // The command itself asks too, but by then half of its transaction may have run.
 Bytes replicas_know_type(const AdmissionRequest& attempt) {
-  if (!attempt.server.module_keys.are_refused()) return {};
-  bool makes_key = false;
+  if (attempt.server.features.refused() == 0) return {};
+  FeatureSet wanted = 0;
   for_each_command(attempt.request, [&](const CommandSpec& spec, const Args& args) {
-    constexpr auto kOfModule = static_cast<char>(rdb::ValueType::kModule);
-    makes_key |= (spec.flags & kTakesPayload)
-                     ? args[3].starts_with(kOfModule)
-                     : (spec.flags & kDenyOom) && is_module_type(spec.type);
+    if (spec.flags & kTakesPayload) {
+      wanted |= feature_of_payload(args[3]);
+    } else if (spec.flags & kDenyOom) {
+      wanted |= kFeatures.of_type(spec.type);
+    }
   });
-  return makes_key ? ModuleKeys::kRefusal : Bytes();
+  return attempt.server.features.refusal(wanted);
 }
 
 // In RESP2, messages can't be told from replies.

@@ -85,8 +85,9 @@ std::map<Bytes, Bytes> fields_of_row(const StoreRow& row) {
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
   std::vector<Bytes> argv = {kLoadRow.name};
   std::vector<Position> positions;
+  const Bytes json_refusal = server.features.refusal(kModuleTypesFeature);
   for (const Key& key : names) {
-    if (server.module_keys.are_refused() && is_document(server, key)) return ModuleKeys::kRefusal;
+    if (!json_refusal.empty() && is_document(server, key)) return json_refusal;
     argv.push_back(key.bytes);
     positions.push_back(key.position);
   }
@@ -128,7 +129,7 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, i
   Reply reply(nothing, 2);
   const Client client;
   Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
-  if (is_document(server, key)) server.module_keys.note_key();
+  if (is_document(server, key)) server.features.note(kModuleTypesFeature);
   if (effects != nullptr) effects->begin_command(0);
   const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   if (effects != nullptr) effects->end_command(cx, {});

@@ -12,7 +12,8 @@ namespace cobnut {
 
 enum class Type : uint8_t { kString, kList, kSet, kZset, kHash, kStream, kJson, kBloom, kEnd };
 
-// Redis and Valkey have these types as modules, and Cobnut before 0.3.0 lacks them.
+// Redis and Valkey have these types as modules. Which releases of Cobnut lack a type is a
+// different question, which server_state/feature_table.h answers.
 constexpr bool is_module_type(Type type) { return type == Type::kJson || type == Type::kBloom; }
 
 struct TypeRow {

@@ -16,6 +16,7 @@
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut {
 namespace {
@@ -103,8 +104,7 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
   const Found old = keyspace.peek(file_key.db, key);
   if (old && !how.replaces) return false;
-  if (is_module_type(loaded.value.type)) server.module_keys.note_key();
-  if (loaded.is_extended_stream) server.extended_streams.note_one();
+  server.features.note(features_of(loaded));
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) !=
       WriteResult::kOk)

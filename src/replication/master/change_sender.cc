@@ -309,8 +309,9 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
 // ---- CLIENT LIST and CLIENT KILL
 
 void ChangeSender::on_replicas_changed() {
-  parts_.server.module_keys.set_older_replica(std::ranges::any_of(
-      replicas_.links(), [](const auto& link) { return link->peer().is_older_cobnut(); }));
+  FeatureSet lacked = 0;
+  for (const auto& link : replicas_.links()) lacked |= link->peer().blocked_features();
+  parts_.server.features.set_lacked_by_replicas(lacked);
   list_replicas();
   on_news_();
 }

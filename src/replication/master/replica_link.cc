@@ -45,8 +45,8 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
                         std::shared_ptr<const SyncSnapshot> snapshot) {
-  if (translator_ && peer_.extended_streams != nullptr && peer_.extended_streams->were_made())
-    translator_->warn_of_fallback();
+  if (translator_ && peer_.features != nullptr)
+    translator_->warn_of_fallbacks(peer_.features->used());
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
@@ -101,7 +101,8 @@ void ReplicaLink::send() {
 
 // False: there is nothing to write, or the socket takes nothing now.
 bool ReplicaLink::write_some() {
-  if (peer_.would_lose_keys()) return close("it lacks JSON and Bloom filters: upgrade it"), false;
+  if (const FeatureRow* const lost = peer_.lost_feature())
+    return close("it lacks " + std::string(lost->name) + ": upgrade it"), false;
   if (text_at_ == text_.size()) fill();
   if (stream_.closing()) return false;
   if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())
@@ -144,7 +145,7 @@ bool ReplicaLink::is_caught_up() const {
 }
 
 bool ReplicaLink::try_send() {
-  if (reader_->is_lost() || peer_.would_lose_keys()) return false;
+  if (reader_->is_lost() || peer_.lost_feature() != nullptr) return false;
   iovec pieces[kPiecesMax];
   const size_t count = reader_->next(pieces);
   int error = 0;  // send() fails too, and closes the link

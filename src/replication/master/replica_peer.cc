@@ -40,8 +40,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     if (equal_ignore_case(value, "eof")) knows_eof = true;
     if (equal_ignore_case(value, "psync2")) knows_continue = true;
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;
-    if (equal_ignore_case(value, kModulesCapability)) knows_modules = true;
-    if (equal_ignore_case(value, kStreamsCapability)) knows_stream_mark = true;
+    announced |= kFeatures.of_capability(to_lower(value));
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
     says_version = true;
@@ -62,7 +61,13 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
   return {};
 }
 
+FeatureSet ReplicaPeer::fallbacks() const {
+  if (kind == Kind::kCobnut) return kFeatures.with_fallback() & ~announced;
+  return kFeatures.with_fallback() & ~(kind == Kind::kRedis88 ? kExtendedStreamsFeature : 0);
+}
+
 std::string ReplicaPeer::end_of_psync_reply() const {
+  const bool knows_modules = (announced & kModuleTypesFeature) != 0;
   return (knows_modules ? " " + std::string(make_of_stream) : "") + "\r\n";
 }
 

@@ -8,17 +8,14 @@
 
 #include "base/bytes.h"
 #include "rdb/writer.h"
-#include "server_state/extended_streams.h"
-#include "server_state/module_keys.h"
+#include "server_state/feature_table.h"
+#include "server_state/feature_use.h"
 
 namespace cobnut::replication {
 
-// A Cobnut replica with this `capa` has JSON and Bloom filters. The reply to its PSYNC ends with
-// the make of server whose JSON commands the stream may hold, since replicas pass those on.
-constexpr Bytes kModulesCapability = "cobnut-modules";
+// If a replica has announced JSON, the reply to its PSYNC ends with one of these words. The word
+// says whose JSON commands the stream may hold, since replicas pass those commands on.
 constexpr Bytes kRedisMake = "redis", kValkeyMake = "valkey";
-// A Cobnut replica with this one runs the commands under Converter::kStreamMark.
-constexpr Bytes kStreamsCapability = "cobnut-streams";
 
 struct ReplicaPeer {
   enum class Kind : uint8_t {
@@ -35,17 +32,15 @@ struct ReplicaPeer {
   std::string node_id;           // only Valkey 9 in a cluster tells it
   Kind kind = Kind::kOlder;
   bool says_version = false;
-  bool knows_modules = false;
-  bool knows_stream_mark = false;
+  FeatureSet announced = 0;      // The features whose capabilities the replica has sent.
   bool knows_eof = false;        // the end of a snapshot whose length is not known before
   bool knows_continue = false;   // it accepts a new id in +CONTINUE
   bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
   // With a filter it gets only the named kinds of data. redis-cli --replica wants nothing at all.
   bool filters = false, wants_functions = true;
-  // The master sets these three.
+  // The master sets these two.
   Bytes make_of_stream = kRedisMake;
-  const ModuleKeys* module_keys = nullptr;
-  const ExtendedStreams* extended_streams = nullptr;
+  const FeatureUse* features = nullptr;
 
   // The arguments of a REPLCONF: names and values in turn, each of which is kept. Returns the error
   // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.
@@ -55,10 +50,17 @@ struct ReplicaPeer {
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
   // Whether it knows HPEXPIREAT and HPERSIST.
   bool knows_field_deadlines() const { return kind != Kind::kOlder; }
-  bool is_older_cobnut() const { return kind == Kind::kCobnut && !knows_modules; }
-  bool would_lose_keys() const {  // I38
-    return is_older_cobnut() && module_keys != nullptr && module_keys->were_made();
+  // Returns the features that the replica lacks, and that have no fallback. Only a Cobnut replica
+  // can have any.
+  FeatureSet blocked_features() const {
+    return kind == Kind::kCobnut ? kFeatures.with_refusal() & ~announced : 0;
   }
+  // Returns a blocked feature that is in use, or nullptr. The replica would lose its data (I38).
+  const FeatureRow* lost_feature() const {
+    return features == nullptr ? nullptr : kFeatures.oldest(blocked_features() & features->used());
+  }
+  // Returns the features that the replica gets as their fallbacks.
+  FeatureSet fallbacks() const;
   std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
   Bytes header() const;  // what its snapshot begins with

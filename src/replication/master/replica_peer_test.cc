@@ -2,7 +2,10 @@
 
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <vector>
+
+#include "base/text.h"
 
 namespace cobnut::replication {
 namespace {
@@ -54,6 +57,24 @@ TEST_CASE("peer: what it keeps, and what it refuses") {
   CHECK(say(peer, {"capa"}) == "ERR syntax error");
   CHECK(say(peer, {"listening-port", "none"}) == "ERR value is not an integer or out of range");
   CHECK(say(peer, {"colour", "red"}) == "ERR Unrecognized REPLCONF option: colour");
+}
+
+TEST_CASE("peer: a Cobnut replica lacks each feature whose capability it has not sent") {
+  const std::atomic<bool> is_replica{false};
+  FeatureUse use(kFeatures, is_replica);
+  ReplicaPeer peer{.features = &use};
+  CHECK(peer.blocked_features() == 0);
+  CHECK(say(peer, {"capa", "cobnut"}).empty());
+  CHECK(peer.blocked_features() == kFeatures.with_refusal());
+  CHECK(peer.fallbacks() == kFeatures.with_fallback());
+  use.note(kExtendedStreamsFeature);
+  CHECK(peer.lost_feature() == nullptr);
+  use.note(kModuleTypesFeature);
+  CHECK(peer.lost_feature() == kFeatures.oldest(kModuleTypesFeature));
+  for (const FeatureRow& row : kFeatures.rows())
+    CHECK(say(peer, {"capa", to_upper(row.capability)}).empty());
+  CHECK(peer.lost_feature() == nullptr);
+  CHECK((peer.blocked_features() | peer.fallbacks()) == 0);
 }
 
 }  // namespace

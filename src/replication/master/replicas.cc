@@ -22,7 +22,8 @@ Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
 void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
   const ReplicaPeer& peer = link.peer();
   if (peer.kind == ReplicaPeer::Kind::kCobnut) {
-    if (!peer.knows_stream_mark) link.translate_for({.name = link.name(), .is_cobnut = true});
+    if (peer.fallbacks() != 0)
+      link.translate_for({.name = link.name(), .fallbacks = peer.fallbacks(), .is_cobnut = true});
     return;
   }
   const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
@@ -32,7 +33,7 @@ void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
     link.assume_kind(ReplicaPeer::Kind::kRedis88);
   link.translate_for({.name = link.name(),
                       .knows_field_ttls = peer.knows_field_deadlines(),
-                      .knows_extended_streams = peer.kind == ReplicaPeer::Kind::kRedis88,
+                      .fallbacks = peer.fallbacks(),
                       .counts_offsets = !by_sync,
                       .renames = renames_});
 }

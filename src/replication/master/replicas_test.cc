@@ -170,7 +170,7 @@ TEST_CASE("replicas: try_send() leaves to send() what the socket does not take")
   Master master;
   Sockets replica;
   master.adopt(replica, {"PSYNC", master.id, "6"},
-               {"capa", "psync2", "capa", "cobnut", "capa", kStreamsCapability});
+               {"capa", "psync2", "capa", "cobnut", "capa", "cobnut-streams"});
   CHECK(replica.read_line() == "+CONTINUE " + master.id);
   const auto try_send = [&](const std::string& text) {
     return master.holds([&] { return master.backlog.append(text), master.replicas.try_send(); });
@@ -196,7 +196,7 @@ TEST_CASE("replicas: one that needs a translation or a snapshot is never level")
   Sockets replica;
   SUBCASE("Redis") { master.adopt(replica, {"PSYNC", master.id, "6"}); }
   SUBCASE("a full sync") {
-    master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut", "capa", kStreamsCapability});
+    master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut", "capa", "cobnut-streams"});
   }
   CHECK(master.holds([&] { return !master.replicas.are_caught_up(); }));
 }
@@ -291,7 +291,7 @@ TEST_CASE("replicas: redis-cli --rdb gets the data, and no stream") {
 struct WatchedMaster {
   WatchedMaster() {
     master.adopt(replica, {"PSYNC", master.id, "6"},
-                 {"capa", "psync2", "capa", "cobnut", "capa", kStreamsCapability});
+                 {"capa", "psync2", "capa", "cobnut", "capa", "cobnut-streams"});
     CHECK(replica.read_line() == "+CONTINUE " + master.id);
     loop.run([&] {
       watch.open(loop.loop);

@@ -162,10 +162,11 @@ void Translator::write_head(const Head& head, size_t room, std::string& out) {
 
 // Whether a hidden command comes out of its ECHO. It warns of what the replica misses.
 bool Translator::unwraps(Bytes mark, Bytes command) {
-  if (mark == Converter::kFallbackMark) return !target_.knows_extended_streams;
+  const bool lacks_streams = (target_.fallbacks & kExtendedStreamsFeature) != 0;
+  if (mark == Converter::kFallbackMark) return lacks_streams;
   if (mark == Converter::kStreamMark) {
-    warn_of_fallback();
-    return target_.knows_extended_streams;
+    warn_of_fallbacks(kExtendedStreamsFeature);
+    return !lacks_streams;
   }
   if (mark != Converter::kHiddenMark || !Converter::is_field_ttl_command(command) ||
       target_.is_cobnut)
@@ -174,14 +175,16 @@ bool Translator::unwraps(Bytes mark, Bytes command) {
   return target_.knows_field_ttls;
 }
 
-void Translator::warn_of_fallback() {
-  if (target_.knows_extended_streams || std::exchange(has_warned_of_fallback_, true)) return;
-  log::warning("replication",
-               "replica %s gets no idempotent ids of streams, and gets the entries that XNACK has "
-               "released as those of a consumer without a name. %s",
-               target_.name.c_str(),
-               target_.is_cobnut ? "Upgrade it to Cobnut 0.4.0 or later"
-                                 : "If it is Redis 8.8 or later, name it in repl-xnack-replicas");
+void Translator::warn_of_fallbacks(FeatureSet features) {
+  features &= target_.fallbacks & ~warned_fallbacks_;
+  warned_fallbacks_ |= features;
+  kFeatures.for_each(features, [this](const FeatureRow& row) {
+    const std::string advice =
+        target_.is_cobnut ? "Upgrade it to Cobnut " + std::string(row.release) + " or later"
+                          : std::string(row.advice);
+    log::warning("replication", "replica %s gets %s. %s", target_.name.c_str(),
+                 std::string(row.fallback).c_str(), advice.c_str());
+  });
 }
 
 void Translator::warn_of_lost_ttls() {

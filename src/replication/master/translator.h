@@ -23,6 +23,7 @@
 #include "base/bytes.h"
 #include "replication/master/backlog.h"
 #include "replication/master/renames.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 
@@ -31,15 +32,16 @@ class Translator {
   struct Target {
     std::string name;  // for the log
     bool knows_field_ttls = false;
-    bool knows_extended_streams = false;
-    bool is_cobnut = false;      // it reads hidden field TTLs
+    FeatureSet fallbacks = kFeatures.with_fallback();  // The replica lacks these features.
+    bool is_cobnut = false;                            // it reads hidden field TTLs
     bool counts_offsets = true;  // false: it has sent SYNC, and gets no empty lines
     Renames renames;
   };
   explicit Translator(Target target) : target_(std::move(target)) {}
 
-  // Logs once that the replica gets only the fallback of extended streams, if that is so.
-  void warn_of_fallback();
+  // Logs a warning for each of these features that the replica gets only as a fallback. No warning
+  // is repeated.
+  void warn_of_fallbacks(FeatureSet features);
 
   // Appends the translation of the next bytes of the stream, which may end anywhere. The first
   // bytes begin with a command. If they do not, the rest of the stream is only copied.
@@ -71,7 +73,8 @@ class Translator {
   uint64_t to_copy_ = 0;    // bytes
   size_t to_drop_ = 0;      // bytes, after those
   uint64_t args_left_ = 0;  // of the command, after those
-  bool has_warned_ = false, has_warned_of_fallback_ = false;
+  bool has_warned_ = false;
+  FeatureSet warned_fallbacks_ = 0;
 };
 
 }  // namespace cobnut::replication

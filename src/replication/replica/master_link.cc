@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -15,6 +16,7 @@
 #include "rdb/origin.h"
 #include "replication/master/replica_peer.h"
 #include "resp/request_encoder.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 namespace {
@@ -240,9 +242,15 @@ void MasterLink::ask(Stage stage) {
     case Stage::kAddress:
       if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
       return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
-    case Stage::kCapabilities:
-      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
-                   kModulesCapability, "capa", kStreamsCapability});
+    case Stage::kCapabilities: {
+      std::vector<Bytes> argv = {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"};
+      for (const FeatureRow& row : kFeatures.rows()) {
+        argv.emplace_back("capa");
+        argv.push_back(row.capability);
+      }
+      socket_->send(encode_request(argv));
+      return;
+    }
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:

@@ -10,6 +10,7 @@
 #include "persist/aof/compactor/compaction_pace.h"
 #include "persist/aof/compactor/compactor.h"
 #include "persist/aof/compactor/file_choice.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 namespace {
@@ -183,8 +184,8 @@ std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
     post_with_all_shards(server_, [&] {
-      if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);       // I38
-      if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);  // I39
+      kFeatures.for_each(server_.features.used(),  // I39
+                         [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
       compaction = writer_.begin_compaction();
       if (compaction.serial == 0) return;
       walk_.begin(kind);
