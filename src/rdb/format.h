@@ -1,5 +1,5 @@
-// The numbers of the RDB format: what a serialized value begins with, and versions. Source: the
-// published descriptions of the format and what the servers of each version write.
+// The constants of the RDB format: type bytes, opcodes, versions and length prefixes. They come from
+// the published descriptions of the format, and from what the servers of each version write.
 #pragma once
 
 #include <cstddef>
@@ -32,70 +32,74 @@ enum class ValueType : uint8_t {
   kSetListpack = 20,
   kStreamListpacks3 = 21,
   kHash2 = 22,                    // Valkey 9.0: a deadline for each field
-  kHashMetadata = 24,             // Redis 7.4: the same
+  kHashMetadata = 24,             // Redis 7.4: a deadline for each field
   kHashListpackEx = 25,           // Redis 7.4: field, value, deadline in a listpack
-  kStreamListpacks4 = 26,         // Redis 8.6: producers whose entries are added once
+  kStreamListpacks4 = 26,         // Redis 8.6: a stream with idempotent producers
   kStreamListpacks5 = 27,         // Redis 8.8: pending entries without a consumer
   kHashTemplateListpack = 29,     // Redis 8.10: see hash_templates.h
   kHashTemplateListpackRef = 30,  //
   kHashTemplateArray = 31,        //
   kHashTemplateArrayRef = 32,     //
-  // Ours, which no other server reads: members with their deadlines (Unix ms, -1: none).
+  // Only Cobnut reads these two. Each member has a deadline in Unix ms, or -1 for none.
   kSetDeadlines = 60,
   kZsetDeadlines = 61,
 };
 
-// Every server from Redis 7.0 on reads this one.
+// The default RDB version of a payload. Every server from Redis 7.0 on reads it.
 constexpr uint16_t kVersionWritten = 10;
-constexpr uint16_t kVersionFieldDeadlines = 12;   // where only Redis 7.4 can read the value
-constexpr uint16_t kVersionExtendedStreams = 14;  // where only Redis 8.8 can
+constexpr uint16_t kVersionFieldDeadlines = 12;   // For values that need Redis 7.4 or later.
+constexpr uint16_t kVersionExtendedStreams = 14;  // For values that need Redis 8.8 or later.
 
-// Redis's numbers up to 8.10, then Valkey's own.
+// Whether this server reads the RDB version. Redis 8.10 has 15, and Valkey uses 80 and 81.
 constexpr bool readable_version(uint16_t version) {
   return version <= 15 || version == 80 || version == 81;
 }
 
-// What stands before a key in a dump.rdb, besides the types of values. All of it is known from 245
-// on.
+// The bytes that begin an item of a dump.rdb, other than the value types. This list has every opcode
+// from 245 on.
 enum class Opcode : uint8_t {
   kHashTemplate = 242,    // Redis 8.10: field names that hashes share
   kSlotInfo = 244,        // Valkey 8: slot, keys, keys with an expiry
   kFunctions = 245,       // a library of functions
-  kModuleData = 247,      // of no key
+  kModuleData = 247,      // data of a module that belong to no key
   kIdle = 248,            // seconds since the last use of the next key
   kFrequency = 249,       // a byte: the LFU counter of the next key
   kAuxiliary = 250,       // name, text: an auxiliary field
   kResizeDatabase = 251,  // keys, keys with an expiry
-  kExpiryMs = 252,        // i64, of the next key
+  kExpiryMs = 252,        // i64: the expiry time of the next key
   kExpirySeconds = 253,   // i32, as older servers wrote it
   kDatabase = 254,        // number of the database of all keys that follow
-  kEnd = 255,             // then the CRC-64 of all before it, or 0
+  kEnd = 255,             // The CRC-64 of all earlier bytes follows, or 0.
 };
-// Values that this server has no place for.
+// Value types that this server does not support.
 constexpr uint8_t kTypeOldModule = 6, kTypeArray = 28;
-constexpr uint8_t kTypesEnd = 64;  // larger numbers stand for other parts of a file
+constexpr uint8_t kTypesEnd = 64;  // All value types are below this number.
 
-// Auxiliary fields that other servers skip. This one belongs to the next key: eviction spares it.
+// ---- Auxiliary fields of Cobnut, which other servers skip
+
+// Says that eviction spares the next key.
 constexpr char kNoEvictAux[] = "cobnut-no-evict";
-// So does this one: its expiry is the TTL of a map. In a payload of MIGRATE, the same text follows
-// the value.
+// Says that the expiry time of the next key comes from the TTL of a map. In a payload of MIGRATE, the
+// same text follows the value.
 constexpr std::string_view kMapTtlAux = "cobnut-map-ttl";
 // Fields with this prefix carry the kinds of server_state/side_data.h, except those that are named
 // here.
 constexpr std::string_view kSideAuxPrefix = "cobnut-";
-// This one follows the value of a stream, also in a payload of DUMP: i64 for each consumer, when it
-// last got an entry (Unix ms, -1: never). Without it, that is when the consumer was last seen.
+// Follows the value of a stream, also in a payload of DUMP. It has an i64 for each consumer, which is
+// the Unix ms when the consumer last got an entry, or -1 for never. Without this field, a reader
+// uses the time when the consumer was last seen.
 constexpr char kActiveTimesAux[] = "cobnut-active-times";
-// This one follows a stream whose producers look unused, although XCFGSET has set their limits.
+// Follows a stream whose producers look unused, although XCFGSET has set their limits.
 constexpr char kOwnLimitsAux[] = "cobnut-idmp-limits";
 
-// "REDIS" and four digits.
+// A file begins with "REDIS" and four digits.
 constexpr size_t kFileHeaderBytes = 9;
 
-// A DUMP payload: value type, value, then
-constexpr size_t kFooterBytes = 10;  // version u16 LE, CRC-64 of all before it u64 LE
+// A DUMP payload has the value type, the value and a footer. The footer has the version (u16), and
+// the CRC-64 of all earlier bytes (u64). Both are little endian.
+constexpr size_t kFooterBytes = 10;
 
-// A length, by the high bits of its first byte.
+// The high bits of its first byte say how a length is encoded.
 constexpr uint8_t kLength6 = 0x00;       // 00xxxxxx
 constexpr uint8_t kLength14 = 0x40;      // 01xxxxxx + 1 B
 constexpr uint8_t kLength32 = 0x80;      // + 4 B, big endian as all lengths

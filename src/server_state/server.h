@@ -61,7 +61,8 @@ class LoopWaker {
  public:
   // A reason to wait may have ended. Requests and replies that wait are checked again.
   virtual void resume_clients() = 0;
-  // The disk, the backups or the replicas have more changes, or nobody has to wait for them now.
+  // The disk, the backups or the replicas have confirmed more changes, or replies no longer have to
+  // wait for them.
   virtual void positions_moved() = 0;
   // A script is slow, or all keys are being replaced. Commands that wait for a shard are refused.
   virtual void refuse_queued() = 0;
@@ -71,7 +72,7 @@ class LoopWaker {
 };
 
 // The conditions that may refuse a write. The guards share one atomic word, so a write checks
-// for all with one load. executor/admission/admission.cc asks them for a refusal. Any thread.
+// all of them with one load. executor/admission/admission.cc finds the error, if any. Any thread.
 enum class WriteGuard : uint8_t {
   kSaver,        // the last save has failed
   kLog,          // the disk of the append-only log is full or has failed
@@ -79,7 +80,7 @@ enum class WriteGuard : uint8_t {
   kBackups,      // the backups have not answered for too long
   kMaps,         // some map has a limit
   kStores,       // some map has a store
-  kTier,         // values may be cold. It refuses no write, but shares the test for stores
+  kTier,         // values may be cold. This refuses no write, and only counts for has_gates()
 };
 
 class WriteGuards {
@@ -87,7 +88,7 @@ class WriteGuards {
   bool any() const {
     return (word_.load(std::memory_order_relaxed) & ~bit_of(WriteGuard::kTier)) != 0;
   }
-  // Whether a request may have to wait for a value.
+  // Whether a request may have to wait for a value from a store or the tier.
   bool has_gates() const {
     return (word_.load() & (bit_of(WriteGuard::kStores) | bit_of(WriteGuard::kTier))) != 0;
   }
@@ -103,10 +104,11 @@ class WriteGuards {
 };
 
 // What a round of evictions or demotions has learned about many shards, so that later rounds need
-// not read them again (executor/eviction/). A stale hint only makes a choice worse: no write is
-// refused by one. Any thread.
+// not read them again (executor/eviction/). A stale hint only makes a choice worse, and never
+// causes a write to be refused. Any thread.
 struct alignas(64) EvictionHints {
-  // The groups that give at maxmemory: among those without a limit, with one, and in the tier.
+  // The largest map without a limit, the largest with a limit, and the largest tiered one. These
+  // maps give up memory at maxmemory.
   std::atomic<MapNumber> largest_unlimited{kNoMap}, largest_limited{kNoMap}, largest_tiered{kNoMap};
   // Until this monotonic time, the tierable values of a map count as too few to demote. kNoMap
   // stands for maxmemory.
@@ -121,16 +123,16 @@ struct Server {
         counters(loop_count),
         stats(loop_count + 1) {}
 
-  PagePool pages;  // any thread; first, since the shards give their pages back to it
+  PagePool pages;  // Any thread. It is the first member, since the shards return their pages to it.
 
   // fixed after construction
   std::string run_id;  // 40 hex digits, new at each start (INFO run_id)
   std::string executable;
-  bool supervised = false;  // systemd is told of the start
+  bool supervised = false;  // Whether systemd is notified of the start.
   ConfigSource config_source;
-  int64_t started_ms = 0;            // monotonic
-  uint64_t memory_at_start = 0;      // The empty shards use so many bytes.
-  std::shared_ptr<tier::Tier> tier;  // nullptr: no tier-dir. It outlives the stubs of the shards
+  int64_t started_ms = 0;            // Monotonic time of the start.
+  uint64_t memory_at_start = 0;      // Bytes that the empty shards use.
+  std::shared_ptr<tier::Tier> tier;  // nullptr without tier-dir. It outlives the shards' stubs.
   TierCollector* tier_collector = nullptr;
   const uint64_t machine_bytes = available_memory();  // The limit of a container lowers it.
   ShardMap shards;
@@ -139,9 +141,10 @@ struct Server {
   std::vector<LoopWaker*> wakers;  // Each loop adds its own.
 
   // any thread
-  Pauses pauses;             // read by every command, hardly ever written
-  WriteGuards write_guards;  // the same
-  HotKeyState hot_keys;      // the same
+  // Commands read the next three members all the time, and they are hardly ever written.
+  Pauses pauses;
+  WriteGuards write_guards;
+  HotKeyState hot_keys;
   ClientPause client_pause{pauses};
   SlowScripts slow_scripts{pauses};
   ChangeListeners change_listeners;
@@ -153,7 +156,7 @@ struct Server {
   MemoryCurves curves{*this};
   Compression compression{*this};
   std::vector<LoopCounters> counters;  // Each loop writes its own.
-  std::vector<LoopStats> stats;        // The same. The last one counts the commands from a master.
+  std::vector<LoopStats> stats;  // One for each loop, and a last one for commands from a master.
   Samples samples;
   CommandLogs command_logs;
   LatencyMonitor latency;
@@ -165,7 +168,7 @@ struct Server {
   SaveState saving;
   AppendOnlyLogState aof;
   ReplicationState replication;
-  // The alignment keeps it off the cache line of the replication counters, which change often.
+  // The alignment keeps this member off the cache line of the busy replication counters.
   alignas(64) FeatureUse features{kFeatures, replication.is_replica};
   BackupState backups{aof};
   SideDataList side_data;
@@ -175,21 +178,21 @@ struct Server {
   // Begins a shutdown, and returns at once. `done` is called once, on any thread. It gets false if
   // the server keeps running.
   std::function<void(const ShutdownFlags&, std::function<void(bool ends)> done)> shutdown;
-  std::function<bool()> abort_shutdown = [] { return false; };  // false: there is none
-  // CONFIG SET calls this, under the lock of `options`, so that the process does at once what the
-  // new options ask for: other listeners, more file descriptors. An error becomes the reply;
-  // everything is then as before.
+  // Cancels a shutdown. Returns false if there is none to cancel.
+  std::function<bool()> abort_shutdown = [] { return false; };
+  // Applies new options to the process, such as other listeners or more file descriptors. CONFIG SET
+  // calls it under the lock of `options`. An error becomes the reply, and nothing has changed then.
   std::function<Status(const Options& before, const Options& after)> apply;
   // Makes the client's loop look at its alerts soon, even if the client is silent.
   std::function<void(ClientInfo&)> kick;
   Users users{*this, options.current()};
-  ClusterState cluster;  // late, since it is large
+  ClusterState cluster;  // Declared late, since it is large.
   QueryBudget query_budget;
   std::atomic<bool> has_http_port{false};  // http-port is set, and could be opened
   std::unique_ptr<SearchIndexes> search = std::make_unique<SearchIndexes>();
-  Stores stores{*this};  // last, since its threads use all the others
+  Stores stores{*this};  // Declared last, since its threads use all other members.
 
-  // Each calls its namesake in every loop's LoopWaker.
+  // These three call the function of the same name in every loop's LoopWaker.
   void resume_clients();
   void positions_moved();
   void refuse_queued();
@@ -198,17 +201,21 @@ struct Server {
   // Whether this node may change its group's data by itself: it is a master that serves. In a
   // cluster it has slots and a lease, so it does not just wait for an election.
   bool leads(int64_t now_ms) const;
-  bool has_slots() const;  // An import counts too. REQUIRES: cluster mode
-  // The client runs nothing more, is no longer listed, and is closed soon. Any thread.
+  // Whether this node owns or imports a slot. REQUIRES: cluster mode
+  bool has_slots() const;
+  // Kills a client. It runs nothing more, is no longer listed, and is closed soon. Any thread.
   void kill(ClientInfo& client);
   void use_tier(std::shared_ptr<tier::Tier> opened);  // REQUIRES: the shards have no key yet
-  // budget.used(), and what the shards have not published yet.
+  // Returns budget.used() plus the bytes that the shards have not published yet.
   uint64_t used_memory() const;
-  size_t query_memory_limit() const;  // It limits query_budget, and reads the options (I21).
-  // Gives the shards the slack that maxmemory allows. REQUIRES: all are held, or no loop runs.
+  // Returns the limit of query_budget. It reads the options (I21).
+  size_t query_memory_limit() const;
+  // Gives the shards the slack that maxmemory allows (memory/budget.h).
+  // REQUIRES: all shards are held, or no loop runs.
   void follow_maxmemory();
-  void follow_import_mode();      // REQUIRES: the same
-  uint64_t commands_run() const;  // by all loops
+  // Passes the option import-mode on to the shards. REQUIRES: all shards are held, or no loop runs.
+  void follow_import_mode();
+  uint64_t commands_run() const;  // Returns the total over `stats`.
   template <typename Field>
   uint64_t sum(Field LoopCounters::*field) const {
     uint64_t total = 0;

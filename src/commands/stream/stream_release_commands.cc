@@ -11,7 +11,7 @@ namespace {
 
 struct NackArguments {
   bool is_silent = false;              // the last delivery does not count
-  std::optional<uint64_t> deliveries;  // of FATAL or RETRYCOUNT
+  std::optional<uint64_t> deliveries;  // The delivery count that FATAL or RETRYCOUNT sets.
   bool force = false;
   std::span<const Bytes> ids;
 };

@@ -18,10 +18,11 @@ constexpr bool is_module_type(Type type) { return type == Type::kJson || type ==
 
 struct TypeRow {
   Type type;
-  Bytes name;              // TYPE, SCAN TYPE
-  Bytes acl_category;      // of its commands
-  uint32_t digest_number;  // what Redis mixes into DEBUG DIGEST; 5 stands for all module types
-  Event members_expired = Event::kNone;  // kNone: its members have no TTL
+  Bytes name;              // The name in TYPE and in SCAN TYPE.
+  Bytes acl_category;      // The ACL category of the type's commands.
+  uint32_t digest_number;  // Redis mixes it into DEBUG DIGEST. All module types share 5.
+  // The notification for expired members. kNone means that members of this type have no TTL.
+  Event members_expired = Event::kNone;
 };
 inline constexpr TypeRow kTypeRows[] = {
     {Type::kString, "string", "string", 0},
@@ -37,9 +38,10 @@ inline constexpr TypeRow kTypeRows[] = {
 // The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND
 // makes a short string `raw` on Redis. Only a large list knows its own (types/list/list.h).
 enum class Encoding : uint8_t {
-  // One test of an entry finds the first two, and one all three.
-  kCold,        // a stub, whose value is in the tier. OBJECT shows Entry::hot_encoding()
-  kCompressed,  // of a raw string
+  // The order of the first three matters. One bit test of an entry finds kCold and kCompressed, and
+  // one comparison finds those and kInt.
+  kCold,        // A stub whose value is in the tier. OBJECT shows Entry::hot_encoding().
+  kCompressed,  // A raw string that is stored compressed.
   kInt,
   kEmbstr,
   kRaw,
@@ -49,7 +51,7 @@ enum class Encoding : uint8_t {
   kQuicklist,
   kSkiplist,
   kStream,
-  kModule,  // of all module types. Only strings are kRaw
+  kModule,  // All module types have this encoding, because kRaw is only for strings.
   kEnd,
 };
 

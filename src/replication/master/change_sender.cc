@@ -293,7 +293,7 @@ void ChangeSender::restart(int64_t offset) {
 
 void ChangeSender::pass_on(Bytes bytes, int64_t end) {
   const auto begins_at = static_cast<uint64_t>(end) - bytes.size();
-  if (begins_at != backlog_.end()) return;  // of a history that has ended
+  if (begins_at != backlog_.end()) return;  // The bytes belong to a history that has ended.
   if (is_begun_.load() && begun_.position > begins_at &&
       begun_.position < static_cast<uint64_t>(end)) {
     const size_t before = begun_.position - begins_at;

@@ -1,5 +1,6 @@
-// What kind of server a replica is, by what it says of itself in REPLCONF before it asks for the
-// data. A wrong form of the snapshot closes the link, or even ends the replica's process.
+// What a master knows about a replica, from the REPLCONF commands that it sends before PSYNC. The
+// master picks the snapshot format by it. A wrong format closes the link, or even ends the replica's
+// process.
 #pragma once
 
 #include <cstdint>
@@ -20,35 +21,36 @@ constexpr Bytes kRedisMake = "redis", kValkeyMake = "valkey";
 struct ReplicaPeer {
   enum class Kind : uint8_t {
     kCobnut,
-    kValkey,   // 9 or newer
-    kRedis88,  // or newer, as repl-xnack-replicas says
-    kRedis,    // with field TTLs
-    kOlder,    // or one that does not say what it knows
+    kValkey,   // Valkey 9 or newer
+    kRedis88,  // Redis 8.8 or newer, if repl-xnack-replicas names the replica
+    kRedis,    // a Redis that has TTLs of hash fields
+    kOlder,    // an older server, or one that does not announce what it supports
   };
 
-  int port = 0;                  // listening-port; 0: unknown
-  std::string address;           // ip-address; empty: that of its socket
-  std::string user = "default";  // the user that it has logged in as
-  std::string node_id;           // only Valkey 9 in a cluster tells it
+  int port = 0;                  // From listening-port. 0 means unknown.
+  std::string address;           // From ip-address. If empty, the socket's address is used.
+  std::string user = "default";  // The ACL user that the replica has logged in as.
+  std::string node_id;           // Only Valkey 9 in a cluster sends its node id.
   Kind kind = Kind::kOlder;
   bool says_version = false;
   FeatureSet announced = 0;      // The features whose capabilities the replica has sent.
-  bool knows_eof = false;        // the end of a snapshot whose length is not known before
-  bool knows_continue = false;   // it accepts a new id in +CONTINUE
-  bool wants_data_only = false;  // and no stream after it: redis-cli --rdb
-  // With a filter it gets only the named kinds of data. redis-cli --replica wants nothing at all.
+  bool knows_eof = false;        // The replica accepts a snapshot that ends with an EOF mark.
+  bool knows_continue = false;   // The replica accepts a new replication id in +CONTINUE.
+  bool wants_data_only = false;  // It wants a snapshot but no stream, as redis-cli --rdb does.
+  // A replica that sends rdb-filter-only gets only the kinds of data that it names. redis-cli
+  // --replica names none.
   bool filters = false, wants_functions = true;
-  // The master sets these two.
+  // The master sets the next two fields itself.
   Bytes make_of_stream = kRedisMake;
   const FeatureUse* features = nullptr;
 
-  // The arguments of a REPLCONF: names and values in turn, each of which is kept. Returns the error
-  // that it gets, or nothing. ACK and GETACK belong to the link, and are no names here.
+  // Applies the arguments of a REPLCONF, which are pairs of an option and its value. Returns the
+  // error reply, or an empty string. ACK and GETACK count as unknown, because the link handles them.
   std::string say(std::span<const Bytes> argv);
 
-  // Whether it has said nothing that tells its kind.
+  // Whether the replica has sent nothing that identifies its kind.
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
-  // Whether it knows HPEXPIREAT and HPERSIST.
+  // Whether the replica supports HPEXPIREAT and HPERSIST.
   bool knows_field_deadlines() const { return kind != Kind::kOlder; }
   // Returns the features that the replica lacks, and that have no fallback. Only a Cobnut replica
   // can have any.
@@ -63,7 +65,7 @@ struct ReplicaPeer {
   FeatureSet fallbacks() const;
   std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
-  Bytes header() const;  // what its snapshot begins with
+  Bytes header() const;  // Returns the first bytes of a snapshot for this replica.
 
  private:
   std::string say_one(Bytes name, Bytes value);

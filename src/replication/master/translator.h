@@ -30,11 +30,11 @@ namespace cobnut::replication {
 class Translator {
  public:
   struct Target {
-    std::string name;  // for the log
+    std::string name;  // The replica's name in log lines.
     bool knows_field_ttls = false;
     FeatureSet fallbacks = kFeatures.with_fallback();  // The replica lacks these features.
-    bool is_cobnut = false;                            // it reads hidden field TTLs
-    bool counts_offsets = true;  // false: it has sent SYNC, and gets no empty lines
+    bool is_cobnut = false;      // A Cobnut replica reads field TTLs from inside their ECHO.
+    bool counts_offsets = true;  // False after SYNC. Such a replica gets no empty lines.
     Renames renames;
   };
   explicit Translator(Target target) : target_(std::move(target)) {}
@@ -46,19 +46,19 @@ class Translator {
   // Appends the translation of the next bytes of the stream, which may end anywhere. The first
   // bytes begin with a command. If they do not, the rest of the stream is only copied.
   void translate(Bytes bytes, std::string& out);
-  // Translates from the backlog until `out` has something, or nothing is left. REQUIRES:
-  // !reader.is_lost()
+  // Translates from the backlog until `out` has something, or nothing is left.
+  // REQUIRES: !reader.is_lost()
   void translate(Backlog::Reader& reader, std::string& out);
 
  private:
-  // "*3\r\n$3\r\nSET\r\n"
+  // The argument count and the name that begin a command, as in "*3\r\n$3\r\nSET\r\n".
   struct Head {
     uint64_t argc;
     Bytes name;
   };
   class Scanner;
 
-  // Each takes something from `bytes`. False: it needs more of them.
+  // These three parse the next piece of the stream. They return false if they need more bytes.
   bool take_arg(Bytes& bytes, std::string& out);
   bool take_command(Bytes& bytes, std::string& out);
   bool give_up(const Scanner& scanner, std::string& out);
@@ -68,11 +68,11 @@ class Translator {
   void warn_of_lost_ttls();
 
   const Target target_;
-  std::string held_;        // an incomplete head or length
-  size_t empty_lines_ = 0;  // bytes, before the next command
-  uint64_t to_copy_ = 0;    // bytes
-  size_t to_drop_ = 0;      // bytes, after those
-  uint64_t args_left_ = 0;  // of the command, after those
+  std::string held_;        // An incomplete head or length, kept until more bytes arrive.
+  size_t empty_lines_ = 0;  // Bytes of empty lines before the next command.
+  uint64_t to_copy_ = 0;    // Bytes that are copied unchanged next.
+  size_t to_drop_ = 0;      // Bytes that are skipped once to_copy_ is 0.
+  uint64_t args_left_ = 0;  // Arguments of the current command that are not parsed yet.
   bool has_warned_ = false;
   FeatureSet warned_fallbacks_ = 0;
 };

@@ -103,7 +103,7 @@ class Compactor::Pace {
   const uint64_t appended_;
   const uint64_t log_bytes_;
   uint64_t copied_before_ = 0;
-  uint64_t alive_ = 0;       // of all keys, when they were last counted
+  uint64_t alive_ = 0;       // Bytes of all live keys, at the last count.
   int64_t recounts_us_ = 0;  // monotonic
 };
 
