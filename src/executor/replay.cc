@@ -237,7 +237,7 @@ Status Replay::apply_command(const Record& record, const Key& key, Keyspace& key
   const CommandSpec* const spec = replayed_row(record.argv);
   if (spec == nullptr || !may_be_written(*spec) || spec->route != Route::kKeys ||
       !routable(spec, record.argv))
-    return Error{shown(record) + " is no command that a log can hold"};
+    return Error{shown(record) + " is no command that the AOF can hold"};
   const KeyRange range = key_range(*spec, record.argv);
   if (range.count != 1 || range.first != record.key_index)
     return Error{shown(record) + " names another key than its record"};
@@ -260,7 +260,7 @@ Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
   const CommandSpec* const spec = replayed_row(record.argv);
   if (spec == nullptr || !may_be_written(*spec) || spec->route == Route::kKeys ||
       !routable(spec, record.argv))
-    return Error{shown(record) + " is no command that a log can hold"};
+    return Error{shown(record) + " is no command that the AOF can hold"};
   if (spec->route != Route::kAll && first_ > 0) return Ok{};
   for (Shard* shard : shards_) shard->keyspace.set_time({shard->keyspace.clock_ms(), now_ms});
   return run(*spec, Args(record.argv), record, shards_, now_ms);
