@@ -85,6 +85,15 @@ class FeatureTable {
     return nullptr;
   }
 
+  // Returns the features whose rows satisfy matches(const FeatureRow&).
+  template <typename Predicate>
+  constexpr FeatureSet where(Predicate matches) const {
+    FeatureSet features = 0;
+    for (size_t i = 0; i < rows_.size(); i++) {
+      if (matches(rows_[i])) features |= 1U << i;
+    }
+    return features;
+  }
   // Returns the feature that added this type, or 0 if every release has the type.
   constexpr FeatureSet of_type(Type type) const {
     return where([type](const FeatureRow& row) { return (row.types & type_bits({type})) != 0; });
@@ -120,15 +129,6 @@ class FeatureTable {
   }
 
  private:
-  template <typename Predicate>
-  constexpr FeatureSet where(Predicate matches) const {
-    FeatureSet features = 0;
-    for (size_t i = 0; i < rows_.size(); i++) {
-      if (matches(rows_[i])) features |= 1U << i;
-    }
-    return features;
-  }
-
   std::span<const FeatureRow> rows_;
 };
 
