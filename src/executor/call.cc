@@ -23,6 +23,7 @@ namespace {
 // have changed. This names the others, such as that of an SADD whose member is there already.
 // REQUIRES: the command has run, the shards of all its keys are held, and cx.keys.effects().
 [[gnu::noinline]] void note_map_writes(Context& cx, Args args) {
+  DEBUG_ASSERT(cx.keys.effects() != nullptr);
   const CommandSpec& spec = cx.spec;
   const bool repeats = cx.client.replays || cx.keys.expiry_cutoff_ms() == kBeforeAllExpiry;
   if (!(spec.flags & kWrite) || repeats || cx.reply.failed() || !speaks_for_client(spec)) return;

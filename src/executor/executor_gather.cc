@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "clients/transaction.h"
 #include "command_api/table.h"
@@ -239,6 +240,7 @@ Executor::Gathered Executor::postpone(Session& session, PauseReason reason, bool
 // Locks the shards of the request and no others. If a target of a blocked client is busy, it
 // begins again with that shard too. REQUIRES: the batch is empty.
 LockResult Executor::await_shards(const Request& request, LockMode mode) {
+  DEBUG_ASSERT(batch_size_ == 0);
   BatchLocks& locks = home_.locks;
   std::span<Shard* const> wanted = wanted_.of(request);
   for (std::vector<Shard*> more;; wanted = more) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/admission/redirects.h"
@@ -14,6 +15,7 @@
 #include "executor/home_loop.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
@@ -97,6 +99,7 @@ Shard* first_changed(std::span<Shard* const> held) {
 }  // namespace
 
 void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effects) {
+  DEBUG_ASSERT(are_held(held));
   Shard* shard = first_changed(held);
   if (shard == nullptr) return;
   // A key that changes meanwhile comes again: moves can form a chain, or a circle.
@@ -108,6 +111,7 @@ void serve_waiting(Server& server, std::span<Shard* const> held, Effects* effect
 // No client's write has passed the holds here. Whatever stops expiry stops this too: CLIENT PAUSE,
 // a failover, the role of a replica.
 void poll_waiting(Server& server, Shard& shard) {
+  DEBUG_ASSERT(shard.lock.held());
   if (!shard.waits.any_polled() || shard.keyspace.expiry_paused()) return;
   shard.waits.poll([&](const KeyWait& wait) {
     const Request request{nullptr, &wait.spec, wait.owned_args.args()};
@@ -117,6 +121,7 @@ void poll_waiting(Server& server, Shard& shard) {
 
 // No key is looked up. So a client goes on waiting while its slot moves, until the slot has left.
 void redirect_waiting(Server& server, Shard& shard) {
+  DEBUG_ASSERT(shard.lock.held());
   std::vector<std::shared_ptr<KeyWait>> waits;
   shard.waits.each([&](const WaitTable::WaitedKey& waited) {
     for (const auto& [place, waiter] : waited.waiters) waits.push_back(waiter.wait);

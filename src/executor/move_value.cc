@@ -1,5 +1,6 @@
 #include "executor/move_value.h"
 
+#include "base/assert.h"
 #include "keyspace/values/collection.h"
 
 namespace cobnut {
@@ -14,6 +15,7 @@ Value value_of(Found found, TextBuffer& buffer) {
 }
 
 WriteResult move_value(const KeyAt& from, const KeyAt& to, Event event) {
+  DEBUG_ASSERT(from.db != to.db || from.key.bytes != to.key.bytes);
   // The target comes first: if it has expired, its removal invalidates the entry of the source.
   const Found overwritten = to.home.peek(to.db, to.key);
   const Found found = from.home.peek(from.db, from.key);

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "base/assert.h"
 #include "base/errors.h"
 #include "command_api/changes/effects.h"
 #include "executor/call.h"
@@ -99,6 +100,7 @@ void refuse_request(const Request& request, Bytes error, Output& output, HomeLoo
 }
 
 void watch(Session& session, Server& server, const Key& key) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   transaction_of(session).watch(server.shards, session.client.db, key);
   show_watched(session);
 }

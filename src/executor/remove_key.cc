@@ -1,5 +1,6 @@
 #include "executor/remove_key.h"
 
+#include "base/assert.h"
 #include "executor/call.h"
 
 namespace cobnut {
@@ -23,6 +24,7 @@ constexpr CommandSpec kRow{.name = "del",
 const CommandSpec& removal_row() { return kRow<Event::kDel>; }
 
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   const Bytes argv[] = {"del", key.bytes};
   Request request{nullptr, notifies == Notifies::kYes ? &kRow<Event::kDel> : &kRow<Event::kNone>,
                   Args(argv)};

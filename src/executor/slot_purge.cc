@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "keyspace/scopes.h"
@@ -43,6 +44,7 @@ std::optional<SlotPurge> SlotPurge::of(std::span<const Bytes> argv) {
 }
 
 bool SlotPurge::step(Server& server, Effects* effects) {
+  DEBUG_ASSERT(server.shards.are_all_held());
   if (ranges_.empty()) return false;
   Range& range = ranges_.back();
   Keyspace& keyspace = server.shards[server.shards.index_of_slot(range.first)]->keyspace;

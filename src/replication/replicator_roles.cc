@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
@@ -176,6 +177,7 @@ void Replicator::begin_leading(bool has_history) {
 
 // REQUIRES: all shards are held, as for abort_failover().
 Bytes Replicator::hand_over(const FailoverRequest& failover) {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   if (server_.replication.is_replica.load()) return err::kFailoverOnReplica;
   const MutexLock lock(mutex_);
   if (failover_.state() != FailoverState::State::kNone) return err::kFailoverRuns;
@@ -188,6 +190,7 @@ Bytes Replicator::hand_over(const FailoverRequest& failover) {
 }
 
 Bytes Replicator::abort_failover() {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   {
     const MutexLock lock(mutex_);
     if (failover_.state() == FailoverState::State::kNone) return err::kFailoverNone;
@@ -199,6 +202,7 @@ Bytes Replicator::abort_failover() {
 // A replica that was to take over, and did not, leaves this server as it was: the master. REQUIRES:
 // all shards are held.
 void Replicator::end_failover() {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   bool begun = false;
   {
     const MutexLock lock(mutex_);

@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/store_protocol.h"
@@ -246,6 +247,7 @@ MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
 }
 
 MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
+  ASSERT(knows_claims());
   has_fenced_ = false;
   add({"CLAIM", name, owner});
   MaybeStoreFailure failed = exchange();
@@ -278,6 +280,7 @@ MaybeStoreFailure StoreLink::columns(std::optional<std::vector<std::string>>* na
 }
 
 MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
+  ASSERT(knows_claims());
   add({"CATALOG"});
   if (MaybeStoreFailure failed = exchange()) return failed;
   const std::span<const ParsedReply> parts = replies_[0].elements;

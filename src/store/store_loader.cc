@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -38,6 +39,7 @@ tier::Room demote_for_row(Server& server, DemotionRound round) {
 // REQUIRES: a loop holds all shards.
 // kSoon: the caller unlocks the shards, awaits room in the tier's writer, and asks again.
 tier::Room make_room_for_row(Server& server, MapNumber map) {
+  DEBUG_ASSERT(server.shards.are_all_held());
   const MapTable& maps = server.maps.in_force();
   if (maps[map].is_limited() && !has_room(maps, map, {.keys = 1, .bytes = 1})) {
     if (!maps[map].is_tiered || maps[map].max_bytes == 0) return tier::Room::kNo;

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mutex.h"
@@ -32,6 +33,7 @@ void close_descriptor(int& descriptor) {
 
 // REQUIRES: the path fits.
 sockaddr_un address_of(const std::string& path) {
+  DEBUG_ASSERT(path.size() < sizeof(sockaddr_un::sun_path));
   sockaddr_un address{.sun_family = AF_UNIX};
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   return address;

@@ -2,6 +2,7 @@
 
 #include <tuple>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "clients/client_line.h"
 #include "command_api/key_access.h"
@@ -99,6 +100,7 @@ std::string changed_before_exec(Reason reason) {
 
 std::optional<Denial> denial_of(const acl::User& user, const CommandSpec& spec,
                                 std::span<const Bytes> argv) {
+  DEBUG_ASSERT(routable(&spec, argv));
   Denial told{Reason::kCommand};  // of the selector that got furthest
   const bool allowed = user.any_selector([&](const acl::Selector& rights) {
     const std::optional<Denial> denial = denial_by(rights, spec, argv);

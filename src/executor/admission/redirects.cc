@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/assert.h"
 #include "executor/admission/request_keys.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_cursor.h"
@@ -191,6 +192,7 @@ std::string redirect_while_up(const AdmissionRequest& attempt) {
 }
 
 std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot) {
+  DEBUG_ASSERT(attempt.server.cluster.enabled());
   const std::shared_ptr<const ClusterView> view = attempt.server.cluster.cluster->view();
   if (view->owner_of(slot) == nullptr) return std::string(err::kSlotNotServed);
   return client_error(Routing::kMoved, slot, *view,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "executor/eviction/eviction.h"
 #include "executor/key_serving.h"
@@ -13,6 +14,7 @@
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "memory/process_memory.h"
+#include "shard/lock_checks.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -38,6 +40,7 @@ bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
 }  // namespace
 
 void RssGuard::look(int64_t now_ms) {
+  DEBUG_ASSERT(holds_no_shard());
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
   const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "keyspace/upkeep.h"
 #include "shard/shard_sum.h"
@@ -76,6 +77,7 @@ ScheduledShard& ShardSchedule::take_chosen() {
 
 // A visit that only expires counts as any other holder, so a whole one follows.
 void ShardSchedule::end_visit(ScheduledShard& scheduled) {
+  DEBUG_ASSERT(scheduled.shard->lock.held());
   scheduled.work_flag.clear(WorkFlag::kUrgent);
   scheduled.due_ms = scheduled.shard->keyspace.upkeep().watch_deadlines(&scheduled.work_flag);
   due_ms_ = std::min(due_ms_, scheduled.due_ms);

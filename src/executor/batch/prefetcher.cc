@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/assert.h"
 #include "clients/session.h"
 #include "keyspace/values/collection.h"
 
@@ -54,6 +55,7 @@ bool names_member(const Request& request) {
 
 // REQUIRES: at most kEntriesAtOnce keys, whose lines were fetched.
 [[gnu::flatten, gnu::noinline]] void Prefetcher::fetch_entries(std::span<const WantedKey> keys) {
+  DEBUG_ASSERT(keys.size() <= kEntriesAtOnce);
   Handle* entry = likely_;
   for (const WantedKey& key : keys)
     *entry++ = key.keyspace->likely_entry(key.db, key.position, key.probe);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/random.h"
 #include "clients/session.h"
 #include "executor/waits/reply_gate.h"
 #include "server_state/key_distribution.h"
 #include "server_state/slot_migrations.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
@@ -21,6 +23,7 @@ bool count_may_have_to_wait(const CommandSpec& spec, const Server& server) {
 
 // REQUIRES: a shard is locked, so that no work with all shards is half done.
 bool shows_all_its_keys(const Server& server) {
+  DEBUG_ASSERT(!holds_no_shard());
   return server.lifecycle.phase() == Phase::kServing && server.lifecycle.has_data() &&
          !HiddenSlots(server).any();
 }

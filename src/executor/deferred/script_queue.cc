@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/prefetch.h"
 #include "executor/home_loop.h"
+#include "shard/lock_checks.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut {
@@ -16,6 +18,7 @@ ScriptQueue::ScriptQueue(HomeLoop& home)
 }
 
 void ScriptQueue::run() {
+  DEBUG_ASSERT(holds_no_shard());
   if (added_.empty() && parallel_.empty() && waiting_.empty()) return wake_next();
   if (added_.size() > 1) prefetch_keys();
   for (QueuedScript* script : added_)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "executor/eviction/demotion_round.h"
@@ -132,6 +133,7 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
 }
 
 void evict_from_held(Server& server, Shard& held, int64_t budget_us) {
+  DEBUG_ASSERT(held.lock.held());
   const auto with_lock = [&](Shard& shard, const auto& work) {
     if (&shard == &held) return work(shard), true;
     return try_with_shard(server, shard.lock.id(), [&] { work(shard); });

@@ -5,12 +5,14 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/text.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_eviction_round.h"
 #include "executor/eviction/request_shards.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
@@ -157,6 +159,7 @@ bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, Ma
 // command refuses too large a value by itself (commands/map_room.h). An EXEC is refused here if
 // that can be foreseen, so that none of it runs.
 [[gnu::flatten]] std::string map_refusal(const AdmissionRequest& attempt) {
+  DEBUG_ASSERT(attempt.keys != nullptr);
   if (attempt.server.replication.is_replica.load()) return {};
   MapSet written = 0;
   MapDemand most;
@@ -181,6 +184,7 @@ bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, Ma
 }
 
 [[gnu::noinline]] std::string refuse_by_map(Server& server, MapNumber map) {
+  DEBUG_ASSERT(!holds_no_shard());
   server.maps.count_refusal(map);
   return "OOM command not allowed when map '" + printable(server.maps.in_force()[map].name) +
          "' has reached its max-size";

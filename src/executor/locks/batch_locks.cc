@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/prefetch.h"
 
@@ -79,6 +80,7 @@ void BatchLocks::set_shard_times() {
 }
 
 void BatchLocks::record() {
+  DEBUG_ASSERT(effects() == nullptr);
   for (const uint32_t index : indexes_) server_.shards[index]->keyspace.prefetch_for_recorder();
   recording_ = &effects_;
   effects_.begin(server_.change_listeners);

@@ -3,17 +3,20 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/assert.h"
 #include "base/fiber.h"
 #include "executor/admission/request_keys.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/waits/key_waits.h"
 #include "keyspace/upkeep.h"
 #include "shard/late_lock.h"
+#include "shard/lock_checks.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut {
 
 void CommandLocks::begin(std::span<Shard* const> first) {
+  DEBUG_ASSERT(are_held(first));
   for (Shard* shard : first) add(*shard);
   first_count_ = first.size();
   advance_time();
@@ -26,12 +29,14 @@ void CommandLocks::add(Shard& shard) {
 }
 
 void CommandLocks::advance_time() {
+  DEBUG_ASSERT(effects_.if_begun() == nullptr);
   if (!set_back_.empty()) set_back_.clear();
   unix_us_ = advance_clocks_us(all_);
   now_ = {all_.front()->keyspace.clock_ms(), unix_us_ / 1000};
 }
 
 void CommandLocks::end(Mailbox& me) {
+  DEBUG_ASSERT(effects_.if_begun() == nullptr);
   if (!set_back_.empty()) set_back_.clear();
   if (!written_.empty()) written_ = {};
   for (const Shard* shard : all_) set_.remove_shard(shard->lock.id());
@@ -44,6 +49,7 @@ void CommandLocks::end(Mailbox& me) {
 // ---- a script needs more
 
 bool CommandLocks::lock_for(const Request& request, Mailbox& me, const IsKilled& is_killed) {
+  DEBUG_ASSERT(routable(request.spec, request.args.argv()));
   if (!lock_route(request, me, is_killed)) return false;
   while (have_waiters_) {
     const std::vector<uint32_t> targets = missing_shards(request, set_);

@@ -1,5 +1,6 @@
 #include "executor/locks/route.h"
 
+#include "base/assert.h"
 #include "clients/session.h"
 #include "executor/admission/request_keys.h"
 
@@ -48,7 +49,10 @@ WantedShards::WantedShards(const Server& server) : server_(server), set_(server.
   shards_.reserve(server.shards.size());
 }
 
-std::span<Shard* const> WantedShards::of(const Request& request) { return find(request, false); }
+std::span<Shard* const> WantedShards::of(const Request& request) {
+  DEBUG_ASSERT(routable(request.spec, request.args.argv()));
+  return find(request, false);
+}
 
 std::span<Shard* const> WantedShards::in_script(const Request& request) {
   return find(request, true);

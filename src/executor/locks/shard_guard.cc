@@ -5,8 +5,10 @@
 #include <memory>
 #include <thread>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "shard/late_lock.h"
+#include "shard/lock_checks.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut {
@@ -15,6 +17,7 @@ namespace cobnut {
 
 ShardGuard::ShardGuard(Server& server, std::span<Shard* const> shards, const GuardOptions& options)
     : server_(server), shards_(shards), options_(options) {
+  DEBUG_ASSERT(are_held(shards));
   if (!options.keeps_time) advance_clocks(shards);
   effects_.begin(server.change_listeners, shards);
 }
@@ -35,6 +38,7 @@ AwaitedPositions ShardGuard::finish() {
 }
 
 int64_t advance_clocks_us(std::span<Shard* const> shards) {
+  DEBUG_ASSERT(are_held(shards));
   int64_t clock_ms = monotonic_clock_ms();
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
   const int64_t unix_us = wall_clock_us();
@@ -108,6 +112,7 @@ class PlaceInQueue {
 // A shard whose queue never ends is never free, so the thread joins that queue after a while. It
 // also keeps trying by itself, because the loop may be busy or stop.
 bool lock_shards(Server& server, std::span<Shard* const> shards, const std::atomic<bool>* cancel) {
+  DEBUG_ASSERT(holds_no_shard());
   constexpr std::chrono::microseconds kBusyPause{20};
   constexpr uint64_t kPausesBeforeQueue = 25;  // about 2 ms, with the slack of the kernel's timers
   ShardLock& first = shards[0]->lock;

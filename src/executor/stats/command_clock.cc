@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/ticks.h"
 #include "clients/session.h"
 #include "executor/waits/key_waits.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
@@ -125,6 +127,7 @@ uint64_t CommandClock::lap_ns() {
 // The commands of a run share its time, unless it is so long that the last one must have taken
 // nearly all of it: the others ended within a step of the coarse clock.
 void CommandClock::end_run(const Request& last, CallStats call) {
+  DEBUG_ASSERT(in_run());
   constexpr uint64_t kQuickNs = 1000;
   const uint64_t length = std::exchange(run_length_, 0);
   const uint64_t ns = lap_ns();
@@ -223,6 +226,7 @@ void CommandClock::show_to_monitors(const Request& request, bool in_script) {
 }
 
 void CommandClock::publish_monitor_lines() {
+  DEBUG_ASSERT(holds_no_shard());
   if (monitor_lines_.empty()) return;
   server_.monitors.publish(std::exchange(monitor_lines_, {}));
 }

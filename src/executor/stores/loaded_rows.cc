@@ -3,6 +3,7 @@
 #include <map>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/admission.h"
@@ -98,6 +99,9 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 }
 
 StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
+  DEBUG_ASSERT(!entry.is_cold());
+  DEBUG_ASSERT(entry.type() == Type::kString || entry.type() == Type::kHash ||
+               entry.type() == Type::kJson);
   TextBuffer buffer;
   if (entry.type() == Type::kString)
     return {StoreRow::Kind::kString, {std::string(entry.text(buffer))}};
@@ -113,6 +117,7 @@ StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
 }
 
 bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
+  DEBUG_ASSERT(!entry.is_cold());
   const bool is_hash = row.kind == StoreRow::Kind::kHash;
   if (entry.type() != (is_hash ? Type::kHash : Type::kJson)) return false;
   const StoreRow own = store_row_of(entry, now_ms);
@@ -123,6 +128,7 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   Effects* const effects = keys.effects();
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
   Output nothing;
@@ -137,6 +143,7 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, i
 }
 
 void invalidate_key(Server& server, const Key& key) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   invalidate_as(Event::kInvalidated, server.shards.of(key.position).keyspace, key);
 }
 

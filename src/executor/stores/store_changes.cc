@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "command_api/changes/effects.h"
 #include "command_api/key_access.h"
 #include "executor/stores/loaded_rows.h"
@@ -145,6 +146,7 @@ void note_imported_keys(Context& cx) {
 }  // namespace
 
 void note_store_changes(Context& cx, Args args) {
+  DEBUG_ASSERT(cx.keys.effects() != nullptr);
   if (!(cx.spec.flags & kWrite)) return;
   if (cx.client.replays || !speaks_for_client(cx.spec)) return note_imported_keys(cx);
   Effects& effects = *cx.keys.effects();

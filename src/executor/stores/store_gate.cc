@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/errors.h"
 #include "command_api/changes/effects.h"
@@ -279,6 +280,7 @@ void StoreGate::look_at_absent_inside(const Store& store, const Key& key) {
 
 // A key that equals its row stays, so that its WATCH holds. REQUIRES: the answer has a fetch.
 void StoreGate::note_use(const Answer& answer) {
+  DEBUG_ASSERT(answer.fetch != nullptr);
   const Key& key = answer.key;
   Shard& shard = server_.shards.of(key.position);
   shard.fetches.note_use(answer.fetch);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/maps/shard_maps.h"
 #include "types/hash/hash.h"
@@ -32,7 +33,9 @@ WriteBasis::WriteBasis(const Server& server, const Store& store, const Key& key)
     : store_(store),
       key_(key),
       shard_(server.shards.of(key.position)),
-      map_(server.maps.in_force().match(0, key.bytes)) {}
+      map_(server.maps.in_force().match(0, key.bytes)) {
+  DEBUG_ASSERT(matters_to(store));
+}
 
 // The entry of a predecessor has the text that the row will get.
 RowOrigin WriteBasis::origin() const {

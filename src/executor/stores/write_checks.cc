@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/errors.h"
 #include "base/store_protocol.h"
@@ -96,6 +97,7 @@ bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition conditio
 }
 
 std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t now_ms) {
+  DEBUG_ASSERT(store.writes() && access.writes());
   // EXEC gets these errors from the command itself, as it does WRONGTYPE.
   const bool is_own = &access.spec == attempt_.request.spec;
   std::string error =

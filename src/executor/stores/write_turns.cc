@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/errors.h"
 #include "clients/transaction.h"
 #include "command_api/changes/effects.h"
@@ -33,6 +34,7 @@ std::string WriteTurns::add(Store& store, const KeyAccess& access) {
 }
 
 std::string WriteTurns::take(std::string error, int64_t now_ms) {
+  DEBUG_ASSERT(wait_ != nullptr);
   has_script_ = ((attempt_.request.spec->flags | queued_flags(attempt_.request)) & kMayYield) != 0;
   is_plain_ &= !has_script_;
   if (const Effects* effects = attempt_.keys->effects())

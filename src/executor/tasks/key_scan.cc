@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
@@ -11,6 +12,7 @@ namespace cobnut {
 
 Status KeyScan::run_slice(const Visit& visit) {
   ASSERT(!is_done());
+  DEBUG_ASSERT(shards_[shard_]->lock.held());
   Shard& shard = *shards_[shard_];
   if (!walk_ || (plan_.restarts_after_swap && walk_->has_met_swap())) begin_shard(shard);
   const int64_t deadline_us = monotonic_clock_us() + plan_.slice_us;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "executor/admission/admission.h"
 #include "executor/key_serving.h"
@@ -126,6 +127,7 @@ void Task::sleep_on(Signal& signal, int64_t until_ms) {
 }
 
 bool Task::await(Signal& signal, int64_t until_ms) {
+  DEBUG_ASSERT(!is_in_step_);
   if (!may_yield()) return signal.has_fired();
   while (ok() && !signal.has_fired()) {
     const int64_t clock_ms = monotonic_clock_ms();
@@ -136,6 +138,7 @@ bool Task::await(Signal& signal, int64_t until_ms) {
 }
 
 void Task::load(const ReadAhead& reads) {
+  DEBUG_ASSERT(may_yield() || reads.empty());
   if (reads.empty() || !ok()) return;
   home().cold->begin(reads);
   await(*reads.signal());
@@ -174,6 +177,7 @@ bool Task::is_admitted() {
 
 // A transaction is admitted only once (I36).
 bool Task::admit() {
+  DEBUG_ASSERT(!is_in_step_);
   while (may_yield() && !is_admitted() && ok())
     await(*pause_end_, monotonic_clock_ms() + kClientCheckMs);
   return ok();

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <atomic>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "executor/eviction/demotion_round.h"
 #include "executor/tier/tier_collector.h"
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/upkeep.h"
+#include "shard/lock_checks.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -53,6 +55,7 @@ void warn_of_full_tier() {
 }  // namespace
 
 void demote_loaded(Server& server, std::span<Shard* const> held) {
+  DEBUG_ASSERT(are_held(held));
   if (server.tier == nullptr) return;
   for (Shard* shard : held) shard->publish_memory();
   demote_published(server, held);

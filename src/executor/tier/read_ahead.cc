@@ -1,5 +1,6 @@
 #include "executor/tier/read_ahead.h"
 
+#include "base/assert.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -28,8 +29,14 @@ void ReadAhead::load() {
   if (!empty()) tier_->read(group_->loads());
 }
 
-tier::LoadGroupPointer ReadAhead::group() const { return group_; }
+tier::LoadGroupPointer ReadAhead::group() const {
+  DEBUG_ASSERT(!empty());
+  return group_;
+}
 
-SignalPointer ReadAhead::signal() const { return group_; }
+SignalPointer ReadAhead::signal() const {
+  DEBUG_ASSERT(!empty());
+  return group_;
+}
 
 }  // namespace cobnut

@@ -5,12 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "executor/locks/shard_guard.h"
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "server_state/server.h"
+#include "shard/lock_checks.h"
 #include "tier/segments.h"
 #include "tier/tier.h"
 #include "tier/value_record.h"
@@ -248,6 +250,7 @@ void TierCollector::visit_shards(Pass& pass) {
 }
 
 void TierCollector::help(std::span<Shard* const> held) {
+  DEBUG_ASSERT(are_held(held));
   const std::shared_ptr<Pass> pass = has_pass_.load() ? current() : nullptr;
   if (pass == nullptr) return;
   for (Shard* shard : held) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/errors.h"
 #include "executor/admission/access_check.h"
@@ -109,6 +110,7 @@ void add_cold_values(const AdmissionRequest& attempt, size_t bytes_max, ReadAhea
 }
 
 void await_cold_values(FetchWait& wait) {
+  DEBUG_ASSERT(!wait.cold.empty());
   const int64_t now_ms = monotonic_clock_ms();
   FetchGate gate(&wait, 0);
   gate.wait_until(wait.cold.signal(), now_ms + kColdWaitMs);

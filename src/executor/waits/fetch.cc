@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace cobnut {
 
 Signal* FetchWait::next_signal(int64_t now_ms) {
@@ -80,6 +82,7 @@ int64_t FetchGate::waited_ms(const Fetch& answer, int64_t now_ms) const {
 }
 
 void FetchGate::sleep(int64_t now_ms) {
+  DEBUG_ASSERT(waits());
   if (wait_ == nullptr) return;
   if (stops_clock_ || wait_->began_ms == 0) wait_->began_ms = stops_clock_ ? 0 : now_ms;
   wait_->until_ms = until_ms_;

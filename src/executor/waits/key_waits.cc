@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
 #include "executor/admission/request_keys.h"
@@ -41,6 +42,7 @@ KeyWait::KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until)
       until_ms(until) {}
 
 void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_ms) {
+  DEBUG_ASSERT(cx.spec.flags & kBlocking);
   static constinit std::atomic<uint64_t> waits{0};
   if (cx.client.never_waits) return cx.reply.null_array();
   auto wait = std::make_shared<KeyWait>(cx, args, taker, until_ms);
@@ -141,6 +143,7 @@ class MoveTargets {
 }  // namespace
 
 std::vector<uint32_t> missing_shards(const Request& request, const ShardSet& held) {
+  DEBUG_ASSERT(routable(request.spec, request.args.argv()));
   if (held.has_all()) return {};
   MoveTargets targets(held);
   for_each_command(

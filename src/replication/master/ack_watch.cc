@@ -19,6 +19,7 @@ bool AckWatch::try_read() {
 }
 
 void AckWatch::begin_if_due() {
+  DEBUG_ASSERT(replicas_.are_caught_up());
   ASSERT(watcher_ == nullptr);
   if (sender_ == nullptr || sends_ < kSendsLeast) return;
   watcher_ = sender_;

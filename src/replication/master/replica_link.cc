@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/random.h"
@@ -145,6 +146,7 @@ bool ReplicaLink::is_caught_up() const {
 }
 
 bool ReplicaLink::try_send() {
+  DEBUG_ASSERT(state_ == State::kOnline && !translator_);
   if (reader_->is_lost() || peer_.lost_feature() != nullptr) return false;
   iovec pieces[kPiecesMax];
   const size_t count = reader_->next(pieces);
@@ -166,6 +168,7 @@ void ReplicaLink::on_read(size_t bytes) {
 }
 
 int ReplicaLink::stop_polling() {
+  DEBUG_ASSERT(is_caught_up());
   stream_.pause_reading(true);
   return stream_.fd();
 }

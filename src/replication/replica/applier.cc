@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/numbers.h"
@@ -22,6 +23,7 @@
 #include "replication/replica/hidden_command.h"
 #include "replication/replica/tier_waits.h"
 #include "server_state/flush_log.h"
+#include "shard/lock_checks.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut::replication {
@@ -57,6 +59,7 @@ Status Applier::start() {
 }
 
 void Applier::begin(int64_t offset, int db) {
+  DEBUG_ASSERT(server_.shards.are_all_held() || is_idle());
   has_diverged_.store(false);
   offset_.store(offset);
   db_ = db;
@@ -170,6 +173,7 @@ void Applier::execute(Mailbox& me) {
 // ---- the shards are held
 
 void Applier::apply_slice() {
+  DEBUG_ASSERT(are_held(plan_.shards()));
   const std::span<Shard* const> shards = plan_.shards();
   if (is_over()) return;
   if (awaits_tier()) {

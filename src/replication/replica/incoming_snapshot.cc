@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/files.h"
 #include "base/log.h"
 #include "base/numbers.h"
@@ -77,6 +78,9 @@ Status IncomingSnapshot::write(Bytes bytes) {
                (room.ok() ? strerror(errno) : room.error())};
 }
 
-int IncomingSnapshot::release_file() { return std::exchange(file_, -1); }
+int IncomingSnapshot::release_file() {
+  ASSERT(is_whole());
+  return std::exchange(file_, -1);
+}
 
 }  // namespace cobnut::replication

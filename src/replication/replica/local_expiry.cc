@@ -1,8 +1,10 @@
 #include "replication/replica/local_expiry.h"
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut::replication {
 
@@ -27,6 +29,7 @@ void LocalExpiry::begin() {
 }
 
 void LocalExpiry::end() {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   if (listens_.exchange(false)) server_.change_listeners.stop_listening();
   for (Databases& databases : shards_) databases.clear();
 }
@@ -67,6 +70,7 @@ void LocalExpiry::hear_of_whole(const Effects::Change& change, Databases& databa
 // ---- expiry
 
 void LocalExpiry::expire() {
+  DEBUG_ASSERT(holds_no_shard());
   const int64_t until_us = monotonic_clock_us() + kWorkUs;
   for (bool more = listens_.load(); more && monotonic_clock_us() < until_us;) {
     more = false;
@@ -79,6 +83,7 @@ void LocalExpiry::expire() {
 
 // True: more keys may have expired there. REQUIRES: the shard is locked.
 bool LocalExpiry::expire_some(size_t shard) {
+  DEBUG_ASSERT(server_.shards[shard]->lock.held());
   if (!server_.replication.is_replica.load()) return false;
   Keyspace& keyspace = server_.shards[shard]->keyspace;
   keyspace.leave_expiry_to_master(false);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/machine_memory.h"
@@ -115,6 +116,7 @@ void MasterLink::watch_log() {
 }
 
 bool MasterLink::obey_gate() {
+  ASSERT(home_.backup_hooks() != nullptr);
   BackupHooks& hooks = *home_.backup_hooks();
   const bool was_gated = std::exchange(is_gated_, !hooks.may_follow());
   if (is_gated_ && stage_ != Stage::kWaits) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "command_api/changes/effects.h"
@@ -50,6 +51,7 @@ void warn_of_old_dump(const std::string& why) {
 }  // namespace
 
 Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch) {
+  DEBUG_ASSERT(!runs());
   checkpoint_ = {id, offset, 0};
   stops_.store(false);
   auto started = start_thread("sync-load", [this, file, role_epoch] { run(file, role_epoch); });
@@ -118,6 +120,7 @@ std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
 
 // REQUIRES: all shards are held, as for all that follows.
 SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   Refusing refusing(server_);
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);

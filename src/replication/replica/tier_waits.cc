@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/key_access.h"
@@ -10,6 +11,7 @@
 #include "executor/tier/loading.h"
 #include "executor/tier/loop_reads.h"
 #include "replication/replica/hidden_command.h"
+#include "shard/lock_checks.h"
 #include "tier/tier.h"
 
 namespace cobnut::replication {
@@ -100,6 +102,7 @@ void TierWaits::demote(std::span<Shard* const> held) {
 // ---- the wait
 
 void TierWaits::begin_wait() {
+  DEBUG_ASSERT(holds_no_shard());
   is_wait_requested_.store(true);
   worker_.wake();
 }

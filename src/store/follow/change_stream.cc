@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "resp/request_encoder.h"
@@ -16,6 +17,7 @@
 namespace cobnut::store {
 
 Status ChangeStream::open(int64_t timeout_ms) {
+  ASSERT(!is_open());
   Result<std::string> login = program_.login();
   Result<int> connected = login.ok() ? program_.connect() : Error{login.error()};
   if (!connected.ok()) return Error{connected.error()};
@@ -43,6 +45,7 @@ void ChangeStream::close() {
 }
 
 Status ChangeStream::ping() {
+  ASSERT(has_begun() && !awaits_pong());
   awaits_pong_ = true;
   const Bytes argv[] = {"PING"};
   return send_all(encode_request(argv));

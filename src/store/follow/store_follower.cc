@@ -10,6 +10,7 @@
 #include <span>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -97,6 +98,7 @@ SignalPointer StoreFollower::sync() {
 
 // The clock is read under the mutex, so no key is older than a freshness that was given without it.
 void StoreFollower::note_arrival(Bytes key) {
+  DEBUG_ASSERT(server_.shards.of(key_position(key)).lock.held());
   if (!expires_keys_.load()) return;
   const MutexLock lock(mutex_);
   const int64_t now_ms = monotonic_clock_ms();
