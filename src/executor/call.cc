@@ -24,6 +24,7 @@ namespace {
 // already exists.
 // REQUIRES: the command has run, the shards of all its keys are held, and cx.keys.effects() is set.
 [[gnu::noinline]] void note_map_writes(Context& cx, Args args) {
+  DEBUG_ASSERT(cx.keys.effects() != nullptr);
   const CommandSpec& spec = cx.spec;
   const bool repeats = cx.client.replays || cx.keys.expiry_cutoff_ms() == kBeforeAllExpiry;
   if (!(spec.flags & kWrite) || repeats || cx.reply.failed() || !speaks_for_client(spec)) return;

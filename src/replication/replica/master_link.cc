@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/machine_memory.h"
@@ -15,6 +17,7 @@
 #include "rdb/origin.h"
 #include "replication/master/replica_peer.h"
 #include "resp/request_encoder.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 namespace {
@@ -117,6 +120,7 @@ void MasterLink::watch_log() {
 }
 
 bool MasterLink::obey_gate() {
+  ASSERT(home_.backup_hooks() != nullptr);
   BackupHooks& hooks = *home_.backup_hooks();
   const bool was_gated = std::exchange(is_gated_, !hooks.may_follow());
   if (is_gated_ && stage_ != Stage::kWaits) {
@@ -244,9 +248,15 @@ void MasterLink::ask(Stage stage) {
     case Stage::kAddress:
       if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
       return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
-    case Stage::kCapabilities:
-      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
-                   kModulesCapability, "capa", kStreamsCapability});
+    case Stage::kCapabilities: {
+      std::vector<Bytes> argv = {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"};
+      for (const FeatureRow& row : kFeatures.rows()) {
+        argv.emplace_back("capa");
+        argv.push_back(row.capability);
+      }
+      socket_->send(encode_request(argv));
+      return;
+    }
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:

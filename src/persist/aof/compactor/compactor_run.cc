@@ -10,6 +10,7 @@
 #include "persist/aof/compactor/compaction_pace.h"
 #include "persist/aof/compactor/compactor.h"
 #include "persist/aof/compactor/file_choice.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 namespace {
@@ -102,7 +103,7 @@ class Compactor::Pace {
   const uint64_t appended_;
   const uint64_t log_bytes_;
   uint64_t copied_before_ = 0;
-  uint64_t alive_ = 0;       // of all keys, when they were last counted
+  uint64_t alive_ = 0;       // Bytes of all live keys, at the last count.
   int64_t recounts_us_ = 0;  // monotonic
 };
 
@@ -140,7 +141,7 @@ Compactor::Outcome Compactor::generational_compaction() {
     return Outcome::kAborted;
   auto made = kept.finish();
   if (!made.ok()) {
-    log::warning("log", "cannot write a .kept file: %s; this compaction has no effect folder=%s",
+    log::warning("log", "cannot write a .kept file: %s; this compaction has no effect directory=%s",
                  made.error().c_str(), files->directory.c_str());
     return Outcome::kKeptFilesFailed;
   }
@@ -183,8 +184,8 @@ std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
     post_with_all_shards(server_, [&] {
-      if (server_.module_keys.were_made()) stream_.need_format(kModuleFormat);       // I38
-      if (server_.extended_streams.were_made()) stream_.need_format(kStreamFormat);  // I39
+      kFeatures.for_each(server_.features.used(),  // I39
+                         [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
       compaction = writer_.begin_compaction();
       if (compaction.serial == 0) return;
       walk_.begin(kind);
