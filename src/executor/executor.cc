@@ -158,7 +158,7 @@ void Executor::begin_run() {
 
 void Executor::run_gathered() {
   home_.counters.batches.add();
-  if (are_shards_cold_) prefetcher_.fetch_roots({batch_, batch_size_});
+  if (shards_miss_cpu_cache_) prefetcher_.fetch_roots({batch_, batch_size_});
   prefetcher_.warm({batch_, batch_size_}, batch_keys_, batch_shares_value_);
   begin_run();
   home_.clock.begin_batch();
@@ -419,7 +419,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   home_.locks.unlock_all();
   AwaitedPositions needs = home_.locks.take_log_needs();
   needs.raise(needs_of_write(*request.spec, server_));
-  if (tells_of_keys(*request.spec, server_.backups) && refused_.empty())
+  if (reply_reveals_keys(*request.spec, server_.backups) && refused_.empty())
     session.reply_needs.add_positions(needs, home_.locks.take_awaits(request));
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);
   return session.state() == Session::State::kIdle ? Gathered::kLater : Gathered::kNothing;

@@ -64,7 +64,7 @@ class Executor final : private LoopWaker {
   // A batch with this many keys takes no further session, and a session stops adding commands after
   // this many keys. It is the number of keys that are prefetched at a time.
   static constexpr size_t kBatchKeys = Prefetcher::kEntriesAtOnce;
-  // If are_shards_cold_ is true, as with several loops, each key of a multi-key write counts this
+  // If shards_miss_cpu_cache_ is true, as with several loops, each key of a multi-key write counts this
   // many times against kBatchKeys.
   static constexpr size_t kWrittenKeyWeight = 5;
   // A batch stops gathering when this many sessions have found a shard busy.
@@ -185,7 +185,7 @@ class Executor final : private LoopWaker {
   Flusher& flusher_;
   // True if a shard's fields are seldom in this core's cache, because other loops use them too or
   // because there are too many shards.
-  const bool are_shards_cold_ = server_.counters.size() > 1 || server_.shards.outgrow_cache();
+  const bool shards_miss_cpu_cache_ = server_.counters.size() > 1 || server_.shards.outgrow_cache();
 
   // -- State of this loop
   HomeLoop home_;

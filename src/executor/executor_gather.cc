@@ -44,7 +44,7 @@ size_t long_request_bytes(const Session& session) {
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
   // Locking later and shared locks may both need to parse a request again, which is impossible with
   // big arguments.
-  locks_later_ = are_shards_cold_ && !session.input.has_big_args();
+  locks_later_ = shards_miss_cpu_cache_ && !session.input.has_big_args();
   shared_flag_ = locks_later_ && !session.reads_exclusively ? uint64_t{kShares} : 0;
   const size_t begin = locked_count_ = batch_size_;
   Gathered end = gather_requests(session);
@@ -304,7 +304,7 @@ void Executor::queue_at_once(const Request& request) {
   note_answered(request);
   const Bytes error = queue_request(request, home_);
   if (error.empty()) {
-    if (are_shards_cold_)
+    if (shards_miss_cpu_cache_)
       expect_shards(request.session->transaction->queued().back().args, LockMode::kExclusive);
     owes_queued_++;
     return;
@@ -347,7 +347,8 @@ bool Executor::join_batch(const Request& exec) {
   }
   session.consume_request();
   batch_size_++;
-  batch_keys_ += session.transaction->key_count() * (are_shards_cold_ ? kWrittenKeyWeight : 1);
+  batch_keys_ +=
+      session.transaction->key_count() * (shards_miss_cpu_cache_ ? kWrittenKeyWeight : 1);
   return true;
 }
 

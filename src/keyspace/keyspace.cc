@@ -240,7 +240,7 @@ Found Keyspace::edit(int db, const Key& key) {
   if (t == nullptr) return {};
   const Found found = t->find(key);
   if (!found) return found;
-  if (found->may_hold_expired() && !is_left_by_deadlines(*t, key, found)) [[unlikely]]
+  if (found->may_hold_expired() && !survives_expiry(*t, key, found)) [[unlikely]]
     return {};
   note_use(db, key, found, true);
   return found;
@@ -248,8 +248,7 @@ Found Keyspace::edit(int db, const Key& key) {
 
 // Removes the key or its members before a write, if they have expired. Returns false if the key was
 // removed, or has expired while expiry is paused.
-[[gnu::noinline]] bool Keyspace::is_left_by_deadlines(Table& t, const Key& key,
-                                                      const Found& found) {
+[[gnu::noinline]] bool Keyspace::survives_expiry(Table& t, const Key& key, const Found& found) {
   if (reader(t.db()).is_expired(*found.entry)) {
     if (!expiry_paused()) drop(t, key, found, Event::kExpired);
     return false;

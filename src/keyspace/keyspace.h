@@ -428,7 +428,7 @@ class Keyspace {
   void notify_before(int db, const Key& key, ChangedBy by);
   void notify_inserted(int db, const Key& key);
   Found live(int db, const Key& key);
-  bool is_left_by_deadlines(Table& table, const Key& key, const Found& found);
+  bool survives_expiry(Table& table, const Key& key, const Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
   WriteResult put_by_policy(int db, const Key& key, Found found, const Value& value,

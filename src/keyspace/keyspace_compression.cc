@@ -33,7 +33,7 @@ bool Keyspace::change_form(int db, Found found, const EntryContent& content) {
   t.charge();
   const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
-  const Handle now = parts_->entries.create_twin(old, content);
+  const Handle now = parts_->entries.create_reencoded(old, content);
   if (now == kNoHandle) return false;
   t.replace(&found, now);
   parts_->entries.destroy(old);

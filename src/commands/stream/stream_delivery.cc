@@ -51,7 +51,7 @@ void StreamDelivery::take_idle(int64_t idle_ms) {
 }
 
 void StreamDelivery::take_new(bool acknowledges) {
-  if (!stream_.any_behind(group_.last_id)) return;
+  if (!stream_.has_entry_after(group_.last_id)) return;
   StreamValue::Reader reader(stream_, group_.last_id.next(), kStreamIdMax);
   for (StreamEntry entry; items_.size() < limit_ && reader.next(&entry);) {
     items_.push_back({entry.id});

@@ -188,7 +188,7 @@ void keep_readable(std::vector<StreamSource>& sources, size_t limit) {
       source.after = earlier != begun.end() ? read_up_to(source, earlier->second, limit)
                                             : source.group->last_id;
     }
-    if (!source.stream->any_behind(source.after)) return false;
+    if (!source.stream->has_entry_after(source.after)) return false;
     if (source.group != nullptr && sources.size() > 1) begun[source.group] = source.after;
     return true;
   };
@@ -311,13 +311,13 @@ bool has_entries(Context& cx, Args args, size_t key) {
   if (of_group) {
     const ReadArguments arguments = *parse_read(cx, args);
     ConsumerGroup* const group = stream.find_group(arguments.group);
-    if (group == nullptr || stream.any_behind(group->last_id)) return true;
+    if (group == nullptr || stream.has_entry_after(group->last_id)) return true;
     if (!arguments.claim_idle_ms) return false;
     group->index_by_age(stream);  // another value may have replaced the key meanwhile
     return has_idle_entry(stream, *group, *arguments.claim_idle_ms, cx.keys.now_ms());
   }
   const KeyRange keys = read_keys(args.argv());
-  return stream.any_behind(*parse_stream_id(args[keys.first + keys.count + key], 0));
+  return stream.has_entry_after(*parse_stream_id(args[keys.first + keys.count + key], 0));
 }
 
 void take_entries(Context& cx, Args args, size_t key) {

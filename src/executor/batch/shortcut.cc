@@ -17,7 +17,7 @@ namespace {
 // Returns true if the reply may have to wait for backups. A count reflects the changes of all
 // shards, and only each shard knows what its changes wait for (I28).
 bool count_may_have_to_wait(const CommandSpec& spec, const Server& server) {
-  if (!server.backups.replies_wait() || !tells_of_keys(spec, server.backups)) return false;
+  if (!server.backups.replies_wait() || !reply_reveals_keys(spec, server.backups)) return false;
   const AppendOnlyLog* const log = server.aof.log;
   return log == nullptr || !server.backups.is_answered(log->appended());
 }

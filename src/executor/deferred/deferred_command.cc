@@ -306,7 +306,7 @@ void DeferredCommand::reply() {
   const Request request = this->request();
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
-  if (outcome_ == Outcome::kRan ? tells_of_keys(*spec_, home_.server.backups)
+  if (outcome_ == Outcome::kRan ? reply_reveals_keys(*spec_, home_.server.backups)
                                 : shows_absent_key(error_tag_))
     session_.reply_needs.add_positions(log_needs_);
   if (outcome_ != Outcome::kRan && shows_absent_key(error_tag_))
@@ -461,7 +461,7 @@ void MultiShardCommand::finished(Mailbox& me) {
     add_shards(missing_);
     return submit(this, me);
   }
-  if (has_script_lock) owner_->scripts_.take_lock_back();
+  if (has_script_lock) owner_->scripts_.release_script_lock();
   delete this;
 }
 

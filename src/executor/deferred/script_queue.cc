@@ -79,10 +79,10 @@ void ScriptQueue::run_with_script_lock() {
     if (has_lent_lock_) return;
     if (coarse_clock_ns() != began_ns) break;
   }
-  take_lock_back();
+  release_script_lock();
 }
 
-void ScriptQueue::take_lock_back() {
+void ScriptQueue::release_script_lock() {
   has_lent_lock_ = false;
   owes_wake_ = true;
   sequencer().unlock_scripts(home_.mailbox, true);

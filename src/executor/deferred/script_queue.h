@@ -55,7 +55,7 @@ class ScriptQueue final : private ScriptLockWaiter {
   // no further script for now.
   void wake_next();
   // Releases the script lock, after the script that kept it has unlocked its shards.
-  void take_lock_back();
+  void release_script_lock();
   // Call begin_parallel() before a parallel script runs, and end_parallel() after it. The next
   // script reuses the buffers of `shards`.
   std::unique_ptr<CommandLocks> begin_parallel();

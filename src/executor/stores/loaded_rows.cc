@@ -159,14 +159,15 @@ void mark_entry_stale(Shard& shard, const Key& key) {
     shard.outbox.edit(key, [](OutboxEntry& own) { own.is_stale = true; });
 }
 
-bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
+bool insert_temporary_row(Server& server, Keys& keys, const Key& key, const StoreRow& row,
+                          int64_t expiry_ms) {
   Keyspace& keyspace = keys.at(key);
   keyspace.remove_expired(0, key);
   const ModeScope unheard(Keyspace::kSilent, keyspace);
   return put_row(server, keyspace, key, row, expiry_ms);
 }
 
-void take_row_back(Keys& keys, const Key& key) {
+void remove_temporary_row(Keys& keys, const Key& key) {
   Keyspace& keyspace = keys.at(key);
   const ModeScope unheard(Keyspace::kSilent, keyspace);
   if (const Found found = keyspace.peek(0, key)) keyspace.remove(0, key, found, Event::kNone);

@@ -27,10 +27,11 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
 // Like keep_row(), but inserts the key only temporarily, for use while writes are paused or
-// refused. No listener is notified. The caller removes the key with take_row_back() before it
+// refused. No listener is notified. The caller removes the key with remove_temporary_row() before it
 // unlocks the shard.
-bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
-void take_row_back(Keys& keys, const Key& key);
+bool insert_temporary_row(Server& server, Keys& keys, const Key& key, const StoreRow& row,
+                          int64_t expiry_ms);
+void remove_temporary_row(Keys& keys, const Key& key);
 
 // Removes a key whose value a request has just seen but which must not stay cached. The clients
 // that track or watch the key are notified, even if it is absent (F2).

@@ -83,7 +83,7 @@ StoreGate::StoreGate(const AdmissionRequest& attempt, RequestWait* wait)
 StoreGate::~StoreGate() {
   for (const Answer& answer : answers_)
     keys_.at(answer.key).maps().just_loaded.erase(answer.key.position);
-  for (const std::string& name : lent_) take_row_back(keys_, Key(name));
+  for (const std::string& name : lent_) remove_temporary_row(keys_, Key(name));
   for (const FetchPointer& fetch : absent_) fetch->absent_for--;
   for (const std::string& name : outdated_) invalidate_key(server_, Key(name));
 }
@@ -326,7 +326,8 @@ bool StoreGate::insert_answers() {
   for (const Answer& answer : answers_) {
     Keyspace& keyspace = keys_.at(answer.key);
     if (keyspace.peek(0, answer.key)) continue;  // it equals its row, or is named twice
-    if (!(lends ? lend_row : keep_row)(server_, keys_, answer.key, *answer.row, answer.expiry_ms))
+    if (!(lends ? insert_temporary_row : keep_row)(server_, keys_, answer.key, *answer.row,
+                                                   answer.expiry_ms))
       return refuse(std::string(err::kOutOfMemory)), false;
     if (lends) lent_.emplace_back(answer.key.bytes);
     keyspace.maps().just_loaded.insert(answer.key.position);

@@ -83,7 +83,7 @@ class ReplyGate {
 // commands do not wait, so operators get answers while the disk is full. DEBUG does wait, because
 // it may change keys. DBSIZE, the only fast read-only command over all shards, waits only if
 // replies wait for backups.
-inline bool tells_of_keys(const CommandSpec& spec, const BackupState& backups) {
+inline bool reply_reveals_keys(const CommandSpec& spec, const BackupState& backups) {
   const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
   const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
   return !operates && (!counts || backups.gates_replies.load());

@@ -274,7 +274,7 @@ void EntryStore::inherit(Entry* entry, const Entry& before, bool with_use) const
   return handle;
 }
 
-Handle EntryStore::create_twin(Handle old, const EntryContent& content) {
+Handle EntryStore::create_reencoded(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
   if (handle != kNoHandle) inherit(at(handle), *at(old), true);
   return handle;

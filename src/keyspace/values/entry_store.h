@@ -83,7 +83,7 @@ class EntryStore {
   Handle create_successor(Handle old, const EntryContent& content);
   // Like create_successor(), for the same value in another form, such as compressed or cold. The
   // new entry always inherits the access field.
-  Handle create_twin(Handle old, const EntryContent& content);
+  Handle create_reencoded(Handle old, const EntryContent& content);
   void destroy(Handle handle);  // frees the entry, and discards its Collection if it has one
 
   // Overwrites the entry in place with new content for the same key. Returns false, and changes

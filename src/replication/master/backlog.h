@@ -104,7 +104,7 @@ class Backlog final : public ByteSink {
   void restart(uint64_t offset);
   // Hides the bytes after `offset` from readers, because those changes are not on disk yet.
   // UINT64_MAX hides nothing.
-  void show_until(uint64_t offset) { shown_ = offset; }
+  void set_read_limit(uint64_t offset) { shown_ = offset; }
   // Drops the slowest reader if it needs blocks in the file, and the file's disk has fewer than
   // `least` bytes free.
   void spare_disk(uint64_t least);
@@ -134,7 +134,7 @@ class Backlog final : public ByteSink {
     uint64_t at() const { return at_; }
     // Returns the number of bytes between this reader and the end of the backlog.
     uint64_t behind() const { return backlog_.end_ - at_; }
-    // Returns how many bytes this reader may read now, within the limit of show_until().
+    // Returns how many bytes this reader may read now, within the limit of set_read_limit().
     uint64_t left() const {
       const uint64_t end = std::min(backlog_.end_, backlog_.shown_);
       return end > at_ ? end - at_ : 0;

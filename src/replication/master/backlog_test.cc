@@ -103,14 +103,14 @@ TEST_CASE("backlog: readers wait for what is not to be shown yet") {
   Backlog backlog({.size = kBlock});
   grow(backlog, 1000);
   Backlog::Reader reader(backlog, 0);
-  backlog.show_until(300);
+  backlog.set_read_limit(300);
   CHECK(reader.left() == 300);
   CHECK(reader.behind() == 1000);
   CHECK(read(reader, 1000));
   CHECK(reader.at() == 300);
-  backlog.show_until(200);
+  backlog.set_read_limit(200);
   CHECK(reader.left() == 0);
-  backlog.show_until(UINT64_MAX);
+  backlog.set_read_limit(UINT64_MAX);
   CHECK(reader.left() == 700);
 }
 

@@ -166,7 +166,7 @@ bool ChangeSender::show_durable() {
     const auto after = std::ranges::upper_bound(marks_, aof.durable.load(), {}, &Mark::position);
     until = after == marks_.begin() ? 0 : std::prev(after)->offset;
   }
-  backlog_.show_until(until);
+  backlog_.set_read_limit(until);
   return until > std::exchange(shown_, until);
 }
 

@@ -232,7 +232,7 @@ size_t StreamValue::trim_block(StreamBlock& block, const StreamTrim& trim,
   return gone;
 }
 
-bool StreamValue::any_behind(StreamId id) const {
+bool StreamValue::has_entry_after(StreamId id) const {
   const Blocks::Cursor tail = blocks_.last();
   if (!tail || id >= tail_id_) return false;
   // A block has an entry that is there; what is last may be deleted.

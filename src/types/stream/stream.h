@@ -70,7 +70,8 @@ class StreamValue final : public AccountedCollection {
   bool remove(StreamId id);               // returns false if there is no such entry
   uint64_t trim(const StreamTrim& trim);  // returns the number of entries removed
   bool contains(StreamId id) const;
-  bool any_behind(StreamId id) const;  // returns true if a live entry has an id greater than `id`
+  bool has_entry_after(
+      StreamId id) const;          // returns true if a live entry has an id greater than `id`
   StreamId last_entry_id() const;  // returns the id of the last live entry, or 0-0 if there is none
   // Counts the entries in [first, last], and stops at `limit`. A limit of 0 means no limit.
   size_t count(StreamId first, StreamId last, size_t limit) const;

@@ -54,8 +54,9 @@ void check_range(const StreamValue& stream, const Model& model, StreamId first, 
     REQUIRE(fields_of(entry) == model.entries.at(id));
   }
   REQUIRE(!forward.next(&entry));
-  REQUIRE(stream.any_behind(first) == (model.entries.upper_bound(first) != model.entries.end()));
-  REQUIRE(stream.any_behind(last) == (model.entries.upper_bound(last) != model.entries.end()));
+  REQUIRE(stream.has_entry_after(first) ==
+          (model.entries.upper_bound(first) != model.entries.end()));
+  REQUIRE(stream.has_entry_after(last) == (model.entries.upper_bound(last) != model.entries.end()));
   StreamValue::Reader backward(stream, first, last, true);
   for (auto it = expected.rbegin(); it != expected.rend(); ++it) {
     REQUIRE(backward.next(&entry));

@@ -252,13 +252,13 @@ size_t SortedSet::partition(Precedes precedes) const {
          });
 }
 
-size_t SortedSet::rank_of_score(double score, bool behind_equal) const {
-  if (behind_equal) return partition([=](double at, auto&&) { return at <= score; });
+size_t SortedSet::rank_of_score(double score, bool include_equal) const {
+  if (include_equal) return partition([=](double at, auto&&) { return at <= score; });
   return partition([=](double at, auto&&) { return at < score; });
 }
 
-size_t SortedSet::rank_of_member(Bytes member, bool behind_equal) const {
-  if (behind_equal) return partition([=](double, auto&& at) { return at() <= member; });
+size_t SortedSet::rank_of_member(Bytes member, bool include_equal) const {
+  if (include_equal) return partition([=](double, auto&& at) { return at() <= member; });
   return partition([=](double, auto&& at) { return at() < member; });
 }
 

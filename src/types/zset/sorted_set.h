@@ -81,11 +81,11 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   Location at_rank(size_t rank) const;     // returns an empty Location if the rank is out of range
   Location next(Location location) const;  // returns an empty Location after the last element
   Location previous(Location location) const;  // returns an empty Location before the first element
-  // Counts the elements with a lower score. With `behind_equal`, it also counts equal scores.
-  size_t rank_of_score(double score, bool behind_equal) const;
-  // Counts the elements with a smaller member. With `behind_equal`, it also counts an equal member.
+  // Counts the elements with a lower score. With `include_equal`, it also counts equal scores.
+  size_t rank_of_score(double score, bool include_equal) const;
+  // Counts the elements with a smaller member. With `include_equal`, it also counts an equal member.
   // The result is meaningful only if all scores are equal.
-  size_t rank_of_member(Bytes member, bool behind_equal) const;
+  size_t rank_of_member(Bytes member, bool include_equal) const;
   // Returns the rank that this element has, or would have if it were inserted.
   size_t rank_of(double score, Bytes member) const;
   // Counts the expired elements among the ranks [begin, end). It visits each leaf in the range, but

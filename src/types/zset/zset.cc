@@ -131,27 +131,27 @@ std::optional<ZsetView::Ranked> ZsetView::rank(Bytes member) const {
   return Ranked{rank, zset::score_of(view.get(view.next(found)))};
 }
 
-size_t ZsetView::rank_of_score(double score, bool behind_equal) const {
+size_t ZsetView::rank_of_score(double score, bool include_equal) const {
   if (!found_) return 0;
-  if (score == (behind_equal ? HUGE_VAL : -HUGE_VAL)) return behind_equal ? size() : 0;
-  if (large_ != nullptr) return large_->rank_of_score(score, behind_equal);
+  if (score == (include_equal ? HUGE_VAL : -HUGE_VAL)) return include_equal ? size() : 0;
+  if (large_ != nullptr) return large_->rank_of_score(score, include_equal);
   size_t rank;
   partition_pack(
       pack(), kPackSearchStride,
-      [=](double at, const listpack::Value&) { return behind_equal ? at <= score : at < score; },
+      [=](double at, const listpack::Value&) { return include_equal ? at <= score : at < score; },
       &rank);
   return rank;
 }
 
-size_t ZsetView::rank_of_member(Bytes member, bool behind_equal) const {
+size_t ZsetView::rank_of_member(Bytes member, bool include_equal) const {
   if (!found_) return 0;
-  if (large_ != nullptr) return large_->rank_of_member(member, behind_equal);
+  if (large_ != nullptr) return large_->rank_of_member(member, include_equal);
   size_t rank;
   partition_pack(
       pack(), 1,  // members are out of order where scores differ
       [=](double, const listpack::Value& at) {
         const int order = listpack::compare(at, member);
-        return behind_equal ? order <= 0 : order < 0;
+        return include_equal ? order <= 0 : order < 0;
       },
       &rank);
   return rank;

@@ -121,7 +121,7 @@ class PatternTranslator {
     const size_t more =
         std::min(each * std::min(copies, kPatternProgramBytesMax), kPatternProgramBytesMax);
     cost.weight += more;
-    if (!last_.is_group) cost.repeats++, cost.of_copies += more;
+    if (!last_.is_group) cost.repeats++, cost.repeat_weight += more;
   }
 
   void repeat(size_t least, size_t most, bool is_endless) {

@@ -28,13 +28,13 @@ struct PatternCost {
 
   size_t steps_for(size_t bytes) const {
     return bytes *
-           (1 + std::min(weight, weight - of_copies + bytes * repeats * kChoice) / kPerStep);
+           (1 + std::min(weight, weight - repeat_weight + bytes * repeats * kChoice) / kPerStep);
   }
 
   size_t weight = 0;
-  // `repeats` counts the repeats like x{1,255}, and `of_copies` is the weight of their copies of x.
+  // `repeats` counts the repeats like x{1,255}, and `repeat_weight` is the weight of their copies of x.
   // A repeat cannot have more active copies than the text has bytes.
-  size_t repeats = 0, of_copies = 0;
+  size_t repeats = 0, repeat_weight = 0;
 };
 
 struct TranslatedPattern {
