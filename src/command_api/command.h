@@ -182,8 +182,8 @@ struct KeyPrefix {
 };
 
 // A row of the command table. Some fields have defaults (command_rows.h).
-// tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
-// except the function, the route and the sentences. tools/differ/command_table.py compares the
+// tests/differ/command_rows.py prints most of it for any command of redis-server 7.0,
+// except the function, the route and the sentences. tests/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
 struct CommandSpec {
   std::string_view name;                  // in lower case; a subcommand is "client|list"

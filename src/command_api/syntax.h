@@ -1,6 +1,6 @@
 // The notation of CommandSpec::syntax: the arguments of a command in one line, much as redis-cli's
 // help shows them. COMMAND DOCS makes its tree of arguments from it, and redis-cli its hints from
-// that tree. tools/differ/command_rows.py prints the line of any command that redis-server has.
+// that tree. tests/differ/command_rows.py prints the line of any command that redis-server has.
 //
 //   key  value  count          an argument. syntax.cc lists the types that follow from a name; all
 //                              others are strings, unless the type is written: increment:double

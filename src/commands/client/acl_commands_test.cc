@@ -1,5 +1,5 @@
 // ACL without sockets; tests/security/users has the rest. The steps are what valkey-server 8.0.1
-// answered (tools/differ/record.py), except where a comment says so.
+// answered (tests/differ/record.py), except where a comment says so.
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// CLIENT. The steps are what redis-server 7.0.15 answered (tools/differ/record.py).
+// CLIENT. The steps are what redis-server 7.0.15 answered (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include <vector>

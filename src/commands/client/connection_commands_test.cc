@@ -1,5 +1,5 @@
 // What a client says about its own connection. The steps are what redis-server 7.0.15 answered
-// (tools/differ/record.py).
+// (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"

@@ -1,4 +1,4 @@
-// DUMP and RESTORE. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py);
+// DUMP and RESTORE. The steps were recorded from redis-server 7.0.15 (tests/differ/record.py);
 // tests/persistence/dump_restore_test.cc exchanges values of every type and encoding with it.
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Keys, times to live, walks and databases. The steps were recorded from redis-server 7.0.15
-// (tools/differ/record.py).
+// (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"

@@ -1,4 +1,4 @@
-// SORT and SORT_RO. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py).
+// SORT and SORT_RO. The steps were recorded from redis-server 7.0.15 (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"

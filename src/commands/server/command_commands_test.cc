@@ -1,5 +1,5 @@
-// COMMAND. The steps are what redis-server 7.0.15 answered (tools/differ/record.py);
-// tools/differ/command_table.py compares all rows with a running one.
+// COMMAND. The steps are what redis-server 7.0.15 answered (tests/differ/record.py);
+// tests/differ/command_table.py compares all rows with a running one.
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// SLOWLOG and MONITOR. The steps are what redis-server 7.0.15 answered (tools/differ/record.py).
+// SLOWLOG and MONITOR. The steps are what redis-server 7.0.15 answered (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"

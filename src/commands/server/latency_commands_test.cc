@@ -1,4 +1,4 @@
-// LATENCY. The steps are what redis-server 7.0.15 answered (tools/differ/record.py).
+// LATENCY. The steps are what redis-server 7.0.15 answered (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"

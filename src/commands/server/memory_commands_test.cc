@@ -1,4 +1,4 @@
-// MEMORY. The steps are what redis-server 7.0.15 answered (tools/differ/record.py), except sizes.
+// MEMORY. The steps are what redis-server 7.0.15 answered (tests/differ/record.py), except sizes.
 #include <doctest/doctest.h>
 
 #include "base/numbers.h"

@@ -1,5 +1,5 @@
 // INFO, CONFIG, SHUTDOWN, TIME. The steps are what redis-server 7.0.15 answered
-// (tools/differ/record.py).
+// (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Sets. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py).
+// Sets. The steps were recorded from redis-server 7.0.15 (tests/differ/record.py).
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Streams: entries, deletion and trimming. The steps were recorded from redis-server 7.0.15
-// (tools/differ/record.py), except radix-tree-nodes, which counts the nodes of our own index, and
+// (tests/differ/record.py), except radix-tree-nodes, which counts the nodes of our own index, and
 // for the clock, which stands still.
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Streams: consumer groups and what is pending in them. The steps were recorded from redis-server
-// 7.0.15 (tools/differ/record.py), except radix-tree-nodes, which counts the nodes of our own
+// 7.0.15 (tests/differ/record.py), except radix-tree-nodes, which counts the nodes of our own
 // index, and for the clock, which stands still.
 #include <doctest/doctest.h>
 

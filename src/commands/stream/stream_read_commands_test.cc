@@ -1,5 +1,5 @@
 // Streams: XREAD and XREADGROUP. The steps were recorded from redis-server 7.0.15
-// (tools/differ/record.py), except the clock, which stands still.
+// (tests/differ/record.py), except the clock, which stands still.
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_random.h"

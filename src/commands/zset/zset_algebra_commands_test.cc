@@ -1,5 +1,5 @@
 // Unions, intersections and differences of sorted sets and of sets. The steps were recorded from
-// redis-server 7.0.15 (tools/differ/record.py) and run on both forms of a sorted set.
+// redis-server 7.0.15 (tests/differ/record.py) and run on both forms of a sorted set.
 #include <doctest/doctest.h>
 
 #include <random>

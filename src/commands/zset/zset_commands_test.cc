@@ -1,4 +1,4 @@
-// Sorted sets. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py) and run on
+// Sorted sets. The steps were recorded from redis-server 7.0.15 (tests/differ/record.py) and run on
 // both forms of a sorted set: its answers do not depend on them, except for -0.
 #include <doctest/doctest.h>
 

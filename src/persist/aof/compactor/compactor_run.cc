@@ -141,7 +141,7 @@ Compactor::Outcome Compactor::generational_compaction() {
     return Outcome::kAborted;
   auto made = kept.finish();
   if (!made.ok()) {
-    log::warning("log", "cannot write a .kept file: %s; this compaction has no effect directory=%s",
+    log::warning("aof", "cannot write a .kept file: %s; this compaction has no effect directory=%s",
                  made.error().c_str(), files->directory.c_str());
     return Outcome::kKeptFilesFailed;
   }
