@@ -131,12 +131,12 @@ enum CommandFlag : uint64_t {
 
 // How a command finds its shards.
 enum class Route : uint8_t {
-  kLoop,    // it needs none: it runs on the connection's loop and may use cx.session
-  kKeys,    // the shards of its keys
+  kLoop,    // no shard: the command runs on the connection's loop and may use cx.session
+  kKeys,    // the shards of the command's keys
   kAll,     // every shard (implies kSolo)
-  kCustom,  // those that CommandSpec::shards marks (implies kSolo)
-  kQueued,  // those of all commands that the client has queued, and of the keys that it watches:
-            // EXEC (implies kSolo)
+  kCustom,  // the shards that CommandSpec::shards marks (implies kSolo)
+  // The shards of the client's queued commands and watched keys, for EXEC (implies kSolo).
+  kQueued,
 };
 
 // What a script is proven to use (script/proof/README.md). A greater value promises more.
@@ -182,8 +182,8 @@ struct KeyPrefix {
 };
 
 // A row of the command table. Some fields have defaults (command_rows.h).
-// tools/differ/command_rows.py prints most of it for any command of redis-server 7.0,
-// except the function, the route and the sentences. tools/differ/command_table.py compares the
+// tests/differ/command_rows.py prints most of it for any command of redis-server 7.0,
+// except the function, the route and the sentences. tests/differ/command_table.py compares the
 // replies to COMMAND INFO and COMMAND DOCS with those of redis-server.
 struct CommandSpec {
   std::string_view name;                  // in lower case; a subcommand is "client|list"

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "base/assert.h"
 #include "base/errors.h"
 #include "command_api/changes/effects.h"
 #include "executor/call.h"
@@ -41,8 +42,8 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   if (home->clock.weighs()) home->clock.weigh(request, outcome, output.written() - written);
 }
 
-// The same for a whole queue that joins batches. As there, commands of one row that follow each
-// other are timed together.
+// Like run_one(), for a whole queue that may join a batch. As in a batch, consecutive calls of the
+// same command are timed together.
 void run_quick_ones(Context& cx, std::span<const Transaction::Queued> queue, CommandClock& clock) {
   Session& session = *cx.session;
   Output& output = cx.reply.output();
@@ -99,6 +100,7 @@ void refuse_request(const Request& request, Bytes error, Output& output, HomeLoo
 }
 
 void watch(Session& session, Server& server, const Key& key) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   transaction_of(session).watch(server.shards, session.client.db, key);
   show_watched(session);
 }

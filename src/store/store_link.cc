@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/store_protocol.h"
@@ -21,8 +22,10 @@ namespace {
 using Reply = ParsedReply::Kind;
 using Failure = StoreFailure::Kind;
 
-constexpr size_t kAnswerBytesMax = size_t{1} << 30;  // of all replies to one query
-constexpr size_t kKeptBytesMax = 4 << 20;            // of a buffer, for the next query
+// Limit on the total size of all replies to one query.
+constexpr size_t kAnswerBytesMax = size_t{1} << 30;
+// A buffer up to this size is kept for the next query.
+constexpr size_t kKeptBytesMax = 4 << 20;
 constexpr int64_t kSilenceLeastMs = 15'000;
 
 MaybeStoreFailure first_error(std::span<const ParsedReply> replies) {
@@ -246,6 +249,7 @@ MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
 }
 
 MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
+  ASSERT(knows_claims());
   has_fenced_ = false;
   add({"CLAIM", name, owner});
   MaybeStoreFailure failed = exchange();
@@ -278,6 +282,7 @@ MaybeStoreFailure StoreLink::columns(std::optional<std::vector<std::string>>* na
 }
 
 MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
+  ASSERT(knows_claims());
   add({"CATALOG"});
   if (MaybeStoreFailure failed = exchange()) return failed;
   const std::span<const ParsedReply> parts = replies_[0].elements;

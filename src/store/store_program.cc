@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mutex.h"
@@ -32,6 +33,7 @@ void close_descriptor(int& descriptor) {
 
 // REQUIRES: the path fits.
 sockaddr_un address_of(const std::string& path) {
+  DEBUG_ASSERT(path.size() < sizeof(sockaddr_un::sun_path));
   sockaddr_un address{.sun_family = AF_UNIX};
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   return address;
@@ -77,7 +79,7 @@ Result<int> listen_without_name(int socket) {
 }
 
 // A line about one map begins with its name and a tab.
-void log_told_line(const std::string& line) {
+void log_child_stderr(const std::string& line) {
   const size_t tab = line.find('\t');
   const std::string text = tab == Bytes::npos
                                ? ": " + line
@@ -96,7 +98,7 @@ Result<int> start_logger(Thread* logger) {
   if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
   fcntl(ends[1], F_SETFL, O_NONBLOCK);
   Result<Thread> thread =
-      start_thread("store-log", [pipe = ends[0]] { read_lines(pipe, log_told_line); });
+      start_thread("store-log", [pipe = ends[0]] { read_lines(pipe, log_child_stderr); });
   if (thread.ok()) {
     *logger = std::move(*thread);
     return ends[1];

@@ -189,7 +189,7 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
   }
 }
 
-TEST_CASE("ending: when data can't be read, the same until the process ends, and no file changes") {
+TEST_CASE("ending: when data can't be read, clients get -LOADING to the end, and no file changes") {
   if (is_redis()) return;
   const Directory directory;
   save_keys(directory, {}, "100");
@@ -451,7 +451,8 @@ TEST_CASE("ending: BGSAVE and save points without a thread are an error, and the
   Connection client = server->connect();
   server.set(DiskFault::kNoThreads);
   CHECK(client.run({"SET", "a", "1"}).text() == "OK");
-  CHECK(says(*server, "BGSAVE failed: cannot start the thread bgsave"));  // of the save point
+  // The save point triggers this BGSAVE.
+  CHECK(says(*server, "BGSAVE failed: cannot start the thread bgsave"));
   CHECK(client.run({"BGSAVE"}).text() == "ERR The system allows no more threads. Check logs.");
   CHECK(info_value(client, "persistence", "rdb_last_bgsave_status") == "err");
   server.set(DiskFault::kNone);

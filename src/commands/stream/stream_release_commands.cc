@@ -11,7 +11,7 @@ namespace {
 
 struct NackArguments {
   bool is_silent = false;              // the last delivery does not count
-  std::optional<uint64_t> deliveries;  // of FATAL or RETRYCOUNT
+  std::optional<uint64_t> deliveries;  // The delivery count that FATAL or RETRYCOUNT sets.
   bool force = false;
   std::span<const Bytes> ids;
 };
@@ -90,7 +90,7 @@ void cmd_xnack(Context& cx, Args args) {
     if (release_entry(*stream, *group, *arguments, id)) released.push_back(id);
   }
   if (!released.empty()) {
-    cx.server.extended_streams.note_one();
+    cx.server.features.note(kExtendedStreamsFeature);
     stream_changed(cx, args.key(), Event::kNone);
     record_released(cx, args.key(), *group, released);
   }

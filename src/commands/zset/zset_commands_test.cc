@@ -1,4 +1,4 @@
-// Sorted sets. The steps were recorded from redis-server 7.0.15 (tools/differ/record.py) and run on
+// Sorted sets. The steps were recorded from redis-server 7.0.15 (tests/differ/record.py) and run on
 // both forms of a sorted set: its answers do not depend on them, except for -0.
 #include <doctest/doctest.h>
 
@@ -419,7 +419,8 @@ TEST_CASE("events of sorted sets") {
 
 namespace {
 
-std::vector<std::string> bulks_of(const std::string& reply) {  // of an array of bulks
+// Returns the strings in a reply that is an array of bulk strings.
+std::vector<std::string> bulks_of(const std::string& reply) {
   std::vector<std::string> bulks;
   for (size_t at = reply.find('"'); at != std::string::npos; at = reply.find('"', at)) {
     const size_t end = reply.find('"', at + 1);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "executor/eviction/eviction.h"
 #include "executor/key_serving.h"
@@ -13,6 +14,7 @@
 #include "memory/large.h"
 #include "memory/pages.h"
 #include "memory/process_memory.h"
+#include "shard/lock_checks.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -20,11 +22,11 @@ namespace {
 
 constexpr size_t kGrowthPerMs = 8 << 20;  // bytes: no loop makes memory resident faster
 constexpr size_t kLookMsMax = 100;
-constexpr int64_t kGuardSliceUs = 250;        // for so long a shard is held at a time
+constexpr int64_t kGuardSliceUs = 250;        // how long a shard is held at a time
 constexpr size_t kGrowthPerSlice = 32 << 10;  // bytes: half of a span
-constexpr size_t kHaste = 8;            // times as many slices in the last quarter of the overhead
-constexpr size_t kSlicesMax = 256;      // of one look
-constexpr size_t kShardsPerSlice = 64;  // so many with little work count as one slice
+constexpr size_t kHaste = 8;  // multiplies the slices in the last quarter of the allowed overhead
+constexpr size_t kSlicesMax = 256;      // maximum slices in one look()
+constexpr size_t kShardsPerSlice = 64;  // this many shards with little work count as one slice
 
 // Frees what was deleted, and moves entries together. False: nothing more is due.
 bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
@@ -38,9 +40,11 @@ bool empty_spans_of(Keyspace& keyspace, const DefragLimits& limits) {
 }  // namespace
 
 void RssGuard::look(int64_t now_ms) {
+  DEBUG_ASSERT(holds_no_shard());
   const size_t limit = server_.options.current().maxmemory;
   const size_t overhead = overhead_most(limit);
-  const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;  // buffers are no gaps
+  // The tier's buffers are not waste.
+  const size_t of_tier = server_.tier ? server_.tier->memory_bytes() : 0;
   const size_t mark = std::max(limit, server_.budget.used()) + of_tier +
                       overhead_of_threads(server_) + overhead / 2;
   const size_t resident = resident_bytes();

@@ -3,24 +3,28 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/random.h"
 #include "clients/session.h"
 #include "executor/waits/reply_gate.h"
 #include "server_state/key_distribution.h"
 #include "server_state/slot_migrations.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
 
-// A count shows the changes of all shards, and only each shard knows what its changes await (I28).
+// Returns true if the reply may have to wait for backups. A count reflects the changes of all
+// shards, and only each shard knows what its changes wait for (I28).
 bool count_may_have_to_wait(const CommandSpec& spec, const Server& server) {
-  if (!server.backups.replies_wait() || !tells_of_keys(spec, server.backups)) return false;
+  if (!server.backups.replies_wait() || !reply_reveals_keys(spec, server.backups)) return false;
   const AppendOnlyLog* const log = server.aof.log;
   return log == nullptr || !server.backups.is_answered(log->appended());
 }
 
 // REQUIRES: a shard is locked, so that no work with all shards is half done.
 bool shows_all_its_keys(const Server& server) {
+  DEBUG_ASSERT(!holds_no_shard());
   return server.lifecycle.phase() == Phase::kServing && server.lifecycle.has_data() &&
          !HiddenSlots(server).any();
 }

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/prefetch.h"
 #include "executor/home_loop.h"
+#include "shard/lock_checks.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut {
@@ -16,6 +18,7 @@ ScriptQueue::ScriptQueue(HomeLoop& home)
 }
 
 void ScriptQueue::run() {
+  DEBUG_ASSERT(holds_no_shard());
   if (added_.empty() && parallel_.empty() && waiting_.empty()) return wake_next();
   if (added_.size() > 1) prefetch_keys();
   for (QueuedScript* script : added_)
@@ -41,8 +44,9 @@ void ScriptQueue::wake_next() {
   if (std::exchange(owes_wake_, false)) sequencer().wake_next();
 }
 
-// Once for each wait: a slow script elsewhere must not slow down each turn of this loop. If it was
-// in vain, the loop with the script lock may lack a core. Then the next waits do not spin.
+// Spins only once for each wait, so that a slow script elsewhere does not slow down every turn of
+// this loop. If spinning fails, the loop with the script lock may lack a core, so the next waits do
+// not spin.
 bool ScriptQueue::run_after_spinning() {
   constexpr int64_t kTurnOfScriptsUs = 2 * SpinBackoff::kUsualUs;
   constexpr size_t kWaitsAfterFailure = 16;
@@ -75,10 +79,10 @@ void ScriptQueue::run_with_script_lock() {
     if (has_lent_lock_) return;
     if (coarse_clock_ns() != began_ns) break;
   }
-  take_lock_back();
+  release_script_lock();
 }
 
-void ScriptQueue::take_lock_back() {
+void ScriptQueue::release_script_lock() {
   has_lent_lock_ = false;
   owes_wake_ = true;
   sequencer().unlock_scripts(home_.mailbox, true);
@@ -154,7 +158,8 @@ void ScriptQueue::queue_for_shards(QueuedScript* script) {
   submit(script, home_.mailbox);
 }
 
-// As a reader, and before the script lock is taken: so it keeps nobody waiting for long.
+// Prefetches under shared locks, and before the script lock is taken, so that it delays nobody for
+// long.
 void ScriptQueue::prefetch_keys() {
   for (const QueuedScript* script : added_) prefetch_for_writing(script->locks.front());
   for (const QueuedScript* script : added_) {

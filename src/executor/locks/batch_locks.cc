@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/prefetch.h"
 
@@ -79,6 +80,7 @@ void BatchLocks::set_shard_times() {
 }
 
 void BatchLocks::record() {
+  DEBUG_ASSERT(effects() == nullptr);
   for (const uint32_t index : indexes_) server_.shards[index]->keyspace.prefetch_for_recorder();
   recording_ = &effects_;
   effects_.begin(server_.change_listeners);
@@ -96,7 +98,7 @@ void BatchLocks::unlock_all() {
   is_running_ = false;
   permit_.end();
   reading_.end();
-  // Other readers have taken some of these lines. So they come back at the same time.
+  // Other readers have taken some of these cache lines, so prefetch them all together.
   for (const uint32_t index : shared_) prefetch_for_writing(&server_.shards[index]->lock);
   for (const uint32_t index : shared_) {
     if (has(index)) continue;

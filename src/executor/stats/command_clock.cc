@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/ticks.h"
 #include "clients/session.h"
 #include "executor/waits/key_waits.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
 namespace {
@@ -16,7 +18,7 @@ uint64_t threshold_ns(int64_t threshold, uint64_t unit_ns) {
   return std::min(static_cast<uint64_t>(threshold), DurationHistogram::kMostNs / unit_ns) * unit_ns;
 }
 
-// The conjunction is negative only if both thresholds are off.
+// The bitwise AND is negative only if both thresholds are off.
 bool logs_large_commands(const Options& options) {
   return (options.commandlog_request_larger_than & options.commandlog_reply_larger_than) >= 0;
 }
@@ -99,7 +101,8 @@ void CommandClock::begin_batch() {
     weighs_ = true;
     if (keys_.tracks()) observed_ns_ = 0;
   }
-  // Ticks may come late: what takes two steps sees the clock go on.
+  // The coarse clock may tick late, so only a command that takes two steps is sure to see it
+  // advance.
   coarse_ns_ = observed_ns_ < 2 * coarse_step_ns_ ? kTimeEach : coarse_clock_ns();
   last_ticks_ = ticks();
 }
@@ -115,7 +118,7 @@ uint64_t CommandClock::defer() {
   return lap_ns();
 }
 
-// Since the last call: the end of one run is the beginning of the next.
+// Returns the ns since the last call. The end of one run is the beginning of the next.
 uint64_t CommandClock::lap_ns() {
   const uint64_t now = ticks();
   const auto passed = static_cast<int64_t>(now - std::exchange(last_ticks_, now));
@@ -125,6 +128,7 @@ uint64_t CommandClock::lap_ns() {
 // The commands of a run share its time, unless it is so long that the last one must have taken
 // nearly all of it: the others ended within a step of the coarse clock.
 void CommandClock::end_run(const Request& last, CallStats call) {
+  DEBUG_ASSERT(in_run());
   constexpr uint64_t kQuickNs = 1000;
   const uint64_t length = std::exchange(run_length_, 0);
   const uint64_t ns = lap_ns();
@@ -223,6 +227,7 @@ void CommandClock::show_to_monitors(const Request& request, bool in_script) {
 }
 
 void CommandClock::publish_monitor_lines() {
+  DEBUG_ASSERT(holds_no_shard());
   if (monitor_lines_.empty()) return;
   server_.monitors.publish(std::exchange(monitor_lines_, {}));
 }

@@ -3,6 +3,7 @@
 #include <map>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/admission.h"
@@ -85,8 +86,9 @@ std::map<Bytes, Bytes> fields_of_row(const StoreRow& row) {
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
   std::vector<Bytes> argv = {kLoadRow.name};
   std::vector<Position> positions;
+  const Bytes json_refusal = server.features.refusal(kModuleTypesFeature);
   for (const Key& key : names) {
-    if (server.module_keys.are_refused() && is_document(server, key)) return ModuleKeys::kRefusal;
+    if (!json_refusal.empty() && is_document(server, key)) return json_refusal;
     argv.push_back(key.bytes);
     positions.push_back(key.position);
   }
@@ -97,6 +99,9 @@ Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const K
 }
 
 StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
+  DEBUG_ASSERT(!entry.is_cold());
+  DEBUG_ASSERT(entry.type() == Type::kString || entry.type() == Type::kHash ||
+               entry.type() == Type::kJson);
   TextBuffer buffer;
   if (entry.type() == Type::kString)
     return {StoreRow::Kind::kString, {std::string(entry.text(buffer))}};
@@ -112,6 +117,7 @@ StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
 }
 
 bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
+  DEBUG_ASSERT(!entry.is_cold());
   const bool is_hash = row.kind == StoreRow::Kind::kHash;
   if (entry.type() != (is_hash ? Type::kHash : Type::kJson)) return false;
   const StoreRow own = store_row_of(entry, now_ms);
@@ -122,13 +128,14 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   Effects* const effects = keys.effects();
   Keys of_first_database(server.shards, 0, keys.now_ms(), keys.held(), effects);
   Output nothing;
   Reply reply(nothing, 2);
   const Client client;
   Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
-  if (is_document(server, key)) server.module_keys.note_key();
+  if (is_document(server, key)) server.features.note(kModuleTypesFeature);
   if (effects != nullptr) effects->begin_command(0);
   const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   if (effects != nullptr) effects->end_command(cx, {});
@@ -136,6 +143,7 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, i
 }
 
 void invalidate_key(Server& server, const Key& key) {
+  DEBUG_ASSERT(server.shards.of(key.position).lock.held());
   invalidate_as(Event::kInvalidated, server.shards.of(key.position).keyspace, key);
 }
 
@@ -151,14 +159,15 @@ void mark_entry_stale(Shard& shard, const Key& key) {
     shard.outbox.edit(key, [](OutboxEntry& own) { own.is_stale = true; });
 }
 
-bool lend_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
+bool insert_temporary_row(Server& server, Keys& keys, const Key& key, const StoreRow& row,
+                          int64_t expiry_ms) {
   Keyspace& keyspace = keys.at(key);
   keyspace.remove_expired(0, key);
   const ModeScope unheard(Keyspace::kSilent, keyspace);
   return put_row(server, keyspace, key, row, expiry_ms);
 }
 
-void take_row_back(Keys& keys, const Key& key) {
+void remove_temporary_row(Keys& keys, const Key& key) {
   Keyspace& keyspace = keys.at(key);
   const ModeScope unheard(Keyspace::kSilent, keyspace);
   if (const Found found = keyspace.peek(0, key)) keyspace.remove(0, key, found, Event::kNone);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
@@ -11,6 +12,7 @@ namespace cobnut {
 
 Status KeyScan::run_slice(const Visit& visit) {
   ASSERT(!is_done());
+  DEBUG_ASSERT(shards_[shard_]->lock.held());
   Shard& shard = *shards_[shard_];
   if (!walk_ || (plan_.restarts_after_swap && walk_->has_met_swap())) begin_shard(shard);
   const int64_t deadline_us = monotonic_clock_us() + plan_.slice_us;
@@ -55,7 +57,8 @@ bool KeyScan::has_type(const Entry* entry) const {
   return entry != nullptr && (!plan_.type || entry->type() == *plan_.type);
 }
 
-// The whole entry keeps its load, so a request that the visit runs finds it at the tier's gate.
+// The MaterializedEntry keeps the loaded value, so the TierGate of a request that the visit runs
+// finds it.
 Result<KeyScan::Next> KeyScan::visit_next(Keyspace& keyspace, const Visit& visit) {
   const int db = walk_->db();
   const Key key(chosen_.back());

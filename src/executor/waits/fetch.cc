@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace cobnut {
 
 Signal* FetchWait::next_signal(int64_t now_ms) {
@@ -34,8 +36,8 @@ std::vector<FetchPointer> FetchGate::outdated_answers(Bytes key) const {
   return answers;
 }
 
-// An outdated answer is new enough, but it cannot stay in memory. So the request asks once more,
-// and takes such an answer only if that does not help.
+// An outdated answer is recent enough for the request, but cannot be cached. So the request fetches
+// once more, and uses the outdated answer only if that does not help.
 FetchGate::Asked FetchGate::ask(ValueSource& source, Fetches& fetches, Bytes key, int64_t now_ms) {
   const std::vector<FetchPointer> outdated =
       source.lends_outdated() ? outdated_answers(key) : std::vector<FetchPointer>();
@@ -80,6 +82,7 @@ int64_t FetchGate::waited_ms(const Fetch& answer, int64_t now_ms) const {
 }
 
 void FetchGate::sleep(int64_t now_ms) {
+  DEBUG_ASSERT(waits());
   if (wait_ == nullptr) return;
   if (stops_clock_ || wait_->began_ms == 0) wait_->began_ms = stops_clock_ ? 0 : now_ms;
   wait_->until_ms = until_ms_;

@@ -166,7 +166,7 @@ bool ChangeSender::show_durable() {
     const auto after = std::ranges::upper_bound(marks_, aof.durable.load(), {}, &Mark::position);
     until = after == marks_.begin() ? 0 : std::prev(after)->offset;
   }
-  backlog_.show_until(until);
+  backlog_.set_read_limit(until);
   return until > std::exchange(shown_, until);
 }
 
@@ -293,7 +293,7 @@ void ChangeSender::restart(int64_t offset) {
 
 void ChangeSender::pass_on(Bytes bytes, int64_t end) {
   const auto begins_at = static_cast<uint64_t>(end) - bytes.size();
-  if (begins_at != backlog_.end()) return;  // of a history that has ended
+  if (begins_at != backlog_.end()) return;  // The bytes belong to a history that has ended.
   if (is_begun_.load() && begun_.position > begins_at &&
       begun_.position < static_cast<uint64_t>(end)) {
     const size_t before = begun_.position - begins_at;
@@ -309,8 +309,9 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
 // ---- CLIENT LIST and CLIENT KILL
 
 void ChangeSender::on_replicas_changed() {
-  parts_.server.module_keys.set_older_replica(std::ranges::any_of(
-      replicas_.links(), [](const auto& link) { return link->peer().is_older_cobnut(); }));
+  FeatureSet lacked = 0;
+  for (const auto& link : replicas_.links()) lacked |= link->peer().blocked_features();
+  parts_.server.features.set_lacked_by_replicas(lacked);
   list_replicas();
   on_news_();
 }

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "command_api/changes/effects.h"
@@ -20,7 +21,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kLoaderPoll{5};
 
-// Clients get -LOADING while it lives. If all keys are gone, that stays so until the next sync.
+// Clients get -LOADING while this object exists. If a failed load has dropped all keys, they get it
+// until the next sync.
 class Refusing {
  public:
   explicit Refusing(Server& server) : server_(server) {
@@ -50,6 +52,7 @@ void warn_of_old_dump(const std::string& why) {
 }  // namespace
 
 Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch) {
+  DEBUG_ASSERT(!runs());
   checkpoint_ = {id, offset, 0};
   stops_.store(false);
   auto started = start_thread("sync-load", [this, file, role_epoch] { run(file, role_epoch); });
@@ -93,7 +96,7 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
   server_.loops[0]->post(all_shards);
   while (!all_shards->wait(kLoaderPoll) && goes_on()) {
   }
-  // Only who holds all shards may change the epoch, so it stays from here on.
+  // The role epoch changes only while all shards are held, so it is stable from here on.
   const bool is_held = all_shards->wait(std::chrono::milliseconds(0));
   End ended = is_held && goes_on() ? replace_all(file, dump.get()) : End{Outcome::kAbandoned, ""};
   all_shards->unlock();
@@ -106,7 +109,7 @@ Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
   return bytes.ok() ? check_dump(server_, **bytes, goes_on) : Error{bytes.error()};
 }
 
-// nullptr: there are no save points, or the disk does not take the file.
+// Returns null if there are no save points, or if the file cannot be written to disk.
 std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
   const Options& options = server_.options.current();
   if (options.save.empty() || options.dbfilename.empty()) return nullptr;
@@ -118,6 +121,7 @@ std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
 
 // REQUIRES: all shards are held, as for all that follows.
 SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
+  DEBUG_ASSERT(server_.shards.are_all_held());
   Refusing refusing(server_);
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
@@ -157,7 +161,7 @@ Status SnapshotLoader::load_keys(int file) {
                          .goes_on = [&] { return !stops_.load(); },
                          .origin = &origin});
   if (!keys.ok()) return Error{keys.error()};
-  // A master that is a replica itself goes on without a SELECT.
+  // A master that is itself a replica continues its stream without a SELECT.
   checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
   log::info("replication", "loaded the master's snapshot keys=%llu ms=%lld",
             static_cast<unsigned long long>(*keys),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/key_access.h"
@@ -10,6 +11,7 @@
 #include "executor/tier/loading.h"
 #include "executor/tier/loop_reads.h"
 #include "replication/replica/hidden_command.h"
+#include "shard/lock_checks.h"
 #include "tier/tier.h"
 
 namespace cobnut::replication {
@@ -27,7 +29,8 @@ void TierWaits::end_part() {
 
 // ---- the shards are held
 
-// A transaction waits at most once. A value that has gone down since then is read in place.
+// A transaction waits at most once. A value that was demoted to disk since then is read
+// synchronously.
 tier::Fault TierWaits::prepare(Cursor at, size_t slice_end) {
   current_.clear();
   if (at.request >= ahead_until_ && server_.tier->forced() != tier::Forced::kInPlace) {
@@ -100,6 +103,7 @@ void TierWaits::demote(std::span<Shard* const> held) {
 // ---- the wait
 
 void TierWaits::begin_wait() {
+  DEBUG_ASSERT(holds_no_shard());
   is_wait_requested_.store(true);
   worker_.wake();
 }

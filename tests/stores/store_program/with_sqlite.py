@@ -90,11 +90,11 @@ def test_command_line(fixture: SqliteFixture) -> None:
     fixture.check(1, "address is missing", address="")
     fixture.check(1, "sqlite has no setting password-file", password_file="x")
     fixture.check(1, "timeout-ms must be", timeout_ms=0)
-    fixture.check(1, "no use for save", read_only="yes", save="x")
+    fixture.check(1, "require read-only = no", read_only="yes", save="x")
 
 
 def test_socket(fixture: SqliteFixture) -> None:
-    """its mode, redis-cli, a second start, and the limit of clients"""
+    """the Unix socket: its mode, redis-cli, a second start, and the limit of clients"""
     fixture.sql(STRINGS)
     fixture.start().close()
     assert stat.S_IMODE(os.stat(fixture.socket).st_mode) == 0o600
@@ -112,7 +112,7 @@ def test_socket(fixture: SqliteFixture) -> None:
 
 
 def test_wrong_requests(fixture: SqliteFixture) -> None:
-    """each gets one error in its place, and a transaction with one writes nothing"""
+    """each wrong request gets one error in its place, and a transaction with one writes nothing"""
     fixture.sql(STRINGS)
     client = fixture.start()
     for wrong in (["FLUSHALL"], ["a\r\nb"], ["GET"], ["GET", "a", "b"], ["MGET"], ["MGET", *range(1001)], ["SET", "k"],

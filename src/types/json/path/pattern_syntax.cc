@@ -121,7 +121,7 @@ class PatternTranslator {
     const size_t more =
         std::min(each * std::min(copies, kPatternProgramBytesMax), kPatternProgramBytesMax);
     cost.weight += more;
-    if (!last_.is_group) cost.repeats++, cost.of_copies += more;
+    if (!last_.is_group) cost.repeats++, cost.repeat_weight += more;
   }
 
   void repeat(size_t least, size_t most, bool is_endless) {
@@ -147,7 +147,7 @@ class PatternTranslator {
   // All matches reach this place after the same number of characters. So they stand at only one
   // copy of a repeated atom.
   bool is_offset_fixed_;
-  size_t copies_ = 0;  // of all repeats
+  size_t copies_ = 0;  // total number of copies in all repeats
   Mark last_;          // what a repeat would apply to
   std::vector<Mark> groups_;
   TranslatedPattern result_;
