@@ -64,8 +64,8 @@ class Executor final : private LoopWaker {
   // A batch with this many keys takes no further session, and a session stops adding commands after
   // this many keys. It is the number of keys that are prefetched at a time.
   static constexpr size_t kBatchKeys = Prefetcher::kEntriesAtOnce;
-  // If shards_miss_cpu_cache_ is true, as with several loops, each key of a multi-key write counts this
-  // many times against kBatchKeys.
+  // If shards_miss_cpu_cache_ is true, as with several loops, each key of a multi-key write counts
+  // this many times against kBatchKeys.
   static constexpr size_t kWrittenKeyWeight = 5;
   // A batch stops gathering when this many sessions have found a shard busy.
   static constexpr size_t kBusyMax = 4;

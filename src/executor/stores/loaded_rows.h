@@ -27,8 +27,8 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
 // Like keep_row(), but inserts the key only temporarily, for use while writes are paused or
-// refused. No listener is notified. The caller removes the key with remove_temporary_row() before it
-// unlocks the shard.
+// refused. No listener is notified. The caller removes the key with remove_temporary_row() before
+// it unlocks the shard.
 bool insert_temporary_row(Server& server, Keys& keys, const Key& key, const StoreRow& row,
                           int64_t expiry_ms);
 void remove_temporary_row(Keys& keys, const Key& key);

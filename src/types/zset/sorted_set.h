@@ -83,8 +83,8 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   Location previous(Location location) const;  // returns an empty Location before the first element
   // Counts the elements with a lower score. With `include_equal`, it also counts equal scores.
   size_t rank_of_score(double score, bool include_equal) const;
-  // Counts the elements with a smaller member. With `include_equal`, it also counts an equal member.
-  // The result is meaningful only if all scores are equal.
+  // Counts the elements with a smaller member. With `include_equal`, it also counts an equal
+  // member. The result is meaningful only if all scores are equal.
   size_t rank_of_member(Bytes member, bool include_equal) const;
   // Returns the rank that this element has, or would have if it were inserted.
   size_t rank_of(double score, Bytes member) const;

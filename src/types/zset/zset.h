@@ -53,8 +53,8 @@ class ZsetView {
   std::optional<Ranked> rank(Bytes member) const;
   // Counts the elements with a lower score. With `include_equal`, it also counts equal scores.
   size_t rank_of_score(double score, bool include_equal) const;
-  // Counts the elements with a smaller member, ignoring scores. With `include_equal`, it also counts
-  // an equal member.
+  // Counts the elements with a smaller member, ignoring scores. With `include_equal`, it also
+  // counts an equal member.
   size_t rank_of_member(Bytes member, bool include_equal) const;
 
   // Counts the elements among the ranks [begin, end) that have not expired.

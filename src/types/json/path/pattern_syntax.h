@@ -32,8 +32,8 @@ struct PatternCost {
   }
 
   size_t weight = 0;
-  // `repeats` counts the repeats like x{1,255}, and `repeat_weight` is the weight of their copies of x.
-  // A repeat cannot have more active copies than the text has bytes.
+  // `repeats` counts the repeats like x{1,255}, and `repeat_weight` is the weight of their copies
+  // of x. A repeat cannot have more active copies than the text has bytes.
   size_t repeats = 0, repeat_weight = 0;
 };
 
