@@ -1,5 +1,5 @@
-// The constants of the RDB format: type bytes, opcodes, versions and length prefixes. They come from
-// the published descriptions of the format, and from what the servers of each version write.
+// The constants of the RDB format: type bytes, opcodes, versions and length prefixes. They come
+// from the published descriptions of the format, and from what the servers of each version write.
 #pragma once
 
 #include <cstddef>
@@ -55,8 +55,8 @@ constexpr bool readable_version(uint16_t version) {
   return version <= 15 || version == 80 || version == 81;
 }
 
-// The bytes that begin an item of a dump.rdb, other than the value types. This list has every opcode
-// from 245 on.
+// The bytes that begin an item of a dump.rdb, other than the value types. This list has every
+// opcode from 245 on.
 enum class Opcode : uint8_t {
   kHashTemplate = 242,    // Redis 8.10: field names that hashes share
   kSlotInfo = 244,        // Valkey 8: slot, keys, keys with an expiry
@@ -79,14 +79,14 @@ constexpr uint8_t kTypesEnd = 64;  // All value types are below this number.
 
 // Says that eviction spares the next key.
 constexpr char kNoEvictAux[] = "cobnut-no-evict";
-// Says that the expiry time of the next key comes from the TTL of a map. In a payload of MIGRATE, the
-// same text follows the value.
+// Says that the expiry time of the next key comes from the TTL of a map. In a payload of MIGRATE,
+// the same text follows the value.
 constexpr std::string_view kMapTtlAux = "cobnut-map-ttl";
 // Fields with this prefix carry the kinds of server_state/side_data.h, except those that are named
 // here.
 constexpr std::string_view kSideAuxPrefix = "cobnut-";
-// Follows the value of a stream, also in a payload of DUMP. It has an i64 for each consumer, which is
-// the Unix ms when the consumer last got an entry, or -1 for never. Without this field, a reader
+// Follows the value of a stream, also in a payload of DUMP. It has an i64 for each consumer, which
+// is the Unix ms when the consumer last got an entry, or -1 for never. Without this field, a reader
 // uses the time when the consumer was last seen.
 constexpr char kActiveTimesAux[] = "cobnut-active-times";
 // Follows a stream whose producers look unused, although XCFGSET has set their limits.

@@ -180,8 +180,8 @@ struct Server {
   std::function<void(const ShutdownFlags&, std::function<void(bool ends)> done)> shutdown;
   // Cancels a shutdown. Returns false if there is none to cancel.
   std::function<bool()> abort_shutdown = [] { return false; };
-  // Applies new options to the process, such as other listeners or more file descriptors. CONFIG SET
-  // calls it under the lock of `options`. An error becomes the reply, and nothing has changed then.
+  // Applies new options to the process, such as other listeners or more file descriptors. CONFIG
+  // SET calls it under the lock of `options`. An error becomes the reply, and nothing changes then.
   std::function<Status(const Options& before, const Options& after)> apply;
   // Makes the client's loop look at its alerts soon, even if the client is silent.
   std::function<void(ClientInfo&)> kick;

@@ -1,6 +1,6 @@
 // What a master knows about a replica, from the REPLCONF commands that it sends before PSYNC. The
-// master picks the snapshot format by it. A wrong format closes the link, or even ends the replica's
-// process.
+// master picks the snapshot format by it. A wrong format closes the link, or even ends the
+// replica's process.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +45,7 @@ struct ReplicaPeer {
   const FeatureUse* features = nullptr;
 
   // Applies the arguments of a REPLCONF, which are pairs of an option and its value. Returns the
-  // error reply, or an empty string. ACK and GETACK count as unknown, because the link handles them.
+  // error reply, or an empty string. ACK and GETACK count as unknown, since the link handles them.
   std::string say(std::span<const Bytes> argv);
 
   // Whether the replica has sent nothing that identifies its kind.
