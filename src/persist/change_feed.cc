@@ -9,9 +9,6 @@
 
 namespace cobnut::aof {
 
-static_assert(kFeatures.rows().back().log_format <= kFormat,
-              "this server must read what it writes");
-
 namespace {
 
 // Whether a start, or a new master, would come to the same change by the clock. That is not so for

@@ -13,6 +13,7 @@
 #include "command_api/changes/record_content.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/testing/test_log.h"
+#include "server_state/feature_table.h"
 #include "tests/support/folder.h"
 #include "tests/support/server_process.h"
 
@@ -221,8 +222,10 @@ void check_log(const std::string& files, int format = aof::kFirstFormat) {
   REQUIRE(server.ok());
   Connection client = server.connect();
   check_expectations(client, kExpectations);
-  if (format >= aof::kModuleFormat) check_expectations(client, kModuleExpectations);
-  if (format >= aof::kStreamFormat) check_expectations(client, kExtendedExpectations);
+  if (format >= kFeatures.oldest(kModuleTypesFeature)->log_format)
+    check_expectations(client, kModuleExpectations);
+  if (format >= kFeatures.oldest(kExtendedStreamsFeature)->log_format)
+    check_expectations(client, kExtendedExpectations);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {

@@ -45,6 +45,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 
@@ -53,10 +54,9 @@ constexpr uint16_t kSecondFormat = 2;
 constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kMapTtlFormat = 4;
-constexpr uint16_t kModuleFormat = 5;
-constexpr uint16_t kStreamFormat = 6;
-constexpr uint16_t kFormat = 6;  // the newest that this server knows
-constexpr size_t kUnit = 8;      // bytes
+// The newest format that this server knows. From 5 on, each format is a row of kFeatureRows.
+constexpr uint16_t kFormat = kFeatures.rows().back().log_format;
+constexpr size_t kUnit = 8;  // bytes
 
 struct FileHeader {
   static constexpr size_t kBytes = 128;
