@@ -49,7 +49,8 @@ struct ThroughState {
   // The last change that did not bypass the key's queue of waiting requests. Only such a change
   // makes other requests wait, so that scripts cannot starve them.
   uint64_t awaited_number = 0;
-  // The last change other than a plain SET. Such a change may depend on earlier ones.
+  // Number of the last change that builds on the key's earlier value, as INCR does and SET does
+  // not. If an earlier change fails, this one must fail with it.
   uint64_t built_number = 0;
   uint64_t delete_number = 0;  // the last change whose request left the key deleted
   bool is_in_doubt = false;    // whether a write attempt had an unknown outcome (O14)

@@ -33,7 +33,9 @@ class Translator {
     std::string name;  // The replica's name in log lines.
     bool knows_field_ttls = false;
     FeatureSet fallbacks = kFeatures.with_fallback();  // The replica lacks these features.
-    bool is_cobnut = false;      // A Cobnut replica reads field TTLs from inside their ECHO.
+    // The stream wraps the commands for TTLs of hash fields in ECHO (converter.h). A Cobnut replica
+    // unwraps them itself.
+    bool is_cobnut = false;
     bool counts_offsets = true;  // False after SYNC. Such a replica gets no empty lines.
     Renames renames;
   };
