@@ -13,7 +13,7 @@ UNITY ?=
 WERROR ?=
 # LINT=no leaves lint out of `make check`.
 LINT ?= yes
-# With a commit here, the two slow checks of `make lint` read only the files that differ from it.
+# With a commit here, the two slow checks of `make lint` read only the files whose code differs from it.
 LINT_SINCE ?=
 export LINT_SINCE
 # What `make check` builds.

@@ -22,8 +22,20 @@ def ours(*patterns):
                    if os.path.exists(os.path.join(ROOT, path))})
 
 
+def without_line_comments(text: str) -> list[str]:
+    """The words of C++ that a compiler or clang-tidy reads. NOLINT comments are among them."""
+    return TOKENS.sub(lambda found: "" if found[0].startswith("//") and "NOLINT" not in found[0] else found[0],
+                      text).split()
+
+
+def has_same_code(path: str, commit: str) -> bool:
+    old = subprocess.run(["git", "show", "--end-of-options", f"{commit}:{path}"], cwd=ROOT, capture_output=True,
+                         check=False, text=True)
+    return old.returncode == 0 and without_line_comments(old.stdout) == without_line_comments(read(path))
+
+
 def to_lint(*patterns: str) -> list[str]:
-    """Like `ours`. If LINT_SINCE names a commit that this clone has, only the files that differ from it."""
+    """Like `ours`. If LINT_SINCE names a commit that this clone has, only the files whose code differs."""
     since = os.environ.get("LINT_SINCE", "")
     command = ["git", "diff", "--name-only", "--no-renames", "--end-of-options", f"{since}^{{commit}}", "--"]
     diff = subprocess.run(command, cwd=ROOT, capture_output=True, check=False, text=True)
@@ -32,7 +44,7 @@ def to_lint(*patterns: str) -> list[str]:
         return list(ours(*patterns))
     tracked = subprocess.check_output(["git", "ls-files"], cwd=ROOT, text=True).splitlines()
     unchanged = set(tracked) - changed
-    return [path for path in ours(*patterns) if path not in unchanged]
+    return [path for path in ours(*patterns) if path not in unchanged and not has_same_code(path, since)]
 
 
 def jobs() -> int:
