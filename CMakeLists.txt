@@ -2,6 +2,9 @@
 # A folder of src/ is compiled from whatever .cc files it holds: X_test.cc goes to the folder's test program,
 # X_fuzz.cc is a fuzz target of its own, and all else is the product.
 cmake_minimum_required(VERSION 3.22)
+if(DEV AND NOT DEFINED ENV{CXX})  # clang compiles single files much faster than g++
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-22 c++)
+endif()
 project(cobnut CXX)
 
 option(BUILD_TESTING "build the tests and the clients of the benches too" ON)

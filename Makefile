@@ -171,6 +171,7 @@ tarball image: $(if $(filter build/cobnut,$(PROGRAM)),program)
 
 dev:            ## build file by file in build-dev/, for editors and gdb; runs TESTS=src/.../X_test.cc or TESTS="SUITE SCENARIO"
 	@tools/setup run build
+	@tools/setup edit || true
 	@tools/dev $(TESTS)
 
 old-binary:     ## build the release VERSION=0.5.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes

@@ -15,7 +15,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O3 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
 
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND NOT DEV)  # a debugger needs the paths of its own clone
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/compile_with_ccache ${CMAKE_SOURCE_DIR})
   add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}=.. $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endif()

@@ -4,9 +4,8 @@
 set(UNITY OFF)
 
 # The debug information stays in a .dwo file beside each object, so the linker does not copy gigabytes of it.
-# Its paths are relative to the root of the sources, so that clones can share ccache's results. Start gdb there.
-file(RELATIVE_PATH build_folder ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-add_compile_options(-gsplit-dwarf -ggnu-pubnames -fdebug-prefix-map=${CMAKE_BINARY_DIR}=${build_folder})
+add_compile_options(-gsplit-dwarf -ggnu-pubnames)
+add_compile_options($<$<CXX_COMPILER_ID:Clang>:-fstandalone-debug>)  # without it, gdb cannot print a std::string
 
 cobnut_use_fast_linker()
 # Thin archives only name their objects. mold needs no index of their symbols either.
@@ -20,9 +19,10 @@ if(HAS_mold OR HAS_gold)  # without the index, gdb reads every .dwo file when it
   add_link_options(LINKER:--gdb-index)
 endif()
 
-# Each source gets the first of these that it includes anyway, or else only the standard headers. A larger one would
-# cost time, because g++ instantiates the templates that a precompiled header uses again for each source.
-set(PRECOMPILED server_state/server.h command_api/command.h keyspace/keyspace.h)
+# Each source gets the first of these that it includes anyway, or else only the standard headers. So an edit of a header
+# compiles no source that does not include it.
+set(PRECOMPILED server_state/server.h command_api/command.h keyspace/keyspace.h cluster/bus_step.h store_drivers/driver.h
+    config/options.h keyspace/values/collection.h search/query/parse.h search/segment/segment.h)
 set(common_headers ${STANDARD_HEADERS} <unordered_set>)
 list(REMOVE_ITEM common_headers <chrono> <thread> <variant>)
 cobnut_precompile(standard ${common_headers})
