@@ -68,7 +68,8 @@ int64_t Upkeep::next_expiry_ms() const {
   return active_expire_ ? parts_.wheel.next_ms() : INT64_MAX;
 }
 
-// A pause of expiry needs no timer, because only a holder of the shard can end it.
+// The pauses in expiry_pauses_ need no timer, because only a holder of the shard can end them. A
+// pause by pause_expiry() ends by itself, so deadlines are still watched during it.
 int64_t Upkeep::watch_deadlines(WorkFlag* flag) {
   const bool expires = flag != nullptr && active_expire_ && keyspace_.expiry_pauses_ == 0;
   const int64_t expiry_ms = expires ? parts_.wheel.next_ms() : INT64_MAX;

@@ -95,7 +95,7 @@ LineFilter Eviction::filter_for(const Bar& bar) const {
 }
 
 // Moves the hand to the next line in which the filter finds a key, and returns how many lines it
-// has passed. It stops at the last line of the segment.
+// has passed. It stops at the segment's last line, and passes fewer than `lines_max` lines.
 uint32_t Eviction::pass_warm_lines(Segment* segment, const LineFilter& filter, uint64_t lines_max) {
   const Line* const first = segment->lines() + line_;
   const Line* const last = first + std::min<uint64_t>(segment->line_count() - line_, lines_max) - 1;
@@ -157,7 +157,7 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
   return may_go;
 }
 
-// Returns false if the sample is complete.
+// Returns false if the sample is full or its work is used up.
 bool Eviction::add_ranks_of_line(RankSample& sample, const Line& line) {
   const Ages now = ages();
   const Ages::Scale& scale = now.scale(sample.bar.ranking);

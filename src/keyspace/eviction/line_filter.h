@@ -15,7 +15,8 @@
 
 namespace cobnut {
 
-// Returns a bit for each key of the line that has a TTL, or has members with one.
+// Returns a bit for each key of the line that can expire, by a TTL or by max-idle, or whose members
+// can.
 inline uint32_t expiring_keys(const Line& line) {
   return line.present() &
          simd::bits_of(simd::at_least(simd::load(line.eviction), simd::splat(kTtlBit)));

@@ -67,8 +67,9 @@ class alignas(64) Sweep {
   // Counts victims, and returns true if that ends a period. `of_hands` of them were chosen by a
   // hand. `keys_least` is a lower bound for the group's size, in case no survey has counted it.
   bool add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least);
-  // Notes that a victim is needed now. Returns true if none was needed for kRestMs, so that the
-  // caller must tick the clock.
+  // Notes that a victim is needed now. Returns true if the caller must tick the clock, because
+  // none was needed for kRestMs. That happens at most `rests_per_tick` times between two regular
+  // ticks.
   bool end_rest(int64_t clock_ms, uint32_t rests_per_tick);
   void note_tick() { rests_.store(0, kRelaxed); }
   static constexpr int64_t kRestMs = 10'000;

@@ -25,7 +25,7 @@
 //
 // A segment with H home lines:
 //
-//   byte  0        64       128            64 H       64 (H + 1)          64 (H + 5)
+//   byte  0        64       128            64 H       64 (H + 1)                64 (H + 5)
 //         +--------+--------+--------+-----+----------+---------+-----+---------+
 //         | header | home 0 | home 1 | ... | home H-1 | stash 0 | ... | stash 3 |
 //         +--------+--------+--------+-----+----------+---------+-----+---------+
@@ -52,8 +52,8 @@
 //
 // The nearest known design is Dash (Lu et al., VLDB 2020), which Dragonfly uses too. It also has
 // segments under extendible hashing, a choice of two neighbouring buckets, displacement, and stash
-// buckets. A line compares all its tags at once with SIMD, as Abseil's Swiss tables and Folly's
-// F14FastMap do. This table differs from Dash in these ways:
+// buckets, and it compares all one-byte tags of a bucket at once with SIMD. This table differs
+// from the published Dash in these ways:
 //
 //   - A bucket is a single cache line, because it holds 4-byte handles instead of keys and values.
 //   - Segments are ordered by hash slot, so listing a slot's keys needs no second index.

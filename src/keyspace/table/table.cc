@@ -291,8 +291,8 @@ Found Table::locate(Position position, Handle handle) const {
 
 namespace {
 
-// Eviction makes room for a large value only after the value is stored. So the value starts one
-// tick younger than other new keys, and those are evicted before it.
+// Eviction makes room for a large value only after the value is stored. So under LFU the value
+// starts one tick younger than other new keys, and those are evicted before it.
 uint8_t age_with(const Entry& entry, const Eviction& eviction, uint8_t age) {
   if (entry.block_bytes() == 0) return age;
   const Ages ages = eviction.ages();
@@ -303,7 +303,7 @@ uint8_t age_with(const Entry& entry, const Eviction& eviction, uint8_t age) {
 }  // namespace
 
 // A slot keeps its tag when its key is removed. If a free slot has the tag of a new key, that key
-// has probably been here before, and continues with its old age.
+// has probably been here before. Under LFU it then keeps its past (Ages::of_returning_key()).
 uint8_t Table::first_age(SegmentRef ref, Position position) const {
   if (!parts_.eviction.counts_hits()) return 0;
   const Ages ages = parts_.eviction.ages();

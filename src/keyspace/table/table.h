@@ -15,7 +15,7 @@
 //                    | 11 |-----> segment
 //                    +----+
 //
-// As long as one segment is enough for the whole table, the root has a single element.
+// The root has a single element until the table's first segment splits.
 //
 // This is extendible hashing with a directory of two levels. A single directory would need 2^28
 // elements for 10M keys with one hash tag. Segments are ordered by the positions of their keys

@@ -35,7 +35,8 @@ double distance_m(const Coordinates& a, const Coordinates& b);
 constexpr size_t kGeohashLetters = 11;
 void write_geohash(const Coordinates& position, char* out);
 
-// The area of a geo search, which is a circle, a box or a polygon. A box is centered on `center`.
+// The area of a geo search, which is a circle, a box or a polygon. A box is centered on `center`,
+// and its width is measured at the latitude of the point that is tested.
 // The edges of a polygon are straight lines in longitude and latitude, as in Valkey.
 struct Shape {
   Coordinates center;

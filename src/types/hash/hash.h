@@ -136,7 +136,7 @@ class HashEdit {
   // Sets a field. After kNoMemory, nothing has changed. No argument may point into the hash.
   Set set(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
   // Creates the hash from alternating fields and values, with one insert into the keyspace. Returns
-  // nullopt, and changes nothing, if there are too many pairs for that.
+  // nullopt, and changes nothing, if the pairs are too many or too large for that.
   // REQUIRES: !there().
   std::optional<Set> create(std::span<const Bytes> pairs, Event event, size_t* added);
   // Announces that a command will set `fields` fields. Redis chooses the encoding by that number,

@@ -70,8 +70,8 @@ class StreamValue final : public AccountedCollection {
   bool remove(StreamId id);               // returns false if there is no such entry
   uint64_t trim(const StreamTrim& trim);  // returns the number of entries removed
   bool contains(StreamId id) const;
-  bool has_entry_after(
-      StreamId id) const;          // returns true if a live entry has an id greater than `id`
+  // Returns true if a live entry has an id greater than `id`.
+  bool has_entry_after(StreamId id) const;
   StreamId last_entry_id() const;  // returns the id of the last live entry, or 0-0 if there is none
   // Counts the entries in [first, last], and stops at `limit`. A limit of 0 means no limit.
   size_t count(StreamId first, StreamId last, size_t limit) const;
@@ -131,7 +131,7 @@ class StreamValue final : public AccountedCollection {
   // and assign(), which therefore receive untrusted input.
   const Blocks& block_index() const { return blocks_; }
   // Appends a block from its RDB listpack. Returns false if the listpack is no valid block, or if
-  // its ids do not follow those of the last block. REQUIRES: listpack::valid(pack).
+  // `first` is not above the id of the last live entry. REQUIRES: listpack::valid(pack).
   bool add_block(StreamId first, Bytes pack);
   // The counters and ids that an RDB file stores after the blocks. first_id() is derived from the
   // blocks instead.
