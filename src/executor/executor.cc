@@ -58,7 +58,7 @@ bool Executor::run_turn(int64_t clock_ms) {
   if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
-    // first, so this loop's monitors get them before what follows.
+    // Publish these lines first, so that this loop's monitors get them before what follows.
     home_.clock.publish_monitor_lines();
     if (!home_.mailbox.idle()) worked |= home_.mailbox.deliver_all();
     if (!home_.mailbox.idle())

@@ -220,7 +220,8 @@ class Executor final : private LoopWaker {
   std::vector<Session*> later_;  // sessions that continue in a later batch
   // Sessions skipped for a busy shard, which go first in the next batch.
   std::vector<Session*> passed_over_;
-  // Requests of the batch that did not run. It is filled only while changes are being recorded.
+  // Requests of the batch that did not run, so their replies need not wait. Those that got ASK are
+  // left out. It is filled only while changes are being recorded.
   std::vector<const Request*> refused_;
 };
 

@@ -2,9 +2,9 @@
 // way.
 //
 // Each record runs with the time at which it was written, even if that is earlier than the previous
-// record's time, so that the same keys count as expired. Neither maxmemory nor proto-max-bulk-len
-// applies, because they only limit clients. A command is found by its original name, and also by
-// its name from rename-command, which Redis and Valkey write.
+// record's time, so that the same keys count as expired. No limit that is meant for clients
+// applies, such as maxmemory or proto-max-bulk-len. A command is found by its original name, and
+// also by its name from rename-command, which Redis and Valkey write.
 //
 // Owner: the thread that holds the shards.
 #pragma once

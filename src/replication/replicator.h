@@ -51,7 +51,8 @@ class Replicator final : public Replication,
   Status start(const std::optional<ReplicationCheckpoint>& checkpoint);
   // Pauses writes for a shutdown, and waits until the replicas have all changes, for at most
   // `most_ms` and while `goes_on` returns true. Logs the replicas that still lag. If the shutdown
-  // is then cancelled, call let_clients_write().
+  // is then cancelled, call let_clients_write(). It does nothing on a replica, without replicas, or
+  // if `most_ms` is 0.
   void await_replicas(int64_t most_ms, const std::function<bool()>& goes_on);
   void let_clients_write();
   // Records the final offset for the AOF and the last save. Call it at shutdown, while all shards

@@ -83,8 +83,7 @@ class Mailbox {
   void awake();
 
   // Limits for one call of deliver_all() and run_all(). A message takes 0.1 to 1 us, and a run
-  // queue item runs up to 64 commands. So each call delays the sockets by about a millisecond at
-  // most.
+  // queue item runs up to 64 commands. So a full call delays the sockets by about a millisecond.
   static constexpr int kDeliverMax = 1024;
   static constexpr int kRunMax = 64;
 

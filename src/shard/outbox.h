@@ -49,8 +49,8 @@ struct ThroughState {
   // The last change that did not bypass the key's queue of waiting requests. Only such a change
   // makes other requests wait, so that scripts cannot starve them.
   uint64_t awaited_number = 0;
-  // Number of the last change that builds on the key's earlier value, as INCR does and SET does
-  // not. If an earlier change fails, this one must fail with it.
+  // The last change that is not a plain SET, and so may build on the changes before it. If the
+  // writer gives up one of those, this one fails with it.
   uint64_t built_number = 0;
   uint64_t delete_number = 0;  // the last change whose request left the key deleted
   bool is_in_doubt = false;    // whether a write attempt had an unknown outcome (O14)

@@ -110,7 +110,8 @@ void Sequencer::wake_next() {
   if (next != nullptr) next->on_script_lock_free();
 }
 
-// Returns the loop to notify that the script lock is free, or null if none waits.
+// Returns the loop to notify that the script lock is free, or null if none waits. It reserves the
+// lock for that loop if the loop has been first in the list for kFairAfterUs.
 ScriptLockWaiter* Sequencer::pass_on() {
   if (waiters_.empty()) return nullptr;
   const Waiting& longest = waiters_.front();

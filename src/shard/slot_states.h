@@ -12,7 +12,7 @@
 namespace cobnut {
 
 enum class SlotState : uint8_t {
-  kElsewhere,  // another master owns the slot, or it is unassigned
+  kElsewhere,  // neither this node nor its master owns the slot
   kServed,
   kMigrating,  // this node still owns the slot, and its keys are moving out
   kImporting,  // another node still owns the slot, and its keys are moving in

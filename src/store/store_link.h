@@ -45,7 +45,8 @@ class StoreLink {
   MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
   void begin_write(std::span<const RowWrite> writes, const WriteLimits& limits);
   bool await_answer(int64_t wait_ms);  // true: it has come, or the connection has ended
-  MaybeStoreFailure end_write(std::vector<RowWriteResult>* results);  // REQUIRES: await_answer()
+  // Waits for the answer to begin_write(), unless it has already come.
+  MaybeStoreFailure end_write(std::vector<RowWriteResult>* results);
   MaybeStoreFailure fence(Bytes name, Bytes owner);  // a store without FENCE passes
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };

@@ -30,8 +30,8 @@ class BackgroundWork {
   // the ms until the next tick is due, or INT64_MAX if none is needed until the schedule gets new
   // work.
   int64_t on_timer(int64_t now_ms);
-  // Evicts after the commands of a turn, if memory is far above its limit or writers wait for it.
-  // Returns true if more remains to be evicted, so the timer should fire soon.
+  // Evicts after the commands of a turn, if memory has just risen far above its limit or writers
+  // wait for it. Returns true if more remains to be evicted, so the timer should fire soon.
   bool relieve_memory();
   RssGuard rss_guard;
   ShardSchedule schedule;

@@ -23,7 +23,8 @@ bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms);
 
 // Inserts the row as a key, which expires at the earlier of the row's expiry and the TTL of its
 // map. Returns false if memory is lacking.
-// REQUIRES: the key is absent, row.makes_key() is true, and no command is in progress.
+// REQUIRES: the key is absent, and row.makes_key(keys.now_ms()) is true. The call is not between
+// Effects::begin_command() and end_command(), because it records a command of its own.
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms);
 
 // Like keep_row(), but inserts the key only temporarily, for use while writes are paused or

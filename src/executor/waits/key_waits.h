@@ -4,7 +4,7 @@
 //   1. take_or_wait() finds nothing in the key.
 //   2. wait_for_keys() registers the client at the key, while the shard is held.
 //   3. The client's loop sets State::kBlocked, at the latest before the reply of step 7 arrives.
-//   4. Another client writes to the key, on any thread.
+//   4. Some thread writes to the key.
 //   5. Before that thread unlocks the shard, serve_waiting() of key_serving.h claims the
 //      client (B2).
 //   6. That thread takes the element for the client.

@@ -106,8 +106,8 @@ class ChangeSender final : private Replicas::Host {
   // Switches to the replica role. Sends the remaining changes of this server's clients. Afterwards
   // the stream only gets what pass_on() forwards.
   void follow();
-  // Disconnects all replicas and restarts the backlog at `offset`, because a full sync has replaced
-  // all keys.
+  // Disconnects all replicas and restarts the backlog at `offset`. Call it after all keys were
+  // replaced by a full sync, or loaded at startup.
   void restart(int64_t offset);
   // Forwards applied bytes of the master's stream to this server's own replicas. `end` is the
   // offset after them.
