@@ -160,5 +160,8 @@ def test_released_version(fixture: StoreFixture, table: AnyTable) -> None:
     replica.await_synced(node)
     node.kill()
     replica.order("REPLICAOF", "NO", "ONE")
+    if replica.info("server")["cobnut_version"] != "0.1.0":  # later releases dead-letter writes at such a promotion
+        replica.await_store(set_aside=1)
+        assert replica.ask("MAP.STORE", "m:*", "RETRY") == 1
     replica.await_store(outbox_keys=0, rows_written=1)
     assert table.sql(ROW) == ["Hedy||"]
