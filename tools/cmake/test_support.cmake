@@ -19,6 +19,8 @@ target_compile_options(linearizability PRIVATE $<$<CONFIG:Release>:-O3>)  # it s
 
 add_library(commands_testing STATIC src/commands/testing/test_server.cc)  # a server without sockets
 target_link_libraries(commands_testing PUBLIC server)
+add_library(commands_replay STATIC EXCLUDE_FROM_ALL src/commands/testing/test_replay.cc)
+target_link_libraries(commands_replay PUBLIC commands_testing doctest_main)
 
 # ---- For tests over sockets
 

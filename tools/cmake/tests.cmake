@@ -103,7 +103,7 @@ endif()
 target_compile_definitions(config_test PRIVATE COBNUT_SOURCES="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(cluster_test PRIVATE COBNUT_SOURCES="${CMAKE_SOURCE_DIR}")
 target_link_libraries(shard_test PRIVATE linearizability)
-target_link_libraries(commands_test PRIVATE commands_testing)
+target_link_libraries(commands_test PRIVATE commands_replay)
 target_link_libraries(restore_fuzz PRIVATE commands_testing)
 
 # The tests of `shard` once more, over a build of the protocol that gives its core away at random between any two steps.

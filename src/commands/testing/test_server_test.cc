@@ -3,19 +3,6 @@
 
 #include <doctest/doctest.h>
 
-namespace cobnut::testing {
-
-void replay(TestServer& server, std::span<const Step> steps) {
-  for (const Step& step : steps) {
-    const std::string request = step.request;
-    INFO(request);
-    const bool other = server.client.resp == 3 && step.resp3 != nullptr;
-    CHECK_EQ(server.run(request), std::string(other ? step.resp3 : step.reply));
-  }
-}
-
-}  // namespace cobnut::testing
-
 TEST_CASE("the harness splits lines and decodes replies") {
   using cobnut::testing::decode_reply;
   const auto argv = cobnut::testing::split_line("set \"\" \"a \\x00\\\"\" b");
