@@ -87,14 +87,22 @@ TEST_CASE("aof import: a single file of commands") {
   CHECK(read_file(importing.single) == torn);
 }
 
-TEST_CASE("aof import: files with a manifest, the first one in RDB") {
-  Importing importing;
-  const std::string directory = importing.directory.directory + "/appendonlydir";
-  std::filesystem::create_directory(directory);
+// Its server must be gone before an import, which needs a thread that holds no shard.
+std::string dump_with_list_and_ttl() {
   TestServer origin;
   origin.run("rpush list a b c");
   origin.run("set due x pxat 1800000000000");
-  REQUIRE(write_dump(origin.server, directory + "/a.base.rdb").ok());
+  const TestLog scratch;
+  REQUIRE(write_dump(origin.server, scratch.directory + "/dump.rdb").ok());
+  return read_file(scratch.directory + "/dump.rdb");
+}
+
+TEST_CASE("aof import: files with a manifest, the first one in RDB") {
+  const std::string base = dump_with_list_and_ttl();
+  Importing importing;
+  const std::string directory = importing.directory.directory + "/appendonlydir";
+  std::filesystem::create_directory(directory);
+  write_file(directory + "/a.base.rdb", base);
   write_file(directory + "/a.1.incr.aof", requests({"SELECT 0", "PERSIST due", "LPOP list"}));
   write_file(directory + "/a.2.incr.aof", requests({"SELECT 0", "RPUSH list d"}));
   write_file(directory + "/appendonly.aof.manifest",
