@@ -162,6 +162,7 @@ TEST_CASE("snapshot: each kind of replica gets what it can read") {
                            "spexpireat s 9999999999999 members 1 a", "zadd z 1 a 2 b",
                            "zpexpireat z 9999999999999 members 1 a"})
     REQUIRE(master.run(line)[0] != '-');
+  const std::string digest = master.run("debug digest");
   for (const Case& row : kRows) {
     const auto snapshot = master.begin({.deadlines = row.deadlines, .header = row.header});
     REQUIRE(snapshot != nullptr);
@@ -169,7 +170,7 @@ TEST_CASE("snapshot: each kind of replica gets what it can read") {
     CHECK(bytes.starts_with(row.header));
     Replica replica(master, bytes);
     CHECK(replica.keys == 3);
-    CHECK(replica.server.run("debug digest") == master.run("debug digest"));
+    CHECK(replica.server.run("debug digest") == digest);
     CHECK(replica.server.run("hpexpiretime h fields 1 f") == row.field);
     CHECK(replica.server.run("spexpiretime s members 1 a") == row.member);
     CHECK(replica.server.run("zpexpiretime z members 1 a") == row.member);
