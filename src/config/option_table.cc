@@ -52,6 +52,7 @@ std::span<const Option> option_table() {
     add_topic(all, "memory", tier_rows());
     add_topic(all, "security", user_rows());
     add_topic(all, "replication", replication_rows());
+    add_topic(all, "failover", failover_rows());
     add_topic(all, "cluster", cluster_rows());
     add_topic(all, "tls", tls_rows());
     for (const Option& row : redis_rows()) add_row(all, row);

@@ -113,6 +113,7 @@ std::span<const Option> backup_rows();
 std::span<const Option> user_rows();
 std::span<const Option> replication_rows();
 std::span<const Option> cluster_rows();
+std::span<const Option> failover_rows();
 std::span<const Option> tls_rows();
 std::span<const Option> redis_rows();
 

@@ -223,6 +223,13 @@ struct Options {
   EndpointType cluster_preferred_endpoint_type = EndpointType::kIp;
   bool cluster_slot_stats_enabled = false;
 
+  // failover groups
+  std::string failover_peers;  // config/seeds.h reads it; empty: there is no group
+  bool failover_vote_only = false;
+  int64_t master_port = 0, sentinel_port = 0;  // 0: none
+  std::string sentinel_master_name = "mymaster";
+  std::string sentinel_requirepass;  // empty: none
+
   // backups
   int64_t backup_count = 0;        // other nodes that have a write before it is answered
   int64_t async_backup_count = 0;  // further copies that a group should have
@@ -275,6 +282,9 @@ struct Options {
   // Options that are known and have no effect (redis_rows.cc): those that differ from their
   // default, by name.
   std::map<std::string, std::string, std::less<>> stored;
+
+  bool has_failover_group() const { return !failover_peers.empty(); }
+  bool has_bus() const { return cluster_enabled || has_failover_group(); }
 
   // The port for clients at which other nodes of a cluster reach this one.
   int64_t port_for_nodes() const { return tls_cluster ? tls_port : port; }

@@ -63,4 +63,20 @@ std::string check_seeds(std::string& text) {
   return seeds.ok() ? "" : seeds.error();
 }
 
+std::string check_failover_peers(std::string& text) {
+  Result<std::vector<Seed>> peers = read_seeds(text);
+  if (!peers.ok()) return peers.error();
+  if (peers->empty()) text.clear();
+  if (!peers->empty() && (peers->size() < kFailoverPeersMin || peers->size() > kFailoverPeersMax))
+    return "a failover group has 3 to 7 members, this server included";
+  for (const Seed& peer : *peers) {
+    const auto is_same = [&](const Seed& other) {
+      return other.host == peer.host && other.port == peer.port;
+    };
+    if (std::ranges::count_if(*peers, is_same) > 1)
+      return peer.host + ":" + std::to_string(peer.port) + " is listed twice";
+  }
+  return {};
+}
+
 }  // namespace cobnut

@@ -13,6 +13,7 @@
 namespace cobnut {
 
 constexpr size_t kSeedsMax = 64;
+constexpr size_t kFailoverPeersMin = 3, kFailoverPeersMax = 7;
 constexpr Bytes kSeedsNeedCluster = "seeds need cluster-enabled yes";
 
 struct Seed {
@@ -22,6 +23,7 @@ struct Seed {
 };
 
 Result<std::vector<Seed>> read_seeds(Bytes text);
-std::string check_seeds(std::string& text);  // like those of option_checks.h
+std::string check_seeds(std::string& text);           // like those of option_checks.h
+std::string check_failover_peers(std::string& text);  // That option has the same syntax.
 
 }  // namespace cobnut

@@ -26,7 +26,7 @@ class ServedMessage final : public Message {
   explicit ServedMessage(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
   // REQUIRES: the client is claimed.
   void take(Server& server, const Call::Locks& held, size_t key) {
-    if (server.cluster.enabled()) lease_losses_ = server.cluster.lease_losses.load();
+    if (server.cluster.shows_slots()) lease_losses_ = server.cluster.lease_losses.load();
     output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->owned_args.args()};

@@ -13,7 +13,7 @@ bool awaits_first_sync(const Server& server, const ReplicationStats& stats) {
   if (stats.link == LinkState::kNone) return false;
   if (stats.link == LinkState::kConnected || stats.has_backlog) return false;  // it has synced
   if (server.sums.sizes().keys > 0) return false;
-  return !server.cluster.enabled() || stats.link == LinkState::kSync;
+  return !server.cluster.shows_slots() || stats.link == LinkState::kSync;
 }
 
 Readiness readiness_in_cluster(NodeReadiness readiness) {
@@ -85,8 +85,8 @@ Readiness readiness_of(const Server& server) {
   const ReplicationStats stats = server.replication.replication->stats();
   if (stats.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
   if (awaits_first_sync(server, stats)) return Readiness::kSyncing;
-  return server.cluster.enabled() ? readiness_in_cluster(server.cluster.readiness.load())
-                                  : Readiness::kReady;
+  return server.cluster.shows_slots() ? readiness_in_cluster(server.cluster.readiness.load())
+                                      : Readiness::kReady;
 }
 
 HttpResponse answer_live(const LoopWatchdog& watch) {

@@ -58,7 +58,7 @@ ConsoleUsers console_users(Users& users, acl::UserPointer& user) {
 
 ScrapeStats gather_scrape_stats(Server& server) {
   ScrapeStats stats;
-  if (server.cluster.enabled()) stats.cluster_info = cluster_info_text(server);
+  if (server.cluster.shows_slots()) stats.cluster_info = cluster_info_text(server);
   for (const BackupStats::Copy& copy : server.backups.stats().copies)
     stats.copies_behind[copy.id] = copy.behind_bytes;
   stats.curves = server.curves.stats();

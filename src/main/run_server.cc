@@ -469,7 +469,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
 
 NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {
   constexpr int64_t kSliceUs = 500;
-  if (!slice.server.cluster.enabled()) return NextSlice::kIdle;
+  if (!slice.server.cluster.shows_slots()) return NextSlice::kIdle;
   const size_t shard = slice.shard.lock.id();
   if (drop_lost_keys(slice.server, shard, slice.effects, kSliceUs)) return NextSlice::kOverdue;
   return later_if(!slice.server.cluster.lost[shard].empty());  // writes are paused

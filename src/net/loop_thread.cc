@@ -49,7 +49,7 @@ Status LoopThread::start() {
 }
 
 void LoopThread::run() {
-  if (server_.cluster.enabled()) backups_.open(loop_);
+  if (server_.cluster.shows_slots()) backups_.open(loop_);
   loop_.run();
 }
 
@@ -209,7 +209,7 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   server_.clients.add(client);
   auto* connection = new Connection(*this, std::move(client));
   connection->client.local = connection->info().local;
-  connection->client.routed = server_.cluster.enabled();
+  connection->client.routed = server_.cluster.shows_slots();
   server_.users.begin_as_default(*connection, connection->info().needs_no_login);
   connection->set_may_be_refused(!server_.lifecycle.has_data());
   connection->previous = last_;

@@ -320,7 +320,7 @@ Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool ro
   const Bytes error = refusal(CallSite::kScriptStart,
                               {request, cx.client, cx.server, nullptr, declared}, &admission);
   if (!error.empty() || !flags.declared) return error;
-  if (flags.no_cluster && cx.server.cluster.enabled()) return err::kScriptNoCluster;
+  if (flags.no_cluster && cx.server.cluster.shows_slots()) return err::kScriptNoCluster;
   if (!flags.allow_oom && !room) return err::kOutOfMemory;
   return is_read_only_call && !flags.no_writes ? err::kScriptWriteFlag : Bytes();
 }
@@ -365,7 +365,7 @@ void run_if_admitted(Context& cx, Args args, RunningScript::Kind kind, const std
   running_scripts().begin(running);
   const bool reads_only = (cx.spec.flags & kReadonly) || flags.no_writes;
   const bool has_one_slot =
-      cx.server.cluster.enabled() && flags.declared && !flags.allow_cross_slot_keys;
+      cx.server.cluster.shows_slots() && flags.declared && !flags.allow_cross_slot_keys;
   uint32_t slot = has_one_slot ? slot_of_keys(cx.spec, args) : kNoSlot;
   const bool is_confined = only_declared_keys(cx);
   const std::vector<uint32_t> slots = is_confined ? sorted_slots(keys) : std::vector<uint32_t>();

@@ -72,7 +72,7 @@ void Coordinator::remove_documents(const search::Definition& definition) {
   const bool lacks_keys = index != nullptr && index->start == LiveIndex::Start::kSkipKeys;
   if (lacks_keys) catch_up(task_, *index);
   const auto is_document = [&](const search::StoredKey& key) {
-    if (server.cluster.enabled() &&
+    if (server.cluster.shows_slots() &&
         server.cluster.slots.state(slot_of(key.key.position)) == SlotState::kElsewhere)
       return false;
     const search::Document document = extractor->extract(key);

@@ -128,7 +128,7 @@ Status IndexCatalog::put(const std::string& name, CatalogEntry entry) {
 }
 
 void IndexCatalog::drop(const std::string& name) {
-  if (!server_.cluster.enabled()) return erase(name);
+  if (!server_.cluster.shows_slots()) return erase(name);
   const Status replaced = put(name, {next_version()});
   ASSERT(replaced.ok());
 }

@@ -138,7 +138,7 @@ void Indexes::reconcile(Cause cause, IndexCatalog::Names names) {
   std::vector<Replacement> replacements;
   replacements.reserve(names.size());
   for (const std::string& name : names) replacements.push_back(replacement_for(name, cause));
-  put_in_force(replacements, server_.cluster.enabled() ? catalog_.digest() : 0);
+  put_in_force(replacements, server_.cluster.shows_slots() ? catalog_.digest() : 0);
 }
 
 Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cause) {

@@ -11,6 +11,7 @@
 namespace cobnut {
 
 class Cluster;
+class FailoverGroup;
 class KeyMigrator;
 
 // Whether a node is ready, as /health/ready tells it. cluster/state/scaling.cc decides that.
@@ -29,11 +30,17 @@ struct SlotUse {
 
 struct ClusterState {
   // -- fixed before the loops start
-  Cluster* cluster = nullptr;       // nullptr: cluster-enabled no
+  Cluster* cluster = nullptr;       // nullptr unless there is a cluster or a failover group
+  FailoverGroup* group = nullptr;   // nullptr unless there is a failover group
   KeyMigrator* migrator = nullptr;  // also outside of cluster mode
-  bool enabled() const { return cluster != nullptr; }
+  // Whether the bus decides who leads, as in a cluster and in a failover group.
+  bool has_bus() const { return cluster != nullptr; }
+
+  // Whether clients see hash slots. To its clients, a member of a failover group is standalone.
+  bool shows_slots() const { return cluster != nullptr && group == nullptr; }
 
   // -- any thread
+  // A member of a failover group is down in the states kForming, kNoMajority and kRemoved.
   std::atomic<bool> is_down{true};
   std::atomic<NodeReadiness> readiness{NodeReadiness::kJoining};
   // The lease: until this time no other node can have taken over this master's slots (I24).

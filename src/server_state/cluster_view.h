@@ -96,6 +96,7 @@ struct ClusterView {
   uint64_t current_epoch = 0, last_vote_epoch = 0;
   SavedCopy copy;
   std::vector<SavedWitness> witnessed;
+  std::string failover;  // what nodes.conf keeps of a failover group; empty in a cluster
 
   // -- for CLUSTER INFO
   bool is_down = true;
@@ -167,9 +168,24 @@ struct SetConfigEpoch {
 };
 struct SaveConfig {};
 
-using Any =
-    std::variant<Meet, Forget, Replicate, Detach, Failover, Leave, Reset, AddSlots, DeleteSlots,
-                 FlushSlots, SetSlot, MigrateSlots, BumpEpoch, SetConfigEpoch, SaveConfig>;
+// -- Only a member of a failover group takes the next three.
+
+// FAILOVER and SENTINEL FAILOVER, at any member. The answer comes when the handover has begun.
+struct HandOver {
+  std::string host;  // the successor's entry of failover-peers; empty: the master chooses
+  int64_t port = 0;
+  bool is_called_off = false;  // FAILOVER ABORT
+};
+struct FoundGroup {};  // FAILOVER TAKEOVER
+// REPLICAOF, which a member takes only until its group has formed.
+struct ReplicaOf {
+  std::string host;  // empty: NO ONE
+  int64_t port = 0;
+};
+
+using Any = std::variant<Meet, Forget, Replicate, Detach, Failover, Leave, Reset, AddSlots,
+                         DeleteSlots, FlushSlots, SetSlot, MigrateSlots, BumpEpoch, SetConfigEpoch,
+                         SaveConfig, HandOver, FoundGroup, ReplicaOf>;
 }  // namespace admin_request
 using AdminRequest = admin_request::Any;
 

@@ -21,7 +21,7 @@ bool Server::leads(int64_t now_ms) const {
   if ((phase != Phase::kServing && phase != Phase::kStopping) || !lifecycle.has_data() ||
       replication.is_replica.load())
     return false;
-  if (!cluster.enabled()) return true;
+  if (!cluster.shows_slots()) return true;
   if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load() ||
       cluster.cluster->may_be_replaced())
     return false;

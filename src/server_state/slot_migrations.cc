@@ -9,7 +9,7 @@ namespace cobnut {
 
 HiddenSlots::HiddenSlots(const Server& server) {
   const SlotMigrations* slot_migrator =
-      server.cluster.enabled() ? server.cluster.cluster->slot_migrator() : nullptr;
+      server.cluster.shows_slots() ? server.cluster.cluster->slot_migrator() : nullptr;
   if (slot_migrator != nullptr) slots_ = slot_migrator->hidden_slots();
 }
 

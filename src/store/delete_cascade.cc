@@ -76,7 +76,7 @@ void DeleteCascade::refresh() {
     names += (names.empty() ? "'" : ", '") + printable(other->name) + "'";
     writes_behind |= other->source.write == StoreWrite::kBehind;
   }
-  const bool warns = writes_behind && server_.cluster.enabled();
+  const bool warns = writes_behind && server_.cluster.shows_slots();
   std::string line =
       "deletes of map '" + printable(store_.name) + "' wait for earlier writes of " + names;
   if (warns) {

@@ -244,7 +244,7 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
   std::vector<FetchPointer> loads;
   for (const std::string& name : keys) {
     const Key key(name);
-    const bool is_served = !server.cluster.enabled() ||
+    const bool is_served = !server.cluster.shows_slots() ||
                            server.cluster.slots.state(slot_of(key.position)) == SlotState::kServed;
     if (!is_served) continue;
     context_.with_own_shard(

@@ -185,7 +185,7 @@ void StoreWriter::publish_deferred(uint64_t first_delete) {
 
 bool StoreWriter::is_sent_here(const OutboxEntry& entry, MapNumber map) const {
   return entry.map == map &&
-         (!server_.cluster.enabled() ||
+         (!server_.cluster.shows_slots() ||
           server_.cluster.slots.state(slot_of(entry.position)) != SlotState::kElsewhere);
 }
 

@@ -114,7 +114,8 @@ class Transfer {
 
   // Strays do not wait, since their slot has left already.
   bool await_stores() {
-    if (!server_.cluster.enabled() || migration_.if_exists == KeyMigration::IfExists::kKeepsTarget)
+    if (!server_.cluster.shows_slots() ||
+        migration_.if_exists == KeyMigration::IfExists::kKeepsTarget)
       return true;
     const int64_t until_ms = monotonic_clock_ms() + migration_.to.timeout_ms;
     while (awaits_stores(server_)) {
@@ -256,7 +257,7 @@ class Transfer {
   // Returns those that the target has refused, and may take in their other form.
   std::vector<Copy> restore(std::vector<Copy> copies) {
     using enum KeyMigration::IfExists;
-    const Bytes command = server_.cluster.enabled() ? "RESTORE-ASKING" : "RESTORE";
+    const Bytes command = server_.cluster.shows_slots() ? "RESTORE-ASKING" : "RESTORE";
     for (const Copy& copy : copies) {
       const Bytes argv[] = {command, copy.key.bytes, copy.ttl_ms, copy.payload, "REPLACE"};
       link_.add(std::span(argv).first(migration_.if_exists == kReplaces ? 5 : 4));

@@ -281,6 +281,8 @@ struct AdminExecutor {
   }
 
   Outcome operator()(const request::SaveConfig&) const { return done(); }
+
+  Outcome operator()(const auto&) const { return Error{"This node is in no failover group"}; }
 };
 
 }  // namespace

@@ -32,7 +32,7 @@ void cmd_ping(Context& cx, Args args) {
 void cmd_echo(Context& cx, Args args) { cx.reply.bulk(args[1]); }
 
 void cmd_select(Context& cx, Args args) {
-  if (cx.server.cluster.enabled() && parse_int(args[1]).value_or(0) != 0)
+  if (cx.server.cluster.shows_slots() && parse_int(args[1]).value_or(0) != 0)
     return cx.reply.error(err::kSelectInCluster);
   const std::optional<int> db = database_argument(cx, args[1]);
   if (!db) return;
@@ -41,7 +41,7 @@ void cmd_select(Context& cx, Args args) {
 }
 
 void cmd_asking(Context& cx, Args) {
-  if (!cx.server.cluster.enabled()) return cx.reply.error(err::kClusterDisabled);
+  if (!cx.server.cluster.shows_slots()) return cx.reply.error(err::kClusterDisabled);
   cx.session->set_asking(true);
   cx.reply.ok();
 }
@@ -132,7 +132,7 @@ void cmd_hello(Context& cx, Args args) {
   cx.reply.bulk("id");
   cx.reply.integer(static_cast<int64_t>(cx.session->client.id));
   cx.reply.bulk("mode");
-  cx.reply.bulk(cx.server.cluster.enabled() ? "cluster" : "standalone");
+  cx.reply.bulk(cx.server.cluster.shows_slots() ? "cluster" : "standalone");
   cx.reply.bulk("role");
   cx.reply.bulk(cx.server.replication.is_replica.load() ? "replica" : "master");
   cx.reply.bulk("modules");

@@ -14,7 +14,7 @@ namespace {
 
 template <void (*kRun)(Context&, Args)>
 void in_cluster(Context& cx, Args args) {
-  cx.server.cluster.enabled() ? kRun(cx, args) : cx.reply.error(err::kClusterDisabled);
+  cx.server.cluster.shows_slots() ? kRun(cx, args) : cx.reply.error(err::kClusterDisabled);
 }
 
 void cmd_cluster_help(Context& cx, Args) {

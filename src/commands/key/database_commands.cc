@@ -60,7 +60,7 @@ void cmd_flushall(Context& cx, Args args) {
 }
 
 void cmd_swapdb(Context& cx, Args args) {
-  if (cx.server.cluster.enabled() && !cx.client.replays)
+  if (cx.server.cluster.shows_slots() && !cx.client.replays)
     return cx.reply.error(err::kSwapdbInCluster);
   // Redis looks at both numbers before it looks at their range.
   const std::optional<int64_t> first = database_number(cx, args[1], err::kFirstDbIndex);

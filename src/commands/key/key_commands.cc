@@ -124,7 +124,7 @@ void cmd_rename(Context& cx, Args args) { rename_key(cx, args, Renaming::kRename
 void cmd_renamenx(Context& cx, Args args) { rename_key(cx, args, Renaming::kRenamenx); }
 
 void cmd_move(Context& cx, Args args) {
-  if (cx.server.cluster.enabled()) return cx.reply.error(err::kMoveInCluster);
+  if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kMoveInCluster);
   const std::optional<int> db = database_argument(cx, args[2]);
   if (!db) return;
   if (*db == cx.keys.db()) return cx.reply.error(err::kSameObject);
@@ -145,7 +145,7 @@ void cmd_copy(Context& cx, Args args) {
     } else if (equal_ignore_case(args[i], "db") && i + 1 < args.size()) {
       const std::optional<int> target_db = database_argument(cx, args[++i]);
       if (!target_db) return;
-      if (*target_db != 0 && cx.server.cluster.enabled())
+      if (*target_db != 0 && cx.server.cluster.shows_slots())
         return cx.reply.error(err::kCopyInCluster);
       db = *target_db;
     } else {

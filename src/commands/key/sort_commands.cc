@@ -415,7 +415,7 @@ Bytes cluster_error(const SortOptions& options, uint32_t slot) {
 void sort_key(Context& cx, Args args, bool may_store) {
   SortOptions options;
   Bytes error = read_options(args.argv(), may_store, &options);
-  if (error.empty() && cx.server.cluster.enabled() && !cx.client.replays)
+  if (error.empty() && cx.server.cluster.shows_slots() && !cx.client.replays)
     error = cluster_error(options, key_slot(args[1]));
   if (error.empty() && (options.sorted_by_key() || !options.gets.empty()) &&
       !may_read_any_key(cx, args))

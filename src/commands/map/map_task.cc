@@ -124,7 +124,7 @@ void MapTask::end_key() {
 // ---- slots
 
 bool MapTask::serves(uint32_t slot) const {
-  if (!server.cluster.enabled()) return true;
+  if (!server.cluster.shows_slots()) return true;
   const SlotState state = server.cluster.slots.state(slot);
   return is_owned(state) || state == SlotState::kOfMaster;
 }

@@ -165,7 +165,7 @@ void cmd_map_sync(Context& cx, Args args) {
   if (store == nullptr || !store->source.follows) return cx.reply.error(err::kNotFollowed);
   if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
-  if (cx.server.cluster.enabled() && !cx.server.has_slots()) return cx.reply.ok();
+  if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) return cx.reply.ok();
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
   await_sync(deferred, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
 }

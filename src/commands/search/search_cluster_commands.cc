@@ -10,7 +10,7 @@ namespace cobnut {
 namespace {
 
 void answer_node(search_service::SearchTask& task, Args args, Reply& reply) {
-  if (!task.server.cluster.enabled()) return task.fail(std::string(err::kClusterDisabled));
+  if (!task.server.cluster.shows_slots()) return task.fail(std::string(err::kClusterDisabled));
   const bool may_write = (task.request().spec->flags & kWrite) != 0;
   if (!task.require({.prefixes = {""}}, may_write ? acl::kReadsAndWrites : acl::kReads)) return;
   const search_service::NodeRequest request = search_service::decode_request(args[2], task);

@@ -17,7 +17,7 @@ namespace cobnut {
 namespace {
 
 SlotSet trackable_slots(const ClusterState& cluster) {
-  if (!cluster.enabled()) return SlotSet().set();
+  if (!cluster.shows_slots()) return SlotSet().set();
   return cluster::slots_where(SlotSet().set(), [&](uint16_t slot) {
     const SlotState state = cluster.slots.state(slot);
     return is_owned(state) || state == SlotState::kOfMaster;
@@ -79,7 +79,7 @@ class HotKeyArguments {
   }
 
   bool read_slots() {
-    if (!cx_.server.cluster.enabled()) return fail(err::kHotkeysNoCluster);
+    if (!cx_.server.cluster.shows_slots()) return fail(err::kHotkeysNoCluster);
     if (settings_.slots) return fail(err::kHotkeysSlotsTwice);
     int64_t count = 0;
     if (!read_positive(&count, kSlots, err::kHotkeysSlotCount)) return false;

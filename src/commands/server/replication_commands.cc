@@ -221,7 +221,7 @@ void cmd_psync(Context& cx, Args args) {
 void cmd_replicaof(Context& cx, Args args) {
   constexpr int64_t kPortMax = 65535;
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
-  if (cx.server.cluster.enabled()) return cx.reply.error(err::kReplicaofInCluster);
+  if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication != nullptr && Bytes(replication->stats().handover) != "no-failover")
     return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
@@ -243,7 +243,7 @@ void cmd_replicaof(Context& cx, Args args) {
 
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 void cmd_failover(Context& cx, Args args) {
-  if (cx.server.cluster.enabled()) return cx.reply.error(err::kFailoverInCluster);
+  if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kFailoverInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
   if (args.size() == 2 && equal_ignore_case(args[1], "abort")) {

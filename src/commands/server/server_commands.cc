@@ -248,7 +248,7 @@ void cmd_shutdown(Context& cx, Args args) {
     return cx.server.abort_shutdown() ? cx.reply.ok() : cx.reply.error(err::kNoShutdown);
   const std::optional<ShutdownFlags> flags = shutdown_flags(args);
   if (!flags) return cx.reply.error(err::kSyntax);
-  if (flags->failover && !cx.server.cluster.enabled())
+  if (flags->failover && !cx.server.cluster.shows_slots())
     return cx.reply.error(err::kShutdownFailover);
   if (!flags->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
   if (!flags->force && !aof_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);

@@ -452,7 +452,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   const auto shown = [sections](InfoSections any) { return (sections & any) != 0; };
   ServerStats stats;
   stats.wall_us = wall_clock_us();
-  stats.cluster_enabled = server.cluster.enabled();
+  stats.cluster_enabled = server.cluster.shows_slots();
   stats.loading = !server.lifecycle.has_data();
   gather_options(server, stats);
   if (shown(in::kServer)) gather_process(server, stats);

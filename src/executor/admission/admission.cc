@@ -143,7 +143,7 @@ Bytes script_writes_here(const AdmissionRequest& attempt) {
 
 // The next two are the halves of belongs_here(), for the commands of a script.
 Bytes cluster_is_up(const AdmissionRequest& attempt) {
-  return attempt.server.cluster.enabled() && attempt.server.cluster.is_down.load()
+  return attempt.server.cluster.shows_slots() && attempt.server.cluster.is_down.load()
              ? belongs_here(attempt)
              : Bytes();
 }
@@ -361,7 +361,7 @@ Bytes check_once(const Check& check, const AdmissionRequest& attempt,
 // keys, such as FLUSHALL, passes while the cluster is down. It must not admit writes with keys.
 bool grants_admission(const AdmissionRequest& attempt) {
   if (!(attempt.flags() & kWrite)) return false;
-  if (!attempt.server.cluster.enabled() || !attempt.server.cluster.is_down.load()) return true;
+  if (!attempt.server.cluster.shows_slots() || !attempt.server.cluster.is_down.load()) return true;
   bool has_keys = false;
   for_each_access(attempt, [&](const KeyAccess&) { has_keys = true; });
   return has_keys;

@@ -183,16 +183,16 @@ std::string redirect_to_master(const AdmissionRequest& attempt) {
 
 std::string redirect(const AdmissionRequest& attempt) {
   const ClusterState& cluster = attempt.server.cluster;
-  return cluster.enabled() ? redirect_by_slot(attempt, cluster.is_down.load())
-                           : redirect_to_master(attempt);
+  return cluster.shows_slots() ? redirect_by_slot(attempt, cluster.is_down.load())
+                               : redirect_to_master(attempt);
 }
 
 std::string redirect_while_up(const AdmissionRequest& attempt) {
-  return attempt.server.cluster.enabled() ? redirect_by_slot(attempt, false) : std::string();
+  return attempt.server.cluster.shows_slots() ? redirect_by_slot(attempt, false) : std::string();
 }
 
 std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot) {
-  DEBUG_ASSERT(attempt.server.cluster.enabled());
+  DEBUG_ASSERT(attempt.server.cluster.shows_slots());
   const std::shared_ptr<const ClusterView> view = attempt.server.cluster.cluster->view();
   if (view->owner_of(slot) == nullptr) return std::string(err::kSlotNotServed);
   return client_error(Routing::kMoved, slot, *view,

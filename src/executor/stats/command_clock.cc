@@ -153,7 +153,7 @@ void CommandClock::end_run(const Request& last, CallStats call) {
   CommandStats& stats = stats_.command(spec.number);
   if (call.outcome == Outcome::kRejected) return stats.rejected.add();
   if (!call.error_tag.empty()) stats.failed.add();
-  const bool has_slots = counts_slots_ && server_.cluster.enabled();
+  const bool has_slots = counts_slots_ && server_.cluster.shows_slots();
   has_slots ? slots_.count_time(request, call.ns, call.in_script) : slots_.stop();
   took_ns_ = call.ns;
   const Options& options = server_.options.current();

@@ -179,7 +179,7 @@ void StoreGate::look_at_value(Store& store, const KeyAccess& access, const Key& 
 }
 
 void StoreGate::refuse_on_replica(const Key& key) {
-  refuse(server_.cluster.enabled() && !is_inner_
+  refuse(server_.cluster.shows_slots() && !is_inner_
              ? redirect_to_owner(attempt_, slot_of(key.position))
              : std::string(err::kStoreOnReplica));
 }

@@ -16,14 +16,14 @@ bool may_change_closed_slot(const CommandSpec& spec, const Args& args, const Ser
   for_each_key(spec, args, [&](const Key& key) {
     may |= server.cluster.slots.is_closed(slot_of(key.position));
     // Outside of a cluster, a client that waits in BLMOVE takes the element on to any slot.
-    may |= !server.cluster.enabled() && server.shards.of(key.position).waits.keys() > 0;
+    may |= !server.cluster.shows_slots() && server.shards.of(key.position).waits.keys() > 0;
   });
   return may;
 }
 
 bool may_use_moving_slot(const CommandSpec& spec, const Args& args, const Server& server) {
   const SlotMigrations* slot_migrator =
-      server.cluster.enabled() ? server.cluster.cluster->slot_migrator() : nullptr;
+      server.cluster.shows_slots() ? server.cluster.cluster->slot_migrator() : nullptr;
   if (slot_migrator == nullptr || !slot_migrator->has_closed() || (spec.flags & kPubsub))
     return false;
   if ((spec.flags & (kMayYield | kSearches)) || spec.prefix != nullptr) return true;  // any key

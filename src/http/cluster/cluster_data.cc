@@ -116,7 +116,7 @@ Json own_backups_json(const Server& server, const ServerStats& stats) {
 }
 
 Json surveyed_cluster_json(Server& server, const ServerStats& stats, ClusterSurvey& survey) {
-  if (!server.cluster.enabled()) return {};
+  if (!server.cluster.shows_slots()) return {};
   const std::shared_ptr<const ClusterView> view = server.cluster.cluster->view();
   survey.look(*view, stats, monotonic_clock_ms());
   const auto node = [&](const NodeView& each) {

@@ -181,7 +181,7 @@ Diagnosis diagnose(const Symptoms& symptoms) {
 
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
                           const LoopWatchdog& watch, const ClientWatch& clients) {
-  const auto cluster = server.cluster.enabled() ? server.cluster.cluster->view() : nullptr;
+  const auto cluster = server.cluster.shows_slots() ? server.cluster.cluster->view() : nullptr;
   const Options& options = server.options.current();
   std::vector<CurveStats> curves;
   if (may_want_memory(history)) curves = server.curves.stats();

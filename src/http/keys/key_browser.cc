@@ -180,7 +180,7 @@ Json::Members describe_key(Server& server, const KeyPermissions& permissions, in
   members.emplace_back("name", Json::long_text(key, kLinkedNameBytesMax));
   if (preview) members.emplace_back("preview", preview_json(*preview));
   if (groups) members.emplace_back("stream", groups->to_json());
-  if (server.cluster.enabled())
+  if (server.cluster.shows_slots())
     members.emplace_back("slot", key_slot_json(*server.cluster.cluster->view(), key));
   return members;
 }

@@ -259,7 +259,7 @@ void ClusterCoordinator::remove_documents(const search::Definition& definition) 
 }  // namespace
 
 std::unique_ptr<Coordinator> make_coordinator(SearchTask& task) {
-  if (!task.server.cluster.enabled() || task.client.replays)
+  if (!task.server.cluster.shows_slots() || task.client.replays)
     return std::make_unique<Coordinator>(task);
   return std::make_unique<ClusterCoordinator>(task);
 }

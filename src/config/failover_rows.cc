@@ -1,0 +1,53 @@
+// The rows of the options about failover groups.
+#include "config/option_table.h"
+#include "config/seeds.h"
+
+namespace cobnut {
+namespace {
+
+const Option kFailoverRows[] = {
+    {.table = "failover",
+     .name = "failover-peers",
+     .field = &Options::failover_peers,
+     .runtime = true,
+     .ours = true,
+     .is_multi_arg = true,
+     .check = check_failover_peers,
+     .doc = "The 3 to 7 members of a failover group, this server included, each as host:port or "
+            "host:port@bus-port. Give all members the same list; empty: there is no group."},
+    {.table = "failover",
+     .name = "failover-vote-only",
+     .field = &Options::failover_vote_only,
+     .ours = true,
+     .doc = "This member of a failover group holds no keys, and only votes."},
+    {.table = "failover",
+     .name = "master-port",
+     .field = &Options::master_port,
+     .max = 65535,
+     .ours = true,
+     .doc = "Port on which each member of a failover group leads to the present master; 0: none."},
+    {.table = "failover",
+     .name = "sentinel-port",
+     .field = &Options::sentinel_port,
+     .max = 65535,
+     .ours = true,
+     .doc = "Port on which a member of a failover group speaks Sentinel's protocol; 0: none."},
+    {.table = "failover",
+     .name = "sentinel-master-name",
+     .field = &Options::sentinel_master_name,
+     .runtime = true,
+     .ours = true,
+     .doc = "Name by which clients ask sentinel-port for the master."},
+    {.table = "failover",
+     .name = "sentinel-requirepass",
+     .field = &Options::sentinel_requirepass,
+     .runtime = true,
+     .ours = true,
+     .doc = "Password of sentinel-port; empty: none."},
+};
+
+}  // namespace
+
+std::span<const Option> failover_rows() { return kFailoverRows; }
+
+}  // namespace cobnut
