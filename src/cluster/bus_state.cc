@@ -281,7 +281,7 @@ void BusState::Parts::settle() {
   ownership_.advance(bus);
   local_actions_.update_slots(bus);
   action::Serve serve = serving_.judge(bus);
-  const bool can_be_outvoted = bus.myself().is_voter() && bus.slots.voters() > 2;
+  const bool can_be_outvoted = bus.myself().has_slots() && bus.slots.owners() > 2;
   ASSERT(!can_be_outvoted || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
   ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                       // rule 5 of backups
   serve.may_be_replaced = manual_.may_be_replaced();

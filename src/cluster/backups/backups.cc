@@ -141,7 +141,7 @@ void Backups::report(BusContext& bus) {
     const auto wanted =
         static_cast<size_t>(bus.settings.backup_count + bus.settings.async_backup_count);
     const size_t had = roster != nullptr ? roster->lists.back().copies.size() - 1 : linked;
-    if (bus.myself().is_voter()) info.backups_missing = wanted - std::min(wanted, had);
+    if (bus.myself().has_slots()) info.backups_missing = wanted - std::min(wanted, had);
   }
   if (info.other_backup_counts > reported_.other_backup_counts)
     bus.warn(

@@ -175,7 +175,7 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
     // A master needs no votes. Without witnesses, only a copy that every rival asks too keeps them
     // from winning the same epoch. Among one or two masters, they would need its vote.
     const bool is_unique =
-        !bus.myself().is_master() || list.has_witnesses() || bus.slots.voters() <= 2 ||
+        !bus.myself().is_master() || list.has_witnesses() || bus.slots.owners() <= 2 ||
         static_cast<size_t>(std::ranges::count_if(list.copies, has_answered)) > list.backups();
     for (const NodeId& copy : list.copies)
       if (!has_answered(copy) && !(is_unique && candidacy_->has_copies(list)))

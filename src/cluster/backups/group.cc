@@ -125,7 +125,7 @@ NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
 NodeIds cobnut_voters(const BusContext& bus) {
   NodeIds voters;
   for (const auto& node : bus.members.all()) {
-    if (!node->is_voter() || node->make == Node::Make::kOther) continue;
+    if (!node->has_slots() || node->make == Node::Make::kOther) continue;
     const Roster* const roster = bus.copy.roster.get();
     if (node->make == Node::Make::kCobnut || node.get() == &bus.myself() ||
         (roster != nullptr && contains(roster->lists.back().witnesses, node->id)))

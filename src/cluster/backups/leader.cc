@@ -114,7 +114,7 @@ void Leader::advance(BusContext& bus) {
   if (copy.is_ruled && copy.term == 0) return depose(bus, "it has restarted, or is in a new shard");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
-    if (bus.myself().is_voter() || !info.peers.empty()) begin_anew(bus);
+    if (bus.myself().has_slots() || !info.peers.empty()) begin_anew(bus);
     return;
   }
   if (copy.term == 0) return;

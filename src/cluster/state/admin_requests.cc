@@ -220,7 +220,7 @@ struct AdminExecutor {
   }
 
   Outcome operator()(const request::AddSlots& add) const {
-    if (bus.copy.is_deposed() && myself.is_voter()) return awaits_election();
+    if (bus.copy.is_deposed() && myself.has_slots()) return awaits_election();
     return assign_ranges(bus, add.ranges, &myself);
   }
 

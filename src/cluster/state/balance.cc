@@ -29,7 +29,7 @@ int64_t slots_in_all(const std::vector<const Node*>& masters) {
 const Node* first_leaver(const BusContext& bus) {
   const Node* first = nullptr;
   for (const auto& node : bus.members.all())
-    if (node->is_voter() && node->shows(scaling_flag::kLeaves) &&
+    if (node->has_slots() && node->shows(scaling_flag::kLeaves) &&
         (first == nullptr || node->id < first->id))
       first = node.get();
   return first;
@@ -112,13 +112,13 @@ std::vector<const Node*> takers_of_slots(const BusContext& bus) {
   std::erase_if(groups, [&](const GroupCount& group) {
     const Node& master = *group.master;
     return has_balancers ? !balances(group)
-                         : master.make != Node::Make::kCobnut || !master.is_voter();
+                         : master.make != Node::Make::kCobnut || !master.has_slots();
   });
   const Node& myself = bus.myself();
   std::vector<const Node*> backed, voters;
   for (const GroupCount& group : groups) {
     if (!needs_backed_takers(bus) || is_backed(bus, group)) backed.push_back(group.master);
-    if (group.master->is_voter()) voters.push_back(group.master);
+    if (group.master->has_slots()) voters.push_back(group.master);
   }
   const bool must_give = myself.shows(scaling_flag::kLeaves) || group_to_dissolve(bus) == &myself;
   return backed.empty() && must_give && !myself.shows(scaling_flag::kBacked) ? voters : backed;
@@ -154,7 +154,7 @@ void Balance::tick(BusContext& bus) {
   if (is_moving(bus)) return;
   if (began_ms_ != kNever) return review_migration(bus);
   const Node& myself = bus.myself();
-  if (!myself.is_voter() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) {
+  if (!myself.has_slots() || !myself.shows(scaling_flag::kBalances | scaling_flag::kLeaves)) {
     whole_ms_ = bus.now_ms;
     return;
   }

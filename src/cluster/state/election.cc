@@ -52,9 +52,9 @@ Bytes obstacle_to_running(const BusContext& bus) {
 
 bool reaches_most_masters(const BusContext& bus) {
   const size_t silent = std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
-    return node->is_voter() && bus.since(node->heard_ms) >= bus.timeout_ms();
+    return node->has_slots() && bus.since(node->heard_ms) >= bus.timeout_ms();
   });
-  return bus.slots.voters() - silent >= bus.slots.quorum();
+  return bus.slots.owners() - silent >= bus.slots.quorum();
 }
 
 // How many replicas of the group come before this one.
@@ -72,13 +72,13 @@ int64_t rank_in_group(const BusContext& bus) {
 
 int64_t group_delay_ms(const BusContext& bus) {
   return kGroupTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
-           return node->is_voter() && node->id < bus.myself().head().id;
+           return node->has_slots() && node->id < bus.myself().head().id;
          });
 }
 
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request) {
-  if (!bus.myself().is_voter()) return;
+  if (!bus.myself().has_slots()) return;
   Bytes reason = reason_to_refuse(bus, candidate, request);
   if (correct_claim(bus, candidate, link, request))
     reason = "its slots have an owner with a newer epoch";
@@ -96,7 +96,7 @@ void Election::advance(BusContext& bus, bool is_forced) {
   const Node* master = bus.myself().master;
   if (master == nullptr || !bus.can_save) return;
   if (!is_forced) {
-    if (!master->is_voter()) return;
+    if (!master->has_slots()) return;
     poll_masters(bus);
     if (!reaches_most_masters(bus)) cut_off_ms_ = bus.now_ms;
     if (!master->is_failed()) began_ms_ = kNever;
@@ -113,7 +113,7 @@ void Election::advance(BusContext& bus, bool is_forced) {
 // The PONGs of the masters say whether they miss the master too. That is sooner than gossip.
 void Election::poll_masters(BusContext& bus) {
   const Node* master = bus.myself().master;
-  if (master == nullptr || !master->is_voter() || !master->has(node_flag::kSuspected)) {
+  if (master == nullptr || !master->has_slots() || !master->has(node_flag::kSuspected)) {
     poll_pause_ms_ = 0;
     return;
   }
@@ -122,7 +122,7 @@ void Election::poll_masters(BusContext& bus) {
   next_poll_ms_ = bus.now_ms + poll_pause_ms_;
   bus.tick_at(next_poll_ms_);
   for (const auto& node : bus.members.others())
-    if (node->is_voter() && !master->reports.contains(node.get())) ping(bus, *node);
+    if (node->has_slots() && !master->reports.contains(node.get())) ping(bus, *node);
 }
 
 bool Election::may_run(BusContext& bus) {
@@ -177,7 +177,7 @@ void Election::ask(BusContext& bus, bool is_forced) {
 void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced) {
   const auto attempt = std::find_if(attempts_.begin(), attempts_.end(),
                                     [&](const Attempt& open) { return open.epoch == epoch; });
-  if (attempt == attempts_.end() || !voter.is_voter() || !bus.can_save) return;
+  if (attempt == attempts_.end() || !voter.has_slots() || !bus.can_save) return;
   const Node& master = *bus.myself().master;
   if (!(attempt->is_forced ? is_forced : master.is_failed()) || master.config_epoch >= epoch)
     return;

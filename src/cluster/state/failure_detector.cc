@@ -17,12 +17,12 @@ void mark_failed(BusContext& bus, Node& node) {
 
 void drop_old_reports(const BusContext& bus, Node& node) {
   std::erase_if(node.reports, [&](const auto& report) {
-    return bus.since(report.second) > kReportLife * bus.timeout_ms() || !report.first->is_voter();
+    return bus.since(report.second) > kReportLife * bus.timeout_ms() || !report.first->has_slots();
   });
 }
 
 void count_reports(BusContext& bus, Node& node) {
-  const size_t needed = bus.slots.quorum() - (bus.myself().is_voter() ? 1 : 0);
+  const size_t needed = bus.slots.quorum() - (bus.myself().has_slots() ? 1 : 0);
   if (!node.has(node_flag::kSuspected) || node.reports.size() < needed) return;
   drop_old_reports(bus, node);
   if (node.reports.size() < needed) return;
@@ -63,7 +63,7 @@ void review_reports(BusContext& bus) {
 }
 
 void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing) {
-  if (!is_failing || !reporter.is_voter()) {
+  if (!is_failing || !reporter.has_slots()) {
     node.reports.erase(&reporter);
     return;
   }
@@ -86,7 +86,7 @@ void take_answer(BusContext& bus, Node& node) {
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;
   if (!node.is_failing()) return;
-  if (node.is_failed() && node.is_voter() &&
+  if (node.is_failed() && node.has_slots() &&
       bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms())
     return;
   bus.note("Node " + node.label() + " is reachable again");

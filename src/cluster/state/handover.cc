@@ -21,7 +21,7 @@ bool can_inherit(const BusContext& bus, const Node& node) {
 // When all nodes stop at once, the votes cannot come.
 bool can_elect(const BusContext& bus) {
   const size_t others = std::ranges::count_if(bus.members.others(), [](const auto& node) {
-    return node->is_voter() && node->is_connected && !node->is_failing();
+    return node->has_slots() && node->is_connected && !node->is_failing();
   });
   return others + 1 >= bus.slots.quorum();
 }
@@ -38,7 +38,7 @@ const Node* best_successor(const BusContext& bus) {
 
 // The master keeps to its choice, so that two replicas do not compete.
 bool Handover::pursue(BusContext& bus) {
-  if (!bus.myself().is_voter() || bus.myself().lacks_data || !can_elect(bus)) return false;
+  if (!bus.myself().has_slots() || bus.myself().lacks_data || !can_elect(bus)) return false;
   const Node* successor = successor_ ? bus.members.find(successor_->bytes()) : nullptr;
   if (successor == nullptr || !can_inherit(bus, *successor) ||
       bus.since(chosen_ms_) >= between_attempts_ms(bus)) {

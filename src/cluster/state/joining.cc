@@ -18,7 +18,7 @@ struct Placement {
 
 // The group has no slots, and none are on their way.
 bool is_idle(const GroupCount& group) {
-  return !group.master->is_voter() && !group.master->shows(scaling_flag::kMigrates);
+  return !group.master->has_slots() && !group.master->shows(scaling_flag::kMigrates);
 }
 
 bool is_spare(const GroupCount& group) { return is_idle(group) && group.copies == 1; }
@@ -48,7 +48,8 @@ bool may_begin_group(const BusContext& bus, const Groups& groups) {
 Node* smallest_voter(const Groups& groups) {
   const GroupCount* best = nullptr;
   for (const GroupCount& group : groups)
-    if (group.master->is_voter() && (best == nullptr || group.copies < best->copies)) best = &group;
+    if (group.master->has_slots() && (best == nullptr || group.copies < best->copies))
+      best = &group;
   return best != nullptr ? best->master : nullptr;
 }
 
@@ -60,7 +61,7 @@ Node* lacking_master(const BusContext& bus, const Groups& groups, const Zones& z
   const auto rank = [&](const GroupCount& group) {
     const Node& master = *group.master;
     const auto adds_zone = [&](const Node* node) { return zones.mates_in(master, *node) == 0; };
-    return std::tuple(!master.is_voter(), is_spare(group), group.copies,
+    return std::tuple(!master.has_slots(), is_spare(group), group.copies,
                       std::ranges::none_of(movers, adds_zone),
                       is_spare(group) ? zones.masters(master) : 0, -zones.unplaced(master));
   };
@@ -135,14 +136,14 @@ Node* better_master(const BusContext& bus, const Groups& groups) {
 
 // While a master is failing, nobody knows which of its replicas will remain one.
 bool may_pick_roles(const BusContext& bus) {
-  return !bus.is_down && std::ranges::none_of(bus.members.failing(), &Node::is_voter) &&
+  return !bus.is_down && std::ranges::none_of(bus.members.failing(), &Node::has_slots) &&
          knows_all_roles(bus);
 }
 
 // The master that this node follows if its group has ended without it. nullptr: it stays.
 Node* refuge(const BusContext& bus) {
   const Node& myself = bus.myself();
-  const bool needs_one = myself.is_master() && !myself.is_voter() && is_left_behind(bus) &&
+  const bool needs_one = myself.is_master() && !myself.has_slots() && is_left_behind(bus) &&
                          !bus.settings.seeds.empty() && !myself.shows(scaling_flag::kLeaves);
   return needs_one && knows_all_roles(bus) ? smallest_voter(balancing_groups(bus)) : nullptr;
 }
@@ -159,7 +160,7 @@ const Node* group_to_dissolve(const BusContext& bus) {
   const Node* chosen = nullptr;
   int64_t voters = 0;
   for (const GroupCount& group : groups) {
-    if (!group.master->is_voter()) continue;
+    if (!group.master->has_slots()) continue;
     voters++;
     if (group.copies > bus.settings.backup_count) continue;
     if (chosen == nullptr || group.master->slot_count < chosen->slot_count) chosen = group.master;
@@ -172,7 +173,7 @@ const Node* group_to_dissolve(const BusContext& bus) {
 
 void Joining::tick(BusContext& bus) {
   if (Node* const master = refuge(bus)) return fill(bus, *master);
-  if (!bus.myself().shows(scaling_flag::kBalances) || bus.myself().is_voter() ||
+  if (!bus.myself().shows(scaling_flag::kBalances) || bus.myself().has_slots() ||
       !may_pick_roles(bus))
     return lacking_.reset();
   const Groups groups = balancing_groups(bus);

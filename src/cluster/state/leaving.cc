@@ -21,7 +21,7 @@ Bytes obstacle_to_leaving(BusContext& bus) {
   const Node& myself = bus.myself();
   const auto follows = [&](const auto& node) { return node->master == &myself; };
   if (!bus.members.failing().empty()) return "another node is failing";
-  if (myself.is_voter() || myself.shows(scaling_flag::kMigrates)) return "it has slots";
+  if (myself.has_slots() || myself.shows(scaling_flag::kMigrates)) return "it has slots";
   if (bus.wants_to_lead) return "its manual failover has not ended";
   if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
   if (myself.is_master() && !may_end_group(bus)) return "slots may be migrating to it";
@@ -33,11 +33,11 @@ Bytes obstacle_to_leaving(BusContext& bus) {
 
 void leave_empty_master(BusContext& bus) {
   const Node* master = bus.myself().master;
-  if (master == nullptr || !master->is_master() || master->is_voter() ||
+  if (master == nullptr || !master->is_master() || master->has_slots() ||
       !master->shows(scaling_flag::kLeaves) || master->shows(scaling_flag::kMigrates))
     return;
   std::vector<GroupCount> groups = staying_groups(bus);
-  std::erase_if(groups, [](const GroupCount& group) { return !group.master->is_voter(); });
+  std::erase_if(groups, [](const GroupCount& group) { return !group.master->has_slots(); });
   if (!groups.empty() && may_leave_group(bus))
     follow(bus, *std::ranges::min_element(groups, {}, &GroupCount::copies)->master);
 }
@@ -49,7 +49,7 @@ Status begin_leaving(BusContext& bus) {
   if (myself.shows(scaling_flag::kLeaves)) return Ok{};
   const uint8_t before = myself.scaling_flags;
   myself.scaling_flags = (before & scaling_flag::kBacked) | scaling_flag::kLeaves;
-  if (myself.is_voter() && takers_of_slots(bus).empty() && best_successor(bus) == nullptr) {
+  if (myself.has_slots() && takers_of_slots(bus).empty() && best_successor(bus) == nullptr) {
     myself.scaling_flags = before;
     return Error{"No other master or replica can take the slots of this node"};
   }
@@ -68,7 +68,7 @@ Status call_off_leaving(BusContext& bus) {
 }
 
 bool leaves_by_handover(const BusContext& bus) {
-  const auto votes = [](const GroupCount& group) { return group.master->is_voter(); };
+  const auto votes = [](const GroupCount& group) { return group.master->has_slots(); };
   return best_successor(bus) != nullptr &&
          (std::ranges::count_if(staying_groups(bus), votes) < kVotersToKeep ||
           takers_of_slots(bus).empty());
@@ -77,7 +77,7 @@ bool leaves_by_handover(const BusContext& bus) {
 // A node that has forgotten this one still answers its pings, as those of a stranger.
 bool Leaving::advance(BusContext& bus) {
   const Node& myself = bus.myself();
-  if (!myself.shows(scaling_flag::kHasLeft) || myself.is_voter()) {
+  if (!myself.shows(scaling_flag::kHasLeft) || myself.has_slots()) {
     const Bytes obstacle = obstacle_to_leaving(bus);
     if (std::exchange(obstacle_, obstacle) != obstacle && !obstacle.empty())
       bus.note("This node cannot leave yet, because " + std::string(obstacle));
@@ -102,7 +102,7 @@ void let_others_leave(BusContext& bus) {
   leave_empty_master(bus);
   for (size_t i = bus.members.others().size(); i-- > 0;) {
     Node& node = *bus.members.others()[i];
-    if (node.shows(scaling_flag::kHasLeft) && !node.is_voter() && &node != bus.myself().master)
+    if (node.shows(scaling_flag::kHasLeft) && !node.has_slots() && &node != bus.myself().master)
       forget_node(bus, node, std::max(bus.settings.forget_s, kLeftBanSecondsMin));
   }
 }

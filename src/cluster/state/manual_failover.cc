@@ -53,7 +53,7 @@ void ManualFailover::take_pause_request(BusContext& bus, const Node& replica) {
 // later: by then one of them knows the winner, or the winner's lease has ended. Among one or two
 // masters a winner has no lease, but it needs the vote of this one.
 bool ManualFailover::knows_outcome(BusContext& bus) const {
-  if (!bus.myself().is_voter()) return true;
+  if (!bus.myself().has_slots()) return true;
   bool all_answer = true, all_follow = true;
   for (const NodeId& id : doubt_->successors) {
     Node* const successor = bus.members.find(id.bytes());
@@ -64,7 +64,7 @@ bool ManualFailover::knows_outcome(BusContext& bus) const {
   }
   if (all_answer && all_follow) return true;
   const bool has_voted = bus.last_vote_epoch != doubt_->vote_epoch;
-  return (all_answer || !has_voted || bus.slots.voters() > 2) &&
+  return (all_answer || !has_voted || bus.slots.owners() > 2) &&
          confirmed_at_ms(bus) >= doubt_->until_ms + bus.timeout_ms();
 }
 

@@ -71,7 +71,7 @@ struct Node {
   bool keeps_records() const { return backup_count.has_value(); }
   bool predates_records() const { return make == Make::kCobnut && !keeps_records(); }
   bool is_master() const { return has(node_flag::kMaster); }
-  bool is_voter() const { return slot_count > 0; }  // only masters have slots
+  bool has_slots() const { return slot_count > 0; }  // Only masters have slots.
   bool is_failed() const { return has(node_flag::kFailed); }
   bool is_failing() const { return has(node_flag::kSuspected | node_flag::kFailed); }
   // The node whose slots, epoch and group this one shows.

@@ -49,7 +49,7 @@ void ReplicaMigration::review(BusContext& bus) {
   for (const auto& node : bus.members.all())
     if (is_working_replica(*node)) counts[node->master]++;
   for (const auto& node : bus.members.others()) {
-    if (!node->is_voter() || node->is_failing() || !node->has(node_flag::kGetsReplicas) ||
+    if (!node->has_slots() || node->is_failing() || !node->has(node_flag::kGetsReplicas) ||
         counts.contains(node.get()) || is_left_to_joining(bus, *node))
       continue;
     orphans_[node->id] = before.contains(node->id) ? before.at(node->id) : bus.now_ms;

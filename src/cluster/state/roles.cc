@@ -74,7 +74,7 @@ void follow_last_slot(BusContext& bus, Node& taker) {
   // The successor may have given slots away before this node heard of it. It needs its replica
   // back.
   Node* const successor = bus.members.find(bus.successor.bytes());
-  if (myself.is_master() && successor != nullptr && successor->is_voter() &&
+  if (myself.is_master() && successor != nullptr && successor->has_slots() &&
       bus.ownership.record.given.none() &&
       bus.since(bus.replaced_ms) < kRejoinTimeouts * bus.timeout_ms())
     return follow(bus, *successor);
@@ -92,7 +92,7 @@ void follow_when_empty(BusContext& bus) {
   if (!bus.next_master) return;
   Node* master = bus.members.find(bus.next_master->bytes());
   const bool is_void = is_left_behind(bus);
-  if (master == nullptr || bus.myself().is_voter() ||
+  if (master == nullptr || bus.myself().has_slots() ||
       (!bus.slots.open_slots().empty() && !is_void)) {
     bus.next_master.reset();
   } else if (is_void || (!bus.replication.has_keys && may_end_group(bus))) {
@@ -105,7 +105,7 @@ bool may_end_group(const BusContext& bus) {
   const SlotRecord& record = bus.ownership.record;
   if (is_left_behind(bus) || (!bus.copy.is_ruled && record.is_empty())) return true;
   const auto may_have_given = [&](const auto& node) {
-    return node->is_voter() && node->answered_ping_ms < bus.moved_ms;
+    return node->has_slots() && node->answered_ping_ms < bus.moved_ms;
   };
   return record.given.none() && bus.slots.released().none() && !bus.copy.is_deposed() &&
          std::ranges::none_of(bus.members.others(), may_have_given);

@@ -44,11 +44,11 @@ bool awaits_failing_node(const BusContext& bus) {
 NodeReadiness readiness_of(const BusContext& bus, bool is_forming) {
   const Node& myself = bus.myself();
   const bool has_seeds = !bus.settings.seeds.empty();
-  const bool is_empty = myself.is_master() && !myself.is_voter();
-  if (is_empty && (!has_seeds || (is_forming && bus.slots.voters() == 0)))
+  const bool is_empty = myself.is_master() && !myself.has_slots();
+  if (is_empty && (!has_seeds || (is_forming && bus.slots.owners() == 0)))
     return NodeReadiness::kReady;
   if (!has_seeds && !has_backup_option(bus)) return NodeReadiness::kReady;
-  const bool serves = myself.is_voter() && !myself.lacks_data && !bus.copy.is_deposed();
+  const bool serves = myself.has_slots() && !myself.lacks_data && !bus.copy.is_deposed();
   if (serves || counts_as_copy(bus)) return NodeReadiness::kReady;
   if (awaits_failing_node(bus)) return NodeReadiness::kStranded;
   return is_empty ? NodeReadiness::kJoining : NodeReadiness::kSyncing;
@@ -88,7 +88,7 @@ std::optional<AdminRequest> Scaling::receive(BusContext& bus, const input::Recei
 
 std::optional<AdminRequest> Scaling::tick(BusContext& bus) {
   const bool leaves = bus.myself().shows(scaling_flag::kLeaves);
-  has_left_ &= bus.members.others().empty() && !bus.myself().is_voter();
+  has_left_ &= bus.members.others().empty() && !bus.myself().has_slots();
   bus.show(scaling_flag::kBalances, balances(bus));
   show_migrations(bus);
   search_.tick(bus);
@@ -130,7 +130,7 @@ void Scaling::warn_of_one_zone(const BusContext& bus) {
 bool Scaling::balances(const BusContext& bus) const {
   const Node& myself = bus.myself();
   if (bus.settings.seeds.empty() || myself.shows(scaling_flag::kLeaves)) return false;
-  if (myself.is_voter() || !myself.is_master() || balance_.is_moving(bus)) return true;
+  if (myself.has_slots() || !myself.is_master() || balance_.is_moving(bus)) return true;
   return !bus.replication.has_keys && !is_left_behind(bus) &&
          bus.since(met_ms_) >= kOperatorsTurnMs;
 }

@@ -37,7 +37,7 @@ void look_up_hostnames(BusContext& bus, const std::vector<const Node*>& lost) {
 
 // A node with slots is a cluster of its own. If it met another one, one of them would lose keys.
 bool SeedSearch::is_new(const BusContext& bus) const {
-  return may_join_ && bus.members.others().empty() && !bus.myself().is_voter();
+  return may_join_ && bus.members.others().empty() && !bus.myself().has_slots();
 }
 
 void SeedSearch::tick(BusContext& bus) {

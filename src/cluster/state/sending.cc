@@ -55,7 +55,7 @@ std::vector<Gossip> choose_gossip(BusContext& bus, size_t at_least) {
   for (size_t i = 0; i < others.size() && gossip.size() < wanted; i++) {
     const Node& node = *others[(first + i) % others.size()];
     if (node.is_failing() || node.has(node_flag::kHandshake | node_flag::kNoAddress)) continue;
-    if (node.is_connected || node.is_voter()) gossip.push_back(gossip_about(bus, node));
+    if (node.is_connected || node.has_slots()) gossip.push_back(gossip_about(bus, node));
   }
   for (const Node* node : bus.members.failing()) gossip.push_back(gossip_about(bus, *node));
   return gossip;

@@ -19,7 +19,7 @@ int64_t lease_length_ms(const BusContext& bus) { return bus.timeout_ms() * 3 / 4
 
 // Among one or two masters, no replica can win without the vote of its own master.
 bool needs_lease(const BusContext& bus) {
-  return bus.myself().is_voter() && bus.slots.voters() > 2;
+  return bus.myself().has_slots() && bus.slots.owners() > 2;
 }
 
 bool could_take_over(const BusContext& bus, const Node& node) {
@@ -31,19 +31,19 @@ bool could_take_over(const BusContext& bus, const Node& node) {
 int64_t confirmed_at_ms(const BusContext& bus) {
   std::vector<int64_t> times = {bus.now_ms};
   for (const auto& node : bus.members.others())
-    if (node->is_voter()) times.push_back(node->answered_ping_ms);
+    if (node->has_slots()) times.push_back(node->answered_ping_ms);
   const auto last_needed = times.begin() + static_cast<ptrdiff_t>(bus.slots.quorum() - 1);
   std::nth_element(times.begin(), last_needed, times.end(), std::greater<>());
   return *last_needed;
 }
 
 bool is_heard_by_most(const BusContext& bus) {
-  return !bus.myself().is_voter() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
+  return !bus.myself().has_slots() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
 }
 
 void Serving::start(BusContext& bus) {
   Node& myself = bus.myself();
-  if (!myself.is_voter() || bus.members.others().empty()) return;
+  if (!myself.has_slots() || bus.members.others().empty()) return;
   down_until_ms_ = bus.now_ms + kStartMs;
   had_lease_ = true;
   lapsed_ms_ = bus.now_ms;
@@ -70,7 +70,7 @@ void Serving::renew_lease(BusContext& bus) {
 // have that long to arrive, so this node keeps asking.
 void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
   for (const auto& node : bus.members.others()) {
-    const bool is_needed = node->is_voter() && node->answered_ping_ms < lapsed_ms_;
+    const bool is_needed = node->has_slots() && node->answered_ping_ms < lapsed_ms_;
     if (is_needed || node->master == &bus.myself()) ping(bus, *node);
   }
   if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus) ||
@@ -103,7 +103,7 @@ void Serving::yield_to_replicas(BusContext& bus) {
   const bool waits = yielded_ms_ == kNever
                          ? is_unsure
                          : bus.since(yielded_ms_) < std::max(2 * bus.timeout_ms(), kYieldMsMin);
-  if (!waits || !myself.is_voter()) {
+  if (!waits || !myself.has_slots()) {
     myself.lacks_data = false;
     bus.announces = true;
   } else if (has_successor && bus.since(yielded_last_ms_) >= kYieldAgainMs) {
@@ -117,12 +117,12 @@ Bytes Serving::reason_to_be_down(const BusContext& bus) {
   size_t away = 0;
   bool is_covered = bus.slots.assigned() == kSlots;
   for (const Node* node : bus.members.failing()) {
-    if (!node->is_voter()) continue;
+    if (!node->has_slots()) continue;
     away++;
     if (node->is_failed()) is_covered = false;
   }
-  if (bus.slots.voters() == 0) return "No node has a slot";
-  if (bus.slots.voters() - away < bus.slots.quorum()) {
+  if (bus.slots.owners() == 0) return "No node has a slot";
+  if (bus.slots.owners() - away < bus.slots.quorum()) {
     if (bus.myself().is_master())
       down_until_ms_ = bus.now_ms + std::clamp(bus.timeout_ms(), kRejoinMsMin, kRejoinMsMax);
     return "This node is in a minority partition";

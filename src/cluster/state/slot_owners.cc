@@ -51,7 +51,7 @@ void lose_slots(BusContext& bus, const Node& taker, const SlotSet& slots) {
   const SlotSet lost = slots & ~record.given & ~record.gone;
   for_each_slot(slots, [&](uint16_t slot) { bus.slots.set_stable(slot); });
   for_each_slot(lost, [&](uint16_t slot) { bus.lost_slots.push_back(slot); });
-  if (taker.group != bus.myself().group || bus.myself().is_voter()) record_loss(bus, lost);
+  if (taker.group != bus.myself().group || bus.myself().has_slots()) record_loss(bus, lost);
 }
 
 // Also in the slots that the later master does not claim. Its record tells it which of them it
@@ -63,7 +63,7 @@ void replace_earlier_masters(BusContext& bus, Node& claimer) {
     if (!earlier.is_master() || earlier.group != claimer.group ||
         earlier.config_epoch >= claimer.config_epoch)
       continue;
-    if (earlier.is_voter()) bus.changed();
+    if (earlier.has_slots()) bus.changed();
     bus.slots.hand_over(earlier, &claimer);
     if (&earlier == &bus.myself().head()) follow_successor(bus, claimer);
   }
@@ -110,7 +110,7 @@ void note_rival(BusContext& bus, const Node& owner, const SlotsOfNode& update) {
 // Whether a master has sent this as a replica, before it won its slots.
 bool is_from_before_election(const BusContext& bus, const Node& sender, const BusMessage& message) {
   const Node* master = bus.members.find(message.master);
-  return sender.is_voter() && message.config_epoch < sender.config_epoch && master != nullptr &&
+  return sender.has_slots() && message.config_epoch < sender.config_epoch && master != nullptr &&
          master->head().group == sender.group;
 }
 
@@ -180,11 +180,11 @@ void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
   if (master == &sender || is_from_before_election(bus, sender, message)) return;
   if (master == &bus.myself() && master->master == &sender) {
     // Two empty nodes have each taken the other for a master. The smaller id becomes one.
-    if (sender.is_voter() || bus.replication.has_keys || sender.id < master->id)
+    if (sender.has_slots() || bus.replication.has_keys || sender.id < master->id)
       return resign(bus, message);
     make_master(bus, *master);
   }
-  if (sender.is_voter()) pass_slots_on(bus, sender, master, message);
+  if (sender.has_slots()) pass_slots_on(bus, sender, master, message);
   make_replica(bus, sender, master);
 }
 

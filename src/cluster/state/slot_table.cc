@@ -8,12 +8,12 @@ void SlotTable::assign(uint16_t slot, Node* node) {
   ASSERT(node == nullptr || node->is_master());
   if (Node* before = owners_[slot]) {
     assigned_--;
-    if (--before->slot_count == 0) voters_--;
+    if (--before->slot_count == 0) owning_nodes_--;
     claims_.erase(before);
   }
   if (node != nullptr) {
     assigned_++;
-    if (node->slot_count++ == 0) voters_++;
+    if (node->slot_count++ == 0) owning_nodes_++;
     claims_.erase(node);
   }
   owners_[slot] = node;

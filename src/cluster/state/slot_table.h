@@ -46,8 +46,8 @@ class SlotTable {
   void redirect_open_slots(const Node& from, Node* to);  // nullptr: they end
 
   size_t assigned() const { return assigned_; }
-  size_t voters() const { return voters_; }
-  size_t quorum() const { return voters_ / 2 + 1; }
+  size_t owners() const { return owning_nodes_; }  // the number of nodes that have slots
+  size_t quorum() const { return owning_nodes_ / 2 + 1; }
   uint64_t version() const { return version_; }  // rises with each change
 
  private:
@@ -55,7 +55,7 @@ class SlotTable {
   SlotSet released_;
   std::map<uint16_t, Open> open_slots_;
   std::map<const Node*, std::string> claims_;  // a cache; a change drops its owners' entries
-  size_t assigned_ = 0, voters_ = 0;
+  size_t assigned_ = 0, owning_nodes_ = 0;
   uint64_t version_ = 0;
 };
 

@@ -56,7 +56,7 @@ ClusterView view_of(const BusContext& bus) {
                       .current_epoch = bus.current_epoch,
                       .last_vote_epoch = bus.last_vote_epoch,
                       .is_down = bus.is_down,
-                      .size = bus.slots.voters(),
+                      .size = bus.slots.owners(),
                       .slots_assigned = bus.slots.assigned(),
                       .sent = bus.sent,
                       .received = bus.received};

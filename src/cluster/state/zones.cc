@@ -23,7 +23,7 @@ bool places_by_zone(const BusContext& bus) {
 
 bool is_confined_to_zone(const BusContext& bus) {
   const Node& myself = bus.myself();
-  if (myself.zone == 0 || !myself.is_voter()) return false;
+  if (myself.zone == 0 || !myself.has_slots()) return false;
   bool has_replica = false, has_other_zone = false;
   for (const auto& node : bus.members.others()) {
     if (node->master == &myself && node->zone != myself.zone) return false;
@@ -38,7 +38,7 @@ Zones::Zones(const BusContext& bus, const std::vector<GroupCount>& groups) {
   for (const auto& node : bus.members.all())
     if (takes_part_in_joining(*node)) copies_[{&node->head(), node->zone}]++;
   for (const GroupCount& group : groups) {
-    if (group.master->is_voter() || group.copies > 1) masters_[group.master->zone]++;
+    if (group.master->has_slots() || group.copies > 1) masters_[group.master->zone]++;
     if (group.copies >= wanted_copies(bus)) continue;
     for (auto at = copies_.lower_bound({group.master, 0});
          at != copies_.end() && at->first.first == group.master; ++at)
