@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 #include "cluster/backups/backups.h"
+#include "cluster/failover/failover.h"
+#include "cluster/failover/member_changes.h"
 #include "cluster/nodes_text.h"
 #include "cluster/ownership/ownership.h"
 #include "cluster/state/admin_requests.h"
@@ -30,6 +32,9 @@ class BusState::Parts {
     std::visit([this](const auto& what) { take(what); }, input);
     if (std::optional<AdminRequest> own = scaling_.take(bus, input))
       carry_out(bus, election_, manual_, {0, std::move(*own)});
+    if (std::optional<AdminRequest> own =
+            bus.is_failover_group() ? failover_.take(bus, input) : std::nullopt)
+      carry_out(bus, election_, manual_, {0, std::move(*own)});
     if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
   }
   void configure(const BusSettings& settings);
@@ -40,6 +45,8 @@ class BusState::Parts {
   // (24 days), its products could overflow.
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
+  void begin();
+  void take(const input::Load& load);
   void take(const input::Start& start);
   void take(const input::End&) {
     if (bus.copy.is_ruled) bus.copy.trust_after_crash = bus.copy.trust;
@@ -52,7 +59,9 @@ class BusState::Parts {
   void take(const input::Closed& closed) { link_closed(bus, closed.link); }
   void take(const input::Received& received);
   void take(const input::Admin& request) {
-    bus.actions->answers.push_back(carry_out(bus, election_, manual_, request));
+    bus.actions->answers.push_back(bus.is_failover_group()
+                                       ? failover_.carry_out(bus, manual_, request)
+                                       : carry_out(bus, election_, manual_, request));
   }
   void take(const input::Publish& publish);
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
@@ -64,6 +73,8 @@ class BusState::Parts {
   void take_header(Node& sender, const BusMessage& message);
   void take_body(Node& sender, LinkId link, const BusMessage& message);
   void settle();
+  void settle_data();
+  void settle_serving();
 
   Election election_;
   ManualFailover manual_;
@@ -73,6 +84,7 @@ class BusState::Parts {
   Backups backups_;
   Ownership ownership_;
   Scaling scaling_;
+  Failover failover_;
   std::optional<action::Serve> serve_;      // as it was last told
   std::optional<NodeReadiness> readiness_;  // the same
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
@@ -84,6 +96,12 @@ void BusState::Parts::configure(const BusSettings& settings) {
   bus.settings.node_timeout_ms =
       std::clamp<int64_t>(settings.node_timeout_ms, kTimeoutMsMin, kTimeoutMsMax);
   if (!is_host_text(settings.announced_ip)) bus.settings.announced_ip.clear();
+  if (bus.is_failover_group()) {
+    const FailoverSettings& group = settings.failover;
+    bus.settings.backup_count = static_cast<int64_t>(backup_count_for(group, group.peers.size()));
+    bus.settings.replica_no_failover |= group.only_votes;
+    bus.settings.announced_ip.clear();
+  }
   Node& myself = bus.myself();
   if (!bus.settings.announced_ip.empty()) {
     myself.address.ip = settings.announced_ip;
@@ -94,8 +112,8 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.address.bus_port = settings.bus_port;
   myself.hostname = is_host_text(settings.hostname) ? settings.hostname : "";
   myself.name = is_name_text(settings.name) ? settings.name : "";
-  myself.set(node_flag::kNoFailover, settings.replica_no_failover);
-  myself.backup_count = std::min<int64_t>(settings.backup_count, UINT8_MAX - 1);
+  myself.set(node_flag::kNoFailover, bus.settings.replica_no_failover);
+  myself.backup_count = std::min<int64_t>(bus.settings.backup_count, UINT8_MAX - 1);
   myself.zone = settings.zone;
 }
 
@@ -112,12 +130,25 @@ void BusState::Parts::take(const BusSettings& settings) {
   bus.announces = true;
 }
 
+void BusState::Parts::begin() {
+  bus.note("This is node " + bus.myself().label());
+  for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
+}
+
+void BusState::Parts::take(const input::Load&) {
+  begin();
+  bus.is_loading = true;
+  bus.replication = {.link_down_ms = kForever, .syncs = true};
+  bus.next_tick_ms = bus.now_ms;
+  bus.changed();
+}
+
 void BusState::Parts::take(const input::Start& start) {
   Node& myself = bus.myself();
-  bus.note("This is node " + myself.label());
-  for (const auto& node : bus.members.all()) node->added_ms = bus.now_ms;
-  bus.replication = {
-      .link_down_ms = kForever, .has_keys = !start.slots_with_keys.empty(), .copy = start.copy};
+  if (!std::exchange(bus.is_loading, false)) begin();
+  bus.replication = {.link_down_ms = kForever,
+                     .has_keys = start.has_keys || !start.slots_with_keys.empty(),
+                     .copy = start.copy};
   ownership_.start(bus, start.is_snapshot);
   const SlotRecord& record = bus.ownership.record;
   for (const uint16_t slot : start.slots_with_keys) {
@@ -140,7 +171,8 @@ void BusState::Parts::take(const input::Start& start) {
 }
 
 void BusState::Parts::take(const input::Tick& tick) {
-  bus.replication = tick;
+  if (tick.is_loading != bus.is_loading) return;  // Start has overtaken it.
+  if (!bus.is_loading) bus.replication = tick;
   // A closed gate ends the link, but not a load that has begun.
   bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
                            bus.copy.gate.epoch == 0 && !tick.copy.is_still;
@@ -187,6 +219,8 @@ void BusState::Parts::take(const input::Received& received) {
     if (bus.settings.closes_link_on_drop) close_link(bus, link);
     return;
   }
+  // It is for failover_, on a link that belongs to no node.
+  if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
   if (Node* sender = identify_sender(bus, link, message)) {
     take_header(*sender, message);
     take_body(*sender, link, message);
@@ -268,6 +302,18 @@ void BusState::Parts::take(const input::Saved& saved) {
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
+  const bool is_member = bus.is_failover_group();
+  if (is_member) failover_.advance(bus);
+  bus.is_loading ? backups_.stand_by(bus) : settle_data();
+  if (is_member) failover_.conclude(bus, backups_.waits_for());
+  if (!bus.is_loading) settle_serving();
+  const NodeReadiness readiness = is_member ? failover_.readiness() : scaling_.readiness(bus);
+  if (readiness != readiness_) bus.actions->readiness = readiness_ = readiness;
+  if (std::exchange(bus.announces, false)) pong_to_all(bus);
+  bus.has_changed = false;
+}
+
+void BusState::Parts::settle_data() {
   if (local_actions_.update_role(bus)) {
     election_ = {};
     manual_.end(bus);
@@ -280,16 +326,14 @@ void BusState::Parts::settle() {
   }
   ownership_.advance(bus);
   local_actions_.update_slots(bus);
+}
+
+void BusState::Parts::settle_serving() {
   action::Serve serve = serving_.judge(bus);
-  const bool can_be_outvoted = bus.myself().has_slots() && bus.slots.owners() > 2;
-  ASSERT(!can_be_outvoted || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
-  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                       // rule 5 of backups
+  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
+  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                        // rule 5 of backups
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
-  const NodeReadiness readiness = scaling_.readiness(bus);
-  if (readiness != readiness_) bus.actions->readiness = readiness_ = readiness;
-  if (std::exchange(bus.announces, false)) pong_to_all(bus);
-  bus.has_changed = false;
 }
 
 BusState::BusState(const BusSettings& settings, uint64_t seed, const ClusterView* saved)

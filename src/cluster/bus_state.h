@@ -18,7 +18,7 @@ class BusState {
   BusState(const BusSettings& settings, uint64_t seed, const ClusterView* saved);
   ~BusState();
 
-  // Adds to `actions`. REQUIRES: the first input is Start.
+  // Adds to `actions`. REQUIRES: the first input is Load or Start.
   void step(const Input& input, Timestamp now, Actions* actions);
 
   // At most 100 ms after the last tick. Any step may make it earlier.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,7 @@
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
 #include "server_state/cluster_view.h"
+#include "server_state/failover_group.h"
 #include "server_state/slot_migrations.h"
 #include "shard/slot_states.h"
 
@@ -26,6 +28,16 @@ namespace cobnut::cluster {
 using LinkId = uint64_t;  // never 0, and never used twice
 constexpr int64_t kForever = INT64_MAX;
 
+// The options of a member of a failover group.
+struct FailoverSettings {
+  std::vector<Seed> peers;  // failover-peers, which is empty in a cluster
+  bool only_votes = false;
+  size_t backup_count = 0;  // 0 stands for the default, which depends on the number of members
+  uint16_t sentinel_port = 0, master_port = 0;
+  admin_request::ReplicaOf replicaof;  // It counts only at the start.
+  std::string token;                   // See PeerView::token. It has the form of a node id.
+};
+
 // The options named cluster-*, and the switches of DEBUG.
 struct BusSettings {
   static constexpr int kDropNone = -1, kDropAll = -2;
@@ -33,6 +45,7 @@ struct BusSettings {
   std::string announced_ip;  // empty: the node learns its IP from its links
   std::string hostname, name;
   std::vector<Seed> seeds;
+  FailoverSettings failover;
   uint64_t zone = 0;                              // as in BusMessage
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // as they are announced
   bool has_tls = false, replicates_with_tls = false;
@@ -59,11 +72,15 @@ struct BusSettings {
 };
 
 namespace input {
-// The first input, when the data are loaded.
+// A member of a failover group gets this input first, so that it votes while it loads its data.
+struct Load {};
+
+// The data are loaded. This is the first input of a node in a cluster.
 struct Start {
   std::vector<uint16_t> slots_with_keys;
   CopyInfo copy;
   bool is_snapshot = false;  // the data are from a log snapshot, so they may be of any age
+  bool has_keys = false;     // Only a failover group sets it, in place of `slots_with_keys`.
 };
 // The last input of a server whose disk has all of its data.
 struct End {};
@@ -77,6 +94,12 @@ struct Tick {
   CopyInfo copy;
   size_t migrations_active = 0;      // atomic migrations of slots, from or to this node
   bool wants_master_pinged = false;  // replication waits for Actions::master_answer
+
+  // -- Only in a failover group
+  bool is_loading = false;  // Start has not come yet, so the fields above say nothing.
+  std::string history;      // the replication id of the data
+  uint64_t history_offset = 0;
+  std::shared_ptr<const std::map<std::string, uint64_t>> fingerprints;  // may be nullptr
 };
 // A link of Actions::connects is open now.
 struct Connected {
@@ -125,9 +148,9 @@ struct Saved {
 }  // namespace input
 
 using Input =
-    std::variant<input::Start, input::End, input::Tick, input::Connected, input::Accepted,
-                 input::Closed, input::Received, input::Admin, input::Publish, input::WritesPaused,
-                 input::LookedUp, input::Stop, input::Saved, BusSettings>;
+    std::variant<input::Load, input::Start, input::End, input::Tick, input::Connected,
+                 input::Accepted, input::Closed, input::Received, input::Admin, input::Publish,
+                 input::WritesPaused, input::LookedUp, input::Stop, input::Saved, BusSettings>;
 
 namespace action {
 struct Log {
@@ -156,7 +179,7 @@ struct SetRole {
   uint16_t master_port = 0;
   bool drops_keys = false;     // all of them, with the side data of the group: the node was reset
   uint64_t first_gate = 0;     // earlier gates were meant for the role before; 0: there were none
-  std::string master_id;       // only this node may send data
+  std::string master_id;       // Only this node may send data. A plain replica has none.
   bool changes_group = false;  // the data are those of another group than the new master's
   // A new master may have won by the rule of backups, or have caught up with a paused master.
   bool has_backups = false, was_handed_over = false;
@@ -204,6 +227,8 @@ struct Actions {
   std::optional<BackupStats> backups;      // for INFO
   std::optional<NodeReadiness> readiness;  // for /health/ready
   std::optional<replication::MasterAnswer> master_answer;
+  std::shared_ptr<const GroupView> group;  // nullptr if there is no new view
+  std::string refusal;        // If it is not empty, the process must end for this reason.
   bool changes_view = false;  // in more than times, offsets and counters
 
   // -- 2. The shards know first.

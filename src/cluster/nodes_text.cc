@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/backups/rule.h"
 #include "cluster/bus_message.h"
+#include "cluster/failover/membership_record.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -183,6 +184,8 @@ class ConfReader {
         return is_no(words[i + 1], "replication state");
       if (words[i] == "witness" && !read_witness(words[i + 1], &view_.witnessed.emplace_back()))
         return is_no(words[i + 1], "witness state");
+      if (words[i] == "failover" && !read_membership(view_.failover = words[i + 1]))
+        return is_no(words[i + 1], "state of a failover group");
       if (words[i] != "currentEpoch" && words[i] != "lastVoteEpoch") continue;
       uint64_t* epoch = words[i] == "currentEpoch" ? &view_.current_epoch : &view_.last_vote_epoch;
       if (!read_number(words[i + 1], UINT64_MAX, epoch)) return is_no(words[i + 1], "epoch");
@@ -277,7 +280,8 @@ std::string write_nodes_conf(const ClusterView& view) {
     text += line_of(view, node, node.port, extras) + "\n";
   }
   return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +
-         std::to_string(view.last_vote_epoch) + backup_variables(view) + "\n";
+         std::to_string(view.last_vote_epoch) + backup_variables(view) +
+         (view.failover.empty() ? "" : " failover " + view.failover) + "\n";
 }
 
 Result<ClusterView> read_nodes_conf(Bytes text) {

@@ -23,6 +23,18 @@ enum class Safeguard : uint8_t {
   kAskAfterRemoval,  // a key is handed on only when the backups have the removal of its entry
   kFenceFirst,       // a successor drops entries and hands keys on only after it has fenced
   kFailoverDoubt,    // a master sends nothing while a manual failover may have replaced it
+
+  // -- in failover groups
+  kOwnSilence,       // a candidate waits out the master's lease before it votes for itself
+  kListedMajority,   // a majority is one of the listed members, and not of those that answer
+  kGroupLease,       // the only master needs a lease
+  kFounderHasKeys,   // the peer with the keys founds the group
+  kStartOver,        // a group without a master and without keys forms anew
+  kNewIdNewNode,     // a server at a member's address does not vote for that member
+  kReadyInRoster,    // a member is ready only when the roster names it
+  kPreVote,          // a replica campaigns only if a majority miss the master
+  kRestoredStops,    // a server with keys of its own does not sync from an existing group
+  kLoadingIsNoCopy,  // the promise of a master that still loads says nothing about its data
 };
 
 }  // namespace cobnut::cluster

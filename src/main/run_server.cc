@@ -6,7 +6,8 @@
 //   2  shards and loops are built, and the sockets listen. So a second server on the same port
 //      fails before it reads or writes any data
 //   3  the loops run, and the HTTP port answers. Clients get -LOADING, or wait if the load is short
-//   4  the main thread reads the data, and the cluster bus starts. From then on clients are served
+//   4  the main thread reads the data. The bus starts before that in a failover group, and after it
+//      in a cluster. From then on clients are served
 //   5  the main thread waits for signals, and looks after memory, saves and the log
 //
 // It ends in this order:
@@ -103,7 +104,7 @@ struct Services {
   aof::AofManager keeper;
   replication::Replicator replicator;
   KeyMigrator migrator;
-  std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
+  std::unique_ptr<cluster::BusThread> bus;  // nullptr unless there is a cluster or a failover group
   http::HttpPort http;
 };
 
@@ -426,7 +427,8 @@ Status load_at_start(const sigset_t& signals, const Daemon& daemon, const Option
     daemon.remove_pidfile();
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
   });
-  const Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
+  Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
+  if (started.ok() && services.bus != nullptr) started = services.bus->start_early();
   return started.ok() ? services.keeper.load_at_start(services.saver) : started;
 }
 
@@ -443,8 +445,7 @@ Status start_with_data(Services& services) {
 Status take_role(Server& server, Services& services, const Options& options) {
   if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
   services.replicator.take_role();
-  if (!options.cluster_enabled)
-    return cluster::check_start_outside_cluster(options.cluster_config_file);
+  if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
   auto opened = cluster::BusThread::open(server, services.replicator, options);
   if (!opened.ok()) return Error{opened.error()};
   services.bus = std::move(*opened);

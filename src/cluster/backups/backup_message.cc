@@ -7,7 +7,8 @@ namespace {
 
 constexpr Bytes kModuleId("COBNUT\0\1", 8);
 constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
-constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16;
+constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16,
+                  kLoads = 32;
 
 }  // namespace
 
@@ -24,7 +25,7 @@ std::string write_backup_message(const BackupMessage& message) {
   put_number(data,
              (data_version.is_whole ? kCaughtUp : 0) | (message.is_granted ? kGranted : 0) |
                  (message.is_heard ? kHeard : 0) | (message.has_backups ? kHasBackups : 0) |
-                 (message.wants_out ? kWantsOut : 0),
+                 (message.wants_out ? kWantsOut : 0) | (message.loads ? kLoads : 0),
              1);
   return data;
 }
@@ -47,6 +48,7 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
   message.is_heard = (flags & kHeard) != 0;
   message.has_backups = (flags & kHasBackups) != 0;
   message.wants_out = (flags & kWantsOut) != 0;
+  message.loads = (flags & kLoads) != 0;
   if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||
       !is_node_id(message.group.bytes()))
     return std::nullopt;

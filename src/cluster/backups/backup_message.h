@@ -4,7 +4,7 @@
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
 //   40   group       u64  epoch        u64  promise
 //   u64  epoch, u64 serial of a roster        u64  offset
-//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out
+//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out, 32 loads
 //
 // Numbers are big endian. A reader passes over further bytes.
 #pragma once
@@ -40,9 +40,12 @@ struct BackupMessage {
   DataVersion data_version;    // the sender's; for witnesses only the roster counts
   Role role = Role::kReplica;  // in a status
   bool is_granted = false;     // in the three replies; in a master's status: it lets the replica go
-  bool is_heard = false;       // in a master's status: most masters answer it
-  bool has_backups = false;    // in kTellRoster
-  bool wants_out = false;      // in a replica's status: it asks to be taken off the roster
+  // In a status, it means that most voters answer this master, or that this replica of a failover
+  // group has heard its master within the node timeout.
+  bool is_heard = false;
+  bool has_backups = false;  // in kTellRoster
+  bool wants_out = false;    // in a replica's status: it asks to be taken off the roster
+  bool loads = false;  // in a master's answer: it has promised, but does not know its data yet
   bool operator==(const BackupMessage&) const = default;
 };
 

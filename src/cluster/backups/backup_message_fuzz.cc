@@ -28,7 +28,8 @@ void fuzz(Bytes input) {
                                  .is_granted = choices.flip(),
                                  .is_heard = choices.flip(),
                                  .has_backups = choices.flip(),
-                                 .wants_out = choices.flip()};
+                                 .wants_out = choices.flip(),
+                                 .loads = choices.flip()};
   std::string data = write_backup_message(message);
   ASSERT(read_backup_message(data) == message);
   ASSERT(read_backup_message(data + std::string(input)) ==

@@ -87,11 +87,19 @@ void Backups::advance(BusContext& bus, Election& election, const ManualFailover&
   } else {
     campaign_ = {};
   }
+  bus.copy.has_settled |= leader_.is_settled(bus);
   bus.show(scaling_flag::kBacked, has_all_backups(bus));
   own_.tell(bus, leader_);
   report(bus);
   const int64_t pause_ms = bus.since(bus.copy.fast_ticks_since_ms) / kFastTicks;
   if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kFastTickMsMin));
+}
+
+// The node knows nothing of its data yet. So it only tells the others, and keeps its promises.
+void Backups::stand_by(BusContext& bus) {
+  if (!bus.myself().is_master()) leader_.end(bus);
+  if (bus.myself().has_slots()) depose(bus, "it has restarted");
+  own_.tell(bus, leader_);
 }
 
 // A winner writes its first roster in the step in which it takes its role.

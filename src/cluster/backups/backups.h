@@ -13,9 +13,11 @@ class Backups {
   void take(BusContext& bus, const NodeId& sender, const BackupMessage& message);
   // After each tick and each change, when the role of this node is settled.
   void advance(BusContext& bus, Election& election, const ManualFailover& manual);
+  void stand_by(BusContext& bus);  // in place of advance(), while the data are loaded
 
   // Whether this replica needs promises before it asks for votes. FORCE needs none.
   static bool rules_election(const BusContext& bus, const ManualFailover& manual);
+  const NodeIds& waits_for() const { return campaign_.waits_for(); }
   bool forces_votes() const { return campaign_.is_forced(); }
 
  private:

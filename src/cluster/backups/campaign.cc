@@ -4,7 +4,8 @@
 
 #include "base/assert.h"
 #include "cluster/backups/group.h"
-#include "cluster/state/serving.h"
+#include "cluster/failover/peer_links.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -12,6 +13,18 @@ namespace {
 constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
 constexpr int64_t kBackOffMax = 8;  // times these pauses
+
+// A campaign makes copies stop following their master. So in a failover group it begins only when
+// it could get its votes, like after the pre-vote of Raft.
+bool most_miss_master(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  if (!bus.is_failover_group() || !bus.settings.keeps(Safeguard::kPreVote)) return true;
+  const bool misses = has_missed(bus, *myself.master);
+  return misses && is_majority(bus, [&](const Node& member) {
+           const BackupMessage* const status = fresh_status(bus, member.id);
+           return &member == &myself || (status != nullptr && !status->is_heard);
+         });
+}
 
 // The failure of a master is remembered for a while after it has come back. A master without slots
 // is replaced too, because its group may have taken some that the table does not show yet.
@@ -21,7 +34,7 @@ bool lacks_leader(const BusContext& bus) {
   if (bus.settings.replica_no_failover) return false;
   const BackupMessage* const status = fresh_status(bus, myself.master->id);
   if (status != nullptr && status->is_heard) return status->role == BackupMessage::Role::kDeposed;
-  return myself.master->is_failed();
+  return myself.master->is_failed() && most_miss_master(bus);
 }
 
 // Whether this master has paused for CLUSTER FAILOVER, and a living replica can win the epoch that
@@ -101,7 +114,10 @@ bool Campaign::is_alone_with_nothing(const BusContext& bus) {
   for (const auto& node : bus.members.others()) {
     if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
     const BackupMessage* const status = fresh_status(bus, node->id);
-    if (status == nullptr || !status->data_version.is_empty() || (node->syncs && minds_syncs))
+    // The report of a member comes with the newest lists that it knows.
+    const bool is_unreported = bus.is_failover_group() && peer_with(bus, node->id) == nullptr;
+    if (status == nullptr || !status->data_version.is_empty() || (node->syncs && minds_syncs) ||
+        is_unreported)
       waits_for_.push_back(node->id);
   }
   return waits_for_.empty() && !bus.myself().lacks_data &&
@@ -145,7 +161,7 @@ void Campaign::begin(BusContext& bus) {
   attempts_ = std::min(attempts_ + 1, kBackOffMax);
   asked_first_ms_ = bus.now_ms;
   asked_ms_ = kNever;
-  is_outdated_ = gives_up_ = false;
+  is_outdated_ = gives_up_ = has_deposed_master_ = false;
 }
 
 // All Cobnut masters are asked as witnesses, since they vote only for whom they have allowed.
@@ -185,7 +201,7 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
         add_once(waits_for_, is_outdated_ ? master.id : witness);
   }
   // A master that lives must have stopped serving.
-  if (!has_answered(master.id) && (is_ordered || !master.is_failed()))
+  if (!has_answered(master.id) && !has_deposed_master_ && (is_ordered || !master.is_failed()))
     add_once(waits_for_, master.id);
   return waits_for_.empty() && candidacy_->may_win(roster);
 }
@@ -208,7 +224,8 @@ void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
     return gives_up_ ? leader.begin_anew(bus) : leader.begin_term(bus, epoch_);
   }
   stage_ = Stage::kVotes;
-  is_forced_ = gives_up_ || candidacy_->answer_of(myself.master->id) != nullptr;
+  is_forced_ =
+      gives_up_ || has_deposed_master_ || candidacy_->answer_of(myself.master->id) != nullptr;
   election.ask(bus, is_forced_);
   retry_ms_ = kForever;
   retry_soon(bus, std::max(kVotesMs, std::min(bus.timeout_ms() / 4, turn_ms(bus) / 2)));
@@ -217,7 +234,9 @@ void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
 void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMessage& message) {
   if (stage_ != Stage::kAsks || message.epoch != epoch_) return;
   bus.has_changed = true;
-  if (message.is_granted && message.kind == BackupMessage::Kind::kAnswer) {
+  if (message.is_granted && message.loads) {
+    has_deposed_master_ |= sender == bus.myself().head().id;
+  } else if (message.is_granted && message.kind == BackupMessage::Kind::kAnswer) {
     candidacy_->take_answer(sender, message.epoch, message.data_version);
   } else if (message.is_granted) {
     candidacy_->take_allowance(sender, message.epoch);

@@ -48,8 +48,9 @@ class Campaign {
   uint64_t epoch_ = 0;
   std::optional<Candidacy> candidacy_;
   int64_t asked_first_ms_ = kNever, asked_ms_ = kNever, retry_ms_ = kForever;
-  bool is_outdated_ = false;  // a witness knows a newer roster
-  bool gives_up_ = false;     // failover-after has passed, so it does without promises
+  bool is_outdated_ = false;         // a witness knows a newer roster
+  bool gives_up_ = false;            // failover-after has passed, so it does without promises
+  bool has_deposed_master_ = false;  // The master has promised this epoch while it loads its data.
   bool is_forced_ = false;
 };
 

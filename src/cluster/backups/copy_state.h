@@ -24,6 +24,7 @@ struct CopyState {
   // -- a master
   uint64_t term = 0;            // the epoch of the rosters that this process writes; 0: none
   bool has_won_term = false;    // by the rule, so its data have every acknowledged write
+  bool has_settled = false;     // A roster of this term has been settled.
   int64_t deposed_ms = kNever;  // since then it serves nothing, until it is elected again
   bool is_outdated = false;     // and a witness knows a later master of its group
   bool is_deposed() const { return deposed_ms != kNever; }

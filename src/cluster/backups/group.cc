@@ -9,6 +9,17 @@ namespace {
 constexpr size_t kOwnMessagesMax = 64;  // requests are sent again, so one that is lost does no harm
 constexpr int64_t kWishMs = 2500;       // a wish to leave the group lapses unless it is repeated
 
+// A replica that was dropped still has a roster that names it. Its master's status shows a newer
+// one.
+bool is_in_roster(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  const Roster* const roster = bus.copy.roster.get();
+  const BackupMessage* const status = last_status(bus, myself.master->id);
+  const auto names_me = [&](const CopyList& list) { return contains(list.copies, myself.id); };
+  return roster != nullptr && status != nullptr && status->data_version.roster <= roster->version &&
+         std::ranges::all_of(roster->lists, names_me);
+}
+
 }  // namespace
 
 bool has_backup_option(const BusContext& bus) {
@@ -35,6 +46,15 @@ bool stands_still(const BusContext& bus) {
                           bus.copy.roster == nullptr ||
                           info.roster->version == bus.copy.roster->version;
   return info.is_still && info.gate >= bus.copy.needed_gate && is_written;
+}
+
+bool counts_as_copy(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  if (bus.myself().master == nullptr || bus.replication.link_down_ms == kForever ||
+      bus.replication.syncs)
+    return false;
+  const bool has_backups = copy.is_ruled || (copy.roster != nullptr && copy.roster->has_backups());
+  return !has_backups || (copy.trust == Trust::kAll && is_in_roster(bus));
 }
 
 bool give_promise(BusContext& bus, uint64_t epoch) {
@@ -109,6 +129,7 @@ const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id) {
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER
 // RESET this node knows nobody.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
+  if (bus.is_failover_group()) return {};
   const bool is_alone = bus.members.others().empty();
   if (!is_alone && bus.members.bans().empty()) return {};
   NodeIds gone;
@@ -123,6 +144,7 @@ NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
 
 // After a restart, the roster says what a master is that has not been heard yet.
 NodeIds cobnut_voters(const BusContext& bus) {
+  if (bus.is_failover_group()) return bus.failover.membership.members.lists.back();
   NodeIds voters;
   for (const auto& node : bus.members.all()) {
     if (!node->has_slots() || node->make == Node::Make::kOther) continue;

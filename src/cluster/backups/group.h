@@ -13,6 +13,8 @@ bool has_backup_option(const BusContext& bus);
 DataVersion own_data_version(const BusContext& bus);
 // Whether the promise of this node holds in replication, so that own_data_version() is final (I29).
 bool stands_still(const BusContext& bus);
+// Returns true if this replica has synced and, with backups, is caught up and in the roster.
+bool counts_as_copy(const BusContext& bus);
 // Promises an epoch to a candidate, which may be this node. False: it has promised that before.
 bool give_promise(BusContext& bus, uint64_t epoch);
 // This master serves nothing until it is elected again.
@@ -41,7 +43,7 @@ const BackupMessage* fresh_status(const BusContext& bus,
                                   const NodeId& id);  // at most a node timeout old
 // The nodes of the roster that CLUSTER FORGET has named. They will never return.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
-// The masters with slots that are Cobnut nodes, in the order of their ids.
+// The voters that are Cobnut nodes, in the order of their ids.
 NodeIds cobnut_voters(const BusContext& bus);
 // Whether enough copies have said since then that they still follow this master.
 bool is_vouched_for(const BusContext& bus, int64_t since_ms);

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/backups/group.h"
+#include "cluster/failover/member_changes.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -10,16 +11,50 @@ constexpr int64_t kDropAfterMs = 2000;  // replicas report once a second when no
 constexpr int64_t kTellAgainMs = 250;
 constexpr size_t kWitnessesMin = 3;
 
-NodeIds wanted_witnesses(const BusContext& bus) {
-  NodeIds voters = cobnut_voters(bus);
-  if (voters.size() < kWitnessesMin) voters.clear();
-  return voters;
+// Returns the list that this master wants, with no copy but itself.
+CopyList list_without_replicas(const BusContext& bus) {
+  CopyList list = {{bus.myself().id}, static_cast<size_t>(bus.settings.backup_count)};
+  if (bus.is_failover_group()) {
+    list.witnesses = wanted_members(bus);
+    list.backup_count = backup_count_for(bus.settings.failover, list.witnesses.size());
+  } else if (NodeIds voters = cobnut_voters(bus); voters.size() >= kWitnessesMin) {
+    list.witnesses = std::move(voters);
+  }
+  return list;
+}
+
+// Every member with data is a copy from the beginning, so the first write already has its backups.
+std::vector<CopyList> first_lists_of_group(const BusContext& bus) {
+  std::vector<CopyList> lists;
+  for (const NodeIds& members : bus.failover.membership.members.lists) {
+    CopyList list = {
+        {bus.myself().id}, backup_count_for(bus.settings.failover, members.size()), members};
+    for (const Peer& peer : bus.failover.peers)
+      if (peer.answers && !peer.report.only_votes && contains(members, peer.id))
+        add_once(list.copies, peer.id);
+    std::sort(list.copies.begin(), list.copies.end());
+    lists.push_back(std::move(list));
+  }
+  return lists;
 }
 
 // A master that starts without data waits for the replicas in its table. So no other may be a copy.
 bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
   const Node* const node = bus.members.find(peer.id.bytes());
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
+}
+
+// Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
+// of them have the first one, and its first list says that.
+std::vector<CopyList> first_lists_of_shard(const BusContext& bus) {
+  CopyList list = list_without_replicas(bus);
+  for (const PeerInfo& peer : bus.replication.copy.peers) {
+    if (list.backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
+      list.copies.push_back(peer.id);
+  }
+  std::sort(list.copies.begin(), list.copies.end());
+  if (list.copies.size() == 1) return {list};
+  return {{list.copies}, list};
 }
 
 // It could take no part in an election, also if its replication link still works.
@@ -53,21 +88,12 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
   bus.copy.has_won_term = true;
 }
 
-// Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
-// of them have the first one, and its first list says that.
 void Leader::begin_anew(BusContext& bus) {
-  const NodeId& id = bus.myself().id;
-  const auto backup_count = static_cast<size_t>(bus.settings.backup_count);
-  CopyList list = {{id}, backup_count, wanted_witnesses(bus)};
-  for (const PeerInfo& peer : bus.replication.copy.peers) {
-    if (backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
-      list.copies.push_back(peer.id);
-  }
-  std::sort(list.copies.begin(), list.copies.end());
   bus.current_epoch = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
-  Roster first = {{bus.current_epoch, 1}, bus.copy.group, id};
-  if (list.copies.size() > 1) first.lists.push_back({list.copies});
-  first.lists.push_back(std::move(list));
+  Roster first = {{bus.current_epoch, 1},
+                  bus.copy.group,
+                  bus.myself().id,
+                  bus.is_failover_group() ? first_lists_of_group(bus) : first_lists_of_shard(bus)};
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
   bus.copy.has_won_term = false;
@@ -85,7 +111,7 @@ void Leader::write(BusContext& bus, Roster roster, bool is_first) {
     copy.term = roster.version.epoch;
     copy.promise.follow(copy.term);
     copy.deposed_ms = kNever;
-    copy.is_outdated = false;
+    copy.is_outdated = copy.has_settled = false;
     copy.trust = Trust::kAll;
   }
   if (std::exchange(copy.is_ruled, roster.has_backups()) != roster.has_backups() || is_first)
@@ -114,7 +140,8 @@ void Leader::advance(BusContext& bus) {
   if (copy.is_ruled && copy.term == 0) return depose(bus, "it has restarted, or is in a new shard");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
-    if (bus.myself().has_slots() || !info.peers.empty()) begin_anew(bus);
+    if (bus.myself().has_slots() || (!info.peers.empty() && !bus.is_failover_group()))
+      begin_anew(bus);
     return;
   }
   if (copy.term == 0) return;
@@ -196,8 +223,7 @@ void Leader::change_roster(BusContext& bus) {
 }
 
 CopyList Leader::wanted_list(const BusContext& bus) const {
-  const NodeId& id = bus.myself().id;
-  CopyList list = {{id}, static_cast<size_t>(bus.settings.backup_count), wanted_witnesses(bus)};
+  CopyList list = list_without_replicas(bus);
   if (list.backup_count == 0) return list;
   const std::vector<CopyList>& lists = round_->roster().lists;
   const CopyList& last = lists.back();
@@ -211,7 +237,9 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
   for (const PeerInfo& peer : bus.replication.copy.peers)
     if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
       add_once(list.copies, peer.id);
-  std::erase_if(list.copies, [&](const NodeId& copy) { return asks_to_go(bus, copy); });
+  std::erase_if(list.copies, [&](const NodeId& copy) {
+    return asks_to_go(bus, copy) || (bus.is_failover_group() && !contains(list.witnesses, copy));
+  });
   std::sort(list.copies.begin(), list.copies.end());
   return list;
 }

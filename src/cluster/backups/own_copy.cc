@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/backups/group.h"
-#include "cluster/state/serving.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -33,7 +33,10 @@ BackupMessage own_status(const BusContext& bus) {
                           .promise = copy.promise.epoch(),
                           .data_version = own_data_version(bus)};
   status.wants_out = wants_out(bus);
-  if (!bus.myself().is_master()) return status;
+  if (const Node* const master = bus.myself().master) {
+    status.is_heard = bus.is_failover_group() && !has_missed(bus, *master);
+    return status;
+  }
   status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed
                 : copy.is_ruled   ? BackupMessage::Role::kLeader
                                   : BackupMessage::Role::kPlainMaster;
@@ -59,7 +62,7 @@ bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Backu
   const bool is_master = bus.myself().is_master();
   const bool takes_part =
       is_master ? bus.copy.is_ruled && is_heard_by_most(bus) : !has_plain_master(bus);
-  if (!takes_part || !bus.can_save) return false;
+  if (!takes_part || !bus.can_save || (bus.is_loading && !is_master)) return false;
   const bool is_new = give_promise(bus, message.epoch);
   if (is_new) {
     bus.note("Accepting election epoch " + std::to_string(message.epoch) + " from " +
@@ -140,17 +143,19 @@ void OwnCopy::follow_master(BusContext& bus) {
 }
 
 void OwnCopy::tell(BusContext& bus, const Leader& leader) {
-  renew_gate(bus);
+  if (!bus.is_loading) renew_gate(bus);
   owes_answer_ &= promised_epoch_ == bus.copy.promise.epoch();
-  if (owes_answer_ && stands_still(bus)) {
+  if (owes_answer_ && (bus.is_loading || stands_still(bus))) {
     owes_answer_ = false;
-    send_backup_message(bus, promised_to_,
-                        {.kind = BackupMessage::Kind::kAnswer,
-                         .group = bus.copy.group,
-                         .epoch = promised_epoch_,
-                         .promise = promised_epoch_,
-                         .data_version = own_data_version(bus),
-                         .is_granted = true});
+    send_backup_message(
+        bus, promised_to_,
+        {.kind = BackupMessage::Kind::kAnswer,
+         .group = bus.copy.group,
+         .epoch = promised_epoch_,
+         .promise = promised_epoch_,
+         .data_version = own_data_version(bus),
+         .is_granted = true,
+         .loads = bus.is_loading && bus.settings.keeps(Safeguard::kLoadingIsNoCopy)});
   }
   send_status(bus, leader);
 }

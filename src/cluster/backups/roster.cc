@@ -8,16 +8,6 @@
 namespace cobnut::cluster {
 namespace {
 
-// Removes the text up to the separator, and that too. Returns that text.
-bool read_ids(Bytes text, NodeIds* ids) {
-  while (!text.empty()) {
-    const Bytes id = cut_field(&text, ',');
-    if (!is_node_id(id) || ids->size() == kNodesMax) return false;
-    add_once(*ids, NodeId(id));
-  }
-  return true;
-}
-
 std::optional<CopyList> read_list(Bytes text) {
   const std::optional<uint64_t> backup_count = parse_uint(cut_field(&text, ':'));
   CopyList list = {.backup_count = backup_count.value_or(0)};
@@ -80,6 +70,15 @@ std::string joined(const NodeIds& ids) {
   std::string text;
   for (const NodeId& id : ids) text.append(text.empty() ? "" : ",").append(id.bytes());
   return text;
+}
+
+bool read_ids(Bytes text, NodeIds* ids) {
+  while (!text.empty()) {
+    const Bytes id = cut_field(&text, ',');
+    if (!is_node_id(id) || ids->size() == kNodesMax) return false;
+    add_once(*ids, NodeId(id));
+  }
+  return true;
 }
 
 std::string write_roster(const Roster& roster) {

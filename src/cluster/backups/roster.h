@@ -62,6 +62,7 @@ struct Roster {
 // "epoch serial group master list...". A list is "backup-count:copy,copy:witness,witness".
 std::string write_roster(const Roster& roster);
 std::optional<Roster> read_roster(Bytes text);
-std::string joined(const NodeIds& ids);  // between commas
+std::string joined(const NodeIds& ids);   // between commas
+bool read_ids(Bytes text, NodeIds* ids);  // Reads such a text. Returns false if it is malformed.
 
 }  // namespace cobnut::cluster

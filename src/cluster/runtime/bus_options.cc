@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "base/numbers.h"
+#include "base/random.h"
 #include "config/option_checks.h"
+#include "config/option_table.h"
 #include "rdb/crc64.h"
 
 namespace cobnut::cluster {
@@ -15,6 +18,21 @@ constexpr int64_t kTimeMax = INT32_MAX;
 
 uint16_t announced(int64_t option, int64_t real) {
   return static_cast<uint16_t>(option != 0 ? option : real);
+}
+
+FailoverSettings failover_settings_of(const Options& options) {
+  static const std::string token = random_hex(kNodeIdBytes);
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // It was checked.
+  const std::vector<std::string> master = split_words(options.replicaof);
+  return {.peers = std::move(*peers),
+          .only_votes = options.failover_vote_only,
+          .backup_count = static_cast<size_t>(options.backup_count),
+          .sentinel_port = static_cast<uint16_t>(options.sentinel_port),
+          .master_port = static_cast<uint16_t>(options.master_port),
+          .replicaof = master.size() == 2
+                           ? admin_request::ReplicaOf{master[0], parse_int(master[1]).value_or(0)}
+                           : admin_request::ReplicaOf{},
+          .token = token};
 }
 
 }  // namespace
@@ -30,6 +48,7 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .hostname = options.cluster_announce_hostname,
           .name = options.cluster_announce_human_nodename,
           .seeds = std::move(*seeds),
+          .failover = failover_settings_of(options),
           .zone = rdb::crc64(0, options.availability_zone),
           .port = announced(options.cluster_announce_port, options.port),
           .bus_port = announced(options.cluster_announce_bus_port, bus_port),
@@ -49,7 +68,8 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .failover_after_ms = options.failover_after,
           .allows_replica_migration = options.cluster_allow_replica_migration,
           .requires_full_coverage = options.cluster_require_full_coverage,
-          .replica_no_failover = options.cluster_replica_no_failover};
+          .replica_no_failover = options.cluster_replica_no_failover ||
+                                 (options.has_failover_group() && options.replica_priority == 0)};
 }
 
 LinkRules link_rules_of(const Options& options) {

@@ -1,5 +1,7 @@
 #include "cluster/runtime/bus_thread.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <future>
 #include <thread>
@@ -24,6 +26,21 @@ void write_log(const action::Log& line) {
   write("cluster", "%s", line.text.c_str());
 }
 
+Status check_mode(const ClusterView& saved, const Options& options) {
+  if (saved.failover.empty() != options.has_failover_group()) return Ok{};
+  return Error{options.cluster_config_file +
+               (saved.failover.empty()
+                    ? " belongs to a node of a cluster, but failover-peers is set"
+                    : " belongs to a member of a failover group, but cluster-enabled is yes") +
+               ". To start a new node with these keys, move that file away"};
+}
+
+// The data stay as they are, so nothing needs to be stopped in order.
+[[noreturn]] void end_process(const std::string& reason) {
+  log::warning("cluster", "this server stops: %s", reason.c_str());
+  _exit(1);
+}
+
 }  // namespace
 
 // ---- the main thread
@@ -35,6 +52,8 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
   Result<std::optional<ClusterView>> read = file->open();
   if (!read.ok()) return Error{read.error()};
   const std::optional<ClusterView>& saved = *read;
+  if (Status fits = saved ? check_mode(*saved, options) : Ok{}; !fits.ok())
+    return Error{fits.error()};
   std::unique_ptr<BusThread> bus(
       new BusThread(server, replicator, options, std::move(file), saved ? &*saved : nullptr));
   if (const Status listens = bus->sockets_.listen(options); !listens.ok()) {
@@ -42,8 +61,9 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
                  static_cast<long long>(bus->bus_port_));
     return Error{listens.error()};
   }
+  if (options.has_failover_group()) server.cluster.group = &bus->group_;
   enable_cluster(server, *bus);
-  if (saved) bus->local_.take_role(*saved);
+  if (saved) bus->local_.take_role(*saved, options.failover_vote_only);
   return bus;
 }
 
@@ -73,6 +93,22 @@ BusThread::~BusThread() { discard_all(); }
 
 // This thread performs the first actions itself, so a nodes.conf that cannot be written stops the
 // start.
+Status BusThread::run_thread() {
+  if (Status saved = perform(state_.take_work()); !saved.ok()) return saved;
+  sockets_.start();
+  Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
+  if (!started.ok()) return Error{started.error()};
+  thread_ = std::move(*started);
+  return Ok{};
+}
+
+Status BusThread::start_early() {
+  if (server_.cluster.group == nullptr) return Ok{};
+  is_loading_.store(true);
+  state_.load();
+  return run_thread();
+}
+
 Status BusThread::start(bool is_snapshot) {
   Status looked = Ok{};
   post_job([&](Effects* effects) {
@@ -85,16 +121,17 @@ Status BusThread::start(bool is_snapshot) {
     start->is_snapshot = is_snapshot;
     slot_migrator_.prepare(*start, effects);
     state_.start(std::move(*start));
+    is_loading_.store(false);
     tell_shards(effects);
   });
   await_jobs();
   if (!looked.ok()) return looked;
-  if (Status saved = perform(state_.take_work()); !saved.ok()) return saved;
-  sockets_.start();
-  Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
-  if (!started.ok()) return Error{started.error()};
-  thread_ = std::move(*started);
-  return slot_migrator_.start_thread();
+  if (!thread_.joinable()) {
+    const Status runs = run_thread();
+    return runs.ok() ? slot_migrator_.start_thread() : runs;
+  }
+  while (!has_set_serving_.load()) std::this_thread::sleep_for(kPoll);
+  return Ok{};
 }
 
 bool BusThread::hand_over(bool fails_over) {
@@ -102,7 +139,9 @@ bool BusThread::hand_over(bool fails_over) {
   {
     const OptionsReadGuard reads(server_.options);
     const Options& options = server_.options.current();
-    if (!fails_over && options.cluster_seeds.empty() && options.backup_count == 0) return false;
+    if (!fails_over && options.cluster_seeds.empty() && options.backup_count == 0 &&
+        !options.has_failover_group())
+      return false;
     const BusSettings settings = settings_of(options, bus_port_);
     until_ms += settings.shutdown_timeout_ms + settings.manual_failover_timeout_ms;
   }
@@ -261,6 +300,10 @@ void BusThread::after_poll() {
 }
 
 void BusThread::tick(int64_t now_ms) {
+  if (is_loading_.load()) {
+    state_.tick({.is_loading = true});
+    return sockets_.tick();
+  }
   input::Tick info = local_.info(now_ms);
   info.migrations_active = slot_migrator_.active();
   info.copy = copy_.info(now_ms);
@@ -286,6 +329,8 @@ Status BusThread::perform(const BusWork& work) {
 
 void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
+  if (!actions.refusal.empty()) end_process(actions.refusal);
+  if (actions.group) group_.publish(actions.group);
   if (actions.backups) server_.backups.set_stats(*actions.backups);
   if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);
   if (actions.master_answer) replicator_.master_answered(*actions.master_answer);
@@ -312,6 +357,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
     refuses_replicas_.store(actions.serve->refuses_replicas);
     may_be_replaced_.store(actions.serve->may_be_replaced);
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
+    has_set_serving_.store(true);
   }
   if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
   if (const Status begun =

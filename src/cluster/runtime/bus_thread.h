@@ -32,6 +32,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   static Result<std::unique_ptr<BusThread>> open(Server& server,
                                                  replication::Replicator& replicator,
                                                  const Options& options);
+  // Before the data are loaded. The bus of a failover group runs from then on.
+  Status start_early();
   // When the data are loaded. It returns when the shards know their slots.
   Status start(bool is_snapshot);
   // Before a stop: waits for a second copy of the keys and lets a replica take over, if the options
@@ -67,6 +69,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   BusThread(Server& server, replication::Replicator& replicator, const Options& options,
             std::unique_ptr<NodesFile> file, const ClusterView* saved);
 
+  Status run_thread();
+
   // -- any thread
   void wake() override { loop_.wake(); }
   void nudge();
@@ -92,6 +96,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   replication::Replicator& replicator_;
   const int64_t bus_port_;
   Thread thread_;
+  FailoverGroup group_;
   SharedState state_;
   LocalNode local_;
   LocalCopy copy_;
@@ -100,6 +105,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   // -- any thread
   std::atomic<bool> refuses_replicas_{false}, may_be_replaced_{false};
   std::atomic<bool> is_nudged_{false};
+  std::atomic<bool> is_loading_{false};  // It is true from start_early() until start().
+  std::atomic<bool> has_set_serving_{false};
   std::atomic<bool> may_stop_{false}, is_last_copy_{false};
   std::atomic<size_t> jobs_{0};  // posted, and not finished yet
 

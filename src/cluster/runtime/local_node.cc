@@ -26,6 +26,11 @@ bool has_any_key(const Server& server, size_t& hint) {
   return true;
 }
 
+// A failover group must not give up these data either, so they count as keys there.
+bool has_other_data(const Server& server) {
+  return server.stores.unsent_keys() > 0 || !server.saving.libraries().empty();
+}
+
 bool slot_has_keys(const Server& server, uint32_t slot) {
   return server.shards[server.shards.index_of_slot(slot)]->keyspace.reader(0).keys_in_slot(slot) >
          0;
@@ -57,16 +62,19 @@ bool has_migration_record(const Server& server, uint32_t slot) {
 
 }  // namespace
 
-void LocalNode::take_role(const ClusterView& saved) {
+void LocalNode::take_role(const ClusterView& saved, bool only_votes) {
   const NodeView* const master = saved.find(saved.myself().master_id);
   const bool tls = server_.tls.get().replication != nullptr;
   if (master != nullptr)
-    server_.replication.replication->follow_node(master->id, master->ip, master->port_for(tls));
+    server_.replication.replication->follow_node(master->id, only_votes ? "" : master->ip,
+                                                 master->port_for(tls));
 }
 
 // ---- all shards are held
 
 Result<input::Start> LocalNode::scan_keys() const {
+  if (server_.cluster.group != nullptr)
+    return input::Start{.has_keys = server_.sums.sizes().keys > 0 || has_other_data(server_)};
   const auto databases = static_cast<size_t>(server_.shards[0]->keyspace.databases());
   for (size_t db = 1; db < databases; db++) {
     if (!database_has_keys(server_, db)) continue;
@@ -145,15 +153,30 @@ input::Tick LocalNode::info(int64_t now_ms) {
   const bool replaces_keys = server_.lifecycle.is_replacing();
   if (std::exchange(role_epoch_, epoch) != epoch || replaces_keys) link_was_up_ms_.reset();
   if (now.link == LinkState::kConnected) link_was_up_ms_ = now_ms;
-  const bool has_keys = has_any_key(server_, shard_with_key_);
-  const auto offset = static_cast<uint64_t>(now.offset);
-  if (now.link == LinkState::kNone) return {.offset = offset, .has_keys = has_keys};
-  return {.offset = link_was_up_ms_ ? offset : 0,
-          .link_down_ms = link_was_up_ms_ ? now_ms - *link_was_up_ms_ : kForever,
-          .has_keys = has_keys,
-          .replaces_keys = replaces_keys,
-          .syncs = replaces_keys || now.link == LinkState::kSync,
-          .wants_master_pinged = now.awaits_bus};
+  input::Tick tick = {.offset = static_cast<uint64_t>(now.offset),
+                      .has_keys = has_any_key(server_, shard_with_key_)};
+  if (server_.cluster.group != nullptr) {
+    tick.has_keys = tick.has_keys || has_other_data(server_);
+    tick.history = now.id;
+    tick.history_offset = tick.offset;
+    tick.fingerprints = fingerprints(now_ms);
+  }
+  if (now.link == LinkState::kNone) return tick;
+  if (!link_was_up_ms_) tick.offset = 0;
+  tick.link_down_ms = link_was_up_ms_ ? now_ms - *link_was_up_ms_ : kForever;
+  tick.replaces_keys = replaces_keys;
+  tick.syncs = replaces_keys || now.link == LinkState::kSync;
+  tick.wants_master_pinged = now.awaits_bus;
+  return tick;
+}
+
+std::shared_ptr<const Fingerprints> LocalNode::fingerprints(int64_t now_ms) {
+  constexpr int64_t kRenewMs = 1000;
+  if (fingerprints_ == nullptr || now_ms - fingerprinted_ms_ >= kRenewMs) {
+    fingerprints_ = std::make_shared<const Fingerprints>(fingerprints_of(server_));
+    fingerprinted_ms_ = now_ms;
+  }
+  return fingerprints_;
 }
 
 }  // namespace cobnut::cluster

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "cluster/runtime/fingerprints.h"
 #include "cluster/runtime/shared_state.h"
 
 namespace cobnut {
@@ -18,7 +19,7 @@ class LocalNode {
 
   // A saved replica is one before it loads its data, so that it can go on with a partial sync.
   // REQUIRES: no loop runs yet.
-  void take_role(const ClusterView& saved);
+  void take_role(const ClusterView& saved, bool only_votes);
 
   // -- REQUIRES: all shards are held
   Result<input::Start> scan_keys() const;
@@ -33,12 +34,16 @@ class LocalNode {
   input::Tick info(int64_t now_ms);
 
  private:
+  std::shared_ptr<const Fingerprints> fingerprints(int64_t now_ms);
+
   Server& server_;
 
   // -- the bus thread
   uint64_t role_epoch_ = 0;
   std::optional<int64_t> link_was_up_ms_;  // to the present master
   size_t shard_with_key_ = 0;
+  std::shared_ptr<const Fingerprints> fingerprints_;
+  int64_t fingerprinted_ms_ = 0;
 };
 
 }  // namespace cobnut::cluster

@@ -77,6 +77,12 @@ Status check_start_outside_cluster(const std::string& path) {
   Result<ClusterView> view = read_nodes_conf(*text);
   const auto has_slots = [](const NodeView& node) { return !node.slots.empty(); };
   if (!view.ok() || std::ranges::none_of(view->nodes, has_slots)) return Ok{};
+  if (!view->failover.empty()) {
+    return Error{path +
+                 " says that this server is a member of a failover group, but failover-peers is "
+                 "not set. Set "
+                 "it again. To run this member's keys as a single server, move that file away"};
+  }
   if (view->nodes.size() > 1) {
     return Error{
         path +

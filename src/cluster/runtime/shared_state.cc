@@ -21,6 +21,12 @@ SharedState::SharedState(const BusSettings& settings, const ClusterView* saved)
       settings_(settings),
       view_(std::make_shared<const ClusterView>(state_.view())) {}
 
+void SharedState::load() {
+  const MutexLock lock(mutex_);
+  runs_ = true;
+  step_locked(input::Load{});
+}
+
 void SharedState::start(input::Start start) {
   const MutexLock lock(mutex_);
   runs_ = true;
@@ -191,6 +197,8 @@ BusWork SharedState::take_work() {
     work.actions.closes.swap(actions_.closes);
     work.actions.deliveries.swap(actions_.deliveries);
     work.actions.look_ups.swap(actions_.look_ups);
+    work.actions.group.swap(actions_.group);
+    work.actions.refusal.swap(actions_.refusal);
     return work;
   }
   work.actions = std::exchange(actions_, {});

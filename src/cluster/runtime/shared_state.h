@@ -44,7 +44,8 @@ class SharedState {
  public:
   SharedState(const BusSettings& settings, const ClusterView* saved);
 
-  // Inputs count only between these two. stop() answers all requests that wait.
+  // Inputs count only from load() or start() until stop(), which answers all requests that wait.
+  void load();
   void start(input::Start start);
   void stop();
 

@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "cluster/backups/copy_state.h"
+#include "cluster/failover/failover_state.h"
 #include "cluster/ownership/slot_record.h"
 #include "cluster/state/members.h"
 #include "cluster/state/slot_table.h"
@@ -55,6 +56,7 @@ struct BusContext {
   uint64_t current_epoch = 0, last_vote_epoch = 0;
   CopyState copy;
   OwnershipState ownership;
+  FailoverState failover;
   std::map<NodeId, WitnessedGroup> witnessed;  // by the ids of groups; at most kNodesMax
   BusMessageCounts sent{}, received{};
 
@@ -74,6 +76,7 @@ struct BusContext {
   // election by the rule of backups. The next change of role resets both.
   bool has_caught_up = false, has_won_with_backups = false;
   bool is_down = true;
+  bool is_loading = false;  // between the inputs Load and Start
   bool can_save = true;
   bool has_learned_ip = false;  // since the start
   int64_t next_tick_ms = 0;
@@ -87,6 +90,7 @@ struct BusContext {
   std::vector<uint16_t> lost_slots;  // their keys are dropped
 
   Node& myself() const { return *members.all().front(); }
+  bool is_failover_group() const { return !settings.failover.peers.empty(); }
   int64_t timeout_ms() const { return settings.node_timeout_ms; }
   int64_t tick_ms() const { return std::min<int64_t>(timeout_ms() / 10, 100); }
   int64_t handshake_timeout_ms() const { return std::max<int64_t>(timeout_ms(), 1000); }

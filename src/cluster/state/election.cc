@@ -6,6 +6,7 @@
 #include "cluster/state/roles.h"
 #include "cluster/state/sending.h"
 #include "cluster/state/slot_owners.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -18,7 +19,7 @@ constexpr int64_t kRankTurnMs = 1000;
 constexpr int64_t kAfterCutMs = 1000;
 constexpr int64_t kRetryMs = 100, kEarlyRetryMs = 20;
 
-// Empty: this master may vote.
+// Returns an empty text if this node may vote.
 Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMessage& request) {
   const Node* master = candidate.master;
   if (!bus.can_save) return "the cluster-config-file cannot be saved";
@@ -31,9 +32,7 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
   if (bypasses_witness(bus, candidate, request.current_epoch))
     return "its shard has synchronous replicas, and it may lack acknowledged writes";
   if (!master->is_failed()) return "its master has not failed";
-  // The lease of that master may rest on an answer of this node.
-  if (bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms())
-    return "its master was reachable within the node timeout";
+  if (!has_missed(bus, *master)) return "its master was reachable within the node timeout";
   return {};
 }
 
@@ -78,7 +77,7 @@ int64_t group_delay_ms(const BusContext& bus) {
 
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request) {
-  if (!bus.myself().has_slots()) return;
+  if (!is_voter(bus, bus.myself())) return;
   Bytes reason = reason_to_refuse(bus, candidate, request);
   if (correct_claim(bus, candidate, link, request))
     reason = "its slots have an owner with a newer epoch";
@@ -122,7 +121,7 @@ void Election::poll_masters(BusContext& bus) {
   next_poll_ms_ = bus.now_ms + poll_pause_ms_;
   bus.tick_at(next_poll_ms_);
   for (const auto& node : bus.members.others())
-    if (node->has_slots() && !master->reports.contains(node.get())) ping(bus, *node);
+    if (is_voter(bus, *node) && !master->reports.contains(node.get())) ping(bus, *node);
 }
 
 bool Election::may_run(BusContext& bus) {
@@ -172,17 +171,26 @@ void Election::ask(BusContext& bus, bool is_forced) {
   BusMessage request = own_message(bus, MessageType::kVoteRequest);
   if (is_forced) request.message_flags |= message_flag::kForced;
   broadcast(bus, request);
+
+  // In a failover group the candidate is a voter too, under the same rules as the others.
+  const Node& myself = bus.myself();
+  const bool skips_rules = !bus.settings.keeps(Safeguard::kOwnSilence);
+  if (!is_voter(bus, myself) || !(skips_rules || reason_to_refuse(bus, myself, request).empty()))
+    return;
+  bus.last_vote_epoch = bus.current_epoch;
+  attempts_.back().voters.insert(myself.id);
 }
 
 void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced) {
   const auto attempt = std::find_if(attempts_.begin(), attempts_.end(),
                                     [&](const Attempt& open) { return open.epoch == epoch; });
-  if (attempt == attempts_.end() || !voter.has_slots() || !bus.can_save) return;
+  if (attempt == attempts_.end() || !is_voter(bus, voter) || !bus.can_save) return;
   const Node& master = *bus.myself().master;
   if (!(attempt->is_forced ? is_forced : master.is_failed()) || master.config_epoch >= epoch)
     return;
   attempt->voters.insert(voter.id);
-  if (attempt->voters.size() < bus.slots.quorum()) return;
+  if (!is_majority(bus, [&](const Node& node) { return attempt->voters.contains(node.id); }))
+    return;
 
   // Later than this, the old master may have come back and renewed its lease.
   const int64_t patience_ms = bus.timeout_ms() / 4 + extra_timeout_ms_;

@@ -1,7 +1,7 @@
-// How a replica gets the votes to replace its master, and how a master votes. The bus thread.
+// How a replica gets the votes to replace its master, and how a voter votes. The bus thread.
 //
-// A master votes once in an epoch, and the vote is on disk before it is sent. A winner needs most
-// masters. So no epoch has two winners.
+// A node votes once in an epoch, and the vote is on disk before it is sent. A winner needs a
+// majority (voters.h). So no epoch has two winners.
 #pragma once
 
 #include <deque>

@@ -1,6 +1,7 @@
 #include "cluster/state/failure_detector.h"
 
 #include "cluster/state/sending.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -17,16 +18,19 @@ void mark_failed(BusContext& bus, Node& node) {
 
 void drop_old_reports(const BusContext& bus, Node& node) {
   std::erase_if(node.reports, [&](const auto& report) {
-    return bus.since(report.second) > kReportLife * bus.timeout_ms() || !report.first->has_slots();
+    return bus.since(report.second) > kReportLife * bus.timeout_ms() ||
+           !is_voter(bus, *report.first);
   });
 }
 
 void count_reports(BusContext& bus, Node& node) {
-  const size_t needed = bus.slots.quorum() - (bus.myself().has_slots() ? 1 : 0);
-  if (!node.has(node_flag::kSuspected) || node.reports.size() < needed) return;
+  if (!node.has(node_flag::kSuspected) || node.reports.size() + 1 < bus.slots.quorum()) return;
   drop_old_reports(bus, node);
-  if (node.reports.size() < needed) return;
-  bus.note("Node " + node.label() + " has failed: most masters cannot reach it");
+  const auto agrees = [&](const Node& voter) {
+    return &voter == &bus.myself() || node.reports.contains(&voter);
+  };
+  if (!is_majority(bus, agrees)) return;
+  bus.note("Node " + node.label() + " has failed: most " + voters_name(bus) + " cannot reach it");
   mark_failed(bus, node);
   broadcast(bus, own_message(bus, MessageType::kFail, node.id.bytes()));
 }
@@ -63,7 +67,7 @@ void review_reports(BusContext& bus) {
 }
 
 void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing) {
-  if (!is_failing || !reporter.has_slots()) {
+  if (!is_failing || !is_voter(bus, reporter)) {
     node.reports.erase(&reporter);
     return;
   }
@@ -86,7 +90,7 @@ void take_answer(BusContext& bus, Node& node) {
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;
   if (!node.is_failing()) return;
-  if (node.is_failed() && node.has_slots() &&
+  if (node.is_failed() && node.has_slots() && !bus.is_failover_group() &&
       bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms())
     return;
   bus.note("Node " + node.label() + " is reachable again");

@@ -1,6 +1,7 @@
 #include "cluster/state/handover.h"
 
 #include "cluster/state/sending.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -13,6 +14,10 @@ int64_t between_attempts_ms(const BusContext& bus) {
 }
 
 bool can_inherit(const BusContext& bus, const Node& node) {
+  const Roster* const roster = bus.copy.roster.get();
+  if (bus.is_failover_group() &&
+      (roster == nullptr || !contains(roster->lists.back().copies, node.id)))
+    return false;
   return node.master == &bus.myself() && node.make == Node::Make::kCobnut && node.is_connected &&
          !node.is_failing() && !node.has(node_flag::kNoFailover) &&
          !node.shows(scaling_flag::kLeaves);
@@ -20,10 +25,9 @@ bool can_inherit(const BusContext& bus, const Node& node) {
 
 // When all nodes stop at once, the votes cannot come.
 bool can_elect(const BusContext& bus) {
-  const size_t others = std::ranges::count_if(bus.members.others(), [](const auto& node) {
-    return node->has_slots() && node->is_connected && !node->is_failing();
+  return is_majority(bus, [&](const Node& node) {
+    return &node == &bus.myself() || (node.is_connected && !node.is_failing());
   });
-  return others + 1 >= bus.slots.quorum();
 }
 
 }  // namespace

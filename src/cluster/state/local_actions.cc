@@ -5,8 +5,20 @@
 namespace cobnut::cluster {
 namespace {
 
-// Redis 7.0 has no ids of groups, so there a successor seems to be of another group.
+// Returns the address that replication connects to. It is empty if there is none.
+NodeAddress source_of_data(const BusContext& bus) {
+  if (bus.failover.is_plain_replica()) return *bus.failover.replicaof;
+  const Node* const master = bus.myself().master;
+  if (master == nullptr || bus.settings.failover.only_votes) return {};
+  NodeAddress address = master->address;
+  address.port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls);
+  return address;
+}
+
+// Redis 7.0 has no ids of groups, so there a successor seems to be of another group. A node that
+// joins a failover group keeps its data until it syncs, because they may allow a partial resync.
 std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
+  if (bus.is_failover_group()) return std::nullopt;
   const bool tells_group = &master == &bus.myself() || master.make == Node::Make::kCobnut;
   return tells_group ? std::optional(master.group) : std::nullopt;
 }
@@ -16,8 +28,8 @@ std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
 bool LocalActions::update_role(BusContext& bus) {
   const Node* master = bus.myself().master;
   const Bytes id = master != nullptr ? master->id.bytes() : Bytes();
-  NodeAddress address = master != nullptr ? master->address : NodeAddress();
-  address.port = client_port(address.port, address.tls_port, bus.settings.replicates_with_tls);
+  const bool is_master = master == nullptr && !bus.failover.is_plain_replica();
+  const NodeAddress address = source_of_data(bus);
   const bool is_new = id != master_id_;
   const std::optional<NodeId> group = certain_group(bus, bus.myself().head());
   if (is_new || address != master_address_ || bus.drops_all_keys) {
@@ -28,7 +40,7 @@ bool LocalActions::update_role(BusContext& bus) {
     const bool changes_group =
         (role && role->changes_group) ||
         (is_new && master != nullptr && group && data_group_ && *group != *data_group_);
-    role = {master == nullptr, address.ip, address.port, drops_keys};
+    role = {is_master, address.ip, address.port, drops_keys};
     role->master_id = id;
     role->has_backups = std::exchange(bus.has_won_with_backups, false);
     role->was_handed_over = std::exchange(bus.has_caught_up, false);

@@ -1,7 +1,7 @@
 #include "cluster/state/manual_failover.h"
 
 #include "cluster/state/sending.h"
-#include "cluster/state/serving.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -27,6 +27,7 @@ class ManualFailover {
   bool may_be_replaced() const { return doubt_.has_value(); }
 
   // -- both
+  bool is_under_way() const { return stage_ != Stage::kNone; }
   void tick(BusContext& bus);
   void end(BusContext& bus);
 

@@ -1,5 +1,6 @@
 // How nodes enter and leave the table, and how their addresses and names change. Only MEET and
-// gossip add a node. The bus thread.
+// gossip add a node to a cluster. A failover group takes its nodes and their addresses from
+// failover-peers instead. The bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

@@ -38,7 +38,8 @@ struct Node {
   bool knows_us = false;          // it has opened a link to this node at some time
   bool takes_extensions = false;  // also those that Redis 7.0 warns of
   bool lacks_data = false;
-  bool syncs = false;  // it receives or loads a snapshot
+  bool only_votes = false;  // It is a member of a failover group that holds no keys.
+  bool syncs = false;       // it receives or loads a snapshot
   enum class Make : uint8_t { kUnknown, kCobnut, kOther } make = Make::kUnknown;  // until heard
   uint8_t scaling_flags = 0;
   std::optional<uint8_t> backup_count;  // its option, if it tells that

@@ -12,26 +12,6 @@ constexpr int64_t kOperatorsTurnMs = 10'000;
 
 // ---- whether this node is ready. A rolling restart waits for that before it stops the next one.
 
-// A replica that was dropped still has a roster that names it. Its master's status shows a newer
-// one.
-bool is_in_roster(const BusContext& bus) {
-  const Node& myself = bus.myself();
-  const Roster* const roster = bus.copy.roster.get();
-  const BackupMessage* const status = last_status(bus, myself.master->id);
-  const auto names_me = [&](const CopyList& list) { return contains(list.copies, myself.id); };
-  return roster != nullptr && status != nullptr && status->data_version.roster <= roster->version &&
-         std::ranges::all_of(roster->lists, names_me);
-}
-
-bool counts_as_copy(const BusContext& bus) {
-  const CopyState& copy = bus.copy;
-  if (bus.myself().master == nullptr || bus.replication.link_down_ms == kForever ||
-      bus.replication.syncs)
-    return false;
-  const bool has_backups = copy.is_ruled || (copy.roster != nullptr && copy.roster->has_backups());
-  return !has_backups || (copy.trust == Trust::kAll && is_in_roster(bus));
-}
-
 bool awaits_failing_node(const BusContext& bus) {
   return !bus.replication.syncs &&
          std::ranges::any_of(bus.members.failing(), [&](const Node* node) {

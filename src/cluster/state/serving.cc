@@ -3,7 +3,9 @@
 #include <functional>
 
 #include "cluster/backups/group.h"
+#include "cluster/failover/group_status.h"
 #include "cluster/state/sending.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -17,33 +19,38 @@ constexpr int64_t kYieldAgainMs = 500;
 
 int64_t lease_length_ms(const BusContext& bus) { return bus.timeout_ms() * 3 / 4; }
 
-// Among one or two masters, no replica can win without the vote of its own master.
-bool needs_lease(const BusContext& bus) {
-  return bus.myself().has_slots() && bus.slots.owners() > 2;
-}
-
 bool could_take_over(const BusContext& bus, const Node& node) {
   return node.master == &bus.myself() && !node.is_failing() && !node.has(node_flag::kNoFailover);
 }
 
+constexpr Bytes kAwaitsElection =
+    "This master may lack acknowledged writes, and waits for an election";
+
+bool is_long_deposed(const BusContext& bus) {
+  return bus.copy.is_deposed() && bus.since(bus.copy.deposed_ms) >= bus.timeout_ms();
+}
+
+Bytes reason_of_member_to_be_down(const BusContext& bus) {
+  if (!bus.failover.is_formed())
+    return bus.failover.is_plain_replica() ? "" : "This server is in no failover group yet";
+  if (is_removed(bus)) return "This server was removed from its failover group";
+  if (lacks_majority(bus) && bus.settings.keeps(Safeguard::kGroupLease))
+    return "This member reaches no majority of its failover group";
+  return is_long_deposed(bus) ? kAwaitsElection : "";
+}
+
 }  // namespace
 
-int64_t confirmed_at_ms(const BusContext& bus) {
-  std::vector<int64_t> times = {bus.now_ms};
-  for (const auto& node : bus.members.others())
-    if (node->has_slots()) times.push_back(node->answered_ping_ms);
-  const auto last_needed = times.begin() + static_cast<ptrdiff_t>(bus.slots.quorum() - 1);
-  std::nth_element(times.begin(), last_needed, times.end(), std::greater<>());
-  return *last_needed;
+// Among one or two masters of a cluster, no replica can win without the vote of its own master.
+bool needs_lease(const BusContext& bus) {
+  const bool is_in_group = bus.is_failover_group() && bus.settings.keeps(Safeguard::kGroupLease);
+  return bus.myself().has_slots() && (is_in_group || bus.slots.owners() > 2);
 }
 
-bool is_heard_by_most(const BusContext& bus) {
-  return !bus.myself().has_slots() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
-}
-
+// The master of a failover group starts deposed, so it needs none of these precautions.
 void Serving::start(BusContext& bus) {
   Node& myself = bus.myself();
-  if (!myself.has_slots() || bus.members.others().empty()) return;
+  if (!myself.has_slots() || bus.members.others().empty() || bus.is_failover_group()) return;
   down_until_ms_ = bus.now_ms + kStartMs;
   had_lease_ = true;
   lapsed_ms_ = bus.now_ms;
@@ -53,13 +60,15 @@ void Serving::start(BusContext& bus) {
 
 void Serving::tick(BusContext& bus) {
   if (bus.myself().lacks_data) yield_to_replicas(bus);
-  if (had_lease_ && needs_lease(bus)) renew_lease(bus);
+  const bool awaits_term = bus.is_failover_group() && bus.copy.is_deposed();
+  if (had_lease_ && needs_lease(bus) && !awaits_term) renew_lease(bus);
 }
 
 void Serving::renew_lease(BusContext& bus) {
   const int64_t confirmed_ms = confirmed_at_ms(bus);
   if (lapsed_ms_ == kNever && bus.now_ms >= lease_ms_) {
-    bus.warn("Most masters have not answered in time, so commands with keys wait");
+    bus.warn(std::string("Most ") + voters_name(bus) +
+             " have not answered in time, so commands with keys wait");
     lapsed_ms_ = bus.now_ms;
   }
   if (lapsed_ms_ != kNever) recover_lease(bus, confirmed_ms);
@@ -70,7 +79,7 @@ void Serving::renew_lease(BusContext& bus) {
 // have that long to arrive, so this node keeps asking.
 void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
   for (const auto& node : bus.members.others()) {
-    const bool is_needed = node->has_slots() && node->answered_ping_ms < lapsed_ms_;
+    const bool is_needed = is_voter(bus, *node) && node->answered_ping_ms < lapsed_ms_;
     if (is_needed || node->master == &bus.myself()) ping(bus, *node);
   }
   if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus) ||
@@ -80,7 +89,8 @@ void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
   }
   resumes_ms_ = std::min(resumes_ms_, bus.now_ms + bus.timeout_ms() / 4);
   if (!bus.is_due(resumes_ms_)) return;
-  bus.note("Most masters are reachable, so this master serves commands");
+  bus.note(std::string("Most ") + voters_name(bus) +
+           " are reachable, so this master serves commands");
   lapsed_ms_ = kNever;
   resumes_ms_ = kForever;
 }
@@ -130,16 +140,16 @@ Bytes Serving::reason_to_be_down(const BusContext& bus) {
   if (!is_covered && bus.settings.requires_full_coverage)
     return "At least one hash slot is not served by any available node";
   if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
-  if (bus.copy.is_deposed() && bus.since(bus.copy.deposed_ms) >= bus.timeout_ms())
-    return "This master may lack acknowledged writes, and waits for an election";
+  if (is_long_deposed(bus)) return kAwaitsElection;
   if (bus.now_ms < down_until_ms_)
     return "This master is waiting to learn whether it still owns its slots";
   return {};
 }
 
 action::Serve Serving::judge(BusContext& bus) {
-  const Bytes reason = reason_to_be_down(bus);
-  if (std::exchange(reason_, reason) != reason) {
+  const bool is_member = bus.is_failover_group();  // Its rules log what the group waits for.
+  const Bytes reason = is_member ? reason_of_member_to_be_down(bus) : reason_to_be_down(bus);
+  if (std::exchange(reason_, reason) != reason && !is_member) {
     if (reason.empty())
       bus.note("Cluster state changed: ok");
     else
@@ -150,12 +160,17 @@ action::Serve Serving::judge(BusContext& bus) {
 
   // A node that has just got its slots cannot have been replaced yet.
   const int64_t longest_ms = bus.now_ms + lease_length_ms(bus);
-  if (!std::exchange(had_lease_, needs_lease(bus))) {
-    lease_ms_ = longest_ms;
+  const bool begins_term = is_member && std::exchange(term_, bus.copy.term) != bus.copy.term;
+  if (!std::exchange(had_lease_, needs_lease(bus)) || begins_term) {
+    lease_ms_ = first_lease_ms_ = longest_ms;
     lapsed_ms_ = kNever;
     resumes_ms_ = kForever;
   }
   lease_ms_ = std::min(lease_ms_, longest_ms);  // the node timeout may have been lowered
+  if (is_member && had_lease_) {  // The members may have changed, and only the present ones count.
+    const int64_t confirmed_until_ms = confirmed_at_ms(bus) + lease_length_ms(bus);
+    lease_ms_ = std::min(lease_ms_, std::max(first_lease_ms_, confirmed_until_ms));
+  }
   if (bus.copy.is_deposed()) return {bus.is_down, 0, true};
   return {bus.is_down, had_lease_ ? lease_ms_ : kForever, bus.myself().lacks_data};
 }

@@ -1,19 +1,16 @@
 // Decides whether the cluster is down, and until when this master may serve. The bus thread.
 //
-// A master votes against another one only after a node timeout T of silence. So if most masters
-// have answered pings that left at time s, no replica is elected before s + T. The lease ends at s
-// + 3T/4.
+// A node votes against a master only after a node timeout T of silence. So if most voters have
+// answered pings that left at time s, no replica is elected before s + T. The lease ends at
+// s + 3T/4.
 #pragma once
 
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
 
-// The newest time such that most masters have answered a ping that left then or later.
-// REQUIRES: this node is a voter.
-int64_t confirmed_at_ms(const BusContext& bus);
-// Whether most masters have answered this one within the node timeout. True if it has no slots.
-bool is_heard_by_most(const BusContext& bus);
+// Returns true if this node is a master that the others could replace without its vote.
+bool needs_lease(const BusContext& bus);
 
 class Serving {
  public:
@@ -32,6 +29,8 @@ class Serving {
   int64_t lease_ms_ = 0;        // its end
   int64_t lapsed_ms_ = kNever;  // when this node saw that it had ended
   int64_t resumes_ms_ = kForever;
+  uint64_t term_ = 0;           // In a failover group, each term begins with a new lease.
+  int64_t first_lease_ms_ = 0;  // the end of that lease, which rests on no answer
 
   int64_t down_until_ms_ = kNever;
   Bytes reason_;  // why the cluster is down

@@ -12,7 +12,7 @@ constexpr int64_t kStayMs = 1000;       // nodes that stop together have got the
 constexpr int64_t kReleaseMs = 1000;    // a change of the roster needs far less
 
 bool is_group_peer(const BusContext& bus, const Node& node) {
-  return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) &&
+  return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
          !(bus.copy.is_ruled && node.make == Node::Make::kOther);
 }
 

@@ -80,12 +80,14 @@ ClusterView view_of(const BusContext& bus) {
   for (const auto& [slot, open] : bus.slots.open_slots())
     view.open_slots.push_back({slot, open.is_importing, indexes.at(open.other)});
   save_backups(bus, view);
+  if (bus.is_failover_group()) view.failover = write_membership(bus.failover.membership);
   return view;
 }
 
 void restore(BusContext& bus, const ClusterView& saved) {
   using namespace node_flag;
   restore_backups(bus, saved);
+  bus.failover.membership = read_membership(saved.failover).value_or(MembershipRecord());
   bus.last_vote_epoch = saved.last_vote_epoch;
   bus.current_epoch = std::max(saved.current_epoch, saved.last_vote_epoch);
   for (const NodeView& line : saved.nodes) {
@@ -96,6 +98,7 @@ void restore(BusContext& bus, const ClusterView& saved) {
     node.hostname = line.hostname;
     node.name = line.name;
     node.knows_us = true;
+    if (!saved.failover.empty()) node.make = Node::Make::kCobnut;
     if (!line.group_id.empty()) node.group = NodeId(line.group_id);
     if (node.is_master()) node.config_epoch = line.config_epoch;
     bus.current_epoch = std::max(bus.current_epoch, line.config_epoch);

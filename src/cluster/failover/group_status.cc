@@ -1,0 +1,183 @@
+#include "cluster/failover/group_status.h"
+
+#include <algorithm>
+
+#include "cluster/backups/group.h"
+#include "cluster/failover/founder.h"
+#include "cluster/failover/member_changes.h"
+#include "cluster/failover/peer_links.h"
+#include "cluster/state/voters.h"
+
+namespace cobnut::cluster {
+namespace {
+
+using GroupState = GroupView::State;
+
+// A master is deposed if it says so, or if this node has promised a later epoch than the master's.
+bool may_serve(const BusContext& bus, const Node& master) {
+  const BackupMessage* const status = fresh_status(bus, master.id);
+  const Node* const owner = bus.slots.owner(0);
+  return status != nullptr && status->role == BackupMessage::Role::kLeader && status->is_heard &&
+         status->epoch >= bus.copy.promise.epoch() && (owner == nullptr || owner == &master);
+}
+
+GroupState state_of(const BusContext& bus, bool has_begun_term) {
+  const Node& myself = bus.myself();
+  if (!bus.failover.is_formed())
+    return bus.failover.is_plain_replica() ? GroupState::kPlainReplica : GroupState::kForming;
+  if (is_removed(bus)) return GroupState::kRemoved;
+  if (lacks_majority(bus)) return GroupState::kNoMajority;
+  const bool has_master = myself.is_master() ? has_begun_term : may_serve(bus, *myself.master);
+  return has_master && peer_with(bus, myself.head().id) != nullptr ? GroupState::kOk
+                                                                   : GroupState::kElecting;
+}
+
+// A replica stays ready through an election, because its master-port is still of use then.
+NodeReadiness readiness_in_group(const BusContext& bus, GroupState state) {
+  if (state == GroupState::kRemoved) return NodeReadiness::kLeft;
+  if (!bus.settings.keeps(Safeguard::kReadyInRoster)) return NodeReadiness::kReady;
+  if (!bus.failover.membership.members.all_name(bus.myself().id)) return NodeReadiness::kJoining;
+  if (state == GroupState::kNoMajority || bus.is_loading) return NodeReadiness::kSyncing;
+  const bool counts = bus.myself().is_master()
+                          ? state == GroupState::kOk && bus.copy.has_settled
+                          : bus.settings.failover.only_votes || counts_as_copy(bus);
+  return counts ? NodeReadiness::kReady : NodeReadiness::kSyncing;
+}
+
+bool is_ready_peer(const BusContext& bus, const NodeId& id) {
+  const Peer* const peer = peer_with(bus, id);
+  return peer != nullptr && peer->answers && peer->report.is_ready;
+}
+
+// Without any one member, the others must be a majority, and enough copies for an election.
+bool master_can_lose_one(const BusContext& bus) {
+  const auto count_ready = [&](const NodeIds& ids) {
+    return static_cast<size_t>(std::ranges::count_if(
+        ids, [&](const NodeId& id) { return id == bus.myself().id || is_ready_peer(bus, id); }));
+  };
+  return std::ranges::all_of(bus.copy.roster->lists, [&](const CopyList& list) {
+    return count_ready(list.witnesses) > list.witnesses.size() / 2 + 1 &&
+           count_ready(list.copies) > list.copies.size() - list.backups();
+  });
+}
+
+// Returns the addresses of some nodes, and their ids where another server has taken the address.
+std::string describe_nodes(const BusContext& bus, const NodeIds& ids) {
+  std::string text;
+  for (const NodeId& id : ids) {
+    const Node* const node = bus.members.find(id.bytes());
+    const std::string place = labels_of(
+        bus, [&](const Peer& peer) { return node != nullptr && peer.is_at(node->address); });
+    text += text.empty() ? "" : ", ";
+    if (place.empty()) {
+      text += "node " + id.text();
+    } else {
+      text += node->has(node_flag::kNoAddress) ? "the lost data of " + place : place;
+    }
+  }
+  return text;
+}
+
+NodeIds silent_members(const BusContext& bus) {
+  NodeIds silent;
+  for (const auto& node : bus.members.others()) {
+    if (bus.failover.membership.members.any_names(node->id) &&
+        bus.since(node->answered_ping_ms) >= bus.timeout_ms())
+      silent.push_back(node->id);
+  }
+  return silent;
+}
+
+PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport& report) {
+  const bool is_myself = peer.id == bus.myself().id;
+  NodeAddress address = peer.address;
+  if (peer.heard_ms == kNever) address.set_ports(bus.settings.has_tls, peer.entry.port, 0);
+  const bool is_current = is_myself || (peer.answers && is_in_own_group(bus, peer));
+  return {.host = peer.entry.host,
+          .port = address.port,
+          .tls_port = address.tls_port,
+          .sentinel_port = report.sentinel_port,
+          .master_port = report.master_port,
+          .id = peer.heard_ms == kNever ? "" : peer.id.text(),
+          .token = report.token,
+          .is_myself = is_myself,
+          .is_reachable = is_myself || is_reachable(bus, peer),
+          .is_member = bus.failover.membership.members.all_name(peer.id),
+          .only_votes = report.only_votes,
+          .is_in_sync = is_current && report.is_ready && !report.only_votes,
+          .has_link = is_current && report.has_link,
+          .offset = report.offset,
+          .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
+          .differences = differences_of(bus, peer)};
+}
+
+}  // namespace
+
+bool is_removed(const BusContext& bus) {
+  const Node& myself = bus.myself();
+  return bus.failover.was_member && !myself.is_master() &&
+         !bus.failover.membership.members.any_names(myself.id);
+}
+
+bool lacks_majority(const BusContext& bus) {
+  return bus.since(std::max(confirmed_at_ms(bus), bus.failover.formed_ms)) >= bus.timeout_ms();
+}
+
+GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
+  GroupStatus status = {.state = state_of(bus, has_begun_term)};
+  status.readiness = readiness_in_group(bus, status.state);
+  if (status.state != GroupState::kOk) return status;
+  status.master = bus.myself().head().id;
+  const Peer& master = *peer_with(bus, status.master);
+  status.can_lose_one = bus.myself().is_master() ? master_can_lose_one(bus)
+                                                 : master.answers && master.report.can_lose_one &&
+                                                       status.readiness == NodeReadiness::kReady;
+  return status;
+}
+
+std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard) {
+  const std::string advice =
+      ". If these never return, FAILOVER TAKEOVER at one member founds a new group from its data";
+  if (status.state == GroupState::kOk) return {};
+  if (status.state == GroupState::kRemoved) return "This server was removed from its group";
+  if (status.state == GroupState::kNoMajority) {
+    return "This member reaches no majority of its group, and waits for " +
+           describe_nodes(bus, silent_members(bus)) + advice;
+  }
+  if (!bus.failover.membership.members.any_names(bus.myself().id))
+    return "This server waits to be taken in. All members must list it in failover-peers";
+  if (unheard.empty()) return "The group is electing a master";
+  return "The election must not lose a write, so it waits for " + describe_nodes(bus, unheard) +
+         advice;
+}
+
+std::vector<std::string> differences_of(const BusContext& bus, const Peer& peer) {
+  std::vector<std::string> names;
+  if (!peer.answers || peer.id == bus.myself().id) return names;
+  if (bus.failover.is_formed() && peer.report.membership.is_formed() && !is_in_own_group(bus, peer))
+    names.emplace_back("group");
+  if (peer.report.peers != bus.failover.peers_text) names.emplace_back("failover-peers");
+  if (bus.replication.fingerprints == nullptr) return names;
+  for (const auto& [name, checksum] : *bus.replication.fingerprints) {
+    const auto theirs = peer.report.fingerprints.find(name);
+    if (theirs != peer.report.fingerprints.end() && theirs->second != checksum)
+      names.push_back(name);
+  }
+  return names;
+}
+
+GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const PeerReport& own) {
+  const FailoverState& state = bus.failover;
+  GroupView view = {.state = status.state,
+                    .epoch = bus.myself().head().config_epoch,
+                    .can_lose_one = status.can_lose_one};
+  for (const Peer& peer : state.peers)
+    view.peers.push_back(view_of_peer(bus, peer, peer.id == bus.myself().id ? own : peer.report));
+  if (status.state == GroupState::kOk)
+    view.master = peer_with(bus, status.master) - state.peers.data();
+  view.members = state.is_formed() ? state.membership.members.lists.back().size() : 0;
+  view.majority = (state.is_formed() ? view.members : state.peers.size()) / 2 + 1;
+  return view;
+}
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,39 @@
+// Judges the state of a failover group as this member sees it, and makes the GroupView that the rest
+// of the server reads. Nothing here changes the group. The bus thread.
+#pragma once
+
+#include <string>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+// Returns true if this node has been a member, and the newest lists do without it.
+bool is_removed(const BusContext& bus);
+
+// Returns true if no majority of the members has answered this node for a node timeout.
+bool lacks_majority(const BusContext& bus);
+
+struct GroupStatus {
+  GroupView::State state = GroupView::State::kForming;
+  NodeId master;  // only in the state kOk
+  NodeReadiness readiness = NodeReadiness::kJoining;
+  bool can_lose_one = false;
+
+  bool operator==(const GroupStatus&) const = default;
+};
+
+// `has_begun_term` means that this node is the master, and that its shards know that.
+GroupStatus judge_group(const BusContext& bus, bool has_begun_term);
+
+// Returns a sentence that says why a formed group has no master. `unheard` are the nodes without
+// which this node's election cannot end.
+std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard);
+
+// Returns the names of the settings in which a peer differs from this node.
+std::vector<std::string> differences_of(const BusContext& bus, const Peer& peer);
+
+// `own` is this node's report of now, which is newer than the one at its entry.
+GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const PeerReport& own);
+
+}  // namespace cobnut::cluster

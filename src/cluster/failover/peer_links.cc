@@ -1,0 +1,111 @@
+#include "cluster/failover/peer_links.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cluster/state/sending.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kQuestionPauseMsMax = 250;
+
+Peer* peer_at(BusContext& bus, LinkId link) {
+  const auto found = std::ranges::find(bus.failover.peers, link, &Peer::link);
+  return found == bus.failover.peers.end() ? nullptr : &*found;
+}
+
+void ask_peer(BusContext& bus, Peer& peer) {
+  peer.is_asked = true;
+  peer.attempt_ms = bus.now_ms;
+  send_peer_message(bus, peer.link, {PeerMessage::Kind::kQuestion});
+}
+
+void dial_peer(BusContext& bus, Peer& peer) {
+  peer.link = ++bus.last_link;
+  peer.attempt_ms = bus.now_ms;
+  bus.actions->connects.push_back({peer.link, peer.entry.host, peer.entry.bus_port});
+}
+
+}  // namespace
+
+void follow_peers_option(BusContext& bus) {
+  FailoverState& state = bus.failover;
+  std::vector<Peer> before = std::exchange(state.peers, {});
+  std::set<std::string> sorted;
+  for (const Seed& entry : bus.settings.failover.peers) {
+    const auto kept = std::ranges::find(before, entry, &Peer::entry);
+    state.peers.push_back(kept != before.end() ? std::exchange(*kept, {}) : Peer{entry});
+    sorted.insert(state.peers.back().label() + "@" + std::to_string(entry.bus_port));
+  }
+  for (const Peer& dropped : before)
+    if (dropped.link != 0) bus.actions->closes.push_back(dropped.link);
+  state.peers_text.clear();
+  for (const std::string& entry : sorted) state.peers_text += entry + ",";
+}
+
+void maintain_peer_links(BusContext& bus, bool is_urgent) {
+  const int64_t usual_ms = std::min(bus.timeout_ms() / 4, kQuestionPauseMsMax);
+  for (Peer& peer : bus.failover.peers) {
+    const int64_t waited_ms = bus.since(peer.attempt_ms);
+    if (peer.link == 0) {
+      if (waited_ms >= bus.tick_ms()) dial_peer(bus, peer);
+    } else if (peer.is_connected && !peer.is_asked) {
+      if (waited_ms >= (is_urgent ? bus.tick_ms() / 2 : usual_ms)) ask_peer(bus, peer);
+    } else if (waited_ms > bus.handshake_timeout_ms() / 2) {
+      bus.actions->closes.push_back(peer.link);
+      peer_link_closed(bus, peer.link);
+    }
+  }
+}
+
+void peer_link_connected(BusContext& bus, LinkId link) {
+  Peer* const peer = peer_at(bus, link);
+  if (peer == nullptr) return;
+  peer->is_connected = true;
+  ask_peer(bus, *peer);
+}
+
+void peer_link_closed(BusContext& bus, LinkId link) {
+  Peer* const peer = peer_at(bus, link);
+  if (peer == nullptr) return;
+  bus.has_changed |= peer->answers;
+  peer->link = 0;
+  peer->is_connected = peer->is_asked = peer->answers = false;
+  peer->was_tried = true;
+}
+
+// The entry gives the port that is of the bus's kind, because a port may be mapped on the way.
+void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, PeerReport report) {
+  Peer* const peer = peer_at(bus, link);
+  if (peer == nullptr || !std::exchange(peer->is_asked, false)) return;
+  const NodeId id(header.sender), master(header.master.empty() ? header.sender : header.master);
+  peer->report.offset = report.offset;  // It changes all the time, and can wait for the next tick.
+  bus.has_changed |=
+      !peer->answers || peer->id != id || peer->master != master || peer->report != report;
+  peer->answers = peer->was_tried = true;
+  peer->heard_ms = peer->attempt_ms;
+  peer->id = id;
+  peer->master = master;
+  peer->address = {.ip = peer->entry.host, .bus_port = peer->entry.bus_port};
+  peer->address.set_ports(bus.settings.has_tls, peer->entry.port, header.other_port);
+  peer->report = std::move(report);
+}
+
+void send_peer_message(BusContext& bus, LinkId link, const PeerMessage& message) {
+  send(bus, link, own_message(bus, MessageType::kModule, write_peer_message(message)));
+}
+
+bool is_reachable(const BusContext& bus, const Peer& peer) {
+  return bus.since(peer.heard_ms) < bus.timeout_ms();
+}
+
+const Peer* peer_with(const BusContext& bus, const NodeId& id) {
+  const Peer* newest = nullptr;
+  for (const Peer& peer : bus.failover.peers)
+    if (peer.id == id && (newest == nullptr || peer.heard_ms > newest->heard_ms)) newest = &peer;
+  return newest;
+}
+
+}  // namespace cobnut::cluster

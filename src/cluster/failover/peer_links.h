@@ -1,0 +1,29 @@
+// Keeps a link to each entry of failover-peers, and asks the server there for its report again and
+// again. These links belong to addresses, and not to node ids. So they show who is at an address
+// now, also if that is a stranger or this node itself. The bus thread.
+#pragma once
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+// Makes `bus.failover.peers` follow the option. An entry that stays keeps its link and its report.
+void follow_peers_option(BusContext& bus);
+
+// Connects and asks, at each tick. `is_urgent` means that this node waits for news.
+void maintain_peer_links(BusContext& bus, bool is_urgent);
+
+// These three ignore the inputs of other links.
+void peer_link_connected(BusContext& bus, LinkId link);
+void peer_link_closed(BusContext& bus, LinkId link);
+void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, PeerReport report);
+
+void send_peer_message(BusContext& bus, LinkId link, const PeerMessage& message);
+
+// Returns true if the peer has answered within the node timeout, on whichever link.
+bool is_reachable(const BusContext& bus, const Peer& peer);
+
+// Returns the entry at which this node has last answered, or nullptr.
+const Peer* peer_with(const BusContext& bus, const NodeId& id);
+
+}  // namespace cobnut::cluster

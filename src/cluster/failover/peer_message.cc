@@ -1,0 +1,98 @@
+#include "cluster/failover/peer_message.h"
+
+#include <utility>
+
+#include "base/numbers.h"
+#include "cluster/bus_message.h"
+#include "cluster/slot_sets.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr Bytes kPeerModule("COBNUT\0\3", 8);
+constexpr size_t kPeerMessageBytesMax = 64 << 10;
+
+constexpr bool PeerReport::*kReportFlags[] = {
+    &PeerReport::loads,          &PeerReport::has_keys,
+    &PeerReport::only_votes,     &PeerReport::is_plain_replica,
+    &PeerReport::wants_to_found, &PeerReport::leads,
+    &PeerReport::knows_master,   &PeerReport::is_ready,
+    &PeerReport::has_link,       &PeerReport::can_lose_one};
+
+std::string write_report(const PeerReport& report) {
+  uint64_t flags = 0;
+  for (size_t i = 0; i < std::size(kReportFlags); i++)
+    flags |= uint64_t{report.*kReportFlags[i]} << i;
+  std::string text = write_membership(report.membership) + " " + report.peers + " " +
+                     std::to_string(flags) + " " + report.history + " " +
+                     std::to_string(report.offset) + " " + std::to_string(report.sentinel_port) +
+                     " " + std::to_string(report.master_port) + " " + report.token + " ";
+  for (const auto& [name, checksum] : report.fingerprints)
+    text += name + "=" + std::to_string(checksum) + ",";
+  return text;
+}
+
+// The names reach the server log and INFO.
+bool read_fingerprints(Bytes text, std::map<std::string, uint64_t>* fingerprints) {
+  while (!text.empty()) {
+    const Bytes name = cut_field(&text, '=');
+    const std::optional<uint64_t> checksum = parse_uint(cut_field(&text, ','));
+    if (!checksum || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != Bytes::npos)
+      return false;
+    fingerprints->emplace(name, *checksum);
+  }
+  return true;
+}
+
+std::optional<PeerReport> read_report(Bytes text) {
+  const auto word = [&] { return cut_field(&text, ' '); };
+  bool is_valid = true;
+  const auto number = [&](uint64_t most) {
+    const std::optional<uint64_t> value = parse_uint(word());
+    is_valid &= value && *value <= most;
+    return value.value_or(0);
+  };
+
+  std::optional<MembershipRecord> membership = read_membership(word());
+  if (!membership) return std::nullopt;
+  PeerReport report = {.membership = std::move(*membership), .peers = std::string(word())};
+  const uint64_t flags = number(UINT64_MAX);
+  for (size_t i = 0; i < std::size(kReportFlags); i++)
+    report.*kReportFlags[i] = (flags >> i & 1) != 0;
+  report.history = word();
+  report.offset = number(UINT64_MAX);
+  report.sentinel_port = static_cast<uint16_t>(number(UINT16_MAX));
+  report.master_port = static_cast<uint16_t>(number(UINT16_MAX));
+  report.token = word();
+  if (!is_valid || !is_node_id(report.token) || !read_fingerprints(word(), &report.fingerprints))
+    return std::nullopt;
+  return report;
+}
+
+}  // namespace
+
+std::string write_peer_message(const PeerMessage& message) {
+  const std::string text =
+      message.kind == PeerMessage::Kind::kReport ? write_report(message.report) : "";
+  std::string data(kPeerModule);
+  put_number(data, text.size(), 4);
+  put_number(data, static_cast<uint8_t>(message.kind), 1);
+  return data + text;
+}
+
+bool is_peer_message(Bytes data) { return data.starts_with(kPeerModule); }
+
+std::optional<PeerMessage> read_peer_message(Bytes data) {
+  if (data.size() < kModuleHeadBytes || data.size() > kPeerMessageBytesMax ||
+      !is_peer_message(data))
+    return std::nullopt;
+  data.remove_prefix(kModuleHeadBytes - 1);
+  const auto kind = static_cast<PeerMessage::Kind>(take_number(data, 1));
+  if (kind > PeerMessage::Kind::kTakeOver) return std::nullopt;
+  if (kind != PeerMessage::Kind::kReport) return PeerMessage{kind};
+  std::optional<PeerReport> report = read_report(data);
+  if (!report) return std::nullopt;
+  return PeerMessage{kind, std::move(*report)};
+}
+
+}  // namespace cobnut::cluster

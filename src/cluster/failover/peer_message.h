@@ -1,0 +1,66 @@
+// What the servers that failover-peers lists tell each other, whether or not they are in one group.
+// A message is the data of a MODULE message. Any thread, no state.
+//
+//   u64  "COBNUT\0\3", the module        u32  bytes after the kind        u8  kind
+//
+// Only a report has more. It consists of these words, with one space between them:
+//
+//   membership peers flags history offset sentinel-port master-port token name=checksum,...
+//
+// Bit i of the flags is entry i of kReportFlags. A reader passes over further words and bits.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "cluster/failover/membership_record.h"
+
+namespace cobnut::cluster {
+
+struct PeerReport {
+  MembershipRecord membership;
+  std::string peers;  // its failover-peers, sorted and with commas between the entries
+
+  bool loads = false;  // It loads its data or a snapshot, so it may have keys that it cannot show.
+  bool has_keys = false;
+  bool only_votes = false;
+  bool is_plain_replica = false;  // It has `replicaof`, and is in no group.
+  bool wants_to_found = false;    // It has got REPLICAOF NO ONE as a plain replica.
+  bool leads = false;             // It is the master of its group, and was elected in this process.
+  bool knows_master = false;      // Its group has a master that may serve.
+  bool is_ready = false;
+  bool has_link = false;      // Its replication link is up.
+  bool can_lose_one = false;  // Only a master sets it.
+
+  std::string history;  // the replication id to which `offset` belongs
+  uint64_t offset = 0;
+  uint16_t sentinel_port = 0, master_port = 0;
+  std::string token;
+  std::map<std::string, uint64_t> fingerprints;
+
+  bool operator==(const PeerReport&) const = default;
+};
+
+struct PeerMessage {
+  enum class Kind : uint8_t {
+    kQuestion,  // It asks for a report, on the same link.
+    kReport,
+    kTakeOver,  // An operator wants the receiver to begin a manual failover.
+  };
+
+  Kind kind = Kind::kQuestion;
+  PeerReport report;
+
+  bool operator==(const PeerMessage&) const = default;
+};
+
+// REQUIRES: no text has a space, and the names of fingerprints consist of a-z, 0-9 and dashes.
+std::string write_peer_message(const PeerMessage& message);
+
+bool is_peer_message(Bytes data);  // It looks only at the module.
+
+// Returns nothing if the data are malformed, or belong to another module.
+std::optional<PeerMessage> read_peer_message(Bytes data);
+
+}  // namespace cobnut::cluster

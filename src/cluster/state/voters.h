@@ -1,0 +1,35 @@
+// Says who votes, and what a majority is. In a cluster, the voters are the masters with slots. In a
+// failover group, they are the members, and a majority must be one in each list of members. Failure
+// reports, elections and leases all count by these functions. The bus thread.
+#pragma once
+
+#include <functional>
+
+#include "cluster/state/context.h"
+
+namespace cobnut::cluster {
+
+// Returns true if the votes and reports of this node may count. In a group that holds for every node
+// in the table, because is_majority() decides by the lists of the moment.
+bool is_voter(const BusContext& bus, const Node& node);
+
+// Returns what the server log calls the voters.
+inline const char* voters_name(const BusContext& bus) {
+  return bus.is_failover_group() ? "members" : "masters";
+}
+
+// Returns true if the voters for which `counts` is true are a majority. This node may be one.
+bool is_majority(const BusContext& bus, const std::function<bool(const Node&)>& counts);
+
+// Returns the newest time such that a majority have answered a ping that left then or later. This
+// node counts as having answered now.
+int64_t confirmed_at_ms(const BusContext& bus);
+
+// Returns true if a majority have answered this master within the node timeout, or it has no slots.
+bool is_heard_by_most(const BusContext& bus);
+
+// Returns true if this node has heard nothing from `master` for the node timeout. Only then may it
+// vote against it, because the lease of that master may rest on an earlier answer of this node.
+bool has_missed(const BusContext& bus, const Node& master);
+
+}  // namespace cobnut::cluster
