@@ -49,13 +49,6 @@ Result<std::vector<std::string>> join_selectors(std::span<const Bytes> words, bo
   return rules;
 }
 
-bool same_hash(const std::string& a, const std::string& b) {
-  ASSERT(a.size() == kHashDigits && b.size() == kHashDigits);
-  unsigned difference = 0;
-  for (size_t i = 0; i < kHashDigits; i++) difference |= static_cast<unsigned char>(a[i] ^ b[i]);
-  return difference == 0;
-}
-
 }  // namespace
 
 std::string password_hash(Bytes password) {
@@ -166,7 +159,7 @@ Bytes User::add_selector(Bytes rules, const RuleContext& context) {
 
 bool User::accepts(const std::string& password_hash) const {
   bool is_known = nopass_;
-  for (const std::string& hash : hashes_) is_known |= same_hash(hash, password_hash);
+  for (const std::string& hash : hashes_) is_known |= same_secret(hash, password_hash);
   return on_ && is_known;
 }
 

@@ -37,7 +37,8 @@ const Option kClusterTable[] = {
      .max = 65535,
      .doc =
          "Port on which other nodes connect, at the addresses of `bind`; 0: `port` + 10000, with "
-         "tls-cluster `tls-port` + 10000. It has no password."},
+         "tls-cluster `tls-port` + 10000. In a cluster it has no password. In a failover group it "
+         "requires the login of masteruser and masterauth, and protected mode covers it."},
     {.table = "redis",
      .name = "cluster-node-timeout",
      .field = &Options::cluster_node_timeout,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/hmac.h"
 #include "io/sockets.h"
 #include "io/tls.h"
 
@@ -18,14 +19,19 @@ constexpr size_t kPiecesMax = 64;        // messages in one system call
 
 }  // namespace
 
-BusLink::BusLink(Home& home, LinkId id, bool is_outgoing)
-    : home_(home), id_(id), is_outgoing_(is_outgoing), created_ms_(wall_clock_ms()) {}
+BusLink::BusLink(Home& home, LinkId id, bool is_outgoing, std::unique_ptr<BusLogin> login)
+    : home_(home),
+      id_(id),
+      is_outgoing_(is_outgoing),
+      created_ms_(wall_clock_ms()),
+      login_(std::move(login)) {}
 
 bool BusLink::open(Loop& loop, const ConnectedSocket& socket) {
   if (!stream_.open(loop, socket)) return false;
   fd_ = socket.fd;
   connects_ = is_outgoing_;
   if (connects_) stream_.await_writable();
+  if (!connects_ && login_ != nullptr) login_->begin(peer_of(fd_, false));
   return true;
 }
 
@@ -41,16 +47,23 @@ void BusLink::fail(const char* why) {
 
 // The buffer grows with the bytes that have come, and not with the length that a header claims.
 Stream::Owner::Room BusLink::on_room() {
-  if (input_.size() - input_bytes_ < kRoomLeast)
+  if (awaits_login()) {
+    input_.resize(kLoginFrameBytesMax);  // Room is left, because a whole frame is taken at once.
+  } else if (input_.size() - input_bytes_ < kRoomLeast) {
     input_.resize(input_bytes_ + std::max(kRoomLeast, input_bytes_ / 2));
+  }
   return {input_.data() + input_bytes_, input_.size() - input_bytes_};
 }
 
 void BusLink::on_read(size_t bytes) {
   input_bytes_ += bytes;
-  const size_t used = read_messages({input_.data(), input_bytes_});
+  const Bytes input(input_.data(), input_bytes_);
+  size_t used = awaits_login() ? read_login(input) : 0;
+  if (!awaits_login()) used += read_messages(input.substr(used));
   if (is_closing()) return;
-  if (used == 0) return home_.on_message(*this, {});
+  // Bytes whose tag has not come are no sign of life.
+  if (used == 0 && login_ == nullptr) home_.on_message(*this, {});
+  if (used == 0) return;
   input_bytes_ -= used;
   memmove(input_.data(), input_.data() + used, input_bytes_);
   if (input_.size() <= kInputKept) return;
@@ -58,8 +71,26 @@ void BusLink::on_read(size_t bytes) {
   input_.shrink_to_fit();
 }
 
+// Returns the bytes that the login has taken.
+size_t BusLink::read_login(Bytes input) {
+  std::string reply;
+  const size_t used = login_->take(input, &reply);
+  if (!reply.empty()) queue_last(std::move(reply));
+  if (login_->is_accepted()) {
+    for (auto& message : std::exchange(held_, {})) {
+      queued_bytes_ -= message->size();
+      queue(std::move(message), false);
+    }
+    home_.on_connected(*this);
+  }
+  flush();
+  if (login_->fault() != LoginFault::kNone) fail("the login has failed");
+  return used;
+}
+
 // Returns the bytes of the whole messages at the front of `input`.
 size_t BusLink::read_messages(Bytes input) {
+  const size_t tag_bytes = login_ != nullptr ? kHmacBytes : 0;
   size_t used = 0;
   while (!is_closing()) {
     const Bytes left = input.substr(used);
@@ -68,9 +99,14 @@ size_t BusLink::read_messages(Bytes input) {
       fail(length ? "a message is too long" : "the peer is not a cluster node");
       break;
     }
-    if (*length == 0 || *length > left.size()) break;
-    home_.on_message(*this, left.substr(0, *length));
-    used += *length;
+    if (*length == 0 || *length + tag_bytes > left.size()) break;
+    const Bytes message = left.substr(0, *length);
+    if (login_ != nullptr && !login_->is_genuine(message, left.substr(*length, tag_bytes))) {
+      fail(kForgedMessage);
+      break;
+    }
+    home_.on_message(*this, message);
+    used += *length + tag_bytes;
   }
   return used;
 }
@@ -82,14 +118,23 @@ void BusLink::on_end(int error) {
 // ---- writing
 
 void BusLink::queue(std::shared_ptr<const std::string> message, bool is_publication) {
+  if (login_ != nullptr && login_->is_accepted())
+    return queue_last(*message + login_->tag_of(*message));
   queued_bytes_ += message->size();
+  if (awaits_login()) return held_.push_back(std::move(message));
   const size_t place = is_publication ? queue_.size() : urgent_++;
   queue_.insert(queue_.begin() + static_cast<ptrdiff_t>(place), std::move(message));
 }
 
+void BusLink::queue_last(std::string bytes) {
+  queued_bytes_ += bytes.size();
+  queue_.push_back(std::make_shared<const std::string>(std::move(bytes)));
+}
+
 // If connecting has failed, on_end() is called in place of this.
 void BusLink::on_writable() {
-  if (std::exchange(connects_, false)) home_.on_connected(*this);
+  if (std::exchange(connects_, false))
+    login_ != nullptr ? queue_last(login_->begin(peer_of(fd_, false))) : home_.on_connected(*this);
   flush();
 }
 

@@ -1,5 +1,7 @@
 #include "cluster/runtime/bus_link.h"
 
+#include "base/hmac.h"
+#include "cluster/testing/test_login.h"
 #include "replication/testing/test_loop.h"
 
 namespace cobnut::cluster {
@@ -16,7 +18,8 @@ std::string publication_of(size_t bytes) {
 // A link on a loop, whose peer is the test.
 class LinkedPeer final : private BusLink::Home {
  public:
-  LinkedPeer() {
+  explicit LinkedPeer(std::unique_ptr<BusLogin> login = nullptr, bool is_outgoing = false)
+      : link_(*this, 1, is_outgoing, std::move(login)) {
     loop_.run([this] { CHECK(link_.open(loop_.loop, sockets.theirs)); });
   }
   void send(const std::string& bytes, bool is_publication) {
@@ -34,10 +37,11 @@ class LinkedPeer final : private BusLink::Home {
 
   replication::testing::Sockets sockets;
   std::vector<std::string> messages;
+  bool is_connected = false;
 
  private:
   size_t message_bytes_max() const override { return kLongest; }
-  void on_connected(BusLink&) override {}
+  void on_connected(BusLink&) override { is_connected = true; }
   void on_message(BusLink&, Bytes raw) override {
     if (!raw.empty()) messages.emplace_back(raw);
   }
@@ -46,7 +50,7 @@ class LinkedPeer final : private BusLink::Home {
 
   std::string why_;
   std::promise<void> closed_;
-  BusLink link_{*this, 1, false};
+  BusLink link_;
   replication::testing::ThreadedLoop loop_;
 };
 
@@ -83,6 +87,58 @@ TEST_CASE("heartbeats overtake publications, but neither each other nor one that
   CHECK(peer.sockets.read(begun.size()).find_first_not_of('x') == std::string::npos);
   CHECK(peer.sockets.read(4) == "12ab");
   peer.end();
+}
+
+// The next frame of the login.
+std::string read_frame(const LinkedPeer& peer) {
+  const std::string head = peer.sockets.read(8);
+  Bytes length = Bytes(head).substr(6);
+  return head + peer.sockets.read(take_number(length, 2));
+}
+
+TEST_CASE("a link that awaits a login neither takes nor answers a message") {
+  FixedJudge judge;
+  LinkedPeer peer(std::make_unique<BusLogin>(judge));
+  peer.sockets.write(publication_of(1));
+  CHECK(peer.sockets.read(1).empty());
+  CHECK(peer.end() == "the login has failed");
+  CHECK((peer.messages.empty() && !peer.is_connected));
+}
+
+TEST_CASE("after a login that came byte by byte, a link takes messages until a tag is wrong") {
+  LoginPair pair;
+  LinkedPeer peer(std::make_unique<BusLogin>(pair.judge));
+  for (const char byte : pair.hello) peer.sockets.write({byte});
+  peer.sockets.write(LoginPair::reply_of(pair.caller, read_frame(peer)));
+  LoginPair::reply_of(pair.caller, read_frame(peer));
+  const std::string message = publication_of(20'000),
+                    tagged = message + pair.caller.tag_of(message);
+  peer.sockets.write(tagged + tagged);
+  CHECK(peer.end() == BusLink::kForgedMessage);
+  CHECK(peer.messages == std::vector{message});
+}
+
+TEST_CASE("a caller holds its messages back until the callee has proved itself") {
+  LoginPair pair;
+  LinkedPeer peer(std::make_unique<BusLogin>(LoginHello{"repl", "b:1", ""}, "old key"), true);
+  peer.send("early", false);
+  peer.sockets.write(LoginPair::reply_of(pair.callee, read_frame(peer)));
+  std::string welcome = LoginPair::reply_of(pair.callee, read_frame(peer));
+  SUBCASE("a right proof") {
+    const std::string message = publication_of(5000);
+    peer.sockets.write(welcome + message + pair.callee.tag_of(message));
+    CHECK(peer.sockets.read(5) == "early");
+    CHECK(pair.callee.is_genuine("early", peer.sockets.read(kHmacBytes)));
+    peer.end();
+    CHECK((peer.is_connected && peer.messages == std::vector{message}));
+  }
+  SUBCASE("a wrong proof") {
+    welcome.back() ^= 1;
+    peer.sockets.write(welcome);
+    CHECK(peer.sockets.read(1).empty());
+    peer.end();
+    CHECK(!peer.is_connected);
+  }
 }
 
 }  // namespace

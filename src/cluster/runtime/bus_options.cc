@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "acl/user.h"
 #include "config/option_checks.h"
 #include "rdb/crc64.h"
 
@@ -15,6 +16,20 @@ constexpr int64_t kTimeMax = INT32_MAX;
 
 uint16_t announced(int64_t option, int64_t real) {
   return static_cast<uint16_t>(option != 0 ? option : real);
+}
+
+// Replication sends no AUTH without a password, so it is the default user then.
+LoginRules login_rules_of(const Options& options) {
+  if (options.cluster_enabled) return {};
+  const std::string& password =
+      options.masterauth.empty() ? options.requirepass : options.masterauth;
+  const bool is_default = password.empty() || options.masteruser.empty();
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // it was checked
+  return {.is_required = true,
+          .is_protected = options.protected_mode,
+          .user = is_default ? std::string(acl::kDefaultUser) : options.masteruser,
+          .password_hash = acl::password_hash(password),
+          .peers = std::move(*peers)};
 }
 
 }  // namespace
@@ -57,7 +72,8 @@ LinkRules link_rules_of(const Options& options) {
   return {.queued_bytes_max = limit != 0 ? limit : kQueuedBytesMax,
           .message_bytes_max = static_cast<size_t>(options.proto_max_bulk_len) + kBesideMessage,
           .keepalive_s = options.tcp_keepalive,
-          .source_address = options.bind_source_addr};
+          .source_address = options.bind_source_addr,
+          .login = login_rules_of(options)};
 }
 
 }  // namespace cobnut::cluster

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "io/connect.h"
 #include "io/descriptor_budget.h"
@@ -18,6 +19,7 @@ namespace {
 constexpr int64_t kWarningPeriodMs = 60'000;
 constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
 constexpr int64_t kLookupConnectMs = 5000;
+constexpr int64_t kLoginMsMax = 5000;  // with the handshakes of TCP and TLS
 
 // So few that they leave descriptors to nodes and clients (main/descriptors.h).
 size_t silent_links_max() { return std::min(descriptor_limit() / 16, BusSockets::kLinksMax / 4); }
@@ -28,6 +30,8 @@ std::string ip_of(const std::string& address) {
   if (host == "?") return {};
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
+
+bool is_known_to_state(const BusLink& link) { return link.is_outgoing() || !link.awaits_login(); }
 
 }  // namespace
 
@@ -59,14 +63,21 @@ void BusSockets::on_accept(int fd, bool) {
   const std::string ip = ip_of(peer.address);
   const bool fits = fits_descriptor_budget(fd);
   if (!fits || silent_.size() >= silent_links_max()) close_oldest_silent();
-  if (fits && links_.size() < kLinksMax && !ip.empty())
-    return add(state_.accept(ip, ip_of(peer.local_address)),
-               with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false);
+  if (fits && links_.size() < kLinksMax && !ip.empty()) {
+    const LinkId id = state_.new_link_id();
+    if (!rules_.login.is_required) tell_accepted(id, peer);
+    return add(id, with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false,
+               rules_.login.is_required ? guard_.answer() : nullptr);
+  }
   ::close(fd);
   if (ip.empty() || !may_warn()) return;
   log::warning("cluster", "the bus refuses %s: %s links=%zu", ip.c_str(),
                fits ? "it has too many links" : "no file descriptor is left, see ulimit -n",
                links_.size());
+}
+
+void BusSockets::tell_accepted(LinkId id, const SocketAddresses& ends) {
+  state_.step(input::Accepted{id, ip_of(ends.address), ip_of(ends.local_address)});
 }
 
 void BusSockets::close_oldest_silent() {
@@ -106,16 +117,21 @@ void BusSockets::connect(const action::Connect& to) {
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
   const std::string& host = to.seed_host.empty() ? to.ip : to.seed_host;
-  if (fd.ok()) return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true);
+  if (fd.ok()) {
+    return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true,
+               rules_.login.is_required ? guard_.call(host, to.bus_port) : nullptr);
+  }
   log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
   state_.step(input::Closed{to.link});
 }
 
-void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing) {
+void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing,
+                     std::unique_ptr<BusLogin> login) {
   tune_tcp(socket.fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
-  auto link = std::make_unique<BusLink>(home, id, is_outgoing);
-  if (!link->open(loop_, socket)) return state_.step(input::Closed{id});
+  auto link = std::make_unique<BusLink>(home, id, is_outgoing, std::move(login));
+  if (!link->open(loop_, socket)) return tell_closed(*link);
+  if (link->awaits_login()) login_deadlines_ms_[id] = monotonic_clock_ms() + kLoginMsMax;
   links_.emplace(id, std::move(link));
   if (!is_outgoing) silent_.insert(id);
   stats_changed_ = true;
@@ -136,17 +152,36 @@ void BusSockets::fail(LinkId id, const char* why) {
   if (BusLink* const link = find(id)) link->fail(why);
 }
 
-void BusSockets::on_broken(BusLink& link, const char* why) {
-  const bool warns = Bytes(why).starts_with("TLS") && may_warn();  // a wrong certificate stays so
-  (warns ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
-                                      link.peer_address().c_str(), why);
-  state_.step(input::Closed{link.id()});
+void BusSockets::on_connected(BusLink& link) {
+  login_deadlines_ms_.erase(link.id());
   stats_changed_ = true;
+  if (link.is_outgoing()) return state_.step(input::Connected{link.id()});
+  silent_.erase(link.id());
+  tell_accepted(link.id(), link.login()->ends());
+}
+
+void BusSockets::on_broken(BusLink& link, const char* why) {
+  if (link.awaits_login() && link.login()->has_begun()) {
+    link.is_outgoing() ? guard_.report_call(*link.login(), why, loop_.now_ms())
+                       : guard_.report_answer(*link.login(), why, loop_.now_ms());
+  } else {
+    // A wrong certificate stays so.
+    const bool matters = Bytes(why).starts_with("TLS") || Bytes(why) == BusLink::kForgedMessage;
+    (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
+                                                        link.peer_address().c_str(), why);
+  }
+  tell_closed(link);
+  stats_changed_ = true;
+}
+
+void BusSockets::tell_closed(const BusLink& link) {
+  if (is_known_to_state(link)) state_.step(input::Closed{link.id()});
 }
 
 void BusSockets::on_closed(BusLink& link) {
   const LinkId id = link.id();
   silent_.erase(id);
+  login_deadlines_ms_.erase(id);
   links_.erase(id);
 }
 
@@ -212,8 +247,20 @@ void BusSockets::begin_turn() {
 
 void BusSockets::tick() {
   stats_changed_ = true;  // the lengths of the queues
+  if (rules_.login.is_required) check_logins();
   if (!std::exchange(are_listeners_paused_, false)) return;
   for (const auto& listener : listeners_) listener->resume();
+}
+
+// ACL DELUSER closes the links of that user, as it closes its clients.
+void BusSockets::check_logins() {
+  for (const auto& [id, deadline_ms] : login_deadlines_ms_) {
+    if (monotonic_clock_ms() >= deadline_ms) fail(id, "the login has timed out");
+  }
+  for (const auto& [id, link] : links_) {
+    if (!link->is_outgoing() && !link->awaits_login() && !guard_.has_user(*link->login()))
+      link->fail("its user was deleted");
+  }
 }
 
 void BusSockets::end_turn() {
@@ -225,7 +272,7 @@ void BusSockets::end_turn() {
   if (!std::exchange(stats_changed_, false)) return;
   std::vector<OpenLink> open;
   for (const auto& [id, link] : links_) {
-    if (link->is_closing()) continue;
+    if (link->is_closing() || !is_known_to_state(*link)) continue;
     open.push_back({id,
                     {.is_outgoing = link->is_outgoing(),
                      .created_ms = link->created_ms(),

@@ -1,4 +1,5 @@
 // The listeners of the bus and all its links. What happens on them becomes inputs of the state.
+// In a failover group, the state hears nothing from a link until its login is accepted.
 //
 // Owner: the bus thread; the main thread before that runs.
 #pragma once
@@ -13,6 +14,7 @@
 #include "clients/channels.h"
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
+#include "cluster/runtime/login_guard.h"
 #include "cluster/runtime/shared_state.h"
 #include "io/current_tls.h"
 #include "peer/connecting.h"
@@ -25,10 +27,15 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   static constexpr size_t kLinksMax = 4096;
 
   BusSockets(Loop& loop, Mailbox& mailbox, SharedState& state, const Channels& channels,
-             const CurrentTls& tls)
-      : loop_(loop), mailbox_(mailbox), state_(state), channels_(channels), tls_(tls) {}
+             const CurrentTls& tls, Users& users, const ClusterState& cluster)
+      : loop_(loop),
+        mailbox_(mailbox),
+        state_(state),
+        channels_(channels),
+        tls_(tls),
+        guard_(users, cluster, rules_.login) {}
 
-  // The bus has no password, so it listens only on the addresses of `bind`.
+  // A cluster's bus has no password, so the bus listens only on the addresses of `bind`.
   Status listen(const Options& options);
   void start();
   void stop();  // the loop has to run once more before this object is destroyed
@@ -54,14 +61,18 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   void on_accept_error(int error) override;
 
   size_t message_bytes_max() const override { return rules_.message_bytes_max; }
-  void on_connected(BusLink& link) override { state_.step(input::Connected{link.id()}); }
+  void on_connected(BusLink& link) override;
   void on_message(BusLink& link, Bytes raw) override;
   void on_broken(BusLink& link, const char* why) override;
   void on_closed(BusLink& link) override;
 
   void close_oldest_silent();
   void add_outgoing(const action::Connect& to, Result<int> fd);
-  void add(LinkId id, const ConnectedSocket& socket, bool is_outgoing);
+  void add(LinkId id, const ConnectedSocket& socket, bool is_outgoing,
+           std::unique_ptr<BusLogin> login);
+  void tell_accepted(LinkId id, const SocketAddresses& ends);
+  void tell_closed(const BusLink& link);
+  void check_logins();
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
   void pause_reading(BusLink& link);
@@ -74,11 +85,13 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   const Channels& channels_;
   const CurrentTls& tls_;
   LinkRules rules_;
+  LoginGuard guard_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
   // Incoming links without a message so far, the oldest first. A node speaks at once, so these are
   // handshakes or strangers. They make room for newer links.
   std::set<LinkId> silent_;
+  std::map<LinkId, int64_t> login_deadlines_ms_;  // for the links that await their login
   std::map<LinkId, Lookup> lookups_;
   // Messages that came during a transaction. Their links are paused, so it is one read of each at
   // most.

@@ -64,7 +64,7 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
           options),
       file_(std::move(file)),
       loop_(*this),
-      sockets_(loop_, *this, state_, server.channels, server.tls) {
+      sockets_(loop_, *this, state_, server.channels, server.tls, server.users, server.cluster) {
   sockets_.set_rules(link_rules_of(options));
   copy_.follow_options(options);
 }

@@ -71,11 +71,9 @@ void SharedState::tick(input::Tick tick) {
   if (awaits_shards()) limit_waiting_sends();
 }
 
-LinkId SharedState::accept(std::string peer_ip, std::string own_ip) {
+LinkId SharedState::new_link_id() {
   const MutexLock lock(mutex_);
-  const LinkId link = state_.new_link_id();
-  step_locked(input::Accepted{link, std::move(peer_ip), std::move(own_ip)});
-  return link;
+  return state_.new_link_id();
 }
 
 void SharedState::administer(AdminRequest request, Cluster::Done done) {

@@ -52,7 +52,7 @@ class SharedState {
   void step(const Input& input);
   bool receive(const input::Received& received);  // false: not now, a transaction runs
   void tick(input::Tick tick);
-  LinkId accept(std::string peer_ip, std::string own_ip);
+  LinkId new_link_id();  // The state hears of that link by input::Accepted.
   void administer(AdminRequest request, Cluster::Done done);
   bool publish(const input::Publish& publish, size_t bytes);  // false: the bus does not run
   void set_settings(const BusSettings& settings);

@@ -42,7 +42,8 @@ TEST_CASE_FIXTURE(StartedState, "a new slot is neither shown nor saved before th
 }
 
 TEST_CASE_FIXTURE(StartedState, "no message and no tick comes into a transaction") {
-  const LinkId link = state.accept("127.0.0.1", "127.0.0.1");
+  const LinkId link = state.new_link_id();
+  state.step(input::Accepted{link, "127.0.0.1", "127.0.0.1"});
   state.take_work();
   CHECK(state.begin_transaction());
   CHECK(!state.begin_transaction());

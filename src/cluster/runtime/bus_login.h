@@ -1,0 +1,115 @@
+// The login that opens each link of a failover group's bus. A cluster's bus has none.
+//
+// Both sides prove that they know the password, and neither sends it. The key of the proofs is the
+// password's SHA-256 hash as 64 hex digits, because the callee's ACL keeps only that. The caller
+// proves first, so a client of the port gets nothing against which it could test guesses.
+//
+// A frame is "CBLG", u8 version 1, u8 kind, u16 length of the body, and the body. Numbers are big
+// endian. A text is a u16 length and its bytes. A nonce and a proof have 32 bytes.
+//
+//   kind         sender  body
+//   1 HELLO      caller  a nonce, and the three texts of LoginHello
+//   2 CHALLENGE  callee  a nonce
+//   3 PROOF      caller  mac("caller proof")
+//   4 WELCOME    callee  mac("callee proof")
+//   5 REFUSAL    callee  u8 LoginFault, in place of CHALLENGE or WELCOME
+//
+// mac(label) is HMAC-SHA-256(key, label + the frame HELLO + the frame CHALLENGE). The callee closes
+// the link without an answer at any other input.
+//
+// After WELCOME, each message of the bus is followed by a tag: HMAC-SHA-256(the sender's link key,
+// u64 number of its earlier messages + the message). The link keys are mac("caller tags") and
+// mac("callee tags"). So a process that relays a login between two members cannot write on that
+// link. It can still read it, since only TLS encrypts.
+//
+// No I/O. One thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "io/sockets.h"
+
+namespace cobnut::cluster {
+
+constexpr size_t kLoginFrameBytesMax = 4096;
+constexpr size_t kLoginTextBytesMax = 1100;  // A longer text is cut. No user has so long a name.
+
+enum class LoginFault : uint8_t {
+  kNone = 0,
+  // The callee sends these numbers.
+  kWrongPassword = 1,  // also for a user that is unknown or off
+  kNoPermission = 2,   // The user may not run PSYNC.
+  kProtected = 3,      // Protected mode refuses the caller's address.
+  kWrongMember = 4,    // The caller has dialed another member's entry.
+  // These are never sent.
+  kNotALogin = 100,
+  kUnproven = 101,  // The callee's proof is wrong.
+};
+
+struct LoginHello {
+  std::string user;
+  std::string entry;    // "host:bus-port", with the host as failover-peers spells it
+  std::string address;  // "ip:port", to which the caller's socket is connected
+};
+
+class BusLogin {
+ public:
+  // What the callee asks about one caller.
+  class Judge {
+   public:
+    virtual ~Judge() = default;
+    virtual bool is_protected(bool is_loopback) = 0;
+    // Returns the keys of all passwords of the user. It is empty if the user cannot log in.
+    virtual std::vector<std::string> keys_of(Bytes user) = 0;
+    // It is called only after a right proof.
+    virtual LoginFault admit(const LoginHello& hello, Bytes own_address) = 0;
+  };
+
+  // The caller's side. begin() fills in the address.
+  BusLogin(LoginHello hello, std::string key);
+  // The callee's side. The judge outlives it.
+  explicit BusLogin(Judge& judge);
+
+  // Call it once, with the two ends of the connected socket. Returns the bytes to send.
+  std::string begin(SocketAddresses ends);
+  // Takes the whole frames at the front of `input` until the login is over, and returns their
+  // bytes. It appends to `reply`, which must also be sent after a fault.
+  size_t take(Bytes input, std::string* reply);
+
+  bool is_accepted() const { return stage_ == Stage::kAccepted; }
+  bool has_begun() const { return stage_ != Stage::kNew; }
+  LoginFault fault() const { return fault_; }
+  const LoginHello& hello() const { return hello_; }  // At the callee, it is the peer's claim.
+  const SocketAddresses& ends() const { return ends_; }
+
+  // -- REQUIRES: is_accepted(), and the messages come in their order on the wire
+  std::string tag_of(Bytes sent);
+  bool is_genuine(Bytes received, Bytes tag);
+
+ private:
+  enum class Stage : uint8_t { kNew, kHello, kChallenge, kProof, kWelcome, kAccepted, kFailed };
+
+  void take_frame(Bytes frame, std::string* reply);
+  void take_hello(Bytes frame, std::string* reply);
+  void take_proof(Bytes proof, std::string* reply);
+  void take_refusal(Bytes body);
+  void accept();
+  void refuse(LoginFault fault, std::string* reply);
+  void fail(LoginFault fault);
+  std::string mac(Bytes label) const;
+
+  Judge* const judge_ = nullptr;  // nullptr at the caller
+  Stage stage_ = Stage::kNew;     // During the login, it names the frame that is awaited.
+  LoginFault fault_ = LoginFault::kNone;
+  LoginHello hello_;
+  SocketAddresses ends_;
+  std::string key_, transcript_;
+  std::string sending_key_, receiving_key_;
+  uint64_t sent_ = 0, received_ = 0;  // messages
+};
+
+}  // namespace cobnut::cluster

@@ -1,0 +1,171 @@
+#include "cluster/runtime/login_guard.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "server_state/cluster_state.h"
+#include "server_state/failover_group.h"
+#include "server_state/users.h"
+
+namespace cobnut::cluster {
+namespace {
+
+constexpr int64_t kWarningPeriodMs = 60'000;
+constexpr size_t kWarningsMax = 16;  // different ones in a period, for each direction
+constexpr size_t kShownBytesMax = 80;
+static_assert(kLoginTextBytesMax > acl::kNameBytesMax);
+
+std::string entry_of(const std::string& host, uint16_t bus_port) {
+  return host + ":" + std::to_string(bus_port);
+}
+
+bool may_warn(std::map<std::string, int64_t>& recent, const std::string& what, int64_t now_ms) {
+  std::erase_if(recent, [&](const auto& each) { return each.second <= now_ms; });
+  return recent.size() < kWarningsMax && recent.emplace(what, now_ms + kWarningPeriodMs).second;
+}
+
+// Returns an empty text for kNone, as text_for_callee() does.
+Bytes text_for_caller(LoginFault fault) {
+  switch (fault) {
+    case LoginFault::kNone:
+      return {};
+    case LoginFault::kWrongPassword:
+      return "the password is wrong, or the user is unknown or off there. Check masteruser and "
+             "masterauth, which defaults to requirepass";
+    case LoginFault::kNoPermission:
+      return "the user may not run PSYNC there. Give it the permissions of a replica";
+    case LoginFault::kProtected:
+      return "that member is in protected mode. Give all members the same requirepass";
+    case LoginFault::kWrongMember:
+      return "another member of the group answers at that address. Check failover-peers and DNS";
+    case LoginFault::kNotALogin:
+      return "the answer is not that of a member of a failover group. Check failover-peers";
+    case LoginFault::kUnproven:
+      return "the server at that address does not know the password, so it is not a member";
+  }
+  return {};
+}
+
+Bytes text_for_callee(LoginFault fault) {
+  switch (fault) {
+    case LoginFault::kNone:
+    case LoginFault::kUnproven:
+      return {};
+    case LoginFault::kWrongPassword:
+      return "the password is wrong, or the user is unknown or off. A member logs in with its "
+             "masteruser and masterauth, which defaults to requirepass";
+    case LoginFault::kNoPermission:
+      return "the user may not run PSYNC. Give it the permissions of a replica";
+    case LoginFault::kProtected:
+      return "protected mode admits only loopback, because the default user has no password. Give "
+             "all members the same requirepass, or set protected-mode no on a trusted network";
+    case LoginFault::kWrongMember:
+      return "it has dialed the address of another member. Check failover-peers and DNS";
+    case LoginFault::kNotALogin:
+      return "it has sent no login. It is not a member of a failover group, or its tls-cluster "
+             "differs";
+  }
+  return {};
+}
+
+}  // namespace
+
+// ---- the caller
+
+// This member would refuse its own login, so it must not trust a callee without a password either.
+bool LoginGuard::lacks_password() const {
+  return rules_.password_hash == acl::password_hash("") && !users_.default_is_open();
+}
+
+std::unique_ptr<BusLogin> LoginGuard::call(const std::string& host, uint16_t bus_port) {
+  std::string key = lacks_password() ? random_hex(64) : rules_.password_hash;
+  return std::make_unique<BusLogin>(
+      LoginHello{.user = rules_.user, .entry = entry_of(host, bus_port), .address = {}},
+      std::move(key));
+}
+
+void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
+  std::string text(text_for_caller(login.fault()));
+  if (login.fault() == LoginFault::kWrongPassword && lacks_password())
+    text = "this member has no password to log in with. Set masterauth, and perhaps masteruser";
+  if (text.empty()) {
+    text = std::string(why) +
+           ". If that server runs, check that it has failover-peers and the same tls-cluster";
+  }
+  const LoginHello& hello = login.hello();
+  if (!may_warn(calls_, hello.entry + " " + text, now_ms)) return;
+  log::warning("failover", "cannot log in to the bus at %s as user %s: %s", hello.entry.c_str(),
+               printable(hello.user, kShownBytesMax).c_str(), text.c_str());
+}
+
+// ---- the callee
+
+std::unique_ptr<BusLogin> LoginGuard::answer() {
+  Judge& judge = *this;
+  return std::make_unique<BusLogin>(judge);
+}
+
+bool LoginGuard::has_user(const BusLogin& login) {
+  return users_.find(login.hello().user) != nullptr;
+}
+
+bool LoginGuard::is_protected(bool is_loopback) {
+  return !is_loopback && rules_.is_protected && !users_.default_needs_password();
+}
+
+// A user without a password accepts any, but the proof needs a key that both sides have. This
+// member's own masterauth is one, so that a running group can get its first password.
+std::vector<std::string> LoginGuard::keys_of(Bytes name) {
+  const acl::UserPointer user = users_.find(name);
+  if (user == nullptr || !user->is_on()) return {};
+  if (user->needs_password()) return user->password_hashes();
+  return {acl::password_hash(""), rules_.password_hash};
+}
+
+// A process at a dead member's address could relay its calls to a living member, and so pass for
+// that one. Address translation also changes the address, so the entry decides then.
+LoginFault LoginGuard::admit(const LoginHello& hello, Bytes own_address) {
+  const acl::UserPointer user = users_.find(hello.user);
+  if (user == nullptr || !users_.may_run(*user, {"psync"})) return LoginFault::kNoPermission;
+  if (hello.address != own_address && is_entry_of_another(hello.entry))
+    return LoginFault::kWrongMember;
+  return LoginFault::kNone;
+}
+
+// Returns false while this member does not know its own entry.
+bool LoginGuard::is_entry_of_another(Bytes entry) const {
+  if (cluster_.group == nullptr) return false;
+  const FailoverGroup::View view = cluster_.group->view();
+  const std::vector<Seed>& peers = rules_.peers;
+  if (view->myself() == nullptr ||
+      !std::ranges::equal(view->peers, peers, {}, &PeerView::host, &Seed::host))
+    return false;
+  for (size_t i = 0; i < peers.size(); i++) {
+    if (entry_of(peers[i].host, peers[i].bus_port) == entry) return !view->peers[i].is_myself;
+  }
+  return false;
+}
+
+void LoginGuard::report_answer(const BusLogin& login, Bytes why, int64_t now_ms) {
+  const LoginFault fault = login.fault();
+  const std::string &address = login.ends().address, &user = login.hello().user;
+  if (fault == LoginFault::kWrongPassword || fault == LoginFault::kNoPermission) {
+    const bool is_auth = fault == LoginFault::kWrongPassword;
+    users_.denials.add(is_auth ? acl::Reason::kAuth : acl::Reason::kCommand, "toplevel",
+                       is_auth ? "AUTH" : "psync", user, "bus addr=" + address, wall_clock_ms());
+  }
+  const std::string ip = address.substr(0, address.rfind(':'));
+  const std::string text(fault == LoginFault::kNone ? why : text_for_callee(fault));
+  // A probe of the port, or a member that stops, closes the link without a fault.
+  const bool warns = (fault != LoginFault::kNone || why.starts_with("TLS")) &&
+                     may_warn(answers_, ip + " " + text, now_ms);
+  const std::string as = user.empty() ? "" : " as user " + printable(user, kShownBytesMax);
+  (warns ? log::warning : log::debug)("failover", "the bus refuses %s%s: %s", ip.c_str(),
+                                      as.c_str(), text.c_str());
+}
+
+}  // namespace cobnut::cluster
