@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/hmac.h"
 #include "base/quoting.h"
 
 namespace cobnut::acl {

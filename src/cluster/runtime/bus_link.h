@@ -2,8 +2,8 @@
 // that the socket does not take yet. Heartbeats and votes overtake publications in the queue, so
 // that busy channels do not make a node look dead.
 //
-// In a failover group a link begins with a login, see bus_login.h. Until that is accepted, no message
-// passes in either direction. Its messages are numbered, so none overtakes another.
+// In a failover group a link begins with a login, see bus_login.h. Until that is accepted, no
+// message passes in either direction. Its messages are numbered, so none overtakes another.
 //
 // Owner: the bus thread. A link may be destroyed only after Home::on_closed().
 #pragma once
