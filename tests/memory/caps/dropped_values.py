@@ -2,13 +2,18 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from tests.harness import HOST, Client, Fixture, Server, programs, resp, until
 from tests.harness.capped import MB
 
 ROUNDS, MEMBERS, TEXT = 30, 4000, "x" * 1000  # a value has 4 MB
 GROWTH_MAX = 32 * MB  # a quarter of all that is dropped
+# The server also keeps up to 32 MB of the mappings of long strings for reuse. With one value that is built and one that
+# waits, that makes 40 MB.
+STRING_GROWTH_MAX = 50 * MB
+# jemalloc keeps freed pages for ten seconds. How many of them it reuses varies by tens of MB between runs.
+NO_DIRTY_PAGES = {"MALLOC_CONF": "dirty_decay_ms:0"}
 FLAGS = ["--save", "", "--enable-debug-command", "yes", "--repl-diskless-sync-delay", 0]
 SCRIPT = "for i = 1, ARGV[1] do redis.call('COPY', 'zset', 'copy' .. i) redis.call('DEL', 'copy' .. i) end"
 
@@ -20,35 +25,37 @@ def rounds(*requests: str) -> Requests:
     return [request.replace("#", str(number)).split() for number in range(ROUNDS) for request in requests]
 
 
-def create(fixture: Fixture, *flags: object, peer: str = "") -> Server:
+def create(fixture: Fixture, *flags: object, peer: str = "", environment: Mapping[str, str] | None = None) -> Server:
     program, threads = (programs.program_of(peer), []) if peer else (fixture.binary, ["--threads", 2])
-    return Server(program, [*threads, *FLAGS, *flags], name=fixture.next_name(), parent=fixture.folder)
+    return Server(program, [*threads, *FLAGS, *flags], name=fixture.next_name(), parent=fixture.folder,
+                  environment=environment)
 
 
 def run(client: Client, requests: Requests) -> None:
     assert not any(map(resp.is_error, client.call_all(requests)))
 
 
-def with_sources(fixture: Fixture, *flags: object, peer: str = "") -> Server:
-    server = fixture.add(create(fixture, *flags, peer=peer))
+def with_sources(fixture: Fixture, *flags: object, peer: str = "",
+                 environment: Mapping[str, str] | None = None) -> Server:
+    server = fixture.add(create(fixture, *flags, peer=peer, environment=environment))
     members = [f"{number}{TEXT}" for number in range(MEMBERS)]
     run(fixture.connect(server), [["ZADD", "zset", *(word for member in members for word in (1, member))],
                                   ["RPUSH", "list", *members], ["SET", "string", TEXT * MEMBERS]])
     return server
 
 
-def check_growth(server: Server, what: object, work: Callable[[], object]) -> None:
+def check_growth(server: Server, what: object, work: Callable[[], object], most: int = GROWTH_MAX) -> None:
     pathlib.Path(f"/proc/{server.pid}/clear_refs").write_text("5", encoding="ascii")  # resets VmHWM
     before = server.memory_bytes("VmRSS")
     work()
     growth = server.memory_bytes("VmHWM") - before
-    assert growth <= GROWTH_MAX, f"{what}: {growth // MB} MB more were resident"
+    assert growth <= most, f"{what}: {growth // MB} MB more were resident"
 
 
-def check_requests(fixture: Fixture, server: Server, *pipelines: Requests) -> None:
+def check_requests(fixture: Fixture, server: Server, *pipelines: Requests, most: int = GROWTH_MAX) -> None:
     client = fixture.connect(server)
     for requests in pipelines:
-        check_growth(server, requests[:3], lambda: run(client, requests))
+        check_growth(server, requests[:3], lambda: run(client, requests), most)
 
 
 def test_dropped_in_pipeline(fixture: Fixture) -> None:
@@ -60,9 +67,10 @@ def test_dropped_in_pipeline(fixture: Fixture) -> None:
 
 def test_dropped_in_many_shards(fixture: Fixture) -> None:
     """results under many names are deleted or flushed in a transaction or script, within the memory limit"""
-    check_requests(fixture, with_sources(fixture),
-                   [["MULTI"], *rounds("COPY string copy#", "UNLINK copy#"), ["EXEC"]],
-                   [["EVAL", SCRIPT, 0, ROUNDS]],
+    server = with_sources(fixture, environment=NO_DIRTY_PAGES)
+    check_requests(fixture, server, [["MULTI"], *rounds("COPY string copy#", "UNLINK copy#"), ["EXEC"]],
+                   most=STRING_GROWTH_MAX)
+    check_requests(fixture, server, [["EVAL", SCRIPT, 0, ROUNDS]],
                    [["MULTI"], *rounds("COPY list copy# DB 1", "SELECT 1", "FLUSHDB", "SELECT 0"), ["EXEC"]])
 
 
