@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "acl/user.h"
 #include "base/numbers.h"
 #include "base/random.h"
 #include "config/option_checks.h"
@@ -33,6 +34,20 @@ FailoverSettings failover_settings_of(const Options& options) {
                            ? admin_request::ReplicaOf{master[0], parse_int(master[1]).value_or(0)}
                            : admin_request::ReplicaOf{},
           .token = token};
+}
+
+// Replication sends no AUTH without a password, so it is the default user then.
+LoginRules login_rules_of(const Options& options) {
+  if (options.cluster_enabled) return {};
+  const std::string& password =
+      options.masterauth.empty() ? options.requirepass : options.masterauth;
+  const bool is_default = password.empty() || options.masteruser.empty();
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // it was checked
+  return {.is_required = true,
+          .is_protected = options.protected_mode,
+          .user = is_default ? std::string(acl::kDefaultUser) : options.masteruser,
+          .password_hash = acl::password_hash(password),
+          .peers = std::move(*peers)};
 }
 
 }  // namespace
@@ -77,7 +92,8 @@ LinkRules link_rules_of(const Options& options) {
   return {.queued_bytes_max = limit != 0 ? limit : kQueuedBytesMax,
           .message_bytes_max = static_cast<size_t>(options.proto_max_bulk_len) + kBesideMessage,
           .keepalive_s = options.tcp_keepalive,
-          .source_address = options.bind_source_addr};
+          .source_address = options.bind_source_addr,
+          .login = login_rules_of(options)};
 }
 
 }  // namespace cobnut::cluster
