@@ -17,7 +17,7 @@ namespace {
 using Stats = ServerStats;
 
 // INFO's headings in order. Those with a function have a line for each module, command,
-// error, map or database.
+// error, peer, map or database.
 struct Section {
   std::string_view name;
   InfoSections bit;
@@ -32,6 +32,7 @@ std::string map_lines(const Stats& stats);
 std::string index_lines(const Stats& stats);
 std::string keyspace_lines(const Stats& stats);
 std::string replica_lines(const Stats& stats);
+std::string peer_lines(const Stats& stats);
 constexpr Section kSections[] = {
     {"Server", info_section::kServer},
     {"Clients", info_section::kClients},
@@ -46,6 +47,7 @@ constexpr Section kSections[] = {
     {"Errorstats", info_section::kErrorstats, error_lines},
     {"Latencystats", info_section::kLatencystats, latency_lines},
     {"Cluster", info_section::kCluster},
+    {"Failover", info_section::kFailover, peer_lines},
     {"Maps", info_section::kMaps, map_lines},
     {"Search", info_section::kSearch, index_lines},
     {"Tier", info_section::kTier},
@@ -190,6 +192,25 @@ std::string percent_encoded(Bytes text) {
   return encoded;
 }
 
+std::string peer_lines(const ServerStats& stats) {
+  std::string lines;
+  if (!stats.failover) return lines;
+  const auto flag = [](bool is_set) { return is_set ? "1" : "0"; };
+  for (size_t i = 0; i < stats.failover->peers.size(); i++) {
+    const PeerStats& peer = stats.failover->peers[i];
+    std::string differs;
+    for (const std::string& name : peer.differences)
+      differs += (differs.empty() ? "" : "|") + percent_encoded(name);
+    lines += "failover_peer" + std::to_string(i) + ":host=" + percent_encoded(peer.host) +
+             ",port=" + std::to_string(peer.port) + ",id=" + percent_encoded(peer.id) +
+             ",role=" + std::string(peer.role_name()) + ",member=" + flag(peer.is_member) +
+             ",reachable=" + flag(peer.is_reachable) + ",in_sync=" + flag(peer.is_in_sync) +
+             ",lag_bytes=" + std::to_string(peer.lag_bytes.value_or(0)) + ",differs=" + differs +
+             "\r\n";
+  }
+  return lines;
+}
+
 std::string map_lines(const ServerStats& stats) {
   std::string lines;
   for (size_t i = 0; i < stats.maps.size(); i++) {
@@ -239,6 +260,7 @@ std::string info_text(const ServerStats& stats, InfoSections sections) {
   constexpr size_t kUsualBytes = 8000;
   std::string text;
   text.reserve(kUsualBytes);
+  if (!stats.failover) sections &= ~info_section::kFailover;
   for (size_t i = 0; i < std::size(kSections); i++) {
     const Section& section = kSections[i];
     if ((sections & section.bit) == 0) continue;

@@ -27,6 +27,11 @@ constexpr OtherInfoLine kOtherInfoLines[] = {
     {"errorstats", "errorstat_<code>", "the `count` of error replies with this code"},
     {"latencystats", "latency_percentiles_usec_<command>",
      "the percentiles in latency-tracking-info-percentiles, in microseconds"},
+    {"failover", "failover_peer<n>",
+     "the `host`, `port` and `id` of an entry of failover-peers, its `role` (master, replica, "
+     "voter "
+     "or none), whether it is a `member`, `reachable` and `in_sync`, a replica's `lag_bytes`, and "
+     "the settings in which it `differs` from this member"},
     {"maps", "map<n>", "a map's percent-encoded `name`, and [its metrics](#per-map)"},
     {"search", "index<n>", "an index's percent-encoded `name`, and [its metrics](#per-index)"},
     {"keyspace", "db<n>",

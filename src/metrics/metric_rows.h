@@ -36,5 +36,6 @@ Value value_of(const T& value) {
 
 std::span<const Metric> replication_rows();  // the section "Replication" of INFO
 std::span<const Metric> tier_metrics();      // the section "Tier"
+std::span<const Metric> failover_metrics();  // the section "Failover"
 
 }  // namespace cobnut::metric_rows

@@ -16,11 +16,12 @@ using namespace metric_rows;  // NOLINT(google-build-using-namespace): the words
 
 constexpr int64_t kSecondsPerDay = 86400;
 
-// of_node() reads a field of these stats. Outside of a cluster, INFO omits the line.
+// of_node() reads a field of these stats. Without a cluster or a failover group, INFO omits the
+// line.
 using NodeStats = Stats::Cluster;
 template <auto kField>
 Value of_node(const Stats& stats) {
-  return stats.cluster_enabled ? value_of(stats.cluster.*kField) : Value();
+  return stats.cluster_enabled || stats.failover ? value_of(stats.cluster.*kField) : Value();
 }
 
 template <auto kField>
@@ -500,9 +501,10 @@ const Metric kMetricTable[] = {
     // -- Cluster
     {"Cluster", "cluster_enabled", kGauge,
      [](const Stats& f) -> Value { return uint64_t{f.cluster_enabled}; },
-     "1 on a cluster node; only these have the other fields of INFO cluster"},
+     "1 on a cluster node; only these and the members of a failover group have the other fields of "
+     "INFO cluster"},
     {"Cluster", "cluster_serving", kGauge, of_node<&NodeStats::serves>,
-     "0 while commands with keys wait or get CLUSTERDOWN"},
+     "0 while commands with keys wait, or get CLUSTERDOWN or MASTERDOWN"},
     {"Cluster", "cluster_roster", kInfo, of_node<&NodeStats::roster>,
      "the node ids in the in-sync replica set; during a change, several lists separated by "
      "semicolons"},
@@ -563,6 +565,8 @@ std::span<const Metric> metric_table() {
     std::vector<Metric> rows(std::begin(kMetricTable), std::end(kMetricTable));
     const std::span<const Metric> more = replication_rows();
     rows.insert(std::ranges::find(rows, "CPU", &Metric::section), more.begin(), more.end());
+    const std::span<const Metric> group = failover_metrics();
+    rows.insert(std::ranges::find(rows, "Maps", &Metric::section), group.begin(), group.end());
     rows.insert(rows.end(), tier_metrics().begin(), tier_metrics().end());
     return rows;
   }();

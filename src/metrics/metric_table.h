@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "metrics/failover_stats.h"
 #include "metrics/map_stats.h"
 #include "metrics/search_index_stats.h"
 #include "metrics/tier_stats.h"
@@ -77,6 +78,7 @@ struct ServerStats {
     std::string console_ip;
     uint64_t console_port = 0;
   } cluster;
+  std::optional<FailoverStats> failover;  // only in a failover group
   uint64_t client_input_most = 0, client_output_most = 0;
   std::string maxmemory_policy, allocator;
 
@@ -207,7 +209,7 @@ constexpr InfoSections kServer = 1 << 0, kClients = 1 << 1, kMemory = 1 << 2, kP
                        kStats = 1 << 4, kReplication = 1 << 5, kCpu = 1 << 6, kHotkeys = 1 << 7,
                        kModules = 1 << 8, kCommandstats = 1 << 9, kErrorstats = 1 << 10,
                        kLatencystats = 1 << 11, kCluster = 1 << 12, kMaps = 1 << 13,
-                       kSearch = 1 << 14, kTier = 1 << 15, kKeyspace = 1 << 16;
+                       kSearch = 1 << 14, kTier = 1 << 15, kKeyspace = 1 << 16, kFailover = 1 << 17;
 constexpr InfoSections kAll = UINT32_MAX;
 constexpr InfoSections kDefault = kAll & ~(kCommandstats | kLatencystats);
 }  // namespace info_section

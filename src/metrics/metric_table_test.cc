@@ -26,6 +26,7 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
   // Some are there only for a replica whose keys arrive, and if writes depend on replicas.
   ServerStats stats{.replica = ServerStats::Replica{.syncs = true}, .replicas_wanted = 1};
   stats.cluster_enabled = true;
+  stats.failover = FailoverStats{};
   stats.stop_left_ms = 0;  // and one while the server stops
   const std::string all = info_text(stats, info_sections({}));
   for (const Metric& metric : metric_table()) {

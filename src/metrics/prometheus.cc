@@ -192,8 +192,43 @@ void add_replicas(Exposition& out, const ServerStats& stats) {
 
 void add_copies(Exposition& out, const ScrapeStats& more) {
   out.begin("cobnut_copy_behind_bytes", "gauge",
-            "bytes that a replica of this cluster master has not acknowledged, by `node`");
+            "bytes that a replica of this master in a cluster or failover group has not "
+            "acknowledged, by `node`");
   for (const auto& [id, bytes] : more.copies_behind) out.sample(bytes, labels_of({{"node", id}}));
+}
+
+void add_failover_group(Exposition& out, const ServerStats& stats) {
+  if (!stats.failover) return;
+  const FailoverStats& group = *stats.failover;
+  out.gauge("redis_failover_info",
+            "1 in a failover group; the labels have the `state` and the `master`", 1,
+            labels_of({{"master", group.master}, {"state", group.state}}));
+  out.gauge("redis_failover_has_master", "1 while this member knows a master that may serve",
+            !group.master.empty());
+  const auto add = [&](const char* name, Bytes help, auto value_of) {
+    out.begin(name, "gauge", help);
+    for (const PeerStats& peer : group.peers) {
+      if (const std::optional<uint64_t> value = std::invoke(value_of, peer))
+        out.sample(*value, labels_of({{"peer", peer.address()}}));
+    }
+  };
+  add("redis_failover_peer_member", "1 if the group counts the `peer` as a member",
+      &PeerStats::is_member);
+  add("redis_failover_peer_reachable", "1 if the `peer` has answered within cluster-node-timeout",
+      &PeerStats::is_reachable);
+  add("redis_failover_peer_in_sync", "1 if the `peer` is the master or an in-sync replica",
+      &PeerStats::is_in_sync);
+  add("redis_failover_peer_lag_bytes", "bytes by which a replica is behind the master, by `peer`",
+      &PeerStats::lag_bytes);
+  out.begin("redis_failover_peer_role", "gauge", "1 for the `role` that the `peer` has");
+  for (const PeerStats& peer : group.peers)
+    out.sample(1, labels_of({{"peer", peer.address()}, {"role", peer.role_name()}}));
+  out.begin("redis_failover_peer_differs", "gauge",
+            "1 for each `setting` in which the `peer` differs from this member");
+  for (const PeerStats& peer : group.peers) {
+    for (const std::string& setting : peer.differences)
+      out.sample(1, labels_of({{"peer", peer.address()}, {"setting", setting}}));
+  }
 }
 
 void add_databases(Exposition& out, const ServerStats& stats) {
@@ -356,6 +391,7 @@ void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStat
   add_cluster_info(out, stats, more.cluster_info);
   add_replicas(out, stats);
   add_copies(out, more);
+  add_failover_group(out, stats);
   add_databases(out, stats);
   add_maps(out, stats);
   add_curves(out, more.curves);
@@ -386,9 +422,10 @@ std::string prometheus_text(const ServerStats& stats, const ScrapeStats& more) {
 }
 
 std::vector<PrometheusFamily> prometheus_families() {
-  ServerStats stats;  // Only a replica with a tier begins all metrics.
+  ServerStats stats;  // Only a replica with a tier in a failover group begins all metrics.
   stats.replica = ServerStats::Replica{};
   stats.tier.state = TierState::kOk;
+  stats.failover = FailoverStats{};
   std::vector<PrometheusFamily> families;
   Exposition out(&families);
   add_all_metrics(out, stats, {});

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "cluster/key_migration/key_migrator.h"
 #include "command_api/table.h"
+#include "commands/server/group_stats.h"
 #include "commands/server/memory_sample.h"
 #include "config/console_address.h"
 #include "config/option_table.h"
@@ -21,6 +22,7 @@
 #include "keyspace/values/collection.h"
 #include "script/script_running.h"
 #include "server_state/cluster.h"
+#include "server_state/failover_group.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/slot_migrations.h"
 #include "shard/shard_sum.h"
@@ -198,7 +200,7 @@ void gather_backups(const Server& server, ServerStats::Cluster& node) {
 
 void gather_cluster(const Server& server, ServerStats& stats) {
   if (server.cluster.migrator != nullptr) stats.migrate_links = server.cluster.migrator->links();
-  if (!stats.cluster_enabled) return;
+  if (!server.cluster.has_bus()) return;
   const BusStats bus = server.cluster.cluster->bus_stats();
   stats.cluster_links = bus.links.size();
   stats.cluster_link_bytes = bus.queued_bytes;
@@ -211,6 +213,14 @@ void gather_cluster(const Server& server, ServerStats& stats) {
   if (server.has_http_port.load()) stats.cluster.console_ip = console_ip(options);
   if (!stats.cluster.console_ip.empty())
     stats.cluster.console_port = static_cast<uint64_t>(options.http_port);
+}
+
+// REQUIRES: gather_replication() has run, if it runs at all.
+void gather_group(const Server& server, ServerStats& stats) {
+  if (server.cluster.group == nullptr) return;
+  const FailoverGroup::View view = server.cluster.group->view();
+  stats.failover = group_stats_of(*view, server.backups.stats(), server.cluster.readiness.load());
+  if (view->is_failing_over) stats.failover_state = "failover-in-progress";
 }
 
 void gather_channels(Server& server, ServerStats& stats) {
@@ -481,6 +491,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kPersistence) && stats.log_on) gather_logged_keys(server, stats);
   if (shown(in::kServer | in::kMemory | in::kStats | in::kReplication))
     gather_replication(server, stats);
+  if (shown(in::kReplication | in::kCluster | in::kFailover)) gather_group(server, stats);
   if (shown(in::kMemory | in::kStats)) gather_scripts(stats);
   if (shown(in::kHotkeys)) gather_hot_keys(server, stats);
   return stats;
