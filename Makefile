@@ -71,7 +71,7 @@ ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its featu
 
 OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised) "$(VERSION)"
 
-SUITES = backups chart cluster compaction compression crash follow maps mixed replicas search stores tier tls
+SUITES = backups chart cluster compaction compression crash failover follow maps mixed replicas search stores tier tls
 
 .PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \
@@ -244,6 +244,7 @@ cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster
 compaction:     ## compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
 compression:    ## compressed values beside every other feature; COMPRESSION=--help
 crash:          ## kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
+failover:       ## failover groups, also under random faults in network namespaces; FAILOVER="--rounds 300 --seed 7"
 follow:         ## maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
 maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
 mixed:          ## 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
