@@ -1,9 +1,20 @@
 // The rows of the options about failover groups.
+#include <algorithm>
+#include <string>
+
 #include "config/option_table.h"
 #include "config/seeds.h"
 
 namespace cobnut {
 namespace {
+
+// Clients split Sentinel's events at spaces, and its lines of INFO at commas.
+std::string check_master_name(std::string& name) {
+  constexpr size_t kBytesMax = 128;
+  const auto is_plain = [](char c) { return c >= '!' && c <= '~' && c != ','; };
+  if (!name.empty() && name.size() <= kBytesMax && std::ranges::all_of(name, is_plain)) return "";
+  return "the name must have 1 to 128 printable ASCII characters, without spaces and commas";
+}
 
 const Option kFailoverRows[] = {
     {.table = "failover",
@@ -37,6 +48,7 @@ const Option kFailoverRows[] = {
      .field = &Options::sentinel_master_name,
      .runtime = true,
      .ours = true,
+     .check = check_master_name,
      .doc = "Name by which clients ask sentinel-port for the master."},
     {.table = "failover",
      .name = "sentinel-requirepass",

@@ -7,6 +7,7 @@
 #include "cluster/runtime/bus_sockets.h"
 #include "http/http_port.h"
 #include "io/descriptor_budget.h"
+#include "sentinel/sentinel_port.h"
 
 namespace cobnut {
 namespace {
@@ -18,6 +19,7 @@ constexpr rlim_t kDescriptorsForPeers = 64;
 
 rlim_t other_connections(const Options& options) {
   return kDescriptorsForPeers + (options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0) +
+         (options.sentinel_port != 0 ? sentinel::SentinelPort::kClientsMax : 0) +
          (options.http_port != 0 ? http::HttpPort::kConnectionsMax : 0);
 }
 

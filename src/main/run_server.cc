@@ -74,6 +74,7 @@
 #include "script/script_running.h"
 #include "script/script_store.h"
 #include "search_service/install.h"
+#include "sentinel/sentinel_port.h"
 #include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
@@ -92,6 +93,7 @@ struct Services {
         keeper(server, feed),
         replicator(server, feed, saver),
         migrator(server),
+        sentinel(server),
         http(server) {
     if (server.tier != nullptr) tier_collector.emplace(server);
   }
@@ -104,6 +106,7 @@ struct Services {
   replication::Replicator replicator;
   KeyMigrator migrator;
   std::unique_ptr<cluster::BusThread> bus;  // nullptr: cluster-enabled no
+  sentinel::SentinelPort sentinel;
   http::HttpPort http;
 };
 
@@ -161,6 +164,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   const Status moved = moves ? acceptor.move(after) : Ok{};
   if (moved.ok()) {
     services.replicator.follow_options(after);
+    services.sentinel.follow_options(after);
     if (services.bus != nullptr) services.bus->follow_options(before, after);
     return Ok{};
   }
@@ -381,6 +385,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
                Services& services) {
   const InterruptHandler exits(nullptr);
   services.http.stop();
+  services.sentinel.stop();
   loops[0]->begin_stop();
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
@@ -448,7 +453,7 @@ Status take_role(Server& server, Services& services, const Options& options) {
   auto opened = cluster::BusThread::open(server, services.replicator, options);
   if (!opened.ok()) return Error{opened.error()};
   services.bus = std::move(*opened);
-  return Ok{};
+  return services.sentinel.open(options);
 }
 
 void begin_serving(Server& server, DumpSaver& saver) {

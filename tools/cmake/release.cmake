@@ -14,6 +14,7 @@ set(COLD
     "commands/server/(command_(docs|log)|debug_|hotkeys_|latency_|memory_|save_|small_)"
     "config/(.*_(rows|checks|lines)|config_(file|loader)|flags|lookalikes|manual|map_|re|seeds|toml)"
     "http/"
+    "sentinel/"
     "net/(metadata_watch|tls_reloader)"
     "persist/aof/(files/log_(backup|inventory|newest)|reader/log_report|replay/(log_start|redis_files))"
     "server_state/(lifecycle|user_sources)"

@@ -26,7 +26,7 @@ LAYERS = [
     ["cluster", "store"],
     ["script", "search_service"],
     ["commands"],
-    ["net", "http"],
+    ["net", "http", "sentinel"],
     ["main"],
 ]
 LEVEL = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
